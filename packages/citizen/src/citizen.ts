@@ -70,8 +70,8 @@ export interface PutOptions extends CallOptions {
   readonly lease?: Lease | number | undefined
 }
 
-import { type LockEvent, type WatchEvent, type Watched, Watches, type WatchOptions } from './watch.js'
-import { WatchFeed } from './watch-feed.js'
+import { type LockEvent, type WatchEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
+import { WatchFeed } from './watches/watch-feed.js'
 
 /** The result of `put`. */
 export interface Put {

@@ -1,10 +1,10 @@
 import { getQuestion, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, type Topic, textOf } from '@paxon/wire'
+import { checkKeys, decode, type LawCalls } from '../law-calls.js'
+import { type Entry, type ListInquiry, pageOf, readPage } from '../list.js'
+import { type CallOptions, checkCallOptions } from '../options.js'
 import { Following, type Piece } from './following.js'
-import { checkKeys, decode, type LawCalls } from './law-calls.js'
-import { type Entry, type ListInquiry, pageOf, readPage } from './list.js'
-import { type CallOptions, checkCallOptions } from './options.js'
 import type { WatchFeed } from './watch-feed.js'
 
 /** What `watch` follows: one key, or all keys that begin with a text. */

@@ -9,9 +9,9 @@ import {
   type Topic,
   WATCH_VERSION,
 } from '@paxon/wire'
-import { AddressBook } from './addresses.js'
-import type { ConnectionManagerOptions } from './connection-manager.js'
-import { closedError, isFinal, lateError } from './errors.js'
+import { AddressBook } from '../addresses.js'
+import type { ConnectionManagerOptions } from '../connection-manager.js'
+import { closedError, isFinal, lateError } from '../errors.js'
 import {
   CONNECT_MS_MAX,
   PRESIDENT_RETRY_MS,
@@ -19,8 +19,8 @@ import {
   WATCH_IDLE_MS,
   WATCH_SILENCE_MS,
   WELCOME_MS_MAX,
-} from './limits.js'
-import { type Hello, PriestConnection, type PriestConnectionOwner, type Welcome } from './priest-connection.js'
+} from '../limits.js'
+import { type Hello, PriestConnection, type PriestConnectionOwner, type Welcome } from '../priest-connection.js'
 
 /** Somebody who follows a topic. */
 export interface Follower {
