@@ -50,6 +50,14 @@ const READY_MS_MAX = 2 ** 31 - 1
 const LACKS_SNAPSHOT =
   'waits for a snapshot from another priest: decrees were cut from its ledger, and none of its own snapshots is intact'
 
+/** What is made for each opening of the ledger, and ends with it. */
+interface Parts {
+  readonly ledger: Ledger
+  readonly messenger: Messenger
+  readonly godClient: GodClient
+  readonly snapshots: Snapshots
+}
+
 /**
  * One replica of a parliament, to embed in a program. `enter` opens its ledger and port; when a god has founded a
  * parliament with it, or its ledger says that one has, it takes part as a {@link Member}. It never ends the process:
@@ -87,19 +95,17 @@ export class Priest {
    * have gone by the time that the core exists, which must know of it before it votes.
    */
   private rollbackNoticed: PeerMet | null = null
-  private ledger: Ledger | null = null
-  private messenger: Messenger | null = null
-  private godClient: GodClient | null = null
-  private snapshots: Snapshots | null = null
+  /** Null until the ledger is open. While it is opened again, these are the closed parts of before. */
+  private parts: Parts | null = null
   private member: Member | null = null
   private cancelLeaveTimeout: () => void = () => {}
   private reachable: ReturnType<typeof reachableHere> | null = null
   private readonly isOpening = (): boolean => this.state === 'opening'
   /** What a priest still does that may belong to a parliament, before it takes part; null where it does or has none. */
   private readonly openingText = (): string | null => {
-    if (!this.isOpening() && (this.member !== null || this.godClient?.isFounded !== true)) return null
+    if (!this.isOpening() && (this.member !== null || this.parts?.godClient.isFounded !== true)) return null
     // The law, too, is still being read from the ledger.
-    return this.ledger?.opened.lacksSnapshot === true ? LACKS_SNAPSHOT : 'is still opening its ledger'
+    return this.parts?.ledger.opened.lacksSnapshot === true ? LACKS_SNAPSHOT : 'is still opening its ledger'
   }
 
   /**
@@ -123,10 +129,10 @@ export class Priest {
       me: this.name,
       now: () => this.environment.clock.now(),
       after: (ms, call) => this.environment.clock.after(ms, call),
-      carrier: carrierOver(() => this.messenger),
-      parliament: () => this.godClient?.founding?.parliament ?? null,
+      carrier: carrierOver(() => this.parts?.messenger ?? null),
+      parliament: () => this.parts?.godClient.founding?.parliament ?? null,
       president: () => this.member?.core.presidentName ?? null,
-      citizensUrls: () => this.godClient?.addresses.citizensUrls ?? new Map(),
+      citizensUrls: () => this.parts?.godClient.addresses.citizensUrls ?? new Map(),
       status: () => this.status(),
       requestTable: () => this.member?.requestTable ?? null,
       backups: () => this.member?.backups ?? null,
@@ -140,7 +146,7 @@ export class Priest {
       network: this.environment.network,
       options,
       citizen: this.door,
-      peer: () => this.messenger?.door ?? null,
+      peer: () => this.parts?.messenger.door ?? null,
       health: () => this.health(),
     })
   }
@@ -222,11 +228,11 @@ export class Priest {
 
   /** @param ledger null if the priest was told to leave while it opened */
   private ledgerOpened(ledger: Ledger | null): void {
-    this.ledger = ledger
+    if (this.currentState === 'ended') return ledger?.abandon()
+    this.parts = ledger === null ? null : this.partsOf(ledger)
     this.rollbackNoticed = null
-    if (this.currentState === 'ended') ledger?.abandon()
-    else if (ledger === null || this.currentState === 'leaving') this.close()
-    else this.start(ledger)
+    if (this.parts === null || this.currentState === 'leaving') this.close()
+    else this.start(this.parts)
   }
 
   /**
@@ -234,15 +240,15 @@ export class Priest {
    * decree has given it the seat. If a snapshot has arrived from others, the ledger goes on from it.
    */
   private reopenLedger(member: Member | null): void {
-    const { ledger } = this
-    if (this.state !== 'open' || ledger === null) return
+    if (this.state !== 'open' || this.parts === null) return
+    const { ledger, messenger, godClient, snapshots } = this.parts
     this.state = 'opening'
     this.member?.stop()
     this.member = null
-    this.snapshots?.stop()
+    snapshots.stop()
     this.forwardingLife = lifeOf(this.environment.randomHex(8))
-    this.messenger?.close()
-    this.godClient?.end()
+    messenger.close()
+    godClient.end()
     ledger.close(() => {
       if (member?.lawKeeper.reset() === false) return
       openLedgerOf(this.name, this.options, this.environment, this.isOpening).then(
@@ -283,9 +289,9 @@ export class Priest {
   setPresent(present: boolean): void {
     if (present === this.present) return
     this.present = present
-    this.messenger?.setPresent(present)
+    this.parts?.messenger.setPresent(present)
     this.door.setPresent(present)
-    this.godClient?.presenceChanged(present)
+    this.parts?.godClient.presenceChanged(present)
     logPresence(this.log, present)
   }
 
@@ -298,19 +304,19 @@ export class Priest {
       member: this.member,
       openingText: this.openingText(),
       latestLevel: this.latestLevel,
-      ledgerBytes: this.ledger?.bytes ?? 0,
-      snapshots: this.snapshots?.status ?? {},
+      ledgerBytes: this.parts?.ledger.bytes ?? 0,
+      snapshots: this.parts?.snapshots.status ?? {},
       environment: this.environment,
     })
   }
 
   /** As the law knows this priest, or before there is a law, as its ledger does. */
   private get identity(): Identity | undefined {
-    return this.member?.core.me ?? this.ledger?.opened.me
+    return this.member?.core.me ?? this.parts?.ledger.opened.me
   }
 
   private health(): Health {
-    const since = this.ledger?.syncingSince ?? null
+    const since = this.parts?.ledger.syncingSince ?? null
     const syncingMs = since === null ? null : this.environment.clock.now() - since
     const { name, state, present, member } = this
     const isOpen = state === 'open' || state === 'opening'
@@ -318,31 +324,36 @@ export class Priest {
     return { syncingMs, notReady }
   }
 
-  private start(ledger: Ledger): void {
-    const { opened } = ledger
-    const { clock, network, chance } = this.environment
+  private start({ ledger, messenger, godClient }: Parts): void {
     this.knownBatches.remember(ledger.durableState.peerLedgers)
-    logOpened(this.log, opened, this.port)
+    logOpened(this.log, ledger.opened, this.port)
     ledger.onSynced = (position, batch) => {
       this.member?.loop.onSynced(position, batch)
-      this.godClient?.onSynced(position)
+      godClient.onSynced(position)
     }
     ledger.onFailed = (error) =>
       this.fail(EXIT_LEDGER, 'LEDGER_FAILED', `the ledger cannot be written: ${error.message}`)
-    this.messenger = new Messenger({
+    messenger.setPresent(this.present)
+    this.state = 'open'
+    godClient.begin()
+  }
+
+  private partsOf(ledger: Ledger): Parts {
+    const { clock, network, chance } = this.environment
+    const messenger: Messenger = new Messenger({
       network,
       clock,
       random: chance,
       me: this.name,
-      hello: () => this.hello(ledger),
-      refusalOf: (hello, connected) => checkPeerHello(hello, connected, this.checkFacts()),
-      onConnected: (hello, direction) => this.peerMet(ledger, hello, direction === 'in'),
-      onLost: (name, refused) => this.peerLost(name, refused),
-      onFrame: (from, frame) => this.received(from, frame),
+      hello: () => this.hello(parts),
+      refusalOf: (hello, connected) => checkPeerHello(hello, connected, this.checkFacts(parts)),
+      onConnected: (hello, direction) => this.peerMet(parts, hello, direction === 'in'),
+      onLost: (name, refused) => this.peerLost(parts, name, refused),
+      onFrame: (from, frame) => this.received(parts, from, frame),
       onFault: (fault) => this.faultLog.add(fault),
     })
-    this.snapshots = this.snapshotsOf(ledger, this.messenger)
-    this.godClient = new GodClient({
+    const snapshots = this.snapshotsOf(ledger, messenger)
+    const godClient = new GodClient({
       ledger,
       god: this.options.god ?? [],
       address: this.address,
@@ -350,18 +361,17 @@ export class Priest {
       versions: [FIRST_LEVEL, this.latestLevel],
       environment: this.environment,
       write: (records) => this.write(ledger, records),
-      onAddresses: (book) => this.messenger?.setAddresses(book.peerUrls),
-      onFounded: (founding, doubted) => this.becomeMember(ledger, founding, doubted),
+      onAddresses: (book) => messenger.setAddresses(book.peerUrls),
+      onFounded: (founding, doubted) => this.becomeMember(parts, founding, doubted),
       onLeave: (all) => void this.leave({ all }),
       onPresence: (present) => this.setPresent(present),
       log: this.log,
       isPresent: () => this.present,
-      isMet: (name) => this.messenger?.hasGreeted(name) === true,
+      isMet: (name) => messenger.hasGreeted(name),
       isSeated: () => this.member?.core.learnerReason === null,
     })
-    this.messenger.setPresent(this.present)
-    this.state = 'open'
-    this.godClient.begin()
+    const parts: Parts = { ledger, messenger, godClient, snapshots }
+    return parts
   }
 
   private snapshotsOf(ledger: Ledger, messenger: Messenger): Snapshots {
@@ -384,10 +394,10 @@ export class Priest {
     })
   }
 
-  private received(from: Identity, frame: PeerFrame): void {
+  private received({ snapshots }: Parts, from: Identity, frame: PeerFrame): void {
     if (this.member !== null) return this.member.received(from, frame)
     // Without a snapshot the law cannot start, and there is no member.
-    for (const part of frame.forwarded) if (part[0] === SNAPSHOTS) this.snapshots?.received(from, part)
+    for (const part of frame.forwarded) if (part[0] === SNAPSHOTS) snapshots.received(from, part)
   }
 
   private write(ledger: Ledger, records: readonly LedgerRecord[]): number {
@@ -397,8 +407,8 @@ export class Priest {
     return position
   }
 
-  private becomeMember(ledger: Ledger, founding: Founding, doubted: string | null): void {
-    if (this.messenger === null || this.snapshots === null) return
+  private becomeMember(parts: Parts, founding: Founding, doubted: string | null): void {
+    const { ledger, messenger, snapshots } = parts
     const wrongLaw = wrongLawReason(founding, this.law)
     if (wrongLaw !== null) return this.refuse(wrongLaw)
     if (founding.format > this.latestLevel)
@@ -417,12 +427,12 @@ export class Priest {
         batch: ledger.opened.batch,
         ledger,
         law: this.law,
-        messenger: this.messenger,
+        messenger,
         door: this.door,
         environment: this.environment,
         life: this.forwardingLife,
         knownBatches: this.knownBatches,
-        snapshots: this.snapshots,
+        snapshots,
         log: this.log,
         timing: this.options.timing ?? {},
         bounds: this.options.bounds ?? {},
@@ -431,7 +441,7 @@ export class Priest {
         openBook: openMessagebook(this.options, { founding, ledger, disk }, this.log, isWanted),
         isWanted,
         onBroken: (error) => this.broken(error),
-        onLevel: (level) => this.messenger?.endOlderThan(level),
+        onLevel: (level) => messenger.endOlderThan(level),
         onLeft: () => this.environment.endOfTurn(() => this.close()),
         onDoubted: (member) => this.environment.endOfTurn(() => this.reopenLedger(member)),
       },
@@ -440,9 +450,9 @@ export class Priest {
         this.member = entered
         if (this.rollbackNoticed !== null) entered.loop.post(this.rollbackNoticed)
         // These peers dialled before the core existed, and say no other hello over the same connection.
-        for (const hello of this.messenger?.incomingHellos ?? []) this.peerMet(ledger, hello, true)
+        for (const hello of messenger.incomingHellos) this.peerMet(parts, hello, true)
         logMember(this.log, founding, entered.core)
-        if (doubted === null) this.messenger?.reconnectAll()
+        if (doubted === null) messenger.reconnectAll()
         else this.reopenLedger(entered)
       },
     )
@@ -458,42 +468,42 @@ export class Priest {
     return this.options.latestLevel ?? LATEST_LEVEL
   }
 
-  private hello({ opened }: Ledger): PeerHello {
+  private hello({ ledger: { opened }, godClient }: Parts): PeerHello {
     return helloOf({
       versions: [this.member?.lawKeeper.level ?? opened.format, this.latestLevel],
       opened,
       me: this.identity ?? opened.me,
       life: this.life,
       batch: this.member?.core.batch ?? opened.batch,
-      founding: this.godClient?.founding ?? null,
+      founding: godClient.founding,
       law: this.law,
       knownBatches: this.knownBatches,
-      addresses: this.godClient?.addresses.all ?? new Map(),
+      addresses: godClient.addresses.all,
     })
   }
 
-  private checkFacts(): CheckFacts {
+  private checkFacts({ godClient }: Parts): CheckFacts {
     return {
-      founding: this.godClient?.founding ?? null,
+      founding: godClient.founding,
       isSeated: (who) => this.member?.core.isSeated(who) === true,
-      hasVotedAgainst: (founding) => this.godClient?.hasVotedAgainst(founding) === true,
+      hasVotedAgainst: (founding) => godClient.hasVotedAgainst(founding),
       law: this.law,
     }
   }
 
-  private peerMet(ledger: Ledger, hello: PeerHello, hasDialled: boolean): void {
+  private peerMet({ ledger, godClient, snapshots }: Parts, hello: PeerHello, hasDialled: boolean): void {
     this.knownBatches.helloReceived(hello.birth, hello)
-    this.godClient?.metPeer(hello)
+    godClient.metPeer(hello)
     const event = peerMetEvent(hello, { opened: ledger.opened, life: this.life }, hasDialled)
     if (this.member !== null) this.member.loop.post(event)
     else if (rollbackReason(event, ledger.opened.batch, ledger.opened.batch) !== null) this.rollbackNoticed = event
     this.member?.sendDigests(hello.name)
-    this.snapshots?.peerMet(hello.name)
+    snapshots.peerMet(hello.name)
   }
 
-  private peerLost(name: Name, refused: boolean): void {
+  private peerLost({ snapshots }: Parts, name: Name, refused: boolean): void {
     this.member?.requestTable.peerLost(name)
-    this.snapshots?.peerLost(name)
+    snapshots.peerLost(name)
     this.member?.loop.post({ type: 'PeerLost', name, refused })
   }
 
@@ -508,11 +518,11 @@ export class Priest {
     if (this.state !== 'leaving') return
     this.state = 'closing'
     this.member?.stop()
-    this.messenger?.flush()
+    this.parts?.messenger.flush()
     // The lock of the ledger is released last, so that the next process that gets it finds the port free too.
     this.closeConnections(() => {
-      if (this.ledger === null) this.closed()
-      else this.ledger.close(() => this.closed())
+      if (this.parts === null) this.closed()
+      else this.parts.ledger.close(() => this.closed())
     })
   }
 
@@ -527,17 +537,17 @@ export class Priest {
   private closeWithoutWaiting(): void {
     this.close()
     this.log.warn({ event: 'left late' }, `leaves although something was still under way after ${LEAVE_MS} ms`)
-    this.ledger?.abandon()
+    this.parts?.ledger.abandon()
     this.closed()
   }
 
   private closeConnections(done: () => void): void {
     this.door.closeAll(CLOSE.GOING, `${this.name} leaves`)
-    this.snapshots?.stop()
+    this.parts?.snapshots.stop()
     this.reachable?.close()
-    this.messenger?.close()
+    this.parts?.messenger.close()
     this.faultLog.close()
-    this.godClient?.end()
+    this.parts?.godClient.end()
     this.listener.close(done)
   }
 
@@ -579,7 +589,7 @@ export class Priest {
     this.door.dropReplies()
     this.closeConnections(() =>
       this.environment.endOfTurn(() => {
-        this.ledger?.abandon()
+        this.parts?.ledger.abandon()
         this.completion.reject(new ParliamentError(code, why))
       }),
     )
