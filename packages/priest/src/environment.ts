@@ -10,7 +10,7 @@ import {
   WebSocketNetwork,
 } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import type { Log } from './log.js'
+import type { Log } from './logging/log.js'
 import type { PriestOptions } from './priest-options.js'
 
 /** Everything outside of a priest that it uses. The simulator provides its own. */

@@ -1,6 +1,6 @@
 export { type Environment, nodeEnvironment } from './environment.js'
 export * from './founding/god-link.js'
-export * from './log.js'
+export * from './logging/log.js'
 export * from './loop.js'
 export type { BookFile } from './messagebook/book-file.js'
 export type { BookForm } from './messagebook/decree-writer.js'

@@ -12,8 +12,8 @@ import {
 } from '@paxon/synod'
 import { CLOSE, type GodHello, type GodMessage, type PeerHello } from '@paxon/wire'
 import type { Environment } from '../environment.js'
-import { logUnfounded, logWrongSecret } from '../log/member-log.js'
-import type { Log } from '../log.js'
+import type { Log } from '../logging/log.js'
+import { logUnfounded, logWrongSecret } from '../logging/member-log.js'
 import { AddressBook } from './address-book.js'
 import { GodLink } from './god-link.js'
 

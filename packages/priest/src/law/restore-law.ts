@@ -1,7 +1,7 @@
 import { type LawExecutor, NewerLevelError } from '@paxon/law'
 import { isTemporaryError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import type { Log } from '../log.js'
+import type { Log } from '../logging/log.js'
 
 /**
  * The first decrees were cut from the ledger, and none of its snapshots can be read. The priest has to fetch one from

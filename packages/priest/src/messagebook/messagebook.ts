@@ -18,7 +18,7 @@ import {
   sameBallot,
   type VoteRun,
 } from '@paxon/synod'
-import type { Log } from '../log.js'
+import type { Log } from '../logging/log.js'
 import type { PriestOptions } from '../priest-options.js'
 import { type BookFile, openBookFile } from './book-file.js'
 import { type BookForm, DecreeWriter } from './decree-writer.js'

@@ -1,7 +1,7 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
-import type { Log } from '../log.js'
+import type { Log } from '../logging/log.js'
 import type { Held, Piece, PieceWanted } from './parts.js'
 
 export interface SnapshotReceiverOptions {

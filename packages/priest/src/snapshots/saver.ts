@@ -1,6 +1,6 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Log } from '../log.js'
+import type { Log } from '../logging/log.js'
 
 interface Snapshot {
   readonly number: number

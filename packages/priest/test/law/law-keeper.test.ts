@@ -8,7 +8,7 @@ import { digestText } from '../../src/law/digests.js'
 import { LawKeeper } from '../../src/law/law-keeper.js'
 import { ParliamentTime } from '../../src/law/parliament-time.js'
 import { replayLedger } from '../../src/law/replay.js'
-import { silentLog } from '../../src/log.js'
+import { silentLog } from '../../src/logging/log.js'
 import { stopReasonOf } from '../../src/stopping.js'
 
 const MIB = 1024 * 1024

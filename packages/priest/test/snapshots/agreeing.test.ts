@@ -1,7 +1,7 @@
 import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, nameOf } from '@paxon/synod'
-import { silentLog } from '../../src/log.js'
+import { silentLog } from '../../src/logging/log.js'
 import { encodeSnapshotPart } from '../../src/snapshots/parts.js'
 import { SNAPSHOT_INTERVALS, Snapshots } from '../../src/snapshots/snapshots.js'
 

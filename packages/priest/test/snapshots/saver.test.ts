@@ -1,6 +1,6 @@
 import type { SnapshotInfo, SnapshotStore } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
-import { silentLog } from '../../src/log.js'
+import { silentLog } from '../../src/logging/log.js'
 import { SnapshotSaver } from '../../src/snapshots/saver.js'
 
 /** How long each piece is written, ms. */

@@ -1,5 +1,5 @@
 import type { Clock, Fault } from '@paxon/messenger'
-import type { Log } from '../log.js'
+import type { Log } from './log.js'
 
 /*
  * Things that a stranger, a client or a bad disk can make happen again and again. Each is logged at once and afterwards

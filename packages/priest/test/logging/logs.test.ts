@@ -1,10 +1,10 @@
 import { type Fault, ManualClock } from '@paxon/messenger'
 import { type Ballot, nameOf, noEffects } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
-import { DecreeDebugLog } from '../../src/log/decree-debug-log.js'
-import { FaultLog, LawErrorLog, UnreadableLog } from '../../src/log/fault-log.js'
-import { PresidentLog, StallLog } from '../../src/log/member-log.js'
-import { type Log, silentLog } from '../../src/log.js'
+import { DecreeDebugLog } from '../../src/logging/decree-debug-log.js'
+import { FaultLog, LawErrorLog, UnreadableLog } from '../../src/logging/fault-log.js'
+import { type Log, silentLog } from '../../src/logging/log.js'
+import { PresidentLog, StallLog } from '../../src/logging/member-log.js'
 import { Island } from '../island.js'
 
 const lines: [Record<string, unknown>, string][] = []

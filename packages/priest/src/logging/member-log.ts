@@ -10,8 +10,8 @@ import {
   TIMING,
   whyText,
 } from '@paxon/synod'
-import type { Log } from '../log.js'
 import { TICK_MS } from '../loop.js'
+import type { Log } from './log.js'
 
 /** Logs a notice of the core under its event name. */
 export function logNotice(log: Log, notice: Notice): void {
