@@ -2,7 +2,7 @@ import { nameOf } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import { type StatusAnswer, type StatusLine, survey, untoldLine } from '../src/commands/survey.js'
 import { isNodeTooOld, wantsColours } from '../src/output/print.js'
-import { disputeText, redrawn, releaseText, statusTable } from '../src/output/status-table.js'
+import { disputeText, fullStoreText, redrawn, releaseText, statusTable } from '../src/output/status-table.js'
 import type { PriestAddresses } from '../src/settings/priests.js'
 
 const PRESENT: StatusLine = {
@@ -22,6 +22,7 @@ const PRESENT: StatusLine = {
   lag: 1,
   keptFrom: 101,
   snapshot: { decree: 1_000, bytes: 50, state: 'agreed' },
+  store: { keys: 7, usedBytes: 16 * 2 ** 20, limitBytes: 128 * 2 ** 20, usedPercent: 12 },
   ledgerBytes: 3 * 2 ** 20,
   rss: 80 * 2 ** 20,
   pid: 4_242,
@@ -33,10 +34,10 @@ const LINES: readonly StatusLine[] = [PRESENT, UNREACHABLE, { ...PRESENT, name: 
 test('the table on a terminal', () => {
   expect(statusTable(LINES, false).join('\n')).toBe(
     `
-       url                               role        president  ballot   passed  applied  lag  level  kept from  snapshot   ledger    memory   pid
-alpha  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    1      1        101      1000  3.0 MiB  80.0 MiB  4242
+       url                               role        president  ballot   passed  applied  lag  level  kept from  snapshot  store   ledger    memory   pid
+alpha  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    1      1        101      1000    12%  3.0 MiB  80.0 MiB  4242
 beta   ws://127.0.0.1:4702  unreachable
-gamma  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    0      1        101      1000  3.0 MiB  80.0 MiB  4242
+gamma  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    0      1        101      1000    12%  3.0 MiB  80.0 MiB  4242
 `.slice(1, -1),
   )
 })
@@ -44,10 +45,10 @@ gamma  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200 
 test('on a narrow terminal the less important columns are left out', () => {
   expect(statusTable(LINES, false, 80).join('\n')).toBe(
     `
-                    role        president  ballot   passed  applied  lag   pid
-alpha  present      legislator  gamma      3:gamma    1200     1199    1  4242
+                    role        president  ballot   passed  applied  lag  store
+alpha  present      legislator  gamma      3:gamma    1200     1199    1    12%
 beta   unreachable
-gamma  present      legislator  gamma      3:gamma    1200     1199    0  4242
+gamma  present      legislator  gamma      3:gamma    1200     1199    0    12%
 `.slice(1, -1),
   )
   const widths = Array.from({ length: 120 }, (_, columns) => {
@@ -55,7 +56,7 @@ gamma  present      legislator  gamma      3:gamma    1200     1199    0  4242
     return { columns, fits: Math.max(...lengths) < columns }
   })
   expect(widths.filter(({ columns, fits }) => !fits && columns > 30)).toEqual([])
-  expect(statusTable(LINES, false, 147)).toEqual(statusTable(LINES, false))
+  expect(statusTable(LINES, false, 154)).toEqual(statusTable(LINES, false))
 })
 
 test('it says who runs an older release, and whether that keeps the level or the priest back', () => {
@@ -71,6 +72,18 @@ test('it says that no majority has the same state', () => {
   expect(disputeText(LINES)).toBeNull()
   const disputed: StatusLine = { ...PRESENT, snapshot: { decree: 900, bytes: 50, state: 'disputed' } }
   expect(disputeText([{ ...PRESENT, name: nameOf('beta') }, disputed, UNREACHABLE])).toContain('as alpha,')
+})
+
+test('it warns of a store that is 80% full at the priest that has got furthest', () => {
+  const at = (applied: number, usedPercent: number): StatusLine => ({
+    ...PRESENT,
+    applied,
+    store: { keys: 1, usedBytes: usedPercent * 2 ** 20, limitBytes: 100 * 2 ** 20, usedPercent },
+  })
+  const older = { ...PRESENT, applied: 9, store: undefined }
+  expect(fullStoreText([at(1, 99), at(2, 79), UNREACHABLE])).toBeNull()
+  expect(fullStoreText([at(1, 5), at(2, 80), older])).toMatch(/80% .*80\.0 MiB of 100\.0 MiB/)
+  expect(fullStoreText([older, UNREACHABLE])).toBeNull()
 })
 
 test('the URL of a priest is never left out if its name is not known', () => {

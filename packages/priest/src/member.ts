@@ -36,7 +36,7 @@ import { restoreLaw } from './law/restore-law.js'
 import { DecreeDebugLog } from './logging/decree-debug-log.js'
 import { LawErrorLog, UnreadableLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
-import { logNotice, PresidentLog, StallLog } from './logging/member-log.js'
+import { logNotice, PresidentLog, StallLog, StoreLog } from './logging/member-log.js'
 import { type LoopListener, type PeerSender, PriestLoop } from './loop.js'
 import type { Messagebook } from './messagebook/messagebook.js'
 import type { KnownBatches } from './peer-hello.js'
@@ -105,12 +105,15 @@ export class Member implements LoopListener, MemberFacts {
   readonly requestTable: RequestTable
   readonly lawKeeper: LawKeeper
   readonly backups: BackupSender
+  /** The law if it is the key-value store, or extends it; null for any other. */
+  readonly store: KeyValueLaw | null
   private readonly leaseKeeper: LeaseKeeper
   readonly watches: Watches
   private readonly messagebook: Messagebook | null
   private readonly options: MemberOptions
   private readonly time: ParliamentTime
   private readonly stallLog: StallLog
+  private readonly storeLog: StoreLog | null
   private readonly presidentLog: PresidentLog
   private readonly unreadableLog: UnreadableLog
   private readonly lawErrorLog: LawErrorLog
@@ -160,6 +163,7 @@ export class Member implements LoopListener, MemberFacts {
     const { me, founding, doubted, batch, ledger, messenger, environment, timing, bounds } = options
     const { clock, chance, endOfTurn, endOfCall } = environment
     this.options = options
+    this.store = options.law instanceof KeyValueLaw ? options.law : null
     this.time = new ParliamentTime(clock)
     this.core = new LegislatorCore({
       me,
@@ -214,7 +218,7 @@ export class Member implements LoopListener, MemberFacts {
     this.watches = new Watches({
       me: me.name,
       clock,
-      law: options.law instanceof KeyValueLaw ? options.law : null,
+      law: this.store,
       keeper: this.lawKeeper,
       refusalForLevel: (body) => this.requestTable.refusalForLevel({ type: 'inquiry', body }),
       hearsPresident: () => this.core.presidentName !== null && !this.core.isBehind,
@@ -267,6 +271,7 @@ export class Member implements LoopListener, MemberFacts {
     this.lawErrorLog = new LawErrorLog(options.log, clock, options.law.name)
     this.presidentLog = new PresidentLog(options.log, this.core)
     this.stallLog = new StallLog(options.log, ledger, clock.now(), timing.electionMs)
+    this.storeLog = this.store && new StoreLog(options.log, this.store)
     this.levelReached(executor.level)
     this.remembered = { at: clock.now(), passedTo: this.core.passedTo }
   }
@@ -434,6 +439,7 @@ export class Member implements LoopListener, MemberFacts {
     this.requestTable.expire(now)
     this.backups.tick(now)
     this.watches.tick(now)
+    if (this.lawKeeper.state === 'good') this.storeLog?.tick()
     this.options.door.disconnectSlowest()
   }
 

@@ -40,6 +40,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...facts
     applied,
     law: member === null ? null : member.lawKeeper.status,
     ...(member === null ? {} : { level: member.lawKeeper.level }),
+    ...(member?.store ? { store: member.store.use } : {}),
     lag: Math.max(0, (core?.knownTo ?? 0) - applied),
     rss: environment.residentBytes(),
     pid: environment.pid,

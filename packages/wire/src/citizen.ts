@@ -151,6 +151,9 @@ export type LawState = (typeof LAW_STATES)[number]
  */
 export const SNAPSHOT_STATES = ['new', 'agreed', 'disputed'] as const
 
+/** From this `usedPercent` on, the store counts as nearly full: priests and commands warn. */
+export const STORE_WARN_PERCENT = 80
+
 /** What a priest tells of itself: one line of `parliament status`. */
 export const statusSchema = object({
   name: nameSchema,
@@ -181,6 +184,16 @@ export const statusSchema = object({
   snapshot: object({ decree: numberSchema, bytes: numberSchema, state: z.enum(SNAPSHOT_STATES) })
     .nullable()
     .optional(),
+  /**
+   * How full the built-in key-value store is. `limitBytes` is null where no memory limit is set; `usedPercent` is then
+   * of the limits for keys and characters. A priest with a law of another kind, or of an older release, names none.
+   */
+  store: object({
+    keys: numberSchema,
+    usedBytes: numberSchema,
+    limitBytes: numberSchema.nullable(),
+    usedPercent: numberSchema,
+  }).optional(),
   ledgerBytes: numberSchema,
   rss: numberSchema,
   pid: z.number().int(),

@@ -174,6 +174,7 @@ const status = fc.record({
   lag: number,
   keptFrom: number,
   snapshot: fc.option(fc.record({ decree: number, bytes: number, state: fc.constantFrom(...SNAPSHOT_STATES) })),
+  store: fc.record({ keys: number, usedBytes: number, limitBytes: fc.option(number), usedPercent: number }),
   ledgerBytes: number,
   rss: number,
   pid: number,

@@ -177,9 +177,13 @@ export class KeyValueLaw implements Law {
     return null
   }
 
+  private get keysAllowed(): number {
+    return this.keysMax ?? (this.bytesMax === null ? KEYS_MAX : Number.POSITIVE_INFINITY)
+  }
+
   /** @param keys how many there would be */
   private refusalForKeys(keys: number): Reason | null {
-    const keysMax = this.keysMax ?? (this.bytesMax === null ? KEYS_MAX : Number.POSITIVE_INFINITY)
+    const keysMax = this.keysAllowed
     return keys > keysMax ? `there are ${keysMax} keys already: delete one before you put a new one` : null
   }
 
@@ -449,6 +453,18 @@ export class KeyValueLaw implements Law {
     return entry === undefined ? NO_ENTRY : { value: entry.value, version: entry.version }
   }
 
+  /** How full the store is. `usedPercent` is of the limit that is nearest, which may also be that of the keys. */
+  get use(): { keys: number; usedBytes: number; limitBytes: number | null; usedPercent: number } {
+    const { bytesMax, entries, leases } = this
+    const usedBytes = this.bytes + leases.bytes
+    const ofSize =
+      bytesMax === null
+        ? Math.max(percentOf(this.units, this.unitsMax), percentOf(leases.bytes, MEMORY_MAX_DEFAULT))
+        : percentOf(usedBytes, bytesMax)
+    const usedPercent = Math.max(ofSize, percentOf(entries.size, this.keysAllowed))
+    return { keys: entries.size, usedBytes, limitBytes: bytesMax, usedPercent }
+  }
+
   /**
    * All copies that were taken after this was lower by n keep at most n bytes of entries that are not here any more.
    */
@@ -549,6 +565,8 @@ export class KeyValueLaw implements Law {
     this.bytesMax = bytesMax
   }
 }
+
+const percentOf = (used: number, max: number): number => (max > 0 ? Math.floor((100 * used) / max) : 100)
 
 const memoryExceeded = (bytesMax: number): Reason =>
   `keys and values may take ${bytesMax} bytes of memory, and this would exceed it: delete some, or set a higher limit`

@@ -5,12 +5,14 @@ import { command } from '../command.js'
 import { EXIT, print, printText, wantsColours } from '../output/print.js'
 import {
   disputeText,
+  fullStoreText,
   levelOf,
   redrawn,
   releaseText,
   roleText,
   snapshotOf,
   statusTable,
+  storeOf,
 } from '../output/status-table.js'
 import { countdown, secretFile, secretFrom } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
@@ -69,7 +71,7 @@ export const status = command({
       if (refusals[0] !== undefined && lines.every(({ pid }) => pid === null)) throw refusals[0]
       if (lines.length === 0) throw noPriestFound()
       if (addresses.guessed && isFirst && !redraws) sayGuessed()
-      const notes = [releaseText(lines), disputeText(lines)].filter((note) => note !== null)
+      const notes = [releaseText(lines), disputeText(lines), fullStoreText(lines)].filter((note) => note !== null)
       if (asTable) {
         // Some terminals do not know their size, and report 0 columns.
         const table = statusTable(lines, wantsColours(process.stdout), process.stdout.columns || undefined)
@@ -97,6 +99,6 @@ function lineText(line: StatusLine, all: readonly StatusLine[]): string {
   return (
     `${name} ${line.url}  ${line.present ? 'present' : 'absent'}  ${roleText(line, all)}  president ${line.president ?? '-'}  ` +
     `ballot ${ballot}  passed ${line.passed}  applied ${line.applied}${lawText(line)}  lag ${line.lag}  level ${levelOf(line)}  ` +
-    `kept from ${line.keptFrom ?? 1}  snapshot ${snapshotOf(line)}  ledger ${megabytes(line.ledgerBytes)}  memory ${megabytes(line.rss)}  pid ${line.pid}`
+    `kept from ${line.keptFrom ?? 1}  snapshot ${snapshotOf(line)}  ledger ${megabytes(line.ledgerBytes)}  memory ${megabytes(line.rss)}  pid ${line.pid}  store ${storeOf(line)}`
   )
 }

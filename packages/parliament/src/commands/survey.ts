@@ -109,6 +109,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   lag: null,
   keptFrom: null,
   snapshot: null,
+  store: null,
   ledgerBytes: null,
   rss: null,
   pid: null,

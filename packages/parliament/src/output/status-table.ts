@@ -1,5 +1,6 @@
 import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
+import { STORE_WARN_PERCENT } from '@paxon/wire'
 import type { StatusLine } from '../commands/survey.js'
 
 const HEADS = [
@@ -15,6 +16,7 @@ const HEADS = [
   'level',
   'kept from',
   'snapshot',
+  'store',
   'ledger',
   'memory',
   'pid',
@@ -27,6 +29,7 @@ const RIGHT_ALIGNED: ReadonlySet<string> = new Set([
   'level',
   'kept from',
   'snapshot',
+  'store',
   'ledger',
   'memory',
   'pid',
@@ -37,6 +40,7 @@ const OPTIONAL = [
   'president',
   'passed',
   'lag',
+  'store',
   'applied',
   'url',
   'ballot',
@@ -120,6 +124,17 @@ export function releaseText(lines: readonly StatusLine[]): string | null {
 /** The last decree of its newest snapshot. */
 export const snapshotOf = ({ snapshot }: StatusLine): string => (snapshot ? `${snapshot.decree}` : '-')
 
+/** How full its key-value store is. */
+export const storeOf = ({ store }: StatusLine): string => (store ? `${store.usedPercent}%` : '-')
+
+/** Says that the store is nearly full, as the priest knows it that has got furthest; null while it has room. */
+export function fullStoreText(lines: readonly StatusLine[]): string | null {
+  const store = lines.filter((line) => line.store).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))[0]?.store
+  if (!store || store.usedPercent < STORE_WARN_PERCENT) return null
+  const bytes = store.limitBytes === null ? '' : ` (${megabytes(store.usedBytes)} of ${megabytes(store.limitBytes)})`
+  return `The store is ${store.usedPercent}% full${bytes}. At 100% writes and locks are refused: delete keys, or raise the limit with "parliament decree limit".`
+}
+
 /** Says whose state is not that of a majority, and what follows from it; null where all are. */
 export function disputeText(lines: readonly StatusLine[]): string | null {
   const names = lines.filter(({ snapshot }) => snapshot?.state === 'disputed').map(({ name }) => name)
@@ -144,6 +159,7 @@ function cellsOf(line: StatusLine, all: readonly StatusLine[]): string[] {
     `${levelOf(line)}`,
     `${line.keptFrom ?? 1}`,
     snapshotOf(line),
+    storeOf(line),
     megabytes(line.ledgerBytes),
     megabytes(line.rss),
     `${line.pid}`,

@@ -127,6 +127,7 @@ describe('an island of three real processes', () => {
         lag: expect.any(Number),
         keptFrom: 1,
         snapshot: null,
+        store: { keys: expect.any(Number), usedBytes: expect.any(Number), limitBytes: 128 * 2 ** 20, usedPercent: 0 },
         ledgerBytes: expect.any(Number),
         rss: expect.any(Number),
         pid,

@@ -1,3 +1,4 @@
+import type { KeyValueLaw } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import {
   type Ballot,
@@ -10,6 +11,7 @@ import {
   TIMING,
   whyText,
 } from '@paxon/synod'
+import { STORE_WARN_PERCENT } from '@paxon/wire'
 import { TICK_MS } from '../loop.js'
 import type { Log } from './log.js'
 
@@ -112,5 +114,37 @@ export class StallLog {
 
   private warn(what: 'loop' | 'disk', ms: number, text: string): void {
     this.log.warn({ event: 'stalled', what, ms: Math.round(ms) }, `stalled: ${text} ${Math.round(ms)} ms`)
+  }
+}
+
+/** The store is logged as nearly full when it reaches each of these percentages. */
+const STORE_STEPS = [STORE_WARN_PERCENT, 90, 99]
+/** A step counts as left only so far below it, so that a store that hovers there does not fill the log. */
+const STORE_STEP_SLACK = 5
+
+/** Logs that the key-value store fills up, and that it has room again. */
+export class StoreLog {
+  private readonly log: Log
+  private readonly store: Pick<KeyValueLaw, 'use'>
+  /** How many of the steps were reached. */
+  private reached = 0
+
+  constructor(log: Log, store: Pick<KeyValueLaw, 'use'>) {
+    this.log = log
+    this.store = store
+  }
+
+  tick(): void {
+    const { use } = this.store
+    const stepsAt = (percent: number) => STORE_STEPS.filter((step) => step <= percent).length
+    const before = this.reached
+    this.reached = Math.max(stepsAt(use.usedPercent), Math.min(before, stepsAt(use.usedPercent + STORE_STEP_SLACK)))
+    if (this.reached > before)
+      this.log.warn(
+        { event: 'store nearly full', ...use },
+        `the store is ${use.usedPercent}% full, and refuses writes and locks that do not fit: delete keys, or raise the limit with "parliament decree limit"`,
+      )
+    else if (this.reached === 0 && before > 0)
+      this.log.info({ event: 'store has room', ...use }, `the store has room again: it is ${use.usedPercent}% full`)
   }
 }
