@@ -109,7 +109,7 @@ export class Founder {
     if (theirs === null || theirs.parliament === parliament) return null
     if (hello.founding !== null)
       return `${hello.name} belongs to parliament ${theirs.parliament}, and this is ${parliament}`
-    return `${hello.name} has voted for another founding than ${parliament}: unless that one passed, empty its folder`
+    return `${hello.name} has voted for another founding than ${parliament}: to join this one, give it another folder`
   }
 
   /**
@@ -337,7 +337,8 @@ function objectionToFounding(
   if (!hello.empty && hello.voted === null)
     return (
       `${hello.name}'s folder is not empty and holds no parliament that can be read, so nothing was founded: ` +
-      `put its ledger back, or give ${hello.name} an empty folder`
+      `keep that folder, since "parliament refound" may read what is left in it; to found a parliament without data, ` +
+      `start ${hello.name} with another folder`
     )
   return hello.voted === null ? null : objectionToVote(hello.name, hello.voted, connected, names)
 }
@@ -357,7 +358,8 @@ function objectionToVote(
   if (!sameNames || connected.some((priest) => !voted.roll.some((seat) => sameIdentity(seat, priest))))
     return (
       `${by} has voted for parliament ${voted.parliament} of ${rollText(voted)}, which is another roll than the one to be ` +
-      `founded here: start exactly those priests, or give all of them empty folders`
+      `founded here: start and name exactly those priests, whose folders may hold its data; to found a parliament ` +
+      `without data, start the named priests with other folders`
     )
   const other = connected.find((priest) => !sameLaw(priest.law, voted.law))
   if (other !== undefined)
@@ -377,7 +379,7 @@ function objectionToJoining(by: Name, founding: Founding, names: readonly Name[]
   if (without.length === 0) return null
   return (
     `${by} belongs to parliament ${founding.parliament} of ${founding.roll.map((seat) => seat.name).join(', ')}, which ` +
-    `has no seat for ${without.join(', ')}: name only priests of that parliament, or give ${by} an empty folder`
+    `has no seat for ${without.join(', ')}: name only priests of that parliament, and leave their folders as they are`
   )
 }
 

@@ -11,6 +11,10 @@ import { FoundingWorld, foundingOf, hears, transcriptOf } from '../support/found
 
 const [alpha, beta, gamma] = [nameOf('alpha'), nameOf('beta'), nameOf('gamma')]
 
+/** Names this cause, and does not advise to empty a folder: god cannot know whether it holds the only copy of a state. */
+const harmlessAdviceAfter = (cause: string) =>
+  expect.stringMatching(new RegExp(`^${cause.replace(/[()]/g, '\\$&')}: (?!.*(empty (its )?folder|delete|remove)).`))
+
 test('Founding, from the first hello to the last success', () => {
   const world = new FoundingWorld(['alpha', 'beta'])
   const transcript = transcriptOf(world, () => {
@@ -166,9 +170,10 @@ test('A god that finds a vote for another roll stops, and names the priest and t
   world.startGod('one', ['alpha'])
   expect(world.god('one').status).toEqual({
     state: 'stopped',
-    why:
+    why: harmlessAdviceAfter(
       `alpha has voted for parliament ${'two'.padStart(32, '0')} of alpha (birth 0000000000000001), beta (birth 0000000000000002), ` +
-      'which is another roll than the one to be founded here: start exactly those priests, or give all of them empty folders',
+        'which is another roll than the one to be founded here',
+    ),
   })
 })
 
@@ -226,9 +231,9 @@ test('A god stops at a priest whose parliament has no seat for some of the named
   world.startGod('h', ['alpha', 'beta'])
   expect(world.god('h').status).toEqual({
     state: 'stopped',
-    why:
-      `alpha belongs to parliament ${'g'.padStart(32, '0')} of alpha, which has no seat for beta: ` +
-      'name only priests of that parliament, or give alpha an empty folder',
+    why: harmlessAdviceAfter(
+      `alpha belongs to parliament ${'g'.padStart(32, '0')} of alpha, which has no seat for beta`,
+    ),
   })
 })
 
@@ -238,9 +243,9 @@ test('A god stops at a priest whose folder is not empty and holds no parliament'
   world.startGod('g', ['alpha', 'beta'])
   expect(world.god('g').status).toEqual({
     state: 'stopped',
-    why:
-      "beta's folder is not empty and holds no parliament that can be read, so nothing was founded: " +
-      'put its ledger back, or give beta an empty folder',
+    why: harmlessAdviceAfter(
+      "beta's folder is not empty and holds no parliament that can be read, so nothing was founded",
+    ),
   })
 })
 
@@ -307,8 +312,8 @@ test('A god that has founded a parliament turns away priests of other parliament
   world.settle()
   const sentence = `beta belongs to parliament ${other.parliament}, and this is ${'g'.padStart(32, '0')}`
   expect(world.god('g').strangerReason({ ...hello, founding: other, voted: other })).toBe(sentence)
-  expect(world.god('g').strangerReason({ ...hello, founding: null, voted: other })).toBe(
-    `beta has voted for another founding than ${'g'.padStart(32, '0')}: unless that one passed, empty its folder`,
+  expect(world.god('g').strangerReason({ ...hello, founding: null, voted: other })).toEqual(
+    harmlessAdviceAfter(`beta has voted for another founding than ${'g'.padStart(32, '0')}`),
   )
   expect(world.god('g').strangerReason({ ...hello, founding: null, voted: null })).toBeNull()
 })
