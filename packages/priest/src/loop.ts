@@ -64,8 +64,8 @@ export interface LoopOptions {
   readonly chance: () => number
   readonly endOfTurn: (call: () => void) => void
   readonly listener: LoopListener
-  /** Sees the effects of each step before they are carried out. */
-  readonly onEffects?: (effects: Effects) => void
+  /** Sees the effects of each step before they are carried out, with the event and the time of the step. */
+  readonly onEffects?: (effects: Effects, event: Event, now: number) => void
   /** Null or left out: messages are not recorded. */
   readonly messagebook?: Messagebook | null
   /** An invariant does not hold, or the law threw: the priest must stop. */
@@ -212,12 +212,15 @@ export class PriestLoop {
   /** One step of the core, within the turn that is about to end. */
   step(event: Event): void {
     if (this.isStopped) return
-    const { core, clock, me, messagebook } = this.options
+    const { core, clock, me, messagebook, onEffects } = this.options
     if (event.type === 'PeerLost') this.forgetPagesOf(event.name)
     if (event.type === 'PeerMet') this.forgetPagesOf(event.peer.name)
     if (messagebook && event.type === 'Received' && event.from.name !== me.name)
       messagebook.received(event.from, event.message)
-    this.carryOut(core.step(event, clock.now()))
+    const now = clock.now()
+    const effects = core.step(event, now)
+    onEffects?.(effects, event, now)
+    this.carryOut(effects)
     if (event.type === 'Synced') this.releaseSynced()
   }
 
@@ -272,8 +275,7 @@ export class PriestLoop {
   }
 
   private carryOut(effects: Effects): void {
-    const { core, ledger, listener, me, onEffects, messagebook } = this.options
-    onEffects?.(effects)
+    const { core, ledger, listener, me, messagebook } = this.options
     messagebook?.stepped(effects)
     if (effects.writes.length > 0) {
       this.position = ledger.append(effects.writes)

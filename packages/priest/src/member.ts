@@ -8,12 +8,11 @@ import {
   SNAPSHOTS_LEVEL,
 } from '@paxon/law'
 import { DISK_RESERVE_BYTES, type Ledger } from '@paxon/ledger'
-import type { Clock } from '@paxon/messenger'
+import type { Clock, Messenger } from '@paxon/messenger'
 import {
   type Bounds,
   type Decree,
   type DurableState,
-  type Effects,
   type Founding,
   heldToOf,
   type Identity,
@@ -26,6 +25,7 @@ import {
   type Timing,
 } from '@paxon/synod'
 import type { LawState, PeerFrame } from '@paxon/wire'
+import { Attendance } from './attendance.js'
 import type { Environment } from './environment.js'
 import { encodeReadmission, rollChangeOf } from './law/apply-queue.js'
 import { DIGESTS, decodeDigests, encodeDigests } from './law/digests.js'
@@ -58,7 +58,7 @@ export interface MemberOptions {
   readonly batch: number
   readonly ledger: Ledger
   readonly law: Law
-  readonly messenger: PeerSender & Carrier & { isConnected(name: Name): boolean }
+  readonly messenger: PeerSender & Carrier & Pick<Messenger, 'isConnected' | 'whyUnconnected'>
   readonly door: CitizensDoor
   readonly environment: Environment
   /** Marks the requests that this member forwards. */
@@ -105,6 +105,7 @@ export class Member implements LoopListener, MemberFacts {
   readonly requestTable: RequestTable
   readonly lawKeeper: LawKeeper
   readonly backups: BackupSender
+  readonly attendance: Attendance
   /** The law if it is the key-value store, or extends it; null for any other. */
   readonly store: KeyValueLaw | null
   private readonly leaseKeeper: LeaseKeeper
@@ -252,6 +253,8 @@ export class Member implements LoopListener, MemberFacts {
         priests: this.core.roll.map(({ name }) => name),
       }),
     })
+    this.attendance = new Attendance({ core: this.core, messenger, electionMs: timing.electionMs }, clock.now())
+    const debugLog = options.log.isLevelEnabled?.('debug') === true ? new DecreeDebugLog(options.log) : null
     this.loop = new PriestLoop({
       me,
       core: this.core,
@@ -263,7 +266,10 @@ export class Member implements LoopListener, MemberFacts {
       endOfTurn: (call) => (options.door.isShared || this.loop.isLawBehind ? endOfTurn(call) : endOfCall(call)),
       listener: this,
       messagebook: this.messagebook,
-      ...decreeLogging(options.log),
+      onEffects: (effects, event, now) => {
+        this.attendance.stepped(effects, event, now)
+        debugLog?.add(effects)
+      },
       onBroken: options.onBroken,
     })
     this.requestTable.connect(this.loop)
@@ -303,6 +309,7 @@ export class Member implements LoopListener, MemberFacts {
 
   /** A frame from a peer: messages of the protocol, and parts for the law and the request table. @throws BadFrame */
   received(from: Identity, frame: PeerFrame): void {
+    this.attendance.heard(from, frame.messages)
     for (const message of frame.messages) this.receivedMessage(from, message)
     for (const part of frame.forwarded) {
       if (part[0] === DIGESTS) this.lawKeeper.receiveDigests(from.birth, decodeDigests(part))
@@ -451,12 +458,6 @@ export class Member implements LoopListener, MemberFacts {
     this.remembered = { at: now, passedTo }
     this.loop.write([{ type: 'PeerLedgers', peers: this.options.knownBatches.peerLedgers }])
   }
-}
-
-const decreeLogging = (log: Log) => {
-  if (log.isLevelEnabled?.('debug') !== true) return {}
-  const decrees = new DecreeDebugLog(log)
-  return { onEffects: (effects: Effects) => decrees.add(effects) }
 }
 
 /** How often the free space of the disk is read, ms. */

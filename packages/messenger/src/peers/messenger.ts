@@ -1,7 +1,7 @@
 import type { Identity, Message, Name } from '@paxon/synod'
 import { CLOSE, commonVersion, type PeerFrame, type PeerHello } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
-import type { CloseReason, Door, Network } from '../network.js'
+import type { CloseReason, DialFailure, Door, Network } from '../network.js'
 import type { Fault } from './faults.js'
 import { IncomingPeers } from './incoming.js'
 import { type MessengerLimits, messengerLimits } from './limits.js'
@@ -128,6 +128,11 @@ export class Messenger {
   /** Whether something can be sent to the peer. */
   isConnected(name: Name): boolean {
     return this.queue(name) !== null
+  }
+
+  /** Why the last attempt to connect to the peer came to nothing; null if none has since it was connected. */
+  whyUnconnected(name: Name): DialFailure | null {
+    return this.outgoing.get(name)?.failure ?? null
   }
 
   /** Whether the peer has sent its hello over a connection that is open, whoever dialled. */

@@ -39,6 +39,13 @@ type State =
   /** This side has ended the connection, and its `onClose` has not been called yet. */
   | { readonly kind: 'ending'; readonly connection: Connection; readonly lastedMs: number }
 
+/** The faults that mean more than a bad connection. */
+const FAILURES = new Map<number, DialFailure['kind']>([
+  [CLOSE.UNPROVED, 'unproved'],
+  [CLOSE.VERSION, 'rejected'],
+  [CLOSE.WRONG_PARLIAMENT, 'rejected'],
+])
+
 /** The connection that this priest dials to one peer, again and again. All that it sends to the peer goes this way. */
 export class OutgoingPeer {
   private readonly options: OutgoingPeerOptions
@@ -50,6 +57,8 @@ export class OutgoingPeer {
    * The priest was told that the secrets differ. The peer is still dialled, but the priest is not told of each attempt.
    */
   private isUnprovedKnown = false
+  /** Why the last attempt to connect came to nothing; null if it succeeded. */
+  failure: DialFailure | null = null
 
   /** Dials at once. */
   constructor(options: OutgoingPeerOptions) {
@@ -141,11 +150,13 @@ export class OutgoingPeer {
       })
     this.told = 'met'
     this.isUnprovedKnown = false
+    this.failure = null
     onMet(hello)
   }
 
   private dialFailed({ kind, message }: DialFailure): void {
     if (kind === 'unproved') this.fault(this.url, 'them', { code: CLOSE.UNPROVED, reason: message })
+    this.failure = { kind, message }
     this.lost(kind === 'refused')
   }
 
@@ -199,6 +210,7 @@ export class OutgoingPeer {
   }
 
   private fault(remote: string, by: Fault['by'], reason: CloseReason): void {
+    if (this.queue === null) this.failure = { kind: FAILURES.get(reason.code) ?? 'unreachable', message: reason.reason }
     if (reason.code === CLOSE.UNPROVED) {
       if (this.isUnprovedKnown) return
       this.isUnprovedKnown = true
