@@ -149,6 +149,7 @@ function checkedItem(
     if (foreign !== undefined && !(kind in checked) && Object.keys(kinds).some((each) => each in checked))
       throw badRequest(`${place} has "${foreign}", which only goes with "${kind}".`)
   }
+  if ('put' in checked && !('value' in checked)) throw badRequest(`${place} has "put", but no "value": add one.`)
   return checked
 }
 

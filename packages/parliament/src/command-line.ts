@@ -5,7 +5,8 @@ import { Parser } from 'yargs/helpers'
 import { type Command, mostArguments, runCommand, splitProgram } from './command.js'
 import { COMMANDS, commandName, type Entry, nameOfOther } from './commands.js'
 import { EXIT, printText } from './output/print.js'
-import type { Setting } from './settings/settings.js'
+import { yesOrNo } from './settings/readers.js'
+import { readOrRefuse, type Setting } from './settings/settings.js'
 
 // Reads command lines with yargs, and prints help and completions. It works in two steps: the first words name the
 // command, whose module is then loaded and tells yargs which flags there are.
@@ -166,16 +167,18 @@ const optionOf = ({ kind, describe, env, defaultText }: Setting<unknown>) => ({
 
 /**
  * Writes `--json` as `--json=true`. yargs takes an argument `true` or `false` behind a switch for the value of the
- * switch, and has no setting against it that would still allow `--json=false`.
+ * switch, and has no setting against it that would still allow `--json=false`. It also takes every other value than
+ * `true` for false, so `--json=yes` is read here.
  */
 function withClosedSwitches({ argv, command }: Target): string[] {
   const { settings = {}, aliases = {} } = command ?? {}
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length
-  const isSwitch = (word: string) => {
-    const name = word.replace(/^--?/, '')
-    return word.startsWith('-') && (name === 'json' || settings[aliases[name] ?? name]?.kind === 'switch')
-  }
-  return argv.map((word, index) => (index < end && isSwitch(word) ? `${word}=true` : word))
+  return argv.map((word, index) => {
+    const [, flag, name = '', text = 'true'] = /^(--?([^=]+))(?:=(.*))?$/s.exec(word) ?? []
+    const isSwitch = name === 'json' || settings[aliases[name] ?? name]?.kind === 'switch'
+    if (index >= end || flag === undefined || !isSwitch) return word
+    return `${flag}=${readOrRefuse({ read: () => yesOrNo(text) }, flag, [text])}`
+  })
 }
 
 /** yargs would read `-at` as the flags `-a` and `-t`, where a value was meant, or `--at`. */

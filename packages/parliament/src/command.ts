@@ -1,5 +1,6 @@
 import { ParliamentError } from '@paxon/wire'
-import { type Resolved, readConfig, resolveSettings, type Settings } from './settings/settings.js'
+import { type Resolved, resolveSettings, type Settings } from './settings/settings.js'
+import { variableWarnings } from './settings/variables.js'
 
 /** What `run` of a command gets. */
 export interface Call<S extends Settings> extends Resolved<S> {
@@ -57,7 +58,11 @@ export async function runCommand(
 ): Promise<number> {
   const [file, second] = [flags.config ?? []].flat()
   if (second !== undefined) throw new ParliamentError('USAGE', `--config ${file} and ${second}: give it once`)
-  const config = file === undefined ? null : readConfig(String(file))
+  for (const warning of await variableWarnings(process.env, command.settings))
+    process.stderr.write(`parliament: warning: ${warning}\n`)
+  // The reader of JSON is loaded only where there is a file, so that other calls start sooner.
+  const reader = file === undefined ? null : await import('./settings/config-file.js')
+  const config = (await reader?.readConfig(String(file), command.settings)) ?? null
   const resolved = resolveSettings(command.settings, { flags, env: process.env, config })
   const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
     const arg = args[index]

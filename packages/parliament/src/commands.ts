@@ -1,4 +1,5 @@
 import type { Command } from './command.js'
+import type { Settings } from './settings/settings.js'
 
 export { editDistance, nearestName } from '@paxon/wire'
 
@@ -147,6 +148,25 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/completion.js')).completion,
   },
 ]
+
+/**
+ * Looks for names in the settings of all commands. It loads only as many commands as that takes, and usually none.
+ * @param own the settings of the command that runs
+ * @param namesOf the names that settings declare, such as their variables
+ * @returns the names that no command declares; if there are any, `known` has all that are declared
+ */
+export async function undeclared(
+  names: readonly string[],
+  own: Settings,
+  namesOf: (settings: Settings) => readonly string[],
+): Promise<{ readonly unknown: readonly string[]; readonly known: readonly string[] }> {
+  const known = new Set(namesOf(own))
+  for (const { load } of COMMANDS) {
+    if (names.every((name) => known.has(name))) break
+    for (const { settings } of [await load()].flat()) for (const name of namesOf(settings)) known.add(name)
+  }
+  return { unknown: names.filter((name) => !known.has(name)), known: [...known] }
+}
 
 /** What other stores and tools call these commands. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {

@@ -12,11 +12,12 @@ import {
   names,
   oneOf,
   path,
+  size,
   url,
   urls,
   wholeNumber,
 } from '../src/settings/readers.js'
-import { flag, list, readConfig, readPlainly, resolveSettings, type Sources, value } from '../src/settings/settings.js'
+import { flag, list, readPlainly, resolveSettings, type Sources, value } from '../src/settings/settings.js'
 
 const settings = {
   listen: value('where', (text) => text.toUpperCase(), { env: 'PARLIAMENT_LISTEN', default: 'NOWHERE' }),
@@ -58,34 +59,15 @@ test('a list may be given several times, splits at commas, and is an array in th
 test('a switch stands alone, and is true or false in the config file', () => {
   expect(resolveSettings(settings, { ...nothing, flags: { insecure: true } }).values.insecure).toBe(true)
   expect(resolveSettings(settings, { ...nothing, config: config({ insecure: true }) }).values.insecure).toBe(true)
-  expect(message({ config: config({ insecure: 'yes' }) })).toMatch(/^insecure in c\.json is "yes".*true or false/)
+  const of = (insecure: unknown) =>
+    resolveSettings(settings, { ...nothing, config: config({ insecure }) }).values.insecure
+  expect(['yes', 'ON', 1, 'no', 'Off', '0'].map(of)).toEqual([true, true, true, false, false, false])
+  expect(message({ config: config({ insecure: 'maybe' }) })).toMatch(/^insecure in c\.json is "maybe".*true or false/)
 })
 
 test('a message about a wrong value names the place of the value', () => {
   expect(message({ flags: { listen: ['a', 'b'] } })).toMatch(/^--listen is "a,b".*once/)
   expect(message({ env: { PARLIAMENT_GOD: ' ,\r' } })).toMatch(/^PARLIAMENT_GOD is " ,\\r": .*empty/)
-  expect(message({ config: config({ lisen: 'a' }) })).toMatch(/^"lisen" in c\.json .*listen, god, insecure$/)
-})
-
-test('a config file that is missing, or is not a JSON object, is refused', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'config-'))
-  const path = join(folder, 'c.json')
-  expect(() => readConfig(path)).toThrow(`${path} cannot be read`)
-  for (const [text, why] of [
-    ['{', 'JSON'],
-    ['[]', 'JSON object'],
-  ] as const) {
-    writeFileSync(path, text)
-    expect(() => readConfig(path)).toThrow(new RegExp(`${path} .*${why}`))
-  }
-  const text = '{"listen":"a"}'
-  for (const saved of [text, `\uFEFF${text}\r\n`, Buffer.from(`\uFEFF${text}\r\n`, 'utf16le')]) {
-    writeFileSync(path, saved)
-    expect(readConfig(` "${path}"`)).toEqual({ path, json: { listen: 'a' } })
-  }
-  writeFileSync(path, '{\n  "listen": "a",\n}\n')
-  expect(() => readConfig(path)).toThrow(/is not JSON.*line 3/)
-  rmSync(folder, { recursive: true })
 })
 
 test('in a config file a path is a text', () => {
@@ -154,8 +136,14 @@ test('flags are read without yargs if they are right, and are left to yargs if n
 
 test('durations', () => {
   expect(['500ms', '10s', '1m', '3600s'].map(duration)).toEqual([500, 10_000, 60_000, 3_600_000])
-  for (const text of ['', '10', '0s', '1.5s', '-1s', '61m', '10 s', '1h', '99999999999ms'])
+  expect(['1h', '10 s', '1H'].map(duration)).toEqual([3_600_000, 10_000, 3_600_000])
+  for (const text of ['', '10', '0s', '1.5s', '-1s', '61m', '2h', '1h30m', '99999999999ms'])
     expect(() => duration(text)).toThrow(RangeError)
+})
+
+test('sizes', () => {
+  expect(['2GiB', '2 GiB', '2\u00A0gib', '500 MB'].map(size(0))).toEqual([2 ** 31, 2 ** 31, 2 ** 31, 500_000_000])
+  for (const text of ['', '2', '2 G', '2 0MiB']) expect(() => size(0)(text)).toThrow(RangeError)
 })
 
 test('addresses to listen on, and who can reach them', () => {
@@ -253,7 +241,6 @@ describe('priest --print-config', () => {
       PARLIAMENT_LISTEN: '127.0.0.1:2',
       PARLIAMENT_ADVERTISE_CITIZENS: 'ws://alpha:2',
       PARLIAMENT_NAME: 'alpha',
-      PARLIAMENT_NOSUCH: 'x',
     }
     expect(await printConfig(['--listen', '[::1]:3', '--config', 'c.json'], variables)).toBe(`\
 name = alpha  (PARLIAMENT_NAME)
@@ -280,6 +267,8 @@ log-file = -  (default)
     [['--messagebook', 'digest'], {}, 'digest  (--messagebook)'],
     [[], { PARLIAMENT_MESSAGEBOOK: 'digest' }, 'digest  (PARLIAMENT_MESSAGEBOOK)'],
     [[], { PARLIAMENT_MESSAGEBOOK: '1' }, 'whole  (PARLIAMENT_MESSAGEBOOK)'],
+    [[], { PARLIAMENT_MESSAGEBOOK: 'yes' }, 'whole  (PARLIAMENT_MESSAGEBOOK)'],
+    [[], { PARLIAMENT_MESSAGEBOOK: 'no' }, '-  (PARLIAMENT_MESSAGEBOOK)'],
   ])('with %j and %j the priest keeps a messagebook: %s', async (args, variables, shown) => {
     expect(await printConfig(['--name', 'alpha', ...args], variables)).toContain(`messagebook = ${shown}\n`)
   })
@@ -308,6 +297,7 @@ log-file = -  (default)
       PARLIAMENT_ADVERTISE: 'ws://alpha:4701',
       PARLIAMENT_ADVERTISE_CITIZENS: 'ws://alpha:4701',
       PARLIAMENT_MESSAGEBOOK: 'digest',
+      PARLIAMENT_ALLOW_ORIGIN: 'https://app.example',
       PARLIAMENT_LOG_LEVEL: 'warn',
     }
     const expected = await printConfig([], clean)

@@ -19,16 +19,24 @@ export const asciiInto = (text: string, to: Uint8Array): boolean => encoder.enco
 /** @throws TypeError when the bytes are not UTF-8 */
 export const textOf = (bytes: Uint8Array): string => decoder.decode(bytes)
 
+/** UTF-16 where the bytes begin with its byte order mark, else UTF-8. */
+export function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+  const mark = (bytes[0] ?? 0) * 256 + (bytes[1] ?? 0)
+  return mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : 'utf-8'
+}
+
 /** Decodes UTF-8, or UTF-16 that begins with its byte order mark. The mark is left out. Null for other bytes. */
 export function decoded(bytes: Uint8Array): string | null {
-  const mark = (bytes[0] ?? 0) * 256 + (bytes[1] ?? 0)
-  const encoding = mark === 0xfffe ? 'utf-16le' : mark === 0xfeff ? 'utf-16be' : 'utf-8'
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
+    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes)
   } catch {
     return null
   }
 }
+
+/** The same for any bytes: U+FFFD stands for the wrong ones. */
+export const decodedLoosely = (bytes: Uint8Array): string =>
+  new TextDecoder(encodingOf(bytes), { fatal: false }).decode(bytes)
 
 /**
  * Copies parts into `target`, one behind the other. Parts that lie side by side in one buffer are not copied

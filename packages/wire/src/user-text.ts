@@ -1,4 +1,4 @@
-import { decoded } from './bytes.js'
+import { decoded, decodedLoosely } from './bytes.js'
 import { showInvisible } from './errors.js'
 
 /**
@@ -41,10 +41,22 @@ export const listOf = (text: string): readonly string[] =>
  * @throws RangeError which ends a sentence that begins with the name of the file
  */
 export function fileText(bytes: Uint8Array): string {
-  const text = decoded(bytes)
-  // UTF-16 without its mark is valid UTF-8 with a zero in each character.
-  if (text !== null && !text.includes('\0')) return text
-  throw new RangeError('is not text: save it as UTF-8')
+  const valid = decoded(bytes)
+  const text = valid ?? decodedLoosely(bytes)
+  // UTF-16 without its mark is mostly valid UTF-8, with a zero in each character.
+  const zero = text.indexOf('\0')
+  if (valid !== null && zero < 0) return text
+  const cause =
+    zero < 0
+      ? `a character of another encoding in ${placeIn(text, text.indexOf('\uFFFD'))}`
+      : `a zero byte in ${placeIn(text, zero)}, as UTF-16 has`
+  throw new RangeError(`is not text: it has ${cause}, so save all of it as UTF-8`)
+}
+
+/** Where a character of a text is, as editors count: `line 3, column 7`. */
+export function placeIn(text: string, offset: number): string {
+  const lines = text.slice(0, offset).split(/\r\n?|\n/)
+  return `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}`
 }
 
 /** @throws RangeError as {@link fileText}, also where the text is not JSON: it says where */
@@ -55,7 +67,7 @@ export function fileJson(bytes: Uint8Array): unknown {
   } catch (error) {
     const { message } = error as Error
     const at = /position (\d+)$/.exec(message)?.[1]
-    const line = at === undefined ? '' : `, in line ${text.slice(0, Number(at)).split('\n').length}`
+    const line = at === undefined ? '' : `, in ${placeIn(text, Number(at))}`
     throw new RangeError(`is not JSON: ${showInvisible(message)}${line}`)
   }
 }

@@ -35,10 +35,10 @@ test.each([
 })
 
 test.each([
-  ['UTF-16 without a byte order mark', utf16('{"a":1}')],
-  ['the code page of Windows', Buffer.from('{"ü":1}', 'latin1')],
-])('a file in %s is refused', (_, bytes) => {
-  expect(() => fileJson(bytes)).toThrow(/^is not text: .*UTF-8/)
+  ['UTF-16 without a byte order mark', utf16('{"ü":1}'), 'line 1, column 2.*UTF-16'],
+  ['the code page of Windows', Buffer.from('{\r\n"ü":1}', 'latin1'), 'line 2, column 2'],
+])('a file in %s is refused, with the place', (_, bytes, place) => {
+  expect(() => fileJson(bytes)).toThrow(new RegExp(`^is not text: .*${place}.*UTF-8`))
 })
 
 test('a file that is not JSON is refused with the line of the mistake', () => {

@@ -1,4 +1,3 @@
-import yargs from 'yargs'
 import { command } from '../command.js'
 import { EXIT } from '../output/print.js'
 
@@ -11,6 +10,8 @@ export const completion = command({
     ['completion >> ~/.zshrc', 'the same, where SHELL is zsh'],
   ],
   run: async () => {
+    // Other commands load this module to see its settings, and do without yargs.
+    const { default: yargs } = await import('yargs')
     yargs([]).scriptName('parliament').showCompletionScript()
     return EXIT.DONE
   },

@@ -1,6 +1,6 @@
 import type { TransactRequest, TransactStep } from '@paxon/citizen'
 import { MEMORY_MAX_LEAST } from '@paxon/law'
-import { fileJson, ParliamentError } from '@paxon/wire'
+import { ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
 import { EXIT, print, printAnswer, shown } from '../output/print.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
@@ -148,7 +148,7 @@ const transact = command({
     [`decree transact <<< '{"then":[{"get":"x"},{"get":"y"}]}'`, 'several keys as of one decree'],
   ],
   run: async ({ values }) => {
-    const request = transactionFrom(await bytesOrStdin('the transaction', '-'))
+    const request = await transactionFrom(await bytesOrStdin('the transaction', '-'))
     const answer = await asCitizen(values, (citizen, signal) => citizen.transact(request, { signal }))
     const { decree, ok, results } = answer
     print(true, { decree, result: { ok, results } }, '')
@@ -157,12 +157,14 @@ const transact = command({
 })
 
 /** Only its form is read here; the client library checks the rest. @throws ParliamentError USAGE */
-function transactionFrom(bytes: Uint8Array): TransactRequest<readonly TransactStep[], readonly TransactStep[]> {
+async function transactionFrom(bytes: Uint8Array) {
+  // Loaded only here, since `put` and the other writes are to start soon.
+  const { inputJson } = await import('../settings/json-input.js')
   try {
-    return fileJson(bytes) as ReturnType<typeof transactionFrom>
+    return inputJson(bytes) as TransactRequest<readonly TransactStep[], readonly TransactStep[]>
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    throw new ParliamentError('USAGE', `the transaction on stdin ${error.message}: see decree transact --help`)
+    throw new ParliamentError('USAGE', `the transaction on stdin ${error.message} (see decree transact --help)`)
   }
 }
 

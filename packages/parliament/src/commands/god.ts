@@ -1,6 +1,6 @@
 import { chamberPages, God, ISLAND_PORT, type Pages } from '@paxon/god'
 import type { Name } from '@paxon/synod'
-import { ParliamentError } from '@paxon/wire'
+import { cleanText, ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { logLevel, openStderrLog } from '../output/logger.js'
 import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
@@ -31,13 +31,14 @@ const settings = {
   'chamber-token': value<string | null>(
     'whoever opens the page with #token=TOKEN may make priests absent; at least 16 letters and digits',
     tokenFrom,
-    { env: 'PARLIAMENT_CHAMBER_TOKEN', defaultText: 'nobody may', default: null },
+    { env: 'PARLIAMENT_CHAMBER_TOKEN', defaultText: 'nobody may', default: null, isSecret: true },
   ),
   ...listenerSettings,
   'log-level': logLevel,
 } satisfies Settings
 
-function tokenFrom(text: string): string {
+function tokenFrom(given: string): string {
+  const text = cleanText(given)
   if (!/^[A-Za-z0-9]{16,}$/.test(text))
     throw new RangeError('write at least 16 letters and digits, such as openssl rand -hex 16 prints')
   return text

@@ -1,8 +1,7 @@
-import { closeSync, openSync, readSync } from 'node:fs'
 import { isLoopback, secretWeakness } from '@paxon/messenger'
 import type { BookForm } from '@paxon/priest'
 import { cleanText, fileText, ParliamentError } from '@paxon/wire'
-import { duration, type HostPort, path, size, wholeNumber } from './readers.js'
+import { duration, fileBytes, type HostPort, path, size, switchWord, wholeNumber } from './readers.js'
 import { flag, list, type Setting, value } from './settings.js'
 
 // Flags that several commands share.
@@ -34,40 +33,22 @@ const SECRET_BYTES_MAX = 4_096
  */
 export function secretFrom(path: string | null): { readonly secret?: string } {
   if (path === null) return {}
-  const bytes = readSecretFile(path)
-  const wrong = (what: string) => new ParliamentError('USAGE', `the secret file ${path} ${what}`)
-  if (bytes.length > SECRET_BYTES_MAX)
-    throw wrong(`has more than ${SECRET_BYTES_MAX} bytes: check that it is the right file`)
-  let secret: string
-  try {
-    secret = fileText(bytes).trim()
-  } catch (error) {
-    throw wrong((error as RangeError).message)
-  }
+  const secret = secretFileText(path).trim()
   const weakness = secretWeakness(secret)
-  if (weakness !== null) throw wrong(`${weakness}: write a secret into it, such as openssl rand -hex 32 prints`)
-  return { secret }
+  if (weakness === null) return { secret }
+  const advice = 'write a secret into it, such as openssl rand -hex 32 prints'
+  throw new ParliamentError('USAGE', `the secret file ${path} ${weakness}: ${advice}`)
 }
 
-/** Reads one byte more than is allowed at most, so that a file without an end is refused too. */
-function readSecretFile(path: string): Uint8Array {
-  const bytes = new Uint8Array(SECRET_BYTES_MAX + 1)
-  let length = 0
+function secretFileText(path: string): string {
   try {
-    const fd = openSync(path, 'r')
-    try {
-      for (;;) {
-        const more = readSync(fd, bytes, length, bytes.length - length, null)
-        if (more === 0) return bytes.subarray(0, length)
-        length += more
-      }
-    } finally {
-      closeSync(fd)
-    }
+    return fileText(fileBytes(path, SECRET_BYTES_MAX))
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    const why = `the secret file ${path} cannot be read (${code}): name another with --secret-file, or make it readable`
-    throw new ParliamentError('USAGE', why, 'none', { cause: error })
+    const why =
+      error instanceof RangeError
+        ? error.message
+        : `cannot be read (${(error as NodeJS.ErrnoException).code}): name another with --secret-file, or make it readable`
+    throw new ParliamentError('USAGE', `the secret file ${path} ${why}`, 'none', { cause: error })
   }
 }
 
@@ -101,7 +82,8 @@ export const allowOrigin: Setting<readonly string[]> = list<readonly string[]>(
 )
 
 /** The origin as browsers send it. */
-export function originFrom(text: string): string {
+export function originFrom(given: string): string {
+  const text = cleanText(given)
   const url = URL.canParse(text) ? new URL(text) : null
   const isOrigin =
     url !== null && /^https?:$/.test(url.protocol) && url.origin === text.replace(/\/$/, '').toLowerCase()
@@ -142,18 +124,9 @@ export function historyFrom(text: string): number | 'all' {
 }
 
 function messagebookForm(text: string): BookForm | null {
-  switch (cleanText(text).toLowerCase()) {
-    case '':
-    case 'true':
-    case '1':
-    case 'whole':
-      return 'whole'
-    case 'digest':
-      return 'digest'
-    case 'false':
-    case '0':
-      return null
-    default:
-      throw new RangeError('write it alone, or write digest')
-  }
+  const word = cleanText(text).toLowerCase()
+  if (word === 'digest') return word
+  const isOn = word === '' || word === 'whole' || switchWord(word)
+  if (isOn === null) throw new RangeError('write it alone, or write digest')
+  return isOn ? 'whole' : null
 }

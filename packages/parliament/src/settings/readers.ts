@@ -1,28 +1,41 @@
-import { existsSync, fstatSync } from 'node:fs'
+import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { addressesFrom } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { isName, type Name, nameOf, SEATS_MAX } from '@paxon/synod'
-import { cleanText, LEVELS, type Level, ParliamentError } from '@paxon/wire'
+import { cleanText, encodingOf, LEVELS, type Level, ParliamentError } from '@paxon/wire'
 import type { Reader } from './settings.js'
 
 // Readers of settings come first. Each takes a text as the user gave it, and throws a RangeError that says what to
 // write instead. White space and quotation marks around it do not count: files of environment variables keep them.
 
-const MS = { ms: 1, s: 1_000, m: 60_000 } as const
+const MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const
 
-/** `500ms`, `10s`, `1m`: whole ms from 1 up to an hour. */
+/** `500ms`, `10 s`, `1m`, `1h`: whole ms from 1 up to an hour. */
 export function duration(text: string): number {
-  const parts = /^(\d{1,9})(ms|s|m)$/.exec(cleanText(text))
+  const parts = /^(\d{1,9})\s*(ms|s|m|h)$/.exec(cleanText(text).toLowerCase())
   const ms = parts === null ? 0 : Number(parts[1]) * MS[parts[2] as keyof typeof MS]
-  if (ms < 1 || ms > 3_600_000) throw new RangeError('write a duration such as 500ms, 10s or 1m, up to an hour')
+  if (ms < 1 || ms > MS.h) throw new RangeError('write a duration such as 500ms, 10s or 1m, up to 1h')
   return ms
 }
 
 /** The same, or `0` with any unit or none. */
-export const durationOrNone = (text: string): number => (/^0(?:ms|s|m)?$/.test(cleanText(text)) ? 0 : duration(text))
+export const durationOrNone = (text: string): number =>
+  /^0\s*(?:ms|s|m|h)?$/i.test(cleanText(text)) ? 0 : duration(text)
+
+/** What a word says about a switch; null if it says nothing. */
+export function switchWord(text: string): boolean | null {
+  const word = cleanText(text).toLowerCase()
+  return ['true', 'yes', 'on', '1'].includes(word) ? true : ['false', 'no', 'off', '0'].includes(word) ? false : null
+}
+
+export function yesOrNo(text: string): boolean {
+  const isOn = switchWord(text)
+  if (isOn === null) throw new RangeError('write true or false')
+  return isOn
+}
 
 export const wholeNumber =
   (from: number, to: number) =>
@@ -37,13 +50,13 @@ const MIB = 1024 * 1024
 const UNITS = { mib: MIB, gib: 1024 * MIB, mb: 1_000_000, gb: 1_000_000_000 } as const
 
 /**
- * `512MiB`, `2GiB`, `500MB`: whole bytes from `least` on.
+ * `512MiB`, `2 GiB`, `500MB`: whole bytes from `least` on.
  * @param or another word that the setting takes
  */
 export const size =
   (least: number, or?: string) =>
   (text: string): number => {
-    const [, digits, unit] = /^(\d{1,9})(mib|gib|mb|gb)$/i.exec(cleanText(text)) ?? []
+    const [, digits, unit] = /^(\d{1,9})\s*(mib|gib|mb|gb)$/i.exec(cleanText(text)) ?? []
     const bytes = Number(digits) * (UNITS[unit?.toLowerCase() as keyof typeof UNITS] ?? Number.NaN)
     const limits = `${least === 0 ? '' : `, at least ${least / MIB}MiB`}${or === undefined ? '' : `, or ${or}`}`
     if (!(bytes >= least)) throw new RangeError(`write a size such as 512MiB or 2GiB${limits}`)
@@ -168,7 +181,11 @@ export async function valueOrStdin(given: string): Promise<string> {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
   } catch {
-    throw new ParliamentError('USAGE', 'the value on stdin is not UTF-8: encode it, for example as base64')
+    const why =
+      encodingOf(bytes) === 'utf-8'
+        ? 'is not UTF-8: encode it, for example as base64'
+        : 'begins with the byte order mark of UTF-16: save it as UTF-8, or encode it, for example as base64'
+    throw new ParliamentError('USAGE', `the value on stdin ${why}`)
   }
 }
 
@@ -192,6 +209,25 @@ async function stdinBytes(what: string): Promise<Buffer> {
       throw new ParliamentError('TOO_LARGE', `${what} on stdin has more than ${VALUE_BYTES_MAX} bytes: send less`)
   }
   return Buffer.concat(parts)
+}
+
+/**
+ * Reads a small file. It stops one byte after the limit, so that a file without an end is refused too.
+ * @throws RangeError which ends a sentence that begins with the name of the file; errors of the file system
+ */
+export function fileBytes(path: string, bytesMax: number): Uint8Array {
+  const bytes = new Uint8Array(bytesMax + 1)
+  const fd = openSync(path, 'r')
+  try {
+    for (let length = 0; length <= bytesMax; ) {
+      const more = readSync(fd, bytes, length, bytes.length - length, null)
+      if (more === 0) return bytes.subarray(0, length)
+      length += more
+    }
+  } finally {
+    closeSync(fd)
+  }
+  throw new RangeError(`has more than ${bytesMax} bytes: check that it is the right file`)
 }
 
 export const stdinLines = (): AsyncIterable<string> => createInterface({ input: process.stdin })

@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { cleanText, fileJson, hideCredentials, listOf, ParliamentError } from '@paxon/wire'
-import { path as pathFrom } from './readers.js'
+import { cleanText, hideCredentials, listOf, ParliamentError } from '@paxon/wire'
+import { yesOrNo } from './readers.js'
 
 /**
  * A setting of a command. Its value comes from the flag, else from the environment variable, else from the config file,
@@ -22,6 +21,8 @@ export interface Setting<T> {
   readonly choices?: readonly string[]
   /** In a config file it must be a text: a number there would be a mistake, and not the name of a folder. */
   readonly isPath?: boolean
+  /** No message shows its value. In a config file it must be a text, since a long number would be rounded. */
+  readonly isSecret?: boolean
   /** @throws RangeError which says what to write instead */
   readonly read: (texts: readonly string[]) => T
 }
@@ -44,7 +45,7 @@ export interface Sources {
   readonly config: { readonly path: string; readonly json: Readonly<Record<string, unknown>> } | null
 }
 
-type Options<T> = Pick<Setting<T>, 'env' | 'default' | 'defaultText'>
+type Options<T> = Pick<Setting<T>, 'env' | 'default' | 'defaultText' | 'isSecret'>
 
 /** Reads one value. @throws RangeError which says what to write instead */
 export type Reader<T> = ((text: string) => T) & Pick<Setting<T>, 'choices' | 'isPath'>
@@ -74,19 +75,12 @@ export const list = <T>(describe: string, read: (texts: readonly string[]) => T,
 })
 
 export const flag = (describe: string): Setting<boolean> => ({
+  ...value(describe, yesOrNo, { default: false }),
   kind: 'switch',
-  describe,
-  default: false,
-  read: (texts) => {
-    const [text, second] = texts.map((each) => cleanText(each).toLowerCase())
-    if (second !== undefined || (text !== 'true' && text !== 'false')) throw new RangeError('write true or false, once')
-    return text === 'true'
-  },
 })
 
 /** @throws ParliamentError USAGE which names the place of the wrong value */
 export function resolveSettings<S extends Settings>(settings: S, sources: Sources): Resolved<S> {
-  refuseUnknown(settings, sources)
   const values: Record<string, unknown> = {}
   const origins: Record<string, Origin> = {}
   for (const [name, setting] of Object.entries(settings)) {
@@ -95,21 +89,6 @@ export function resolveSettings<S extends Settings>(settings: S, sources: Source
     values[name] = texts === null ? setting.default : readOrRefuse(setting, origin, texts)
   }
   return { values: values as Values<S>, origins: origins as Resolved<S>['origins'] }
-}
-
-/** @throws ParliamentError USAGE */
-export function readConfig(given: string): Sources['config'] {
-  const path = readOrRefuse({ read: () => pathFrom(given) }, '--config', [given])
-  let json: unknown
-  try {
-    json = fileJson(readFileSync(path))
-  } catch (error) {
-    const why = error instanceof RangeError ? error.message : 'cannot be read: name another with --config'
-    throw usage(`the config file ${path} ${why}`)
-  }
-  if (typeof json !== 'object' || json === null || Array.isArray(json))
-    throw usage(`the config file ${path} is not a JSON object: write one such as {"listen":"127.0.0.1:4701"}`)
-  return { path, json: json as Readonly<Record<string, unknown>> }
 }
 
 /**
@@ -146,7 +125,9 @@ function find(name: string, setting: Setting<unknown>, { flags, env, config }: S
     return { origin: setting.env, texts: [variable] }
   const configured = textsOf(config?.json[name])
   const origin = `${name} in ${config?.path}`
-  if (setting.isPath && configured?.length === 1 && typeof [config?.json[name]].flat()[0] !== 'string')
+  const isNoText = configured?.length === 1 && typeof [config?.json[name]].flat()[0] !== 'string'
+  if (isNoText && setting.isSecret) throw usage(`${origin} is no text: write it in quotation marks`)
+  if (isNoText && setting.isPath)
     throw usage(`${origin} is ${configured[0]}, which is no path: write it in quotation marks`)
   if (configured !== null) return { origin, texts: configured }
   return { origin: 'default', texts: null }
@@ -157,20 +138,19 @@ const textsOf = (given: unknown): readonly string[] | null =>
 
 const textOf = (given: unknown): string => (typeof given === 'object' ? JSON.stringify(given) : String(given))
 
-function readOrRefuse<T>(setting: Pick<Setting<T>, 'read'>, origin: Origin, texts: readonly string[]): T {
+/** @throws ParliamentError USAGE which names the place of the wrong value */
+export function readOrRefuse<T>(
+  setting: Pick<Setting<T>, 'read' | 'isSecret'>,
+  origin: Origin,
+  texts: readonly string[],
+): T {
   try {
     return setting.read(texts)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    throw usage(`${origin} is "${texts.map(hideCredentials).join(',')}": ${error.message}`)
+    const shown = setting.isSecret ? 'not valid' : `"${texts.map(hideCredentials).join(',')}"`
+    throw usage(`${origin} is ${shown}: ${error.message}`)
   }
-}
-
-function refuseUnknown(settings: Settings, { config }: Sources): void {
-  const unknown = Object.keys(config?.json ?? {}).find((name) => !Object.hasOwn(settings, name))
-  if (unknown === undefined) return
-  const known = Object.keys(settings).join(', ')
-  throw usage(`"${unknown}" in ${config?.path} is not a setting of this command: its settings are ${known}`)
 }
 
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)

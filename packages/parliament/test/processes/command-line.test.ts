@@ -145,6 +145,15 @@ test.each([['--messagebook'], ['--messagebook', '--resume']])(
   },
 )
 
+test('a switch takes yes and no, and nothing that could mean either', async () => {
+  const show = (...flags: string[]) => terminal.run(['priest', '--print-config', ...flags])
+  expect((await show('--resume=yes', '--insecure=no')).stdout).toMatch(/insecure = false.*resume = true/s)
+  expect(await show('--resume=maybe')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('--resume is "maybe"'),
+  })
+})
+
 test('if no priest answers, nothing was done: exit code 1, and the code says why', async () => {
   const args = ['decree', 'put', 'x', '3', '--at', 'ws://127.0.0.1:9', '--deadline', '100ms', '--json']
   const { code, stdout } = await terminal.run(args)

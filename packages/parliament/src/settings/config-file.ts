@@ -1,0 +1,49 @@
+import { existsSync } from 'node:fs'
+import { nearestName, ParliamentError, quoted } from '@paxon/wire'
+import { undeclared } from '../commands.js'
+import { BACKSLASHES, inputJson } from './json-input.js'
+import { fileBytes, path as pathFrom } from './readers.js'
+import { readOrRefuse, type Settings, type Sources } from './settings.js'
+
+/** A larger file is not the one that the user meant. */
+const CONFIG_BYTES_MAX = 65_536
+
+/**
+ * Reads the file of `--config`. Several commands may share it, so it may have the settings of any command.
+ * @param own the settings of the command that runs
+ * @throws ParliamentError USAGE
+ */
+export async function readConfig(given: string, own: Settings): Promise<Sources['config']> {
+  const path = readOrRefuse({ read: () => pathFrom(given) }, '--config', [given])
+  const json = objectIn(path)
+  const { unknown, known } = await undeclared(Object.keys(json), own, Object.keys)
+  const [key] = unknown
+  if (key !== undefined) {
+    const meant = nearestName(key.replace(/^-+/, '').toLowerCase(), known)
+    const advice = meant === null ? `those of this one are ${Object.keys(own).join(', ')}` : `write "${meant}"`
+    throw usage(`${quoted(key)} in ${path} is not a setting of any command: ${advice}`)
+  }
+  for (const [name, { isPath }] of Object.entries(own))
+    if (isPath && [json[name]].flat().some(hasControl))
+      throw usage(`${name} in ${path} is a path with a control character, such as \\t or \\n: ${BACKSLASHES}`)
+  return { path, json }
+}
+
+function objectIn(path: string): Readonly<Record<string, unknown>> {
+  let json: unknown
+  try {
+    json = inputJson(fileBytes(path, CONFIG_BYTES_MAX))
+  } catch (error) {
+    const why = error instanceof RangeError ? error.message : 'cannot be read: name another with --config'
+    throw usage(`the config file ${path} ${why}`)
+  }
+  if (typeof json !== 'object' || json === null || Array.isArray(json))
+    throw usage(`the config file ${path} is not a JSON object: write one such as {"listen":"127.0.0.1:4701"}`)
+  return json as Readonly<Record<string, unknown>>
+}
+
+/** A line end behind a path is removed like that of any value. */
+const hasControl = (path: unknown): boolean =>
+  typeof path === 'string' && /\p{Cc}/u.test(path.trimEnd()) && !existsSync(path)
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
