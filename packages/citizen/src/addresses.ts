@@ -51,15 +51,14 @@ const ENDPOINT = /\/(?:citizen|peer|god)$/
 const wrong = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
 /**
- * The addresses at which priests may be reached. In each round every address has one turn: first the given ones, in
- * their order, then those that priests have named. A given address is never replaced by a learnt one.
+ * The addresses at which priests may be reached: the given ones, and those that priests have named. A given address is
+ * never replaced by a learnt one. Calls and watches share the book, since either may have had no connection for long.
  */
 export class AddressBook {
   readonly #given: readonly string[]
   #learnt: readonly string[] = []
   /** The parliament whose priest named the learnt addresses. */
   #parliament: string | null = null
-  readonly #tried = new Set<string>()
 
   constructor(given: readonly string[]) {
     this.#given = given
@@ -68,11 +67,14 @@ export class AddressBook {
   /**
    * Replaces the learnt addresses by those that a priest names. Invalid ones are left out without an error: they are
    * the priest's mistake and not the user's.
+   * @param isUpToDate whether the priest hears a president. Otherwise it may name only priests that are long gone, so
+   * the addresses that were learnt before stay too.
    */
-  learn(addresses: readonly string[], parliament: string): void {
+  learn(addresses: readonly string[], parliament: string, isUpToDate: boolean): void {
     const learnt = addresses.filter((address) => isAddress(address) && !this.#given.includes(address))
     if (learnt.length === 0) return
-    this.#learnt = learnt.slice(0, LEARNT_MAX)
+    const kept = isUpToDate || parliament !== this.#parliament ? [] : this.#learnt
+    this.#learnt = [...new Set([...learnt, ...kept])].slice(0, LEARNT_MAX)
     this.#parliament = parliament
   }
 
@@ -89,21 +91,13 @@ export class AddressBook {
     return this.#given.includes(address) || this.#learnt.includes(address)
   }
 
-  /** Takes the next address of this round; null when the round is over. */
-  next(): string | null {
-    const next = [...this.#given, ...this.#learnt].find((address) => !this.#tried.has(address))
-    if (next === undefined) return null
-    this.#tried.add(next)
-    return next
-  }
-
-  /** The address has had its turn in this round. */
-  markTried(address: string): void {
-    this.#tried.add(address)
-  }
-
-  newRound(): void {
-    this.#tried.clear()
+  /**
+   * First the given addresses in their order, then the learnt ones.
+   * @param first from [0, 1): which of the given ones comes first
+   */
+  all(first = 0): readonly string[] {
+    const index = Math.floor(first * this.#given.length)
+    return [...this.#given.slice(index), ...this.#given.slice(0, index), ...this.#learnt]
   }
 }
 

@@ -82,7 +82,7 @@ const ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
 /** One call of the user, from its start until it is settled. */
 export class Call {
   readonly id: number
-  readonly operation: Operation
+  operation: Operation
   readonly startedAt: number
   readonly deadlineAt: number
   readonly fail: (error: ParliamentError) => void
@@ -143,6 +143,12 @@ export class Call {
   get overdueAt(): number {
     if (this.state.at !== 'priest') return Number.POSITIVE_INFINITY
     return Math.max(this.state.overdueAt, this.state.connection.timeoutsExtendedUntil)
+  }
+
+  /** The citizen goes on with another parliament, in which the decrees that it has seen mean nothing. */
+  forgetSeen(): void {
+    if (this.operation.kind === 'inquiry' && this.operation.hasSeen)
+      this.operation = { ...this.operation, seen: 0, hasSeen: false }
   }
 
   /** When the call needs attention next. */

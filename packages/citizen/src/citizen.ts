@@ -25,8 +25,8 @@ import { badRequest, checkOptions, nameValue, ParliamentError, type PriestStatus
 import { AddressBook, addressesFrom } from './addresses.js'
 import { readBackup } from './backup.js'
 import type { Answer, Operation } from './call.js'
-import { LastSeen } from './connection-manager.js'
 import { closedError } from './errors.js'
+import { LastSeen } from './last-seen.js'
 import { decode, encode, type LawCalls } from './law-calls.js'
 import { type Lease, type LeaseOptions, Leases, leaseId, leaseWishFrom } from './leases.js'
 import { BODY_BYTES_MAX } from './limits.js'
@@ -178,17 +178,16 @@ export class Citizen {
     this.#defaultLimits = { deadlineMs: deadlineFrom(options.deadlineMs) }
     this.#clock = clock
     this.#lastSeen = new LastSeen(parliamentFrom(options.parliament))
-    const addresses = addressesFrom(at)
-    const book = new AddressBook(addresses)
+    const book = new AddressBook(addressesFrom(at))
     const { secret = null, randomHex = platformRandomHex } = options
     const lack = secret === null ? null : missingMacReason()
     if (lack !== null) throw new ParliamentError('USAGE', lack)
     const inner = options.network ?? new WebSocketNetwork()
     const network = new AuthenticatedNetwork(inner, { secret, clock, randomHex, mac: platformMac })
-    const environment = { network, clock, chance, learn, followRestore, lastSeen: this.#lastSeen }
-    this.#calls = new PendingCalls({ ...environment, book })
+    const environment = { network, clock, chance, learn, followRestore, book, lastSeen: this.#lastSeen }
+    this.#calls = new PendingCalls(environment)
     this.#watches = new Watches({
-      feed: new WatchFeed({ ...environment, addresses }),
+      feed: new WatchFeed(environment),
       clock,
       deadlineMs: this.#lawCalls.deadlineMs,
       inquiry: (build, options, read) => this.#inquiry(build, options, read),

@@ -1,24 +1,8 @@
-import { CITIZEN_VERSIONS, type CitizenReply, CLOSE, type ParliamentError } from '@paxon/wire'
-import type { AddressBook } from './addresses.js'
-import { fullError, lateError, wrongParliamentError } from './errors.js'
-import {
-  CONNECT_MS_MAX,
-  CONNECT_MS_MIN,
-  FIRST_TIMEOUT_MS,
-  FULL_ROUNDS,
-  GRACE_MS,
-  PRESIDENT_RETRY_MS,
-  retryPauseMs,
-  SWITCH_EVERY_MS,
-  WELCOME_MS_MAX,
-} from './limits.js'
-import {
-  type Environment,
-  type Hello,
-  PriestConnection,
-  type PriestConnectionOwner,
-  type Welcome,
-} from './priest-connection.js'
+import { type CitizenReply, CLOSE, type ParliamentError } from '@paxon/wire'
+import { lateError, wrongParliamentError } from './errors.js'
+import { FIRST_TIMEOUT_MS, GRACE_MS, PRESIDENT_RETRY_MS, SWITCH_EVERY_MS } from './limits.js'
+import type { PriestConnection, PriestConnectionOwner, Welcome } from './priest-connection.js'
+import { PriestSearch, type SearchOptions } from './priest-search.js'
 
 export interface ConnectionManagerOwner {
   /** There may be a connection now, or one that takes frames again, or it is time to look for one again. */
@@ -36,17 +20,6 @@ const SWITCHED = 'moved to another priest'
 
 type Answered = Pick<Extract<CitizenReply, { type: 'answer' }>, 'parliament' | 'decree' | 'by'>
 
-export interface ConnectionManagerOptions extends Environment {
-  /** A random number from [0, 1). */
-  readonly chance: () => number
-  readonly book: AddressBook
-  /** Whether addresses that priests name are used besides the given ones. */
-  readonly learn: boolean
-  readonly lastSeen: LastSeen
-  /** Whether to go on with another parliament where only that one answers. */
-  readonly followRestore: boolean
-}
-
 /**
  * Chooses the priest that the citizen talks to. It keeps one connection while calls wait, preferably to the president,
  * and switches to another priest when this one cannot help. It first connects to the new priest and only then stops
@@ -55,17 +28,12 @@ export interface ConnectionManagerOptions extends Environment {
  * is being left.
  */
 export class ConnectionManager implements PriestConnectionOwner {
-  readonly #options: ConnectionManagerOptions
+  readonly #options: SearchOptions
   readonly #owner: ConnectionManagerOwner
+  readonly #search: PriestSearch
   #current: PriestConnection | null = null
   /** The one that is being made. */
   #next: PriestConnection | null = null
-  #nextSince = 0
-  /**
-   * How long `#next` may take: twice what the last one took, and doubled after each round in which every address
-   * failed.
-   */
-  #connectMs = CONNECT_MS_MIN
   /** `#next` leads to the president, only to save the forwarding: if it fails, the citizen stays where it is. */
   #isToPresident = false
   /** The addresses that had their turn in this switch, first that of the priest that could not help. */
@@ -80,16 +48,12 @@ export class ConnectionManager implements PriestConnectionOwner {
   #welcome: Welcome | null = null
   /** The parliament of the last answer. */
   #keptTo: string | null = null
-  #lastError: ParliamentError | null = null
-  /** Why the addresses of this round have failed. */
-  #errorsInRound: ParliamentError[] = []
-  /** Rounds in a row in which every address failed. */
-  #failedRounds = 0
-  #stopPause: (() => void) | null = null
 
-  constructor(options: ConnectionManagerOptions, owner: ConnectionManagerOwner) {
+  constructor(options: SearchOptions, owner: ConnectionManagerOwner) {
     this.#options = options
     this.#owner = owner
+    this.#search = new PriestSearch(options, this)
+    options.lastSeen.onForgotten((why) => this.#replaced(why))
   }
 
   /**
@@ -102,7 +66,7 @@ export class ConnectionManager implements PriestConnectionOwner {
 
   /** Why there is no connection; null when there is one, or none was tried. */
   get lastError(): ParliamentError | null {
-    return this.#current === null ? this.#lastError : null
+    return this.#current === null ? this.#search.lastError : null
   }
 
   /** Whether the current priest could not help and another one is being looked for. */
@@ -112,7 +76,7 @@ export class ConnectionManager implements PriestConnectionOwner {
 
   /** Looks for a priest, unless there is one or the search has begun. */
   connect(): void {
-    if (this.#current === null && this.#next === null && this.#stopPause === null) this.#connectNext()
+    if (this.#current === null && this.#next === null && !this.#search.isPausing) this.#connectNext()
   }
 
   /**
@@ -129,7 +93,7 @@ export class ConnectionManager implements PriestConnectionOwner {
       const { majorityCallsUntil } = this.#previous
       if (now < (isSlow ? Math.max(this.#keepPreviousUntil, majorityCallsUntil) : this.#keepPreviousUntil)) return false
     }
-    this.#options.book.markTried(connection.url)
+    this.#search.markTried(connection.url)
     this.#triedInSwitch = [connection.url]
     let url = this.#nextInSwitch()
     // Where several priests share an address, another connection to it may lead to another one of them.
@@ -141,18 +105,16 @@ export class ConnectionManager implements PriestConnectionOwner {
       this.ended(previous, lateError(previous.url))
     }
     this.#nextSwitchAt = now + SWITCH_EVERY_MS
-    this.#dial(url, this.#options.book.parliamentOf(url))
+    this.#dial(url)
     return true
   }
 
   /** In a switch each other address has one turn, even if it had one earlier in this round. */
   #nextInSwitch(): string | null {
-    const { book } = this.#options
-    let url = book.next()
+    let url = this.#search.next()
     if (url === null) {
-      book.newRound()
-      for (const tried of this.#triedInSwitch) book.markTried(tried)
-      url = book.next()
+      this.#search.tryAgain(this.#triedInSwitch)
+      url = this.#search.next()
     }
     if (url !== null) this.#triedInSwitch.push(url)
     return url
@@ -173,7 +135,7 @@ export class ConnectionManager implements PriestConnectionOwner {
       this.#keptTo = parliament
       this.#keepToParliament()
     }
-    this.#failedRounds = 0
+    this.#search.helped()
     const now = clock.now()
     if (connection !== this.#current || this.#next !== null || now < this.#tryPresidentAt) return
     this.#tryPresidentAt = now + SWITCH_EVERY_MS
@@ -187,24 +149,18 @@ export class ConnectionManager implements PriestConnectionOwner {
   }
 
   close(): void {
-    this.#stopPause?.()
+    this.#search.stop()
     for (const connection of [this.#next, this.#current, this.#previous])
       connection?.close(CLOSE.GOING, 'the citizen leaves')
   }
 
   welcomed(connection: PriestConnection, welcome: Welcome): void {
-    const { lastSeen } = this.#options
-    if (!connection.isOf(welcome.parliament))
-      return this.#leaveWrongParliament(connection, welcome.parliament, connection.parliament)
-    // Since the hello was sent, the first answer may have come from another parliament.
-    if (!lastSeen.admits(connection.parliament))
-      return this.#leaveWrongParliament(connection, connection.parliament, lastSeen.parliament)
-    const tookMs = this.#options.clock.now() - this.#nextSince
-    this.#connectMs = Math.min(CONNECT_MS_MAX, Math.max(CONNECT_MS_MIN, 2 * tookMs))
+    const mismatch = this.#search.mismatch(connection, welcome)
+    if (mismatch !== null) return this.#leaveWrongParliament(connection, mismatch)
+    this.#search.found()
     const wasToPresident = this.#isToPresident
     const previous = this.#current
     this.#next = null
-    this.#errorsInRound = []
     this.#current = connection
     this.#welcome = welcome
     if (previous !== null) {
@@ -212,9 +168,16 @@ export class ConnectionManager implements PriestConnectionOwner {
       this.#keepPreviousUntil = this.#options.clock.now() + FIRST_TIMEOUT_MS + GRACE_MS
       if (previous.isIdle) this.idle(previous)
     }
-    this.#learnAddresses()
+    this.#search.learnFrom(connection, welcome)
     if (!wasToPresident) this.#goToPresident(welcome.president)
     this.#owner.ready()
+  }
+
+  welcomedAgain(connection: PriestConnection, welcome: Welcome): void {
+    const mismatch = this.#search.mismatch(connection, welcome)
+    if (mismatch !== null) return this.#leaveWrongParliament(connection, mismatch)
+    if (connection === this.#current) this.#welcome = welcome
+    this.#search.learnFrom(connection, welcome)
   }
 
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void {
@@ -234,15 +197,14 @@ export class ConnectionManager implements PriestConnectionOwner {
   ended(connection: PriestConnection, why: ParliamentError): void {
     if (connection === this.#next) {
       this.#next = null
-      this.#lastError = why
-      if (this.#current === null) this.#errorsInRound.push(why)
+      this.#search.failed(connection, why)
       if (this.#isToPresident) this.#tryPresidentAt = this.#options.clock.now() + PRESIDENT_RETRY_MS
       else this.#connectNext()
     } else if (connection === this.#current) {
       this.#current = null
       // It may have been chosen as the president, out of turn: now others come first.
-      this.#options.book.markTried(connection.url)
-      this.#lastError = why
+      this.#search.markTried(connection.url)
+      this.#search.failed(connection, why)
     } else if (connection === this.#previous) {
       this.#previous = null
     }
@@ -255,129 +217,48 @@ export class ConnectionManager implements PriestConnectionOwner {
     const { lastSeen } = this.#options
     for (const connection of [this.#current, this.#previous])
       if (connection !== null && !lastSeen.admits(connection.parliament))
-        this.#leaveWrongParliament(connection, connection.parliament, lastSeen.parliament)
-    this.#learnAddresses()
+        this.#leaveWrongParliament(
+          connection,
+          wrongParliamentError(connection.url, connection.parliament, lastSeen.parliament),
+        )
+    if (this.#current !== null && this.#welcome !== null) this.#search.learnFrom(this.#current, this.#welcome)
   }
 
-  #leaveWrongParliament(connection: PriestConnection, theirs: string | null, ours: string | null): void {
+  /** The watches may have found the other parliament, while a priest of the old one hangs on a connection here. */
+  #replaced(why: ParliamentError): void {
+    this.#keptTo = null
+    this.#owner.replaced(why)
+    for (const connection of [this.#previous, this.#current, this.#next])
+      if (connection !== null) this.drop(connection, why)
+  }
+
+  #leaveWrongParliament(connection: PriestConnection, why: ParliamentError): void {
     connection.close(CLOSE.WRONG_PARLIAMENT, 'another parliament')
-    this.ended(connection, wrongParliamentError(connection.url, theirs, ours))
-  }
-
-  /** Takes over the addresses of the other priests that the current one named, once its parliament is known. */
-  #learnAddresses(): void {
-    const parliament = this.#current?.parliament ?? null
-    if (!this.#options.learn || this.#welcome === null || parliament === null) return
-    this.#options.book.learn(Object.values(this.#welcome.priests), parliament)
+    this.ended(connection, why)
   }
 
   #goToPresident(president: string | null): void {
-    const { learn, book } = this.#options
-    if (!learn || this.#current === null || this.#welcome === null || this.#previous !== null) return
-    const { name, priests } = this.#welcome
-    const url = president === null || president === name ? undefined : priests[president]
-    // If several priests share one address, another connection to it could lead to any of them.
-    if (url === undefined || url === this.#current.url || !book.knows(url)) return
-    this.#dial(url, this.#current.parliament, true)
+    if (!this.#options.learn || this.#current === null || this.#welcome === null || this.#previous !== null) return
+    const url = this.#search.presidentUrl(this.#current, this.#welcome, president)
+    if (url === null) return
+    this.#isToPresident = true
+    this.#next = this.#search.dialPresident(url, this.#current.parliament)
   }
 
   /**
    * Tries the next address of this round. When all have failed there is a pause; after it a call that still waits
-   * begins a new round.
+   * begins a new round. Once a priest has let the citizen in, calls only give up at their deadlines.
    */
   #connectNext(): void {
-    const { book, clock, chance } = this.#options
-    const url = this.#current === null ? book.next() : this.#nextInSwitch()
-    if (url !== null) return this.#dial(url, book.parliamentOf(url))
+    const url = this.#current === null ? this.#search.next() : this.#nextInSwitch()
+    if (url !== null) return this.#dial(url)
     if (this.#current !== null) return
-    const rejection = this.#rejectionInRound()
-    const other = this.#errorsInRound.find(({ code }) => code === 'WRONG_PARLIAMENT')
-    this.#errorsInRound = []
-    this.#stopPause = clock.after(retryPauseMs(this.#failedRounds, chance()), () => {
-      this.#stopPause = null
-      book.newRound()
-      this.#owner.ready()
-    })
-    this.#failedRounds += 1
-    this.#connectMs = Math.min(CONNECT_MS_MAX, 2 * this.#connectMs)
-    if (other !== undefined && this.#options.followRestore) this.#owner.replaced(other)
-    else if (rejection !== null && this.#welcome === null) this.#owner.rejected(rejection)
+    const reason = this.#search.pause(() => this.#owner.ready())
+    if (reason !== null && !this.#search.wasWelcome) this.#owner.rejected(reason)
   }
 
-  /**
-   * What makes further attempts useless: a priest has refused the secret, or the parliament that this citizen was told
-   * to ask, or all priests have been full for FULL_ROUNDS.
-   */
-  #rejectionInRound(): ParliamentError | null {
-    const errors = this.#errorsInRound
-    const isOther = this.#options.lastSeen.parliament !== null
-    const refusal = errors.findLast(({ code }) => code === 'WRONG_SECRET' || (isOther && code === 'WRONG_PARLIAMENT'))
-    if (refusal !== undefined) return refusal
-    const [full] = errors
-    if (full === undefined || this.#failedRounds + 1 < FULL_ROUNDS) return null
-    return errors.every(({ code }) => code === 'OVERLOADED') ? fullError(full) : null
-  }
-
-  /** @param parliament the one that the priest must belong to; null for any, until the first answer has come */
-  #dial(url: string, parliament: string | null, isToPresident = false): void {
-    const { lastSeen } = this.#options
-    this.#isToPresident = isToPresident
-    const hello = () =>
-      ({
-        type: 'hello',
-        versions: [CITIZEN_VERSIONS[0], CITIZEN_VERSIONS[1]],
-        parliament: lastSeen.parliament ?? parliament,
-        seen: lastSeen.decree,
-      }) satisfies Hello
-    this.#nextSince = this.#options.clock.now()
-    // No call waits for a connection to the president, so it may take as long as any.
-    const connectMs = isToPresident ? CONNECT_MS_MAX : this.#connectMs
-    // A priest that has answered the dial is there, and may only be busy.
-    const welcomeMs = Math.max(connectMs, Math.min(WELCOME_MS_MAX, CONNECT_MS_MIN * 2 ** this.#failedRounds))
-    this.#next = new PriestConnection(url, { connectMs, welcomeMs }, this.#options, hello, this)
-  }
-}
-
-/**
- * The parliament and the newest decree that this citizen has seen in any answer. With these it never shows its caller
- * an earlier state of the law than before (section 3.3.4 of the paper).
- */
-export class LastSeen {
-  #parliament: string | null
-  #decree = 0
-
-  /** @param parliament the only one whose priests may be asked; null: that of the priest that answers first */
-  constructor(parliament: string | null) {
-    this.#parliament = parliament
-  }
-
-  /** The one that the user named, else that of the first answer; null before. */
-  get parliament(): string | null {
-    return this.#parliament
-  }
-
-  /** The largest decree number in any answer; 0 before the first. */
-  get decree(): number {
-    return this.#decree
-  }
-
-  /**
-   * Whether a priest of this parliament may be asked. Before the first answer that is any priest, even one that has
-   * named no parliament (null).
-   */
-  admits(parliament: string | null): boolean {
-    return this.#parliament === null || parliament === this.#parliament
-  }
-
-  /** @param parliament one that `admits` accepts */
-  update(parliament: string, decree: number): void {
-    this.#parliament ??= parliament
-    if (decree > this.#decree) this.#decree = decree
-  }
-
-  /** Goes on with the parliament that answers first. */
-  forget(): void {
-    this.#parliament = null
-    this.#decree = 0
+  #dial(url: string): void {
+    this.#isToPresident = false
+    this.#next = this.#search.dial(url)
   }
 }

@@ -56,6 +56,11 @@ export const PAUSE_MS_MAX = 500
  * opens another may come before its old connection has ended.
  */
 export const FULL_ROUNDS = 5
+/**
+ * A watch ends when for this time some priests have refused the citizen and nobody has answered at the other addresses.
+ * It is long enough for a priest to start again.
+ */
+export const REFUSED_MS = 5_000
 /** A citizen switches from a priest that cannot help to another one at most once in this time. */
 export const SWITCH_EVERY_MS = 500
 /**

@@ -2,7 +2,7 @@ import { SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
 import { type CitizenReply, decodeSessionId, ParliamentError } from '@paxon/wire'
 import { Call, type Operation, Session } from './call.js'
-import { ConnectionManager, type ConnectionManagerOptions, type ConnectionManagerOwner } from './connection-manager.js'
+import { ConnectionManager, type ConnectionManagerOwner } from './connection-manager.js'
 import {
   abortedError,
   behindError,
@@ -18,6 +18,7 @@ import {
 } from './errors.js'
 import { CALLS_MAX, FIRST_TIMEOUT_MS, GRACE_MS, retryPauseMs } from './limits.js'
 import type { PriestConnection } from './priest-connection.js'
+import type { SearchOptions } from './priest-search.js'
 import { SendQueue } from './send-queue.js'
 
 type Reply<T extends CitizenReply['type']> = Extract<CitizenReply, { type: T }>
@@ -33,7 +34,7 @@ export interface CallLimits {
  * with its answer or at its deadline. Calls that are made in one turn of the event loop share a frame.
  */
 export class PendingCalls implements ConnectionManagerOwner {
-  readonly #options: ConnectionManagerOptions
+  readonly #options: SearchOptions
   readonly #connections: ConnectionManager
   readonly #alarm: SharedTimer
   /**
@@ -51,7 +52,7 @@ export class PendingCalls implements ConnectionManagerOwner {
   #isSendingDue = false
   #isClosed = false
 
-  constructor(options: ConnectionManagerOptions) {
+  constructor(options: SearchOptions) {
     this.#options = options
     this.#connections = new ConnectionManager(options, this)
     this.#alarm = new SharedTimer(options.clock, () => this.#checkAlarm.setBy(options.clock.now()))
@@ -94,10 +95,10 @@ export class PendingCalls implements ConnectionManagerOwner {
 
   /** In the other parliament a petition that was sent would be executed a second time, if it is in the backup. */
   replaced({ code, message }: ParliamentError): void {
-    this.#options.lastSeen.forget()
     this.#queue.session = null
     for (const call of this.#byId.values())
-      if (call.petitionId !== null) this.#fail(call, new ParliamentError(code, message, call.outcome))
+      if (call.petitionId === null) call.forgetSeen()
+      else this.#fail(call, new ParliamentError(code, message, call.outcome))
     this.#sendSoon()
   }
 
@@ -120,8 +121,6 @@ export class PendingCalls implements ConnectionManagerOwner {
           break
         case 'status':
           this.#gotStatus(reply)
-          break
-        case 'welcome':
           break
       }
     }

@@ -27,6 +27,8 @@ type EndCode = 'UNREACHABLE' | 'OVERLOADED' | 'WRONG_PARLIAMENT' | 'WRONG_SECRET
 /** Only `idle` is called from inside a method of the connection; the others are called when something arrives. */
 export interface PriestConnectionOwner {
   welcomed(connection: PriestConnection, welcome: Welcome): void
+  /** The addresses or seats of the priests have changed. */
+  welcomedAgain(connection: PriestConnection, welcome: Welcome): void
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void
   /** The connection takes frames again. */
   drained(connection: PriestConnection): void
@@ -212,8 +214,13 @@ export class PriestConnection {
     this.#replyDueAt = Number.POSITIVE_INFINITY
     const replies = this.#decode(frame)
     if (replies === null) return
-    if (this.#isWelcome) this.#owner.received(this, replies)
+    if (this.#isWelcome) this.#readReplies(replies)
     else this.#readWelcome(replies)
+  }
+
+  #readReplies(replies: readonly CitizenReply[]): void {
+    for (const reply of replies) if (reply.type === 'welcome' && !this.#isOver) this.#owner.welcomedAgain(this, reply)
+    if (!this.#isOver) this.#owner.received(this, replies)
   }
 
   #decode(frame: Uint8Array): readonly CitizenReply[] | null {
@@ -236,7 +243,7 @@ export class PriestConnection {
     this.#isWelcome = true
     this.#stopConnecting()
     this.#owner.welcomed(this, welcome)
-    if (rest.length > 0 && !this.#isOver) this.#owner.received(this, rest)
+    if (rest.length > 0) this.#readReplies(rest)
   }
 
   #drained(): void {

@@ -95,31 +95,24 @@ describe('addressesFrom', () => {
 })
 
 describe('AddressBook', () => {
-  const rounds = (book: AddressBook) => {
-    const round: string[] = []
-    for (let next = book.next(); next !== null; next = book.next()) round.push(next)
-    book.newRound()
-    return round
-  }
-
   test('gives the given addresses in turn, then the learnt ones', () => {
     const book = new AddressBook(['ws://a:1', 'ws://b:1'])
-    book.learn(['ws://c:1', 'ws://b:1'], 'p')
-    expect(rounds(book)).toEqual(['ws://a:1', 'ws://b:1', 'ws://c:1'])
+    book.learn(['ws://c:1', 'ws://b:1'], 'p', true)
+    expect(book.all()).toEqual(['ws://a:1', 'ws://b:1', 'ws://c:1'])
   })
 
   test('always keeps the given addresses, and of the learnt ones the latest', () => {
     const book = new AddressBook(['ws://a:1'])
-    book.learn(['ws://b:1', 'ws://c:1'], 'p')
-    book.learn(['ws://d:1'], 'p')
-    expect(rounds(book)).toEqual(['ws://a:1', 'ws://d:1'])
-    book.learn([], 'p')
-    expect(rounds(book)).toEqual(['ws://a:1', 'ws://d:1'])
+    book.learn(['ws://b:1', 'ws://c:1'], 'p', true)
+    book.learn(['ws://d:1'], 'p', true)
+    expect(book.all()).toEqual(['ws://a:1', 'ws://d:1'])
+    book.learn([], 'p', true)
+    expect(book.all()).toEqual(['ws://a:1', 'ws://d:1'])
   })
 
   test('learns no more addresses than a parliament has priests, and no invalid ones', () => {
     const book = new AddressBook(['ws://a:1'])
-    book.learn(['javascript:alert(1)', 'ws://b', ...Array.from({ length: 100 }, (_, i) => `ws://c${i}:1`)], 'p')
-    expect(rounds(book)).toHaveLength(1 + 31)
+    book.learn(['javascript:alert(1)', 'ws://b', ...Array.from({ length: 100 }, (_, i) => `ws://c${i}:1`)], 'p', true)
+    expect(book.all()).toHaveLength(1 + 31)
   })
 })

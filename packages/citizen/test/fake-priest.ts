@@ -128,6 +128,15 @@ export const withoutPresident =
     return null
   }
 
+/** Serves watches as a priest does that keeps no changes: with the state. */
+export const serving: Script = (request, priest) => {
+  if (request.type === 'hello') return { ...priest.answer(request), version: 2 } as ReturnType<Script>
+  if (request.type !== 'watch') return priest.answer(request)
+  const lock = Buffer.from('{"time":0,"permits":null,"holders":[],"waiting":[]}')
+  const body = 'lock' in request.topic ? lock : Buffer.from('{"value":null,"version":null}')
+  return { type: 'state', id: request.id, decree: 1, body }
+}
+
 export interface FakePriestOptions {
   readonly president?: string
   readonly priests?: Readonly<Record<string, string>>
@@ -212,6 +221,13 @@ export class FakePriest {
   /** Sends replies on all connections, besides those of the script. */
   say(...replies: readonly CitizenReply[]): void {
     for (const connection of this.connections) connection.send(encodeReplies(replies))
+  }
+
+  /** Tells its citizens that these are the priests now. */
+  welcomeAgain(priests: Readonly<Record<string, string>>): void {
+    this.priests = priests
+    const { name, president, parliament } = this
+    this.say({ type: 'welcome', version: 2, parliament: parliament.id, name, president, priests })
   }
 
   /** Breaks its connections, and accepts new ones. */

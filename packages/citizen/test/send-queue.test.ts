@@ -53,7 +53,7 @@ describe('Session', () => {
 test('the next petition is found at once, however many inquiries there were since the last one', () => {
   const world = new World()
   const hello = (): Hello => ({ type: 'hello', versions: [1, 1], parliament: null, seen: 0 })
-  const owner = { welcomed() {}, received() {}, drained() {}, idle() {}, ended() {} }
+  const owner = { welcomed() {}, welcomedAgain() {}, received() {}, drained() {}, idle() {}, ended() {} }
   const environment = { network: world.network(), clock: world }
   const connection = new PriestConnection(
     'ws://alpha:4701',

@@ -1,18 +1,9 @@
 import { CLOSE } from '@paxon/wire'
 import type { Citizen } from '../src/index.js'
-import { FakeParliament, FakePriest, type Script } from './fake-priest.js'
+import { FakeParliament, FakePriest, type Script, serving } from './fake-priest.js'
 import { failure, World } from './world.js'
 
 const key = { key: 'a' }
-
-/** Serves watches as a priest does that keeps no changes: with the state. */
-const serving: Script = (request, priest) => {
-  if (request.type === 'hello') return { ...priest.answer(request), version: 2 } as ReturnType<Script>
-  if (request.type !== 'watch') return priest.answer(request)
-  const lock = Buffer.from('{"time":0,"permits":null,"holders":[],"waiting":[]}')
-  const body = 'lock' in request.topic ? lock : Buffer.from('{"value":null,"version":null}')
-  return { type: 'state', id: request.id, decree: 1, body }
-}
 
 function setUp(names: readonly string[], script: Script) {
   const world = new World()

@@ -145,8 +145,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#read(() => this.#add({ event: this.#options.reader.change(decree, body), more: null, bytes, isSeen: false }))
     if (this.#bytes <= WATCH_LAG_BYTES_MAX + this.#stateSize || this.#state !== 'following') return
     this.#state = 'paused'
-    this.#forgetEvents()
-    this.#after = null
+    this.startOver()
     this.#options.feed.leave(this)
     // The program may be waiting for the rest of a state, which is outdated now.
     this.#give()
@@ -158,6 +157,11 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     if (event === null) return
     if (this.#queue.at(-1)?.isSeen) this.#queue.pop()
     this.#add({ event, more: null, bytes: 0, isSeen: true })
+  }
+
+  startOver(): void {
+    this.#forgetEvents()
+    this.#after = null
   }
 
   #begin(): void {
@@ -262,8 +266,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
   #restart(error: unknown): void {
     const { code } = error as Partial<ParliamentError>
     if (code !== undefined && code !== 'STATE_GONE' && isFinal(code)) return this.fail(error)
-    this.#forgetEvents()
-    this.#after = null
+    this.startOver()
     this.#options.feed.follow(this)
   }
 }

@@ -1,7 +1,7 @@
 import { SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
 import {
-  CITIZEN_VERSIONS,
+  badRequest,
   type CitizenReply,
   type CitizenRequest,
   CLOSE,
@@ -9,18 +9,10 @@ import {
   type Topic,
   WATCH_VERSION,
 } from '@paxon/wire'
-import { AddressBook } from '../addresses.js'
-import type { ConnectionManagerOptions } from '../connection-manager.js'
-import { closedError, isFinal, lateError } from '../errors.js'
-import {
-  CONNECT_MS_MAX,
-  PRESIDENT_RETRY_MS,
-  retryPauseMs,
-  WATCH_IDLE_MS,
-  WATCH_SILENCE_MS,
-  WELCOME_MS_MAX,
-} from '../limits.js'
-import { type Hello, PriestConnection, type PriestConnectionOwner, type Welcome } from '../priest-connection.js'
+import { closedError, isFinal, lateError, wrongParliamentError } from '../errors.js'
+import { PRESIDENT_RETRY_MS, WATCH_IDLE_MS, WATCH_SILENCE_MS } from '../limits.js'
+import type { PriestConnection, PriestConnectionOwner, Welcome } from '../priest-connection.js'
+import { PriestSearch, type SearchOptions } from '../priest-search.js'
 
 /** Somebody who follows a topic. */
 export interface Follower {
@@ -36,6 +28,8 @@ export interface Follower {
   seen(decree: number): void
   /** The priest waits for a decree that it does not have, and has for long. */
   delayed(): void
+  /** Another parliament is followed from now on, in which `after` means nothing. */
+  startOver(): void
   /** No other attempt can help. */
   fail(error: ParliamentError): void
 }
@@ -46,54 +40,41 @@ interface Followed {
   askedAt: number | null
 }
 
-export interface WatchFeedOptions extends Omit<ConnectionManagerOptions, 'book'> {
-  readonly addresses: readonly string[]
-}
-
 /**
  * The connection over which everything arrives that a citizen watches. It is not the one for calls: that one prefers
  * the president, and any priest can serve watches. When a priest fails, or says for too long that nothing has changed,
  * the watches go on at another one, each from where it was.
  */
 export class WatchFeed implements PriestConnectionOwner {
-  readonly #options: WatchFeedOptions
-  readonly #book: AddressBook
+  readonly #options: SearchOptions
+  readonly #search: PriestSearch
   readonly #followed = new NumberMap<Followed>()
   readonly #ids = new Map<Follower, number>()
   #lastId = 0
   #connection: PriestConnection | null = null
   #welcome: Welcome | null = null
-  /** The only one whose priests are asked; null until one has let this citizen in. */
-  #parliament: string | null = null
-  /** The last decree in anything that arrived. */
-  #decree = 0
   /** When the present connection was made. */
   #since = 0
   #tryPresidentAt = Number.NEGATIVE_INFINITY
-  #failedRounds = 0
-  /** Why the addresses of this round have failed. */
-  #errorsInRound: ParliamentError[] = []
-  #lastError: ParliamentError | null = null
-  #stopPause: (() => void) | null = null
   #stopIdle: (() => void) | null = null
   #isClosed = false
   readonly #alarm: SharedTimer
   /** What had arrived by the time of the alarm is read first, in case the program was busy. */
   readonly #checkAlarm: SharedTimer
 
-  constructor(options: WatchFeedOptions) {
+  constructor(options: SearchOptions) {
     this.#options = options
-    const { addresses, chance, clock } = options
+    const { chance, clock, lastSeen } = options
     // Citizens that know the same addresses begin at different ones.
-    const first = Math.floor(chance() * addresses.length)
-    this.#book = new AddressBook([...addresses.slice(first), ...addresses.slice(0, first)])
+    this.#search = new PriestSearch(options, this, chance())
+    lastSeen.onForgotten((why) => this.#replaced(why))
     this.#alarm = new SharedTimer(clock, () => this.#checkAlarm.setBy(clock.now()))
     this.#checkAlarm = new SharedTimer(clock, () => this.#check())
   }
 
   /** Why no priest serves the watches; null while one does, or none was tried. */
   get lastError(): ParliamentError | null {
-    return this.#welcome === null ? this.#lastError : null
+    return this.#welcome === null ? this.#search.lastError : null
   }
 
   /** Begins to follow, or begins again where the follower wants to go on. */
@@ -122,23 +103,26 @@ export class WatchFeed implements PriestConnectionOwner {
   }
 
   welcomed(connection: PriestConnection, welcome: Welcome): void {
-    const { lastSeen, learn, clock } = this.#options
-    const { parliament, version, name, priests } = welcome
+    const { parliament, version, name } = welcome
     if (parliament === null)
-      return this.#next(connection, `${name} belongs to no parliament yet, or still reads its ledger`)
-    if (!connection.isOf(parliament) || !lastSeen.admits(parliament))
-      return this.#next(connection, `${name} belongs to parliament ${parliament}`, 'WRONG_PARLIAMENT')
+      return this.#next(
+        connection,
+        new ParliamentError('UNREACHABLE', `${name} belongs to no parliament yet, or still reads its ledger`),
+      )
+    const mismatch = this.#search.mismatch(connection, welcome)
+    if (mismatch !== null) return this.#next(connection, mismatch)
     if (version < WATCH_VERSION)
-      return this.#next(connection, `${name} runs a release that knows no watches`, 'BAD_REQUEST')
-    this.#parliament = parliament
-    if (learn) this.#book.learn(Object.values(priests), parliament)
-    const nearer = this.#nearerForLocks(welcome)
+      return this.#next(connection, badRequest(`${name} runs a release that knows no watches`))
+    this.#search.found()
+    this.#search.learnFrom(connection, welcome)
+    const nearer = this.#nearerForLocks(connection, welcome)
     if (nearer !== null) {
       connection.close(CLOSE.GOING, 'moved to the president')
-      return this.#dial(nearer)
+      this.#connection = this.#search.dialPresident(nearer, parliament)
+      return
     }
     this.#welcome = welcome
-    this.#since = clock.now()
+    this.#since = this.#options.clock.now()
     const requests: CitizenRequest[] = []
     for (const [follower, id] of this.#ids) {
       this.#followed.set(id, { follower, askedAt: this.#since })
@@ -149,14 +133,20 @@ export class WatchFeed implements PriestConnectionOwner {
     this.#alarm.setBy(this.#since + WATCH_SILENCE_MS)
   }
 
+  welcomedAgain(connection: PriestConnection, welcome: Welcome): void {
+    const mismatch = this.#search.mismatch(connection, welcome)
+    if (mismatch === null) this.#search.learnFrom(connection, welcome)
+    else this.#next(connection, mismatch)
+  }
+
   /**
    * The address of the president, if a lock is watched. Who waits for a lock hears there of its grant about 16 ms
    * earlier than at any other priest. If it cannot be reached, any other one does.
    */
-  #nearerForLocks({ name, president, priests }: Welcome): string | null {
-    const url = president === null || president === name ? undefined : priests[president]
+  #nearerForLocks(connection: PriestConnection, welcome: Welcome): string | null {
+    const url = this.#search.presidentUrl(connection, welcome, welcome.president)
     const isLock = ({ follower }: Followed) => 'lock' in follower.topic
-    if (url === undefined || !this.#book.knows(url) || !this.#followed.values().some(isLock)) return null
+    if (url === null || !this.#followed.values().some(isLock)) return null
     const now = this.#options.clock.now()
     if (now < this.#tryPresidentAt) return null
     this.#tryPresidentAt = now + PRESIDENT_RETRY_MS
@@ -164,6 +154,10 @@ export class WatchFeed implements PriestConnectionOwner {
   }
 
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void {
+    const { lastSeen } = this.#options
+    // The first answer to a call may have come from another parliament since the welcome.
+    if (!lastSeen.admits(connection.parliament))
+      return this.#next(connection, wrongParliamentError(connection.url, connection.parliament, lastSeen.parliament))
     for (const reply of replies) if (connection === this.#connection) this.#receive(connection, reply)
   }
 
@@ -175,17 +169,15 @@ export class WatchFeed implements PriestConnectionOwner {
     if (connection !== this.#connection) return
     this.#connection = null
     this.#welcome = null
-    this.#lastError = why
-    this.#errorsInRound.push(why)
+    this.#search.failed(connection, why)
     this.#connect()
   }
 
   #receive(connection: PriestConnection, reply: CitizenReply): void {
     switch (reply.type) {
       case 'seen':
-        this.#saw(reply.decree)
-        this.#failedRounds = 0
-        this.#errorsInRound = []
+        this.#saw(connection, reply.decree)
+        this.#search.helped()
         for (const { follower, askedAt } of this.#followed.values()) if (askedAt === null) follower.seen(reply.decree)
         return
       case 'watching':
@@ -194,7 +186,7 @@ export class WatchFeed implements PriestConnectionOwner {
         const followed = this.#followed.get(reply.id)
         if (followed === undefined) return
         followed.askedAt = null
-        this.#saw(reply.decree)
+        this.#saw(connection, reply.decree)
         if (reply.type === 'watching') followed.follower.watching(reply.decree)
         else if (reply.type === 'event') followed.follower.event(reply.decree, reply.body)
         else followed.follower.state(reply.decree, reply.body, this.#welcome?.name ?? '')
@@ -204,7 +196,7 @@ export class WatchFeed implements PriestConnectionOwner {
         const followed = this.#followed.get(reply.id)
         if (followed === undefined) return
         const error = new ParliamentError(reply.code, reply.message, 'none')
-        if (!isFinal(reply.code)) return this.#next(connection, reply.message, reply.code)
+        if (!isFinal(reply.code)) return this.#next(connection, error)
         this.#forget(followed.follower)
         followed.follower.fail(error)
         return
@@ -214,16 +206,12 @@ export class WatchFeed implements PriestConnectionOwner {
   }
 
   /** A later answer to a call must not show an earlier state. */
-  #saw(decree: number): void {
-    const { lastSeen } = this.#options
-    this.#decree = Math.max(this.#decree, decree)
-    if (this.#parliament !== null && lastSeen.admits(this.#parliament)) lastSeen.update(this.#parliament, decree)
+  #saw({ parliament }: PriestConnection, decree: number): void {
+    if (parliament !== null) this.#options.lastSeen.update(parliament, decree)
   }
 
   #request(id: number, { topic, after }: Follower): CitizenRequest {
-    const { lastSeen } = this.#options
-    const seen = lastSeen.parliament === this.#parliament ? Math.max(lastSeen.decree, this.#decree) : this.#decree
-    return { type: 'watch', id, topic, after, seen }
+    return { type: 'watch', id, topic, after, seen: this.#options.lastSeen.decree }
   }
 
   #forget(follower: Follower): void {
@@ -235,48 +223,32 @@ export class WatchFeed implements PriestConnectionOwner {
   }
 
   /** Leaves a priest that cannot help, for the next one. */
-  #next(connection: PriestConnection, why: string, code: ParliamentError['code'] = 'UNREACHABLE'): void {
+  #next(connection: PriestConnection, why: ParliamentError): void {
     connection.close(CLOSE.GOING, 'moved to another priest')
-    this.ended(connection, new ParliamentError(code, why, 'none'))
+    this.ended(connection, why)
+  }
+
+  /** The calls may have found the other parliament, while a priest of the old one hangs on the connection here. */
+  #replaced(why: ParliamentError): void {
+    for (const { follower } of this.#followed.values()) follower.startOver()
+    if (this.#connection !== null) this.#next(this.#connection, why)
   }
 
   /** Tries the next address of this round; after each round there is a pause. */
   #connect(): void {
-    if (this.#isClosed || this.#connection !== null || this.#stopPause !== null || this.#followed.size === 0) return
-    const url = this.#book.next()
-    if (url !== null) return this.#dial(url)
-    const { clock, chance, followRestore, lastSeen } = this.#options
-    const isReplaced = followRestore && this.#errorsInRound.some(({ code }) => code === 'WRONG_PARLIAMENT')
-    const refusal = isReplaced ? null : refusalIn(this.#errorsInRound, this.#parliament !== null)
-    if (isReplaced) {
-      lastSeen.forget()
-      this.#parliament = null
-      this.#decree = 0
+    if (this.#isClosed || this.#connection !== null || this.#search.isPausing || this.#followed.size === 0) return
+    const url = this.#search.next()
+    if (url !== null) {
+      this.#connection = this.#search.dial(url)
+      return
     }
-    this.#errorsInRound = []
-    this.#stopPause = clock.after(retryPauseMs(this.#failedRounds, chance()), () => {
-      this.#stopPause = null
-      this.#book.newRound()
-      this.#connect()
-    })
-    this.#failedRounds += 1
-    if (refusal === null) return
+    const reason = this.#search.pause(() => this.#connect())
+    // A watch has the time to wait until a priest has room.
+    if (reason === null || reason.code === 'OVERLOADED') return
     for (const { follower } of this.#followed.values()) {
       this.#forget(follower)
-      follower.fail(refusal)
+      follower.fail(reason)
     }
-  }
-
-  #dial(url: string): void {
-    const { lastSeen } = this.#options
-    const hello = (): Hello => ({
-      type: 'hello',
-      versions: [CITIZEN_VERSIONS[0], CITIZEN_VERSIONS[1]],
-      parliament: lastSeen.parliament ?? this.#parliament ?? this.#book.parliamentOf(url),
-      seen: lastSeen.decree,
-    })
-    const limits = { connectMs: CONNECT_MS_MAX, welcomeMs: WELCOME_MS_MAX }
-    this.#connection = new PriestConnection(url, limits, this.#options, hello, this)
   }
 
   /**
@@ -300,28 +272,15 @@ export class WatchFeed implements PriestConnectionOwner {
   }
 
   #end(): void {
-    this.#stopPause?.()
+    this.#search.stop()
     this.#stopIdle?.()
-    this.#stopPause = this.#stopIdle = null
+    this.#stopIdle = null
     this.#alarm.stop()
     this.#checkAlarm.stop()
     this.#connection?.close(CLOSE.GOING, 'nothing is watched any more')
     this.#connection = this.#welcome = null
-    this.#book.newRound()
   }
 }
 
 /** With keys of the greatest length, so many requests fit into a frame. */
 const REQUESTS_PER_FRAME = 256
-
-/**
- * Why it does not help to go on: all priests have said so alike, or one has refused the secret and none has ever let
- * this citizen in.
- */
-function refusalIn(errors: readonly ParliamentError[], wasWelcome: boolean): ParliamentError | null {
-  const refused = errors.findLast(({ code }) => code === 'WRONG_SECRET')
-  if (refused !== undefined && !wasWelcome) return refused
-  const [first] = errors
-  const isSame = first !== undefined && errors.every(({ code }) => code === first.code)
-  return isSame && (isFinal(first.code) || refused !== undefined) ? first : null
-}
