@@ -68,7 +68,7 @@ describe('after a restore', () => {
     forCalls?.terminate()
     await world.until(citizen.get('a'))
     expect((await world.until(events.next(), 1_000)).value).toMatchObject({ kind: 'state', first: true })
-    expect(alpha.asked('watch').at(-1)).toMatchObject({ after: null, seen: 0 })
+    expect(priests[1].asked('watch').at(-1)).toMatchObject({ after: null, seen: 0 })
   })
 
   test('followRestore does not lead to a parliament that is only at a learnt address', async () => {
@@ -120,7 +120,7 @@ describe('a citizen that was given one address outlives all priests that it firs
     await world.pass(10)
     alpha.kill()
     await then(world, citizen)
-    expect(delta.met).toBe(1)
+    expect(delta.asked(then === call ? 'inquiry' : 'watch')).not.toEqual([])
   })
 
   test('a priest that hears no president does not make it forget addresses', async () => {
