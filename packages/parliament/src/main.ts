@@ -1,5 +1,7 @@
+import { noteDescriptors } from './running/descriptors.js'
 import { endOnSignals, leaveWithNpm, outliveTerminal } from './signals.js'
 
+noteDescriptors()
 endOnSignals()
 outliveTerminal()
 leaveWithNpm()

@@ -17,8 +17,16 @@ export function endOnSignals(): void {
     })
 }
 
+/**
+ * Lets the process die of a signal instead of exiting. After Ctrl-C, bash ends a script only if its child has died of
+ * SIGINT: an exit code says that the child has handled it.
+ */
+export function dieOfSignal(signal: NodeJS.Signals): void {
+  process.once('exit', () => process.removeAllListeners(signal).kill(process.pid, signal))
+}
+
 /** Whether the terminal in which this process was started is still open. */
-function hasTerminal(): boolean {
+export function hasTerminal(): boolean {
   try {
     closeSync(openSync('/dev/tty', 'r'))
     return true
@@ -54,7 +62,7 @@ function leaveUnlessTerminalCloses(): void {
 
 const PARENT_MS = 500
 /** A script of npm that is nothing but this program, and does not run it in the background. */
-const ONLY_THIS_PROGRAM = /^(?:node )?['"]?(?:[^\s'"]*\/)?parliament(?:\.js)?['"]?(?:\s[^&;|]*)?$/
+const ONLY_THIS_PROGRAM = /^(?:node )?['"]?(?:[^\s'"]*\/)?(?:parliament|paxon)(?:\.js)?['"]?(?:\s[^&;|]*)?$/
 
 /**
  * Lets a process that npm has started (`npx parliament up`) leave once npm was killed. npm runs programs by a shell and

@@ -1,16 +1,14 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { constants, hostname } from 'node:os'
-import { Writable } from 'node:stream'
 import type { Citizen, HeldLock, LockStatus } from '@paxon/citizen'
 import { PERMITS_MAX } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../command.js'
-import { EXIT, print, shown } from '../output/print.js'
+import { EXIT, isOutage, print, printFailure, shown } from '../output/print.js'
+import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { duration, durationOrNone, utf8Argument, wholeNumber } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
-import { onSignals } from '../signals.js'
+import { dieOfSignal, onSignals } from '../signals.js'
 
 const settings = {
   ...citizenSettings,
@@ -30,6 +28,7 @@ const settings = {
     default: null,
     defaultText: 'host and process id',
   }),
+  quiet: flag(`say nothing if others hold the lock, and end with ${EXIT.NO_ANSWER} if the parliament does not answer`),
   show: flag('print who holds the lock and who waits for it'),
 } satisfies Settings
 
@@ -42,6 +41,7 @@ export const lock = command({
   examples: [
     ['lock jobs/nightly -- node job.js', 'on one machine at a time; PARLIAMENT_TOKEN is the fencing token'],
     ['lock jobs/nightly --wait 0s -- node job.js', 'only if nobody else runs it'],
+    ['lock jobs/nightly --wait 0s --quiet -- node job.js', 'the same for cron, which mails all that is printed'],
     ['lock jobs/nightly --show', 'who holds the lock, since when, and who waits'],
   ],
   run: async (call) => {
@@ -49,7 +49,7 @@ export const lock = command({
     if (call.values.show) return await show(name, call)
     if (call.program.length === 0)
       throw new ParliamentError('USAGE', 'a command is missing: write it behind --, as in lock NAME -- node job.js')
-    return await asCitizen(call.values, (citizen, signal, onServed) => hold(name, call, citizen, signal, onServed))
+    return await runLocked(name, call)
   },
 })
 
@@ -70,94 +70,91 @@ function statusText(name: string, { holders, waiting }: LockStatus): string {
   ].join('\n')
 }
 
-async function hold(
-  name: string,
-  { values, program, json }: Call<typeof settings>,
-  citizen: Citizen,
-  signal: AbortSignal,
-  onHeld: () => void,
-): Promise<number> {
-  const { ttl: ttlMs, wait, permits, value: given } = values
-  const waitMs = wait ?? undefined
-  const held = await citizen.acquire(name, {
-    ttlMs,
-    permits,
-    signal,
-    value: given ?? `${hostname()}:${process.pid}`,
-    ...(waitMs === undefined ? {} : { waitMs }),
-  })
-  if (held === null) {
-    if (json) print(true, { error: { code: 'LOCKED', message: `others hold ${name}`, outcome: 'none' } }, '')
-    else process.stderr.write(`parliament: others hold ${shown(name)}: see parliament lock ${shown(name)} --show\n`)
-    return EXIT.NOT_MET
-  }
-  onHeld()
-  const exit = await runHolding(held, program, ttlMs)
-  if (await held.release()) return exit
-  process.stderr.write(
-    `parliament: the lock ${shown(name)} was lost while the command ran (${String(held.signal.reason?.message ?? 'it had ended')})\n`,
-  )
-  return EXIT.UNKNOWN
-}
-
 /**
  * The signal of a lock aborts a fifth of its time before somebody else can get it. The command has this part of the
  * time to end by itself.
  */
 const GRACE_PART = 0.15
-
 /**
- * Runs a command in a process group of its own, which a guard ends if this process dies. Without the guard, the command
- * would go on after its lock has run out. The guard reads from a pipe that only this process can write to. It gets a
- * line when the command has ended, and the end of the file if this process dies before.
+ * A lease is renewed when at most 0.3 of its time is over. If this process is stopped, the guard ends the command after
+ * this part, so that the grace is over before the lease.
  */
-const GUARDED = `grace=$1
-shift
-(
-  trap '' TERM INT HUP
-  read -r line <&3 && exit
-  kill -TERM 0; sleep "$grace"; kill -KILL 0
-) </dev/null >/dev/null 2>&1 &
-exec 3<&-
-exec "$@"`
+const STALL_PART = 0.52
+const EXIT_OF_SIGINT = 128 + constants.signals.SIGINT
 
-/** @returns the exit code of the command, 128 plus the number of the signal that has ended it */
-async function runHolding({ signal, token }: HeldLock, program: readonly string[], ttlMs: number): Promise<number> {
-  const graceMs = GRACE_PART * ttlMs
-  const child = spawn('/bin/sh', ['-c', GUARDED, 'parliament lock', String(graceMs / 1_000), ...program], {
-    detached: true,
-    env: { ...process.env, PARLIAMENT_TOKEN: String(token) },
-    stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
-  })
-  const guard = child.stdio[3]
-  // It may have been killed with the group.
-  guard?.on('error', () => {})
-  const end = (how: NodeJS.Signals) => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, how)
-    } catch {
-      // All processes of the group have ended.
-    }
+async function runLocked(name: string, call: Call<typeof settings>): Promise<number> {
+  const { ttl, quiet } = call.values
+  const runner = new CommandRunner({ graceMs: GRACE_PART * ttl, stallMs: STALL_PART * ttl, sharesSession: false })
+  let isInterrupted = false
+  const stopNoting = onSignals(() => {
+    isInterrupted = true
+  }, ['SIGINT'])
+  try {
+    const exit = await asCitizen(call.values, async (citizen, signal, onServed) => {
+      const held = await acquire(name, call, citizen, signal)
+      if (held === null) return sayLocked(name, call)
+      onServed()
+      return await runAndRelease(held, runner, call.program)
+    })
+    // A command that has handled Ctrl-C ends in its own way, and so does the script around it.
+    if (isInterrupted && exit === EXIT_OF_SIGINT) dieOfSignal('SIGINT')
+    return exit
+  } catch (error) {
+    // The command was not run, whatever has become of our decrees.
+    const exit = printFailure(error, call.json)
+    if (isInterrupted) dieOfSignal('SIGINT')
+    return quiet && isOutage(error) ? EXIT.NO_ANSWER : exit
+  } finally {
+    stopNoting()
+    await runner.close()
   }
-  const stopForwarding = onSignals((_, how) => end(how))
-  // A stopped process could not renew the lock, while the command went on in its own group.
+}
+
+function acquire(
+  name: string,
+  { values }: Call<typeof settings>,
+  citizen: Citizen,
+  signal: AbortSignal,
+): Promise<HeldLock | null> {
+  const { ttl: ttlMs, wait, permits, value: given } = values
+  const who = given ?? `${hostname()}:${process.pid}`
+  return citizen.acquire(name, { ttlMs, permits, signal, value: who, waitMs: wait ?? undefined })
+}
+
+function sayLocked(name: string, { values, json }: Call<typeof settings>): number {
+  if (values.quiet) return EXIT.NOT_MET
+  if (json) print(true, { error: { code: 'LOCKED', message: `others hold ${name}`, outcome: 'none' } }, '')
+  else process.stderr.write(`parliament: others hold ${shown(name)}: see parliament lock ${shown(name)} --show\n`)
+  return EXIT.NOT_MET
+}
+
+/** @returns the exit code */
+async function runAndRelease(held: HeldLock, runner: CommandRunner, program: readonly string[]): Promise<number> {
+  const { exit, hasStalled } = await runHolding(held, runner, program)
+  if ((await held.release()) && !hasStalled) return exit
+  const why = held.signal.reason?.message ?? (hasStalled ? 'this process stood still for too long' : 'it had ended')
+  process.stderr.write(`parliament: the lock ${shown(held.name)} was lost while the command ran (${String(why)})\n`)
+  return EXIT.UNKNOWN
+}
+
+async function runHolding(held: HeldLock, runner: CommandRunner, program: readonly string[]): Promise<Outcome> {
+  const stopForwarding = onSignals((_, how) => runner.signal(how))
+  // A stopped process could not renew the lock.
   const ignore = () => {}
   process.on('SIGTSTP', ignore)
-  let killing: NodeJS.Timeout | undefined
-  const onLoss = () => {
-    end('SIGTERM')
-    killing = setTimeout(end, graceMs, 'SIGKILL')
-  }
-  signal.addEventListener('abort', onLoss)
+  held.signal.addEventListener('abort', runner.end)
   try {
-    if (signal.aborted) onLoss()
-    const [code, how] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null]
-    return code ?? 128 + (how === null ? 0 : constants.signals[how])
+    const outcome = runner.run(program, { variable: ['PARLIAMENT_TOKEN', held.token] })
+    if (held.signal.aborted) runner.end()
+    return await outcome
+  } catch (error) {
+    if (!(error instanceof CannotRun)) throw error
+    // As a shell says it, also with --json: stdout belongs to the command.
+    printFailure(error, false)
+    return { exit: error.exit, hasStalled: false }
   } finally {
-    clearTimeout(killing)
-    signal.removeEventListener('abort', onLoss)
+    held.signal.removeEventListener('abort', runner.end)
     stopForwarding()
     process.off('SIGTSTP', ignore)
-    if (guard instanceof Writable) guard.end('\n')
   }
 }

@@ -1,6 +1,6 @@
-import { type ErrorCode, ParliamentError } from '@paxon/wire'
+import { ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
-import { EXIT, print, printFailure, printValue, shown } from '../output/print.js'
+import { EXIT, isOutage, print, printFailure, printValue, shown } from '../output/print.js'
 import type { Settings } from '../settings/settings.js'
 import { WRITES, type Write } from './decree.js'
 import { readKey, readSettings } from './inquire.js'
@@ -43,22 +43,12 @@ export const put = shortForm(WRITES.put)
 export const remove = shortForm(WRITES.remove)
 export const cas = shortForm(WRITES.cas, `${WRITES.cas.describe}. The exit code is ${EXIT.NOT_MET} if it does not`)
 
-/** With these errors nothing was done, and the same call may succeed later. */
-const NO_ANSWER: readonly ErrorCode[] = [
-  'UNREACHABLE',
-  'NO_PRESIDENT',
-  'NO_MAJORITY',
-  'BEHIND',
-  'UNFOUNDED',
-  'OVERLOADED',
-]
-
 async function withExitCodes({ json }: Call<Settings>, run: () => Promise<number>): Promise<number> {
   try {
     return await run()
   } catch (error) {
     const exit = printFailure(error, json)
-    const isUnanswered = error instanceof ParliamentError && error.outcome === 'none' && NO_ANSWER.includes(error.code)
+    const isUnanswered = error instanceof ParliamentError && error.outcome === 'none' && isOutage(error)
     return isUnanswered ? EXIT.NO_ANSWER : exit
   }
 }

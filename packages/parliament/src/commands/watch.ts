@@ -1,13 +1,12 @@
-import { spawn } from 'node:child_process'
-import { constants } from 'node:os'
 import type { WatchEvent } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { EXIT, printLines, shown } from '../output/print.js'
+import { CommandRunner } from '../running/command-runner.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { keyArgument, wholeNumber } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { hasTerminal } from '../signals.js'
 
 const settings = {
   ...citizenSettings,
@@ -34,10 +33,11 @@ export const watch = command({
     const what = values.prefix ? { prefix: key } : { key }
     const after = values.after ?? undefined
     await asCitizen(values, async (citizen, signal, onServed) => {
-      for await (const event of citizen.watch(what, { after, signal, deadlineMs: values.deadline })) {
+      const events = citizen.watch(what, { after, signal, deadlineMs: values.deadline })
+      if (program.length > 0) return await runForEach(events, program, signal, onServed)
+      for await (const event of events) {
         onServed()
-        if (program.length > 0) await runFor(event, program, signal)
-        else await printLines(json ? [JSON.stringify(event)] : linesOf(event, key))
+        await printLines(json ? [JSON.stringify(event)] : linesOf(event, key))
       }
     })
     return EXIT.DONE
@@ -56,34 +56,49 @@ function* linesOf(event: WatchEvent, key: string): Iterable<string> {
       yield `${withoutControls(each)} ${text === null ? 'is deleted' : `= ${withoutControls(text)}`}\t(decree ${event.decree})`
 }
 
+/** If this process is killed, its command has so long between SIGTERM and SIGKILL. */
+const GRACE_MS = 5_000
+
 /**
- * Runs the command and waits for its end, so that two never run at once. It gets the event as JSON on stdin. Of a long
- * state it only hears once, since it cannot act on a part.
+ * Runs the command for one event after the other, with the event as JSON on stdin. The pieces of a long state become
+ * one event, since a command cannot act on a part.
  */
-async function runFor(event: WatchEvent, [file = '', ...args]: readonly string[], signal: AbortSignal): Promise<void> {
-  if (event.kind === 'seen' || (event.kind === 'state' && event.more)) return
-  const child = spawn(file, args, {
-    env: { ...process.env, PARLIAMENT_DECREE: String(event.decree) },
-    stdio: ['pipe', 'inherit', 'inherit'],
-  })
-  const end = () => child.kill('SIGTERM')
-  signal.addEventListener('abort', end)
-  // A command need not read what it gets.
-  child.stdin.on('error', () => {})
-  child.stdin.end(`${JSON.stringify(event)}\n`)
+async function runForEach(
+  events: AsyncIterable<WatchEvent>,
+  program: readonly string[],
+  signal: AbortSignal,
+  onServed: () => void,
+): Promise<void> {
+  // No lock is at stake, so it matters more that sudo and ssh can ask at the terminal.
+  const runner = new CommandRunner({ graceMs: GRACE_MS, sharesSession: hasTerminal() })
+  signal.addEventListener('abort', () => runner.signal('SIGTERM'))
+  let input: Buffer[] = []
   try {
-    const exit = await new Promise<number>((resolve, reject) => {
-      child.on('error', (error: NodeJS.ErrnoException) =>
-        reject(new ParliamentError('USAGE', `${shown(file)} cannot be run (${error.code}): ${adviceFor(error)}`)),
-      )
-      child.on('exit', (code, how) => resolve(code ?? 128 + (how === null ? 0 : constants.signals[how])))
-    })
-    if (exit !== 0 && !signal.aborted)
-      process.stderr.write(`parliament: ${shown(file)} ended with exit code ${exit} for decree ${event.decree}\n`)
+    for await (const event of events) {
+      onServed()
+      if (event.kind === 'seen' || signal.aborted) continue
+      if (event.kind === 'change') input = [Buffer.from(`${JSON.stringify(event)}\n`)]
+      else {
+        // A state may begin anew before its end.
+        if (event.first) input = []
+        addState(input, event)
+        if (event.more) continue
+      }
+      const { exit } = await runner.run(program, { variable: ['PARLIAMENT_DECREE', event.decree], input })
+      input = []
+      if (exit !== 0 && !signal.aborted)
+        process.stderr.write(
+          `parliament: ${shown(program[0] ?? '')} ended with exit code ${exit} for decree ${event.decree}\n`,
+        )
+    }
   } finally {
-    signal.removeEventListener('abort', end)
+    await runner.close()
   }
 }
 
-const adviceFor = ({ code }: NodeJS.ErrnoException): string =>
-  code === 'EACCES' ? 'if it is a script, allow it with chmod +x' : 'see whether it is there'
+/** Adds a piece to the JSON of a whole state. That stays in parts, since it may be longer than a string can be. */
+function addState(parts: Buffer[], { decree, entries, first, more }: WatchEvent & { readonly kind: 'state' }): void {
+  if (first) parts.push(Buffer.from(`{"kind":"state","decree":${decree},"entries":[`))
+  if (entries.length > 0) parts.push(Buffer.from((parts.length > 1 ? ',' : '') + JSON.stringify(entries).slice(1, -1)))
+  if (!more) parts.push(Buffer.from('],"first":true,"more":false}\n'))
+}

@@ -4,9 +4,9 @@ import { type ErrorCode, ParliamentError, showInvisible } from '@paxon/wire'
 // What commands print, and the exit code of the process.
 
 /**
- * 0: done. 1: certainly not done. 2: wrong use. 3: it is not known whether it was done. Only `get`, `put`, `delete` and
- * `cas` have the others, which all mean that nothing was done. 4: the key does not exist. 5: the condition did not
- * hold. 6: the parliament did not answer.
+ * 0: done. 1: certainly not done. 2: wrong use. 3: it is not known whether it was done. Only `get`, `put`, `delete`,
+ * `cas` and `lock` have the others, which all mean that nothing was done. 4: the key does not exist. 5: the condition
+ * did not hold. 6: the parliament did not answer.
  */
 export const EXIT = { DONE: 0, NOT_DONE: 1, USAGE: 2, UNKNOWN: 3, ABSENT: 4, NOT_MET: 5, NO_ANSWER: 6 } as const
 
@@ -99,6 +99,19 @@ export function printFailure(error: unknown, json: boolean): number {
     )
   return EXIT_OF_CODE[code] ?? (outcome === 'unknown' ? EXIT.UNKNOWN : EXIT.NOT_DONE)
 }
+
+/** Whether a call has failed because the parliament did not answer, so that the same one may succeed later. */
+export const isOutage = (error: unknown): boolean => error instanceof ParliamentError && OUTAGES.includes(error.code)
+
+const OUTAGES: readonly ErrorCode[] = [
+  'UNREACHABLE',
+  'NO_PRESIDENT',
+  'NO_MAJORITY',
+  'BEHIND',
+  'UNFOUNDED',
+  'OVERLOADED',
+  'OUTCOME_UNKNOWN',
+]
 
 const EXIT_OF_CODE: Partial<Record<ErrorCode, number>> = { USAGE: EXIT.USAGE }
 

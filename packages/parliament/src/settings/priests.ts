@@ -131,7 +131,7 @@ export const citizenSettings = {
  * @param act calls `onServed` if it goes on after it has got what it waited for
  */
 export async function asCitizen<T>(
-  values: Values<typeof citizenSettings>,
+  values: Values<typeof citizenSettings> & { readonly quiet?: boolean },
   act: (citizen: Citizen, signal: AbortSignal, onServed: () => void) => Promise<T>,
 ): Promise<T> {
   const { urls, guessed, folder, parliament } = await priestAddresses(values)
@@ -147,7 +147,7 @@ export async function asCitizen<T>(
   const ignoreSignals = onSignals(() => interrupt.abort(), ['SIGINT', 'SIGTERM'])
   try {
     const result = await act(citizen, interrupt.signal, noMoreWaiting)
-    if (guessed) sayGuessed()
+    if (guessed && values.quiet !== true) sayGuessed()
     return result
   } catch (error) {
     if (!(error instanceof ParliamentError)) throw error

@@ -1,0 +1,216 @@
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { constants } from 'node:os'
+import { ParliamentError } from '@paxon/wire'
+import { furtherStdio } from './descriptors.js'
+import { Guard, machineMs } from './guard.js'
+import { inputFile } from './input-file.js'
+import { ProcessTree } from './process-tree.js'
+
+export interface RunnerOptions {
+  /** The time between SIGTERM and SIGKILL when a command has to end. */
+  readonly graceMs: number
+  /** A command has to end if this process stands still for so long. Default: never. */
+  readonly stallMs?: number
+  /**
+   * Whether commands stay in our session, and so keep our terminal. In a session of its own, a command's processes are
+   * also found if their parents have ended.
+   */
+  readonly sharesSession: boolean
+}
+
+export interface RunOptions {
+  /** The one variable that the command gets beside those of this process. Its value differs from run to run. */
+  readonly variable: readonly [name: string, value: number]
+  /** What the command reads on stdin. Default: our stdin. */
+  readonly input?: readonly Uint8Array[]
+}
+
+export interface Outcome {
+  /** The exit code of the first process, or 128 plus the number of the signal that has ended it. */
+  readonly exit: number
+  /** This process stood still for `stallMs`, so the command was made to end. */
+  readonly hasStalled: boolean
+}
+
+/** The system has refused to start a command. */
+export class CannotRun extends ParliamentError {
+  /** As in a shell: 127 if the command does not exist, else 126. */
+  readonly exit: number
+
+  constructor(file: string, code = 'unknown') {
+    super(
+      'USAGE',
+      `${file} cannot be run (${code}): ${ADVICE[code] ?? 'see the limits of this machine, and the command'}`,
+    )
+    this.exit = code === 'ENOENT' || code === 'ENOTDIR' ? 127 : 126
+  }
+}
+
+const ADVICE: Readonly<Record<string, string>> = {
+  EACCES: 'if it is a script, allow it with chmod +x',
+  ENOENT: 'see whether it is there; a script also needs the program of its first line, and no line ends of Windows',
+  ENOTDIR: 'see whether it is there',
+}
+
+/**
+ * Runs the commands of `lock` and `watch`, one at a time. A command is its first process and all that this starts.
+ * After any signal, a run lasts until all of them have ended. A command that ends by itself may leave processes behind.
+ */
+export class CommandRunner {
+  readonly #options: RunnerOptions
+  #guard: Guard | null = null
+  #run: Run | null = null
+
+  /** From now on SIGUSR1 and SIGUSR2 belong to the commands. Between two runs they do nothing. */
+  constructor(options: RunnerOptions) {
+    this.#options = options
+    for (const signal of USER_SIGNALS) process.on(signal, this.signal)
+  }
+
+  /** The command has been started when this returns its promise. @throws CannotRun */
+  async run([file = '', ...args]: readonly string[], { variable, input }: RunOptions): Promise<Outcome> {
+    const { graceMs, stallMs, sharesSession } = this.#options
+    if (this.#guard?.isThere !== true) this.#guard = new Guard()
+    if (!this.#guard.isThere) throw new CannotRun(file, 'no process to guard it')
+    const stdin = input === undefined ? null : inputFile(input)
+    for (const signal of TERMINAL_SIGNALS) process.on(signal, this.signal)
+    const guard = this.#guard
+    const now = machineMs()
+    guard.tell({ ids: [], starting: variable.join('='), graceMs, endAt: stallMs === undefined ? null : now + stallMs })
+    try {
+      const child = start(file, args, {
+        detached: !sharesSession,
+        env: { ...process.env, [variable[0]]: String(variable[1]) },
+        stdio: [stdin?.stdio ?? 'inherit', 'inherit', 'inherit', ...furtherStdio()],
+      })
+      if (child.pid === undefined) throw new CannotRun(file, (await once(child, 'error'))[0].code)
+      this.#run = new Run(child, child.pid, guard, this.#options, now)
+      stdin?.feed(child)
+      return await this.#run.outcome()
+    } finally {
+      guard.tell({ ids: [], graceMs, endAt: null })
+      this.#run = null
+      stdin?.close()
+      for (const signal of TERMINAL_SIGNALS) process.off(signal, this.signal)
+    }
+  }
+
+  /** Passes a signal on to the command that runs. No SIGKILL follows. */
+  readonly signal = (how: NodeJS.Signals): void => this.#run?.signal(how)
+
+  /** Makes the command end: with SIGTERM, and after `graceMs` with SIGKILL. */
+  readonly end = (): void => this.#run?.end()
+
+  async close(): Promise<void> {
+    await this.#guard?.dismiss()
+    for (const signal of USER_SIGNALS) process.off(signal, this.signal)
+  }
+}
+
+/** They go to the first process alone: they would kill its helpers, which do not expect them. */
+const USER_SIGNALS: readonly NodeJS.Signals[] = ['SIGUSR1', 'SIGUSR2']
+/** Ctrl-\ and a new size of the window. A terminal does not signal a command in another session. */
+const TERMINAL_SIGNALS: readonly NodeJS.Signals[] = ['SIGQUIT', 'SIGWINCH']
+
+/** Node reports some failures at once, and others as the event `error` of a child without a `pid`. */
+function start(file: string, args: readonly string[], options: SpawnOptions): ChildProcess {
+  try {
+    return spawn(file, args, options)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    // A script without a first line "#!". Of the systems' libraries only glibc gives it to the shell by itself.
+    if (code === 'ENOEXEC') return spawn('/bin/sh', ['-c', 'exec "$@"', 'sh', file, ...args], options)
+    throw new CannotRun(file, code)
+  }
+}
+
+/** The guard hears so many times in `stallMs` that this process goes on. */
+const BEATS = 25
+/** After this time a person at a terminal wonders why the command line does not end. */
+const WONDER_MS = 2_000
+
+/** One run of a command. It keeps the guard told which processes there are, and until when they may run. */
+class Run {
+  readonly #child: ChildProcess
+  readonly #guard: Guard
+  readonly #options: RunnerOptions
+  readonly #tree: ProcessTree
+  /** Null until a signal has come. Resolves when all processes have ended. */
+  #following: Promise<void> | null = null
+  #left: readonly number[] = []
+  /** Null unless the command has to end. */
+  #ending: { readonly done: Promise<void>; readonly killAt: number } | null = null
+  #toldAt: number
+  #hasStalled = false
+
+  /** @param toldAt when the guard has heard that the command is being started */
+  constructor(child: ChildProcess, pid: number, guard: Guard, options: RunnerOptions, toldAt: number) {
+    this.#toldAt = toldAt
+    this.#child = child
+    this.#guard = guard
+    this.#options = options
+    this.#tree = new ProcessTree([pid])
+    this.#tellGuard()
+  }
+
+  async outcome(): Promise<Outcome> {
+    const { stallMs } = this.#options
+    const beats = stallMs === undefined ? undefined : setInterval(() => this.#tellGuard(), stallMs / BEATS)
+    const [code, how] = (await once(this.#child, 'exit')) as [number | null, NodeJS.Signals | null]
+    this.#tellGuard()
+    // Somebody else may have killed the script, and not the job below it.
+    if (how !== null) this.#follow()
+    const wonder = setTimeout(() => this.#explainWaiting(), WONDER_MS)
+    await this.#following
+    this.#tellGuard()
+    await this.#ending?.done
+    clearTimeout(wonder)
+    clearInterval(beats)
+    return { exit: code ?? 128 + (how === null ? 0 : constants.signals[how]), hasStalled: this.#hasStalled }
+  }
+
+  signal(how: NodeJS.Signals): void {
+    if (how === 'SIGWINCH') {
+      // It ends nothing, so it is no reason to wait for what the command leaves behind.
+      if (this.#child.pid !== undefined) new ProcessTree([this.#child.pid]).signal(how)
+      return
+    }
+    // The processes are looked for first, since the signal may end the parents that lead to them.
+    this.#follow()
+    if (USER_SIGNALS.includes(how)) this.#child.kill(how)
+    else this.#tree.signal(how)
+  }
+
+  end(): void {
+    if (this.#ending !== null) return
+    const { graceMs } = this.#options
+    this.#ending = { killAt: machineMs() + graceMs, done: this.#tree.end(graceMs) }
+    this.#follow()
+  }
+
+  #follow(): void {
+    this.#following ??= this.#tree.follow((left) => {
+      this.#left = left
+      this.#tellGuard()
+    })
+  }
+
+  #tellGuard(): void {
+    const { graceMs, stallMs } = this.#options
+    const { ids } = this.#tree
+    const now = machineMs()
+    // If this process dies between SIGTERM and SIGKILL, the grace must not begin anew.
+    if (this.#ending !== null) this.#guard.tell({ ids, graceMs: 0, endAt: this.#ending.killAt })
+    else this.#guard.tell({ ids, graceMs, endAt: stallMs === undefined ? null : now + stallMs })
+    // If this order was sent in time, the guard has not carried out the one before.
+    if (stallMs !== undefined && machineMs() - this.#toldAt >= stallMs) this.#hasStalled = true
+    this.#toldAt = now
+    if (this.#hasStalled) this.end()
+  }
+
+  #explainWaiting(): void {
+    if (process.stderr.isTTY)
+      process.stderr.write(`parliament: waiting for processes that the command has started: ${this.#left.join(' ')}\n`)
+  }
+}

@@ -1,0 +1,341 @@
+import { once } from 'node:events'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { Citizen } from '@paxon/citizen'
+import { type ProcessRow, tableOfProc, tableOfPs } from '../../src/running/process-table.js'
+import { ProcessTree } from '../../src/running/process-tree.js'
+import { eventually, soon } from './eventually.js'
+import { kill, type Running, type StartOptions, Terminal } from './terminal.js'
+
+/** What becomes of the commands that `lock` and `watch` run, and of the processes that these start. */
+
+const terminal = new Terminal()
+let at: readonly string[]
+let priest: number
+let citizen: Citizen
+const jobs: number[] = []
+
+/** Says its number, and each signal that it gets. It works until its file is removed. */
+const JOB = `trap 'echo "job got TERM"' TERM
+: > "works.$$"
+echo "job $$"
+while [ -e "works.$$" ]; do sleep 0.05; done
+`
+
+beforeAll(async () => {
+  const up = terminal.start(['up', '--priests', '1', '--port', '0', '--json'])
+  const { priests } = JSON.parse(await up.line('ready')) as { priests: { url: string; pid: number }[] }
+  at = priests.flatMap(({ url }) => ['--at', url])
+  priest = priests[0]?.pid ?? Number.NaN
+  citizen = await Citizen.connect({ at: priests.map(({ url }) => url) })
+  writeFileSync(terminal.path('job.sh'), JOB)
+  writeFileSync(terminal.path('package.json'), JSON.stringify({ scripts: { job: 'sh job.sh; echo done' } }))
+})
+afterEach(() => jobs.splice(0).filter(runs).forEach(kill))
+afterAll(async () => {
+  citizen.close()
+  await terminal.clear()
+})
+
+const hold = (name: string, script: string, flags: readonly string[] = [], options: StartOptions = {}): Running =>
+  terminal.start(['lock', name, ...at, ...flags, '--', 'sh', '-c', script], options)
+const end = ({ ended }: Running) => soon('the end of a command', ended)
+const runs = (pid: number): boolean => tableOfProc().some((row) => row.pid === pid)
+const allEnd = (...pids: readonly number[]) => eventually('the end of the jobs', () => (pids.some(runs) ? null : true))
+const finish = (job: number) => terminal.start([], { shell: `rm works.${job}` })
+const isHeld = async (name: string) => (await citizen.lockStatus(name)).holders.length > 0
+
+async function jobOf(running: Running, word = 'job'): Promise<number> {
+  const pid = Number(new RegExp(`${word} (\\d+)`).exec(await running.line(`${word} `))?.[1])
+  jobs.push(pid)
+  return pid
+}
+
+/** Which of these processes run at the moment when the next one gets the lock. */
+async function besideNextHolder(name: string, pids: readonly number[]): Promise<number[]> {
+  return await soon(
+    'the next holder',
+    citizen.lock(name, () => pids.filter(runs)),
+  )
+}
+
+/** Jobs in the group of the script, in another group, in that without a parent, and in another session. */
+const EVERYWHERE = [
+  'sh job.sh | sed -u "s/^job /plain /" &',
+  'timeout 1h sh job.sh | sed -u "s/^job /timeout /" &',
+  '(timeout 1h sh job.sh | sed -u "s/^job /orphan /" &)',
+  'setsid sh job.sh | sed -u "s/^job /setsid /" &',
+  'wait',
+]
+  .join('\n')
+  // The jobs must not die of SIGPIPE when the signal has ended their readers.
+  .replace(/^/, 'trap "" PIPE\n')
+const jobsEverywhere = async (holder: Running) => [
+  await jobOf(holder, 'plain'),
+  await jobOf(holder, 'timeout'),
+  await jobOf(holder, 'orphan'),
+  await jobOf(holder, 'setsid'),
+]
+
+describe('nothing that a command has started runs beside the next holder', () => {
+  test('when the lock is lost', async () => {
+    const holder = hold('lost', EVERYWHERE, ['--ttl', '3s'])
+    const pids = await jobsEverywhere(holder)
+    process.kill(priest, 'SIGSTOP')
+    await allEnd(...pids).finally(() => process.kill(priest, 'SIGCONT'))
+    expect((await end(holder)).code).toBe(3)
+  })
+
+  test('when the command line is killed, also if its guard was killed before', async () => {
+    const holder = hold('killed', EVERYWHERE, ['--ttl', '3s'])
+    const pids = await jobsEverywhere(holder)
+    const guard = (not?: number) =>
+      eventually('a guard', () => {
+        const children = tableOfProc().filter(({ pid, parent }) => parent === holder.child.pid && pid !== not)
+        return children.find(({ pid }) => readFileSync(`/proc/${pid}/comm`, 'utf8').includes('guard'))?.pid ?? null
+      })
+    const first = await guard()
+    kill(first)
+    const second = await guard(first)
+    holder.child.kill('SIGKILL')
+    expect(await besideNextHolder('killed', pids)).toEqual([])
+    await allEnd(second)
+  })
+
+  test('when the command line is killed in the instant in which it starts the command', async () => {
+    const dies = `const processes = require('node:child_process'), { spawn } = processes
+      processes.spawn = (file, ...rest) => {
+        const child = spawn(file, ...rest)
+        if (file !== 'sh') return child
+        require('node:fs').writeSync(1, 'script ' + child.pid + '\\n')
+        process.kill(process.pid, 'SIGKILL')
+      }`
+    writeFileSync(terminal.path('dies.cjs'), dies)
+    const holder = hold('instant', 'sh job.sh; echo done', [], { env: { NODE_OPTIONS: '--require ./dies.cjs' } })
+    await jobOf(holder, 'script')
+    // Its output ends when nobody is left who could write to it.
+    expect((await end(holder)).stdout).not.toContain('done')
+  })
+
+  test('when the command line is stopped; it does not report what the command says then', async () => {
+    const holder = hold('stopped', `trap 'exit 0' TERM\n${EVERYWHERE}`, ['--ttl', '3s'])
+    const pids = await jobsEverywhere(holder)
+    holder.child.kill('SIGSTOP')
+    await allEnd(...pids).finally(() => holder.child.kill('SIGCONT'))
+    expect((await end(holder)).code).toBe(3)
+  })
+
+  test('when the command line is killed while it waits for jobs whose script a signal has ended', async () => {
+    const holder = hold('twice', 'echo "script $$"; setsid sh job.sh; echo done', ['--ttl', '3s'])
+    const [script, job] = [await jobOf(holder, 'script'), await jobOf(holder)]
+    holder.child.kill('SIGTERM')
+    await allEnd(script)
+    await holder.line('job got TERM')
+    holder.child.kill('SIGKILL')
+    expect(await besideNextHolder('twice', [job])).toEqual([])
+  })
+
+  test.each([
+    ['npm run', 'exec npm run --silent job'],
+    ['timeout', 'timeout 1h sh job.sh; echo done'],
+  ])('after a signal, below %s: the job gets it, is not killed, and keeps the lock', async (name, script) => {
+    const holder = hold(name, script, ['--ttl', '3s'])
+    const job = await jobOf(holder)
+    holder.child.kill('SIGTERM')
+    await holder.line('job got TERM')
+    // This waits for longer than the time between SIGTERM and SIGKILL after a loss.
+    expect(await citizen.acquire(name, { waitMs: 700 })).toBeNull()
+    expect(runs(job)).toBe(true)
+    finish(job)
+    expect(await besideNextHolder(name, [job])).toEqual([])
+    expect((await end(holder)).code).toBe(143)
+  })
+
+  test('when somebody else kills the script', async () => {
+    const holder = hold('script', 'echo "script $$"; sh job.sh; echo done')
+    const [script, job] = [await jobOf(holder, 'script'), await jobOf(holder)]
+    kill(script)
+    expect(await citizen.acquire('script', { waitMs: 300 })).toBeNull()
+    finish(job)
+    expect((await end(holder)).code).toBe(137)
+  })
+})
+
+test('what a command that ends by itself leaves in the background goes on without the lock', async () => {
+  const holder = hold('background', 'sh job.sh &')
+  const exited = once(holder.child, 'exit')
+  const job = await eventually('a job', () => jobOf(holder).catch(() => null))
+  expect(await soon('the end of the command line', exited)).toEqual([0, null])
+  expect({ held: await isHeld('background'), runs: runs(job) }).toEqual({ held: false, runs: true })
+})
+
+describe.each([
+  ['lock', 'PARLIAMENT_TOKEN'],
+  ['watch', 'PARLIAMENT_DECREE'],
+])('the command of %s', (name, variable) => {
+  const start = (program: readonly string[], options?: StartOptions) =>
+    terminal.start([name, 'same', ...at, '--', ...program], options)
+
+  test('has the same environment and descriptors as without it, and no child', async () => {
+    const program = `1 while wait != -1; opendir D, "/proc/self/fd"; @open = sort grep /\\d/, readdir D;
+      open F, ">&=4"; print F join(" ", "seen", @open, map { "$_=$ENV{$_}" } sort keys %ENV), "\\n"`
+    const setting = 'env -i a.b=1 INPUT_MY-ARG=2 grace=mine PATH=/usr/bin:/bin'
+    // A pipe where Node's own ones are, a second name for it, a file, and a high number.
+    const shell = (words: string) => `exec bash -c 'exec ${setting} "$@" 4>&1 9>&1 7<job.sh 200>&2' - ${words}`
+    const alone = await terminal.start(['perl', '-e', program], { shell: `shift; ${shell('"$@"')}` }).line('seen')
+    const running = start(['perl', '-e', program], { shell: shell('"$0" "$@"') })
+    expect((await running.line('seen')).replace(new RegExp(` ${variable}=\\d+`), '')).toBe(alone)
+    expect(alone).toMatch(/ 200 .*4 7 9 .*a\.b=1/)
+    running.child.kill('SIGTERM')
+  })
+
+  test('gets SIGUSR1, SIGUSR2, SIGWINCH and SIGQUIT', async () => {
+    const signals = ['USR1', 'USR2', 'WINCH', 'QUIT'] as const
+    const program = `$| = 1; $SIG{$_} = sub { print "got $_[0]\\n" } for qw(${signals.join(' ')}); print "job $$\\n"; sleep while 1`
+    const running = start(['perl', '-e', program])
+    await jobOf(running)
+    for (const signal of signals) {
+      running.child.kill(`SIG${signal}`)
+      await running.line(`got ${signal}`)
+    }
+    running.child.kill('SIGTERM')
+    expect(await end(running)).toMatchObject({ code: name === 'lock' ? 143 : 0, stderr: '' })
+  })
+
+  test('is named if it cannot be run', async () => {
+    const [below, noProgram] = await Promise.all([end(start(['./job.sh/x'])), end(start(['./job.sh']))])
+    expect([below.code, noProgram.code]).toEqual(name === 'lock' ? [127, 126] : [2, 2])
+    expect([below.stderr, noProgram.stderr]).toEqual([
+      expect.stringMatching(/^parliament: .\/job.sh\/x .*ENOTDIR/),
+      expect.stringContaining('chmod'),
+    ])
+    expect(await isHeld('same')).toBe(false)
+  })
+})
+
+describe('on a terminal', () => {
+  /** Runs a script of bash, in which `parliament` is the command. What is written to `keys` is typed. */
+  function onTerminal(name: string, lines: string): Running {
+    writeFileSync(terminal.path(`${name}.sh`), `parliament() { "$NODE" "$PROGRAM" "$@"; }\n${lines}\n`)
+    const script = `script --quiet --return --command 'exec bash ${name}.sh' /dev/null`
+    return terminal.start([], {
+      shell: `mkfifo ${name}.keys; export NODE="$0" PROGRAM="$1"; exec ${script} <>${name}.keys`,
+      env: { PARLIAMENT_AT: at[1] ?? '' },
+    })
+  }
+  const type = (name: string, keys: string) => writeFileSync(terminal.path(`${name}.keys`), keys)
+
+  test('a command reads what is typed, and Ctrl-C ends it and the script around it', async () => {
+    const job = `sh -c 'echo asks; read -r word; echo "read $word"; exec sleep 60'`
+    const script = onTerminal('running', `parliament lock typed -- ${job}; echo went on`)
+    await script.line('asks')
+    type('running', 'yes\n')
+    await script.line('read yes')
+    type('running', '\x03')
+    expect((await end(script)).stdout).not.toContain('went on')
+    expect(await isHeld('typed')).toBe(false)
+  })
+
+  test('Ctrl-C ends the script also while it waits for the lock', async () => {
+    const held = await citizen.acquire('awaited')
+    const script = onTerminal('waiting', 'parliament lock awaited -- true; echo went on')
+    await eventually('it waits', async () => (await citizen.lockStatus('awaited')).waiting[0] ?? null)
+    type('waiting', '\x03')
+    expect((await end(script)).stdout).not.toContain('went on')
+    await held?.release()
+  })
+
+  test('the command of a watch can ask at the terminal, as sudo does', async () => {
+    const job = `sh -c 'echo asks; read -r word </dev/tty; echo "read $word"'`
+    const script = onTerminal('asking', `parliament watch k -- ${job}`)
+    await script.line('asks')
+    type('asking', 'yes\n')
+    await script.line('read yes')
+    type('asking', '\x03')
+    await end(script)
+  })
+})
+
+test('a command that handles SIGINT keeps its exit code', async () => {
+  const holder = hold('handled', 'trap "exit 9" INT; echo begin; while :; do sleep 0.05; done')
+  await holder.line('begin')
+  holder.child.kill('SIGINT')
+  expect((await end(holder)).code).toBe(9)
+})
+
+test('--quiet says nothing if others hold the lock, and gives an outage an exit code of its own', async () => {
+  const held = await citizen.acquire('cron')
+  const lock = (...flags: readonly string[]) => terminal.run(['lock', 'cron', ...at, ...flags, '--', 'touch', 'ran'])
+  expect(await lock('--wait', '0s', '--quiet')).toEqual({ code: 5, stdout: '', stderr: '' })
+  await held?.release()
+  process.kill(priest, 'SIGSTOP')
+  try {
+    expect(await lock('--deadline', '300ms', '--quiet')).toMatchObject({ code: 6, stderr: expect.stringMatching(/./) })
+    expect(await lock('--deadline', '300ms')).toMatchObject({ code: 1 })
+  } finally {
+    process.kill(priest, 'SIGCONT')
+  }
+  expect(existsSync(terminal.path('ran'))).toBe(false)
+})
+
+describe('watch', () => {
+  const watch = (key: string, script: string, options?: StartOptions) =>
+    terminal.start(['watch', key, '--prefix', ...at, '--', 'sh', '-c', script], options)
+
+  test('gives its command all of a long state as one event, in a stdin that can be opened by name', async () => {
+    const keys = Array.from({ length: 30 }, (_, index) => `long/${10 + index}`)
+    await Promise.all(keys.map((key) => citizen.put(key, '"'.repeat(50_000))))
+    for (const env of [{}, { TMPDIR: '/no/such/folder' }]) {
+      const running = watch('long/', 'cat /dev/stdin', { env })
+      const event = JSON.parse(await running.line('"kind"'))
+      expect(event).toMatchObject({ kind: 'state', first: true, more: false, entries: keys.map((key) => ({ key })) })
+      running.child.kill('SIGTERM')
+    }
+  })
+
+  test('ends only when all that its command has started has ended', async () => {
+    const running = watch('none/', 'timeout 1h sh job.sh; echo done')
+    const job = await jobOf(running)
+    running.child.kill('SIGINT')
+    await running.line('job got TERM')
+    expect(running.child.exitCode).toBeNull()
+    finish(job)
+    expect(await end(running)).toMatchObject({ code: 0 })
+  })
+
+  test('takes its command along when it is killed', async () => {
+    const running = watch('none/', 'sleep 60 & echo "job $!"; wait')
+    const job = await jobOf(running)
+    running.child.kill('SIGKILL')
+    await allEnd(job)
+  })
+
+  test('ends when npx is killed that has started it as paxon', async () => {
+    const npx = `cd "${resolve(__dirname, '../../../..')}"; shift; exec npx paxon "$@"`
+    const running = terminal.start(['watch', 'k', ...at, '--', 'sh', '-c', 'echo "watch $PPID"'], { shell: npx })
+    const pid = await jobOf(running, 'watch')
+    running.child.kill('SIGTERM')
+    await allEnd(pid)
+  })
+})
+
+const noTable = (): ProcessRow[] => {
+  throw new Error('no descriptor is left')
+}
+
+test.each([
+  ['with ps, as on macOS', tableOfPs, 'timeout 1h sh job.sh'],
+  ['by their group where they cannot be listed', noTable, 'sh job.sh'],
+])('processes are found %s', async (_, table, command) => {
+  const running = terminal.start([], { shell: `exec setsid sh -c '${command}; echo done'` })
+  const job = await jobOf(running)
+  await soon('the end of all', new ProcessTree([running.child.pid ?? Number.NaN], table).end(50))
+  expect(runs(job)).toBe(false)
+})
+
+test.each([tableOfProc, tableOfPs])('a zombie that nobody reaps does not count as running: %p', async (table) => {
+  const running = terminal.start([], { shell: `exec perl -e '$| = 1; $z = fork or exit; print "zombie $z\\n"; sleep'` })
+  const zombie = await jobOf(running, 'zombie')
+  await soon('the end of the zombie', new ProcessTree([zombie], table).follow())
+  expect(existsSync(`/proc/${zombie}`)).toBe(true)
+})
