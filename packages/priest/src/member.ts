@@ -33,10 +33,10 @@ import { LawKeeper } from './law/law-keeper.js'
 import { ParliamentTime } from './law/parliament-time.js'
 import { replayLedger } from './law/replay.js'
 import { restoreLaw } from './law/restore-law.js'
-import { DecreeDebugLog } from './logging/decree-debug-log.js'
 import { LawErrorLog, UnreadableLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
 import { logNotice, PresidentLog, StallLog, StoreLog } from './logging/member-log.js'
+import { Story } from './logging/story.js'
 import { type LoopListener, type PeerSender, PriestLoop } from './loop.js'
 import type { Messagebook } from './messagebook/messagebook.js'
 import type { KnownBatches } from './peer-hello.js'
@@ -254,7 +254,8 @@ export class Member implements LoopListener, MemberFacts {
       }),
     })
     this.attendance = new Attendance({ core: this.core, messenger, electionMs: timing.electionMs }, clock.now())
-    const debugLog = options.log.isLevelEnabled?.('debug') === true ? new DecreeDebugLog(options.log) : null
+    const isKeyValue = this.store !== null
+    const story = new Story({ log: options.log, core: this.core, attendance: this.attendance, isKeyValue }, clock.now())
     this.loop = new PriestLoop({
       me,
       core: this.core,
@@ -268,7 +269,7 @@ export class Member implements LoopListener, MemberFacts {
       messagebook: this.messagebook,
       onEffects: (effects, event, now) => {
         this.attendance.stepped(effects, event, now)
-        debugLog?.add(effects)
+        story.stepped(effects, event, now)
       },
       onBroken: options.onBroken,
     })

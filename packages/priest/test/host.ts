@@ -2,7 +2,7 @@ import { SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import type { ParliamentError, PriestStatus } from '@paxon/wire'
-import { MemoryNote, Priest, type PriestOptions } from '../src/index.js'
+import { type Log, MemoryNote, Priest, type PriestOptions } from '../src/index.js'
 import type { Island } from './island.js'
 
 /** The port of every priest. */
@@ -20,6 +20,8 @@ export function drawer(seed: number): () => number {
 
 export type HostOptions = Partial<Omit<PriestOptions, 'name' | 'dir' | 'environment' | 'stoppedNote'>>
 
+export type LogLine = Readonly<Record<string, unknown>> & { readonly msg: string; readonly time: number }
+
 /** A machine with its disk, on which a priest can be started, killed and started again. */
 export class Host {
   readonly name: Name
@@ -27,6 +29,8 @@ export class Host {
   readonly note = new MemoryNote()
   /** What was logged, `event: text`. */
   readonly log: string[] = []
+  /** The same with all fields, the level and the island's time. */
+  readonly lines: LogLine[] = []
   /** The most bytes that were written to the disk at once. */
   largestWrite = 0
   /** How the last life ended; null while it has not. */
@@ -129,7 +133,7 @@ export class Host {
       listen: { host: this.machine, port: PORT },
       insecure: true,
       pageBytes: 64 * 1024,
-      log: logTo(this.log),
+      log: this.logger(),
       ...options,
       stoppedNote: this.note,
       environment: {
@@ -152,6 +156,14 @@ export class Host {
     const entered = priest.enter()
     entered.catch(() => {})
     return entered
+  }
+
+  private logger(): Log {
+    const at = (level: string) => (fields: Readonly<Record<string, unknown>>, msg: string) => {
+      this.log.push(`${String(fields.event)}: ${msg}`)
+      this.lines.push({ ...fields, level, msg, time: this.island.clock.now() })
+    }
+    return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') }
   }
 
   private whenRunning(call: () => void): void {
@@ -226,11 +238,4 @@ const hex = (chance: () => number, bytes: number): string => {
       .padStart(2, '0')
   }
   return text
-}
-
-function logTo(lines: string[]) {
-  const line = (fields: Readonly<Record<string, unknown>>, text: string) => {
-    lines.push(`${String(fields.event)}: ${text}`)
-  }
-  return { debug: line, info: line, warn: line, error: line }
 }

@@ -1,5 +1,5 @@
 import type { Ballot } from './ballot.js'
-import type { Decree } from './decree.js'
+import type { Decree, Run } from './decree.js'
 import type { Tag } from './events.js'
 import type { MessageAfterSync, MessageAtOnce } from './messages.js'
 import type { Birth, Name } from './names.js'
@@ -71,6 +71,8 @@ export interface Effects {
   readonly failed: { readonly tag: Tag; readonly why: 'unproposed' | 'abandoned' }[]
   /** The inquiry may be answered from the law once that has carried out the decrees up to this number. */
   readonly confirmed: { readonly tag: Tag; readonly atLeast: number }[]
+  /** For the log: what this priest has proposed because the LastVotes bind its ballot to it (B3), or leave a gap. */
+  readonly takenOver: Run[]
   readonly notices: Notice[]
 }
 
@@ -83,5 +85,6 @@ export const noEffects = (): Effects => ({
   proposed: [],
   failed: [],
   confirmed: [],
+  takenOver: [],
   notices: [],
 })

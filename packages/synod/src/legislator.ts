@@ -12,7 +12,7 @@ import type { DurableState } from './log/durable-state.js'
 import { FeatureLevel, type FeatureLevelOptions } from './membership/feature-level.js'
 import { OwnSeat, rollbackReason, type SeatState } from './membership/own-seat.js'
 import type { EncodeReadmission } from './membership/readmission.js'
-import { type RollChange, Rolls } from './membership/rolls.js'
+import { type Roll, type RollChange, Rolls } from './membership/rolls.js'
 import type { Beat, Message } from './messages.js'
 import type { Identity, Name, Seat } from './names.js'
 import { LinearizableInquiries } from './president/linearizable-inquiries.js'
@@ -187,6 +187,11 @@ export class LegislatorCore {
   /** The roll for the decree after the last one that this priest's law has carried out. */
   get roll(): readonly Seat[] {
     return this.context.rolls.current.seats
+  }
+
+  /** The roll that decides on a decree which is being proposed. */
+  rollOf(number: number): Roll {
+    return this.context.rolls.of(number)
   }
 
   /** This priest presides, so it takes petitions. */

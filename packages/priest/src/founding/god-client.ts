@@ -46,8 +46,9 @@ export interface GodClientOptions {
   readonly log: Log
 }
 
-/** If the priest has no parliament after this time, the log says what may be wrong, ms. */
+/** If the priest has no parliament after this time, the log says what may be wrong, and says it again and again, ms. */
 const UNFOUNDED_MS = 10_000
+const UNFOUNDED_AGAIN_MS = 30_000
 
 /**
  * What a priest has to do with its gods: the founding of the parliament (decree 0), the addresses of the others, and
@@ -134,9 +135,17 @@ export class GodClient {
     this.options.onAddresses(this.addresses)
     this.enterIfFounded()
     if (this.isFounded) return
+    this.remindAfter(UNFOUNDED_MS)
+  }
+
+  private remindAfter(ms: number): void {
     const { environment, god, log } = this.options
-    const remind = () => logUnfounded(log, [...this.links.keys()].some(({ isUp }) => isUp) ? null : god)
-    this.cancelReminder = environment.clock.after(UNFOUNDED_MS, remind)
+    this.cancelReminder = environment.clock.after(ms, () => {
+      const links = [...this.links.keys()]
+      const isReached = links.some(({ isUp }) => isUp)
+      logUnfounded(log, isReached ? 'reached' : links.some(({ hasWrongSecret }) => hasWrongSecret) ? 'unproved' : god)
+      this.remindAfter(UNFOUNDED_AGAIN_MS)
+    })
   }
 
   /** The ledger is durable up to this position. */

@@ -54,7 +54,8 @@ export class GodLink {
   private redialer: Redialer
   private knownUrls: readonly string[]
   private connected: Connected | null = null
-  private hasWrongSecret = false
+  /** Since the last connection, god was found to have another secret. */
+  hasWrongSecret = false
 
   /** Dials at once. */
   constructor(options: GodLinkOptions) {

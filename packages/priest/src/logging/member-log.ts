@@ -48,16 +48,21 @@ export function logPresence(log: Log, present: boolean): void {
 export const logWrongSecret = (log: Log, why: string): void =>
   log.warn({ event: 'god unproved' }, `god and this priest do not have the same secret: ${why}`)
 
-/** @param unreached the addresses of all gods if none of them answers; null if one does */
-export function logUnfounded(log: Log, unreached: readonly string[] | null): void {
-  const why =
-    unreached === null
-      ? 'god founds one as soon as every priest that it names has connected to it, and its log says who is missing; if ' +
-        'there are several gods, start every priest with the addresses of all of them (--god), or keep one god'
-      : unreached.length === 0
-        ? 'it was given no address of a god, who founds one: start this priest with --god ws://HOST:PORT'
-        : `no god answers at ${unreached.join(', ')}: start one there, or start this priest with the right address (--god)`
-  log.warn({ event: 'unfounded' }, `belongs to no parliament yet: ${why}`)
+/** @param gods whether one is connected, or has another secret; otherwise the addresses at which none answers */
+export function logUnfounded(log: Log, gods: 'reached' | 'unproved' | readonly string[]): void {
+  log.warn({ event: 'unfounded' }, `belongs to no parliament yet: ${unfoundedReason(gods)}`)
+}
+
+function unfoundedReason(gods: 'reached' | 'unproved' | readonly string[]): string {
+  if (gods === 'unproved') return 'god has another secret: give god and all priests the same --secret-file'
+  if (gods === 'reached')
+    return (
+      'god founds one as soon as every priest that it names has connected to it, and its log says who is missing; if ' +
+      'there are several gods, start every priest with the addresses of all of them (--god), or keep one god'
+    )
+  return gods.length === 0
+    ? 'it was given no address of a god, who founds one: start this priest with --god ws://HOST:PORT'
+    : `no god answers at ${gods.join(', ')}: start one there, or start this priest with the right address (--god)`
 }
 
 /** Logs each change of the president that this priest follows. Its own presidency is a notice of the core. */

@@ -59,6 +59,7 @@ export class Proposer {
         decrees.push({ decree, tag, count: last - first + 1 })
       })
       this.beginBallot(inHand, run.from, decrees, run.quorum)
+      this.context.effects.takenOver.push(run)
     }
     return firstOpen
   }

@@ -1,0 +1,115 @@
+import type { LegislatorCore, Name } from '@paxon/synod'
+import type { Absence, RollCall } from '../attendance.js'
+import { Allowance } from './allowance.js'
+import type { Log } from './log.js'
+
+/** After a start, and after a change of the roll, the others have this long to connect before they are missed, ms. */
+export const GATHERING_MS = 2_000
+/** A connection that is made again within this time was not lost, ms. */
+const RECONNECT_MS = 250
+/** So many lines about one priest are logged as they come, and after those one in each pause. */
+const LINES_AT_ONCE = 8
+const PAUSE_MS = 10_000
+
+interface Told {
+  /** What the log says, and what is true since `changedAt`. */
+  isLoggedAbsent: boolean
+  isAbsent: boolean
+  changedAt: number
+  /** How often it has come or gone since the last line. */
+  changes: number
+  readonly allowance: Allowance
+}
+
+/** Logs who is in the chamber: once for each roll, and then whenever another priest becomes absent or present. */
+export class AttendanceLog {
+  private readonly log: Log
+  private readonly core: Pick<LegislatorCore, 'roll' | 'me'>
+  private roll: LegislatorCore['roll']
+  /** Null once the roll has been called. */
+  private gatheringSince: number | null
+  private readonly told = new Map<Name, Told>()
+
+  constructor(log: Log, core: AttendanceLog['core'], now: number) {
+    this.log = log
+    this.core = core
+    this.roll = core.roll
+    this.gatheringSince = now
+  }
+
+  check(call: RollCall, now: number): void {
+    const { roll, me } = this.core
+    if (roll !== this.roll) {
+      this.roll = roll
+      this.gatheringSince = now
+      for (const name of this.told.keys()) if (!roll.some((seat) => seat.name === name)) this.told.delete(name)
+    }
+    if (this.gatheringSince !== null && call.absent.length > 0 && now - this.gatheringSince < GATHERING_MS) return
+    for (const { name } of roll) if (name !== me.name) this.checkSeat(name, call, now)
+    if (this.gatheringSince === null) return
+    this.gatheringSince = null
+    const names = roll.map(({ name }) => name)
+    this.log.info(
+      { event: 'roll call', roll: names, ...countFields(call) },
+      `calls the roll (${names.join(', ')}): ${countText(call)}`,
+    )
+  }
+
+  private checkSeat(peer: Name, call: RollCall, now: number): void {
+    const absence = call.absent.find(({ name }) => name === peer)
+    const isAbsent = absence !== undefined
+    const told = this.toldOf(peer, now)
+    if (isAbsent !== told.isAbsent) {
+      told.isAbsent = isAbsent
+      told.changedAt = now
+      told.changes += 1
+    }
+    if (isAbsent === told.isLoggedAbsent) return
+    const mayReconnect = absence?.why === 'unreachable' && this.gatheringSince === null
+    if ((mayReconnect && now - told.changedAt < RECONNECT_MS) || !told.allowance.take(now)) return
+    const { changes } = told
+    told.isLoggedAbsent = isAbsent
+    told.changes = 0
+    const fields = { peer, ...countFields(call), ...(changes > 1 ? { changes } : {}) }
+    const flaps = changes > 1 ? `, after it has come or gone ${changes - 1} times more` : ''
+    const level = call.present <= call.majority ? 'warn' : 'info'
+    if (absence === undefined)
+      this.log[level]({ event: 'peer present', ...fields }, `finds ${peer} present${flaps}: ${countText(call)}`)
+    else {
+      const { name: _, ...why } = absence
+      const text = `finds ${peer} absent (${ABSENCES[absence.why]})${flaps}: ${countText(call)}`
+      this.log[level]({ event: 'peer absent', ...fields, ...why }, text)
+    }
+  }
+
+  private toldOf(name: Name, now: number): Told {
+    const known = this.told.get(name)
+    if (known !== undefined) return known
+    const allowance = new Allowance(LINES_AT_ONCE, PAUSE_MS)
+    const told = { isLoggedAbsent: false, isAbsent: false, changedAt: now, changes: 0, allowance }
+    this.told.set(name, told)
+    return told
+  }
+}
+
+export const ABSENCES: Readonly<Record<Absence['why'], string>> = {
+  gone: 'its process is gone',
+  unreachable: 'no connection',
+  silent: 'it does not answer',
+  'another secret': 'it has another secret',
+  rejected: 'the connection is rejected',
+  'no vote': 'its ledger has no vote',
+}
+
+export const countFields = ({ seats, present, majority, absent }: RollCall) => ({
+  present,
+  seats,
+  majority,
+  absent: absent.map(({ name }) => name),
+})
+
+function countText({ seats, present, majority }: RollCall): string {
+  const count = `${present} of ${seats} present, a majority needs ${majority}`
+  if (present > majority) return count
+  return `${count}; ${present === majority ? 'one more loss would stop the parliament' : 'no decree can pass'}`
+}

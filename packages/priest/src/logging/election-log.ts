@@ -1,0 +1,127 @@
+import {
+  type Ballot,
+  ballotText,
+  type Effects,
+  forEachDecree,
+  isOliveDay,
+  type LastVote,
+  type Legislator,
+  type LegislatorCore,
+  lastOf,
+  type Name,
+  numbersText,
+  type Refused,
+  type Run,
+  sameBallot,
+} from '@paxon/synod'
+import type { Log } from './log.js'
+
+/** The most runs of decrees that one line names. */
+const RUNS_MAX = 8
+
+/** Decrees that a ballot has taken over and that have no line yet. */
+interface TakenOver {
+  /** The first {@link RUNS_MAX} runs, and one more if there are more. */
+  readonly runs: { from: number; to: number; readonly oliveDays: boolean }[]
+  count: number
+}
+
+/**
+ * Logs the steps of an election that the core's notices leave out: promises, refusals, the quorum, and what B3 binds
+ * the new president to. A message that is sent again has no second line.
+ */
+export class ElectionLog {
+  private readonly log: Log
+  private readonly core: Pick<LegislatorCore, 'presides' | 'rollOf'>
+  private promised: Ballot | null = null
+  /** The last ballot of each author that was refused because of the present promise. */
+  private readonly refused = new Map<Name, Ballot>()
+  private withQuorum: Ballot | null = null
+  private takenOver: TakenOver = { runs: [], count: 0 }
+
+  constructor(log: Log, core: ElectionLog['core']) {
+    this.log = log
+    this.core = core
+  }
+
+  stepped(effects: Effects): void {
+    for (const { message } of effects.afterSync) if (message.type === 'LastVote') this.promises(message, effects)
+    for (const { message } of effects.now) if (message.type === 'Refused') this.refuses(message)
+    for (const record of effects.writes)
+      if (record.type === 'Begun') this.hasQuorum(record.ballot, record.quorum, record.from)
+    for (const run of effects.takenOver) this.takes(run)
+    // Large decrees are taken over in many steps, which have one line together.
+    for (const notice of effects.notices) {
+      if (notice.event === 'presides') this.logTakenOver(notice.ballot)
+      else if (notice.event === 'resigned' || notice.event === 'stood') this.endBallot()
+    }
+    if (this.takenOver.count > 0 && this.core.presides) this.endBallot()
+  }
+
+  private promises({ ballot, passedTo }: LastVote, { afterSync }: Effects): void {
+    if (sameBallot(ballot, this.promised)) return
+    this.promised = ballot
+    this.refused.clear()
+    const pages = afterSync.flatMap(({ message }) => (message.type === 'LastVote' ? [message] : []))
+    const runs = pages.flatMap((page) => page.votes)
+    const more = runs.length > RUNS_MAX || pages.at(-1)?.to !== null
+    const votes = runs
+      .slice(0, RUNS_MAX)
+      .map((run) => ({ from: run.from, to: lastOf(run), ballot: ballotText(run.ballot) }))
+    const voted = votes.map(({ from, to, ballot }) => `${numbersText(from, to)} in ballot ${ballot}`)
+    const later = voted.length === 0 ? 'no vote for a later one' : `voted for ${voted.join(', ')}${more ? ', …' : ''}`
+    this.log.info(
+      { event: 'promises', ballot: ballotText(ballot), peer: ballot.by.name, passedTo, votes },
+      `promises to vote in no ballot below ${ballotText(ballot)}; its LastVote: decrees up to ${passedTo} have passed, ${later}`,
+    )
+  }
+
+  private refuses({ ballot, promised, of }: Refused): void {
+    const peer = ballot.by.name
+    if (sameBallot(ballot, this.refused.get(peer) ?? null)) return
+    this.refused.set(peer, ballot)
+    const fields = { event: 'refuses', ballot: ballotText(ballot), promised: ballotText(promised), peer, of }
+    this.log.info(fields, `refuses ballot ${fields.ballot}: it has promised the higher ballot ${fields.promised}`)
+  }
+
+  /** A ballot names its quorum again whenever a later LastVote has made it larger. */
+  private hasQuorum(ballot: Ballot, members: readonly Legislator[], from: number): void {
+    if (sameBallot(ballot, this.withQuorum)) return
+    this.withQuorum = ballot
+    const quorum = members.map(({ name }) => name)
+    const seats = this.core.rollOf(from).seats.length
+    this.log.info(
+      { event: 'quorum', ballot: ballotText(ballot), quorum, seats },
+      `has a quorum for ballot ${ballotText(ballot)}: ${quorum.join(', ')} have promised, ${quorum.length} of ${seats}`,
+    )
+  }
+
+  private takes(run: Run): void {
+    const { runs } = this.takenOver
+    this.takenOver.count += run.decrees.length
+    forEachDecree(run, (decree, from, to) => {
+      const last = runs.at(-1)
+      const oliveDays = isOliveDay(decree)
+      if (last?.to === from - 1 && last.oliveDays === oliveDays) last.to = to
+      else if (runs.length <= RUNS_MAX) runs.push({ from, to, oliveDays })
+    })
+  }
+
+  private endBallot(): void {
+    if (this.takenOver.count > 0) this.logTakenOver(this.withQuorum)
+  }
+
+  private logTakenOver(ballot: Ballot | null): void {
+    const { runs, count } = this.takenOver
+    this.takenOver = { runs: [], count: 0 }
+    const decrees = runs.slice(0, RUNS_MAX)
+    const each = decrees.map(({ from, to, oliveDays }) => numbersText(from, to) + (oliveDays ? ' (olive-day)' : ''))
+    const list = `${count === 1 ? 'decree' : 'decrees'} ${each.join(', ')}${runs.length > RUNS_MAX ? ', …' : ''}`
+    this.log.info(
+      { event: 'takes over', ballot: ballotText(ballot), count, decrees },
+      count === 0
+        ? 'takes over no decree: its quorum has voted for none that is still open (B3)'
+        : `takes over ${list}: what may have passed in a lower ballot must be proposed again (B3)`,
+    )
+  }
+}

@@ -1,0 +1,131 @@
+import { type AskAnswer, type Effects, type Event, type LegislatorCore, type Name, whyText } from '@paxon/synod'
+import type { RollCall } from '../attendance.js'
+import { ABSENCES, countFields, GATHERING_MS } from './attendance-log.js'
+import type { Log } from './log.js'
+
+/** How long a majority may be missing, and a president or the own vote, before that is logged, ms. */
+const NO_MAJORITY_MS = 500
+const NO_PRESIDENT_MS = 4_000
+/** How often it is logged again, ms. */
+const AGAIN_MS = 10_000
+/** The longest round trip between priests that the protocol's times are made for, ms. */
+const ROUND_TRIP_MS_MAX = 300
+
+/** What a peer has answered when it was asked for a president. */
+interface Asked {
+  /** The question whose answer is being timed. */
+  timed: { readonly round: number; readonly at: number } | null
+  roundTripMs: number | null
+  hears: Name | null
+}
+
+interface Obstacle {
+  readonly fields: { readonly why: string } & Readonly<Record<string, unknown>>
+  readonly text: string
+}
+
+/** Logs why a priest cannot take part in passing decrees, again and again for as long as that lasts. */
+export class ObstacleLog {
+  private readonly log: Log
+  private readonly core: Pick<LegislatorCore, 'presidentName' | 'learnerReason' | 'me' | 'roll'>
+  private hinderedSince: number | null = null
+  private withoutMajoritySince: number | null = null
+  private nextLineAt: number
+  private isLogged = false
+  /** Since a president was last heard. */
+  private readonly asked = new Map<Name, Asked>()
+
+  constructor(log: Log, core: ObstacleLog['core'], now: number) {
+    this.log = log
+    this.core = core
+    this.nextLineAt = now + GATHERING_MS
+  }
+
+  stepped(effects: Effects, event: Event, now: number): void {
+    if (this.hinderedSince === null) return
+    if (event.type === 'Received' && event.message.type === 'AskAnswer')
+      this.answered(event.from.name, event.message, now)
+    for (const { to, message } of effects.now) {
+      if (message.type !== 'Ask') continue
+      const asked = this.asked.get(to) ?? { timed: null, roundTripMs: null, hears: null }
+      asked.timed ??= { round: message.round, at: now }
+      this.asked.set(to, asked)
+    }
+  }
+
+  check(call: RollCall, now: number): void {
+    const { presidentName, me } = this.core
+    // A president that is heard has a majority, whomever this priest can reach.
+    const lacksMajority = call.present < call.majority && (presidentName === null || presidentName === me.name)
+    const lacksVote = call.absent.some(({ name }) => name === me.name)
+    if (presidentName !== null && !lacksMajority && !lacksVote) return this.takesPart(now)
+    this.hinderedSince ??= now
+    this.withoutMajoritySince = lacksMajority ? (this.withoutMajoritySince ?? now) : null
+    const ms = now - this.hinderedSince
+    const isDue = ms >= NO_PRESIDENT_MS || now - (this.withoutMajoritySince ?? now) >= NO_MAJORITY_MS
+    if (!isDue || now < this.nextLineAt) return
+    this.nextLineAt = now + AGAIN_MS
+    this.isLogged = true
+    const { fields, text } = lacksMajority ? noMajority(call) : lacksVote ? this.noVote() : this.noPresident(call)
+    this.log.warn(
+      { event: 'cannot take part', ...fields, ...countFields(call), ms: Math.round(ms) },
+      `cannot take part: ${text}`,
+    )
+  }
+
+  private takesPart(now: number): void {
+    if (this.hinderedSince === null) return
+    const ms = Math.round(now - this.hinderedSince)
+    this.hinderedSince = null
+    this.withoutMajoritySince = null
+    this.asked.clear()
+    if (!this.isLogged) return
+    this.isLogged = false
+    this.nextLineAt = now
+    this.log.info({ event: 'takes part', ms }, `takes part again, after ${(ms / 1000).toFixed(1)} s`)
+  }
+
+  private answered(from: Name, { round, hears }: AskAnswer, now: number): void {
+    const asked = this.asked.get(from)
+    if (asked === undefined) return
+    asked.hears = hears?.by.name ?? null
+    if (asked.timed === null || round < asked.timed.round) return
+    if (round === asked.timed.round) asked.roundTripMs = Math.round(now - asked.timed.at)
+    asked.timed = null
+  }
+
+  private noVote(): Obstacle {
+    const reason = this.core.learnerReason ?? 'its seat counts from a later decree on'
+    return { fields: { why: 'no vote' }, text: `it copies decrees and does not vote: ${whyText(reason)}` }
+  }
+
+  private noPresident({ majority, absent }: RollCall): Obstacle {
+    const answers = [...this.asked].filter(([peer]) => !absent.some(({ name }) => name === peer))
+    const roundTrips = answers.flatMap(([, { roundTripMs }]) => roundTripMs ?? []).sort((a, b) => a - b)
+    // With this priest itself, so many of the nearest are a majority.
+    const roundTripMs = roundTrips[majority - 2] ?? 0
+    if (roundTripMs > ROUND_TRIP_MS_MAX)
+      return {
+        fields: { why: 'too far away', roundTripMs },
+        text: `the other priests are too far away, or too busy: a majority answers after ${roundTripMs} ms, and elections need ${ROUND_TRIP_MS_MAX} ms or less`,
+      }
+    const [witness, { hears } = { hears: null }] = answers.find(([, asked]) => asked.hears !== null) ?? []
+    const text =
+      hears === null || hears === this.core.me.name
+        ? 'a majority is present, and no president has been elected; the logs of the others may say why'
+        : `it does not hear ${hears}, whom ${witness} follows: look at the network between it and ${hears}`
+    return { fields: { why: 'no president' }, text }
+  }
+}
+
+function noMajority({ present, seats, majority, absent }: RollCall): Obstacle {
+  const count = `no majority, only ${present} of ${seats} present and ${majority} needed`
+  const missed = [...new Set(absent.map(({ why }) => why))].map((why) => {
+    const names = absent.filter((absence) => absence.why === why).map(({ name }) => name)
+    return `${names.join(', ')} (${why === 'unreachable' ? 'no connection: down, cut off or too far away' : ABSENCES[why]})`
+  })
+  const text = `${count}; it misses ${missed.join('; ')}`
+  return absent.some(({ why }) => why === 'another secret')
+    ? { fields: { why: 'another secret' }, text: `${text}. Give all priests the same --secret-file` }
+    : { fields: { why: 'no majority' }, text }
+}

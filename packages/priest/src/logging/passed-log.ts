@@ -1,0 +1,195 @@
+import { decodeEnvelope, type Operation } from '@paxon/law'
+import {
+  type Ballot,
+  ballotText,
+  type Decree,
+  type Effects,
+  type Event,
+  forEachDecree,
+  type Identity,
+  isOliveDay,
+  type LegislatorCore,
+  lastOf,
+  numbersText,
+  type Roll,
+  type Run,
+  sameBallot,
+  type Voted,
+} from '@paxon/synod'
+import type { Attendance } from '../attendance.js'
+import { Allowance } from './allowance.js'
+import type { Log } from './log.js'
+
+/** So many decrees in a row have a line each, and after those one in each pause. More than that is load. */
+const LINES_AT_ONCE = 20
+const PAUSE_MS = 200
+/** A summary takes the decrees of this long a time, ms. It ends earlier if none is proposed for QUIET_MS. */
+const SUMMARY_MS = 5_000
+const QUIET_MS = 1_000
+/** A decree passes with the first majority. Its line waits this long for the votes of the others who are present, ms. */
+const LATE_VOTES_MS = 250
+
+/** What becomes one line: a decree, olive-days that follow one another, or a summary. */
+interface Line {
+  readonly from: number
+  to: number
+  /** Null for a summary. */
+  readonly kind: string | null
+  readonly roll: Roll
+  /** For each seat of the roll: for how many of the decrees it has voted, and the last of them. */
+  readonly votes: { count: number; last: number }[]
+  readonly begunAt: number
+  extendedAt: number
+  passedAt: number | null
+}
+
+/**
+ * Logs the decrees that pass in this priest's own ballot, with their voters: each one while they are few, and summaries
+ * under load. Then it works once for each batch, and looks into no decree.
+ */
+export class PassedLog {
+  private readonly log: Log
+  private readonly core: Pick<LegislatorCore, 'passedTo' | 'rollOf'>
+  private readonly attendance: Pick<Attendance, 'rollCall'>
+  private readonly isKeyValue: boolean
+  private readonly allowance = new Allowance(LINES_AT_ONCE, PAUSE_MS)
+  /** The ballot in hand; null for none. */
+  private ballot: Ballot | null = null
+  /** As of the last step in that ballot. What passes later may be another president's decree. */
+  private passedTo = 0
+  /** In the order in which they were proposed. */
+  private readonly lines: Line[] = []
+  /** The last of them, while it is a summary that takes more decrees. */
+  private summary: Line | null = null
+
+  constructor(log: Log, core: PassedLog['core'], attendance: PassedLog['attendance'], isKeyValue: boolean) {
+    this.log = log
+    this.core = core
+    this.attendance = attendance
+    this.isKeyValue = isKeyValue
+  }
+
+  stepped({ notices, writes }: Effects, event: Event, now: number): void {
+    if (this.ballot !== null && event.type === 'Received' && event.message.type === 'Voted')
+      this.voted(event.from, event.message)
+    for (const notice of notices) {
+      if (notice.event !== 'stood' && notice.event !== 'resigned') continue
+      for (const line of this.lines.splice(0)) this.write(line)
+      this.summary = null
+      this.ballot = notice.event === 'stood' ? notice.ballot : null
+    }
+    if (this.ballot === null) return
+    this.passedTo = this.core.passedTo
+    // A president votes for each decree in the step in which it proposes it.
+    for (const record of writes)
+      if (record.type === 'Voted' && sameBallot(record.ballot, this.ballot)) this.proposed(record, now)
+    if (event.type === 'Tick' && this.lines.length > 0) this.tick(now)
+  }
+
+  private proposed(run: Run, now: number): void {
+    const roll = this.core.rollOf(run.from)
+    if (this.extendSummary(run.from, lastOf(run), roll, now)) return
+    forEachDecree(run, (decree, from, to) => {
+      if (this.extendSummary(from, to, roll, now)) return
+      const kind = this.allowance.take(now) ? this.kindOf(decree) : null
+      const votes = roll.seats.map(() => ({ count: 0, last: from - 1 }))
+      const line = { from, to, kind, roll, votes, begunAt: now, extendedAt: now, passedAt: null }
+      this.lines.push(line)
+      this.summary = kind === null ? line : null
+    })
+  }
+
+  private extendSummary(from: number, to: number, roll: Roll, now: number): boolean {
+    const { summary } = this
+    if (summary === null || summary.to !== from - 1 || summary.roll !== roll) return false
+    summary.to = to
+    summary.extendedAt = now
+    return true
+  }
+
+  private voted(who: Identity, { ballot, from, to }: Voted): void {
+    if (!sameBallot(ballot, this.ballot)) return
+    for (const line of this.lines) {
+      const seat = line.roll.seatOf(who)
+      const votes = seat === 0 ? undefined : line.votes[31 - Math.clz32(seat)]
+      if (votes === undefined) continue
+      const last = Math.min(to, line.to)
+      const count = last - Math.max(from - 1, votes.last)
+      if (count <= 0) continue
+      votes.count += count
+      votes.last = last
+    }
+  }
+
+  private tick(now: number): void {
+    const { summary, lines } = this
+    if (summary !== null && (now - summary.begunAt >= SUMMARY_MS || now - summary.extendedAt >= QUIET_MS)) {
+      this.summary = null
+      // While the load lasts, the next summary follows at once.
+      this.allowance.exhaust(summary.extendedAt)
+    }
+    for (const line of lines) if (line !== this.summary && line.to <= this.passedTo) line.passedAt ??= now
+    for (let line = lines[0]; line !== undefined && this.isComplete(line, now); line = lines[0]) {
+      this.write(line)
+      lines.shift()
+    }
+  }
+
+  private isComplete({ passedAt, roll, votes, to }: Line, now: number): boolean {
+    if (passedAt === null) return false
+    if (now - passedAt >= LATE_VOTES_MS) return true
+    const { absent } = this.attendance.rollCall
+    return roll.seats.every((seat, index) => votes[index]?.last === to || absent.some(({ name }) => name === seat.name))
+  }
+
+  /** Of a ballot that has ended, only the part that has passed is logged. */
+  private write(line: Line): void {
+    const { from, kind, roll } = line
+    const to = Math.min(line.to, this.passedTo)
+    const count = to - from + 1
+    const votes = roll.seats.map(({ name }, index) => [name, Math.min(count, line.votes[index]?.count ?? 0)] as const)
+    const voted = votes.filter(([, given]) => given > 0).map(([name]) => name)
+    // With fewer votes it had passed in a lower ballot, as another priest has told meanwhile.
+    if (count <= 0 || 2 * voted.length <= votes.length) return
+    const notVoted = votes.filter(([, given]) => given === 0).map(([name]) => name)
+    const ballot = ballotText(this.ballot)
+    const what = `${count === 1 ? 'decree' : 'decrees'} ${numbersText(from, to)}`
+    const others = notVoted.length === 0 ? '' : `; ${notVoted.join(', ')} did not`
+    if (kind !== null)
+      return this.log.info(
+        { event: 'decree passed', decree: from, count, kind, ballot, voted, notVoted },
+        `passes ${what} (${kind}) in ballot ${ballot}: ${voted.join(', ')} voted${others}`,
+      )
+    const ms = Math.round(line.extendedAt - line.begunAt)
+    const voters = votes.flatMap(([name, given]) =>
+      given === 0 ? [] : given < count ? `${name} (for ${given})` : name,
+    )
+    this.log.info(
+      { event: 'decrees passed', from, to, count, ms, ballot, voted, notVoted, votes: Object.fromEntries(votes) },
+      `passes ${what} (${count} in ${(ms / 1000).toFixed(1)} s) in ballot ${ballot}: ${voters.join(', ')} voted${others}`,
+    )
+  }
+
+  /** A word from a fixed list, so that nothing gets into the log that a citizen has written. */
+  private kindOf(decree: Decree): string {
+    if (isOliveDay(decree)) return 'olive-day'
+    const envelope = decodeEnvelope(decree)
+    if (envelope?.kind !== 'decree') return envelope?.kind ?? 'unreadable'
+    const head = this.isKeyValue ? String.fromCharCode(...envelope.body.subarray(0, HEAD_BYTES)) : ''
+    return OPERATIONS.find((op) => head.startsWith(`{"op":"${op}"`)) ?? 'write'
+  }
+}
+
+/** The client library begins the JSON of an operation with its name, so a large one need not be read. */
+const HEAD_BYTES = 20
+const OPERATIONS: readonly Operation['op'][] = [
+  'put',
+  'delete',
+  'cas',
+  'transact',
+  'limit',
+  'lease',
+  'end',
+  'lock',
+  'unlock',
+]
