@@ -121,3 +121,21 @@ test('examples/discovery: a service that leaves while it registers is gone', asy
   await settled(island, registered)
   expect(await settled(island, ada.get('nodes/a'))).toMatchObject({ value: null })
 })
+
+test('examples/discovery: a service is registered again after an outage that outlasts the deadline of its calls', async () => {
+  const { island, ada, bob } = await setUp()
+  const leaving = new AbortController()
+  const registered = register(ada, 'a', 'here', leaving.signal)
+  const url = async () => (await settled(island, bob.get('nodes/a'))).value
+  await island.pass(100)
+  const links = NAMES.flatMap((name) => [['ada', name] as const, [name, 'ada'] as const])
+  for (const [from, to] of links) island.hub.cut(from, to)
+  await island.pass(14_000)
+  expect(await url()).toBeNull()
+  for (const [from, to] of links) island.hub.mend(from, to)
+  await island.pass(3_000)
+  expect(await url()).toBe('here')
+  leaving.abort()
+  await settled(island, registered)
+  expect(await url()).toBeNull()
+})
