@@ -1,11 +1,8 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 import {
-  type CasCondition,
-  casBody,
   deleteBody,
   getQuestion,
   limitBody,
-  putBody,
-  readCasAnswer,
   readDeleteAnswer,
   readGetAnswer,
   readLimitAnswer,
@@ -14,22 +11,21 @@ import {
 } from '@paxon/law'
 import {
   AuthenticatedNetwork,
-  type Clock,
   hexOf,
   missingMacReason,
   platformMac,
   systemClock,
   WebSocketNetwork,
 } from '@paxon/messenger'
-import { badRequest, checkOptions, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
+import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { AddressBook, addressesFrom } from './addresses.js'
 import { readBackup } from './backup.js'
 import type { Answer, Operation } from './call.js'
 import { closedError } from './errors.js'
 import { LastSeen } from './last-seen.js'
-import { decode, encode, type LawCalls } from './law-calls.js'
-import { type Lease, type LeaseOptions, Leases, leaseId, leaseWishFrom } from './leases.js'
-import { BODY_BYTES_MAX } from './limits.js'
+import { decode, encode, type LawCalls, type Stored, storedIn } from './law-calls.js'
+import { type Lease, type LeaseOptions, Leases, leaseWishFrom } from './leases.js'
+import { BODY_BYTES_MAX, DEADLINE_MS } from './limits.js'
 import {
   type Entry,
   type KeyEntry,
@@ -39,39 +35,28 @@ import {
   list,
   type Page,
   type PageOptions,
-  readPage,
+  page,
 } from './list.js'
 import { type HeldLock, type Leader, type LockOptions, type LockStatus, Locks } from './locks.js'
 import {
-  CALL_OPTIONS,
   type CallOptions,
   type CitizenOptions,
   checkCallOptions,
   checkCitizenOptions,
+  checkOptionsOf,
   deadlineFrom,
   type InquiryOptions,
   levelFrom,
+  OF_INQUIRY,
   parliamentFrom,
   withPriestHere,
 } from './options.js'
 import { type CallLimits, PendingCalls } from './pending-calls.js'
-import {
-  type Transacted,
-  type TransactRequest,
-  type TransactStep,
-  transact,
-  type Updated,
-  update,
-} from './transactions.js'
-
-/** Options of `put`. */
-export interface PutOptions extends CallOptions {
-  /** The key is deleted when this lease ends: what `lease` has resolved with, or its id. */
-  readonly lease?: Lease | number | undefined
-}
-
+import { type Transacted, type TransactRequest, type TransactStep, transact } from './transactions.js'
+import { type Change, type Updated, Updates } from './updates.js'
 import { type LockEvent, type WatchEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
 import { WatchFeed } from './watches/watch-feed.js'
+import { type CasChange, cas, type PutOptions, putWith, type Swapped } from './writes.js'
 
 /** The result of `put`. */
 export interface Put {
@@ -98,26 +83,10 @@ export interface MemoryLimited {
   readonly used: number
 }
 
-/** The result of `cas`. */
-export interface Swapped {
-  /** The number of the decree. */
-  readonly decree: number
-  /** Whether the condition held, so that the value was written. */
-  readonly ok: boolean
-  /** The value after the call: the new one, or the one that did not match. Null if the key does not exist. */
-  readonly value: string | null
-  /** The version after the call. Null if the key does not exist. */
-  readonly version: number | null
-}
-
 /** The result of `get`. */
-export interface Got {
+export type Got = Stored & {
   /** The answer includes all decrees up to this number. Give it as `atLeast` to see at least this state elsewhere. */
   readonly decree: number
-  /** Null if the key does not exist. */
-  readonly value: string | null
-  /** The number of the decree that wrote the value, for `cas` with `ifVersion`. Null if the key does not exist. */
-  readonly version: number | null
   /** The name of the priest that answered. */
   readonly by: string
 }
@@ -148,14 +117,15 @@ export interface Inquired {
  * Every call rejects with a `ParliamentError`. Its `code` says what went wrong. Its `outcome` says what is known of the
  * decree: `none` means that it has not passed and will not; `unknown` means that it may have passed, or may still pass.
  *
- * @example const citizen = await Citizen.connect({ at: ['ws://127.0.0.1:4701', 'ws://127.0.0.1:4702'] }) await
- * citizen.put('colour', 'green') console.log((await citizen.get('colour')).value) // → green citizen.close()
+ * @example const citizen = await Citizen.connect({ at: ['ws://127.0.0.1:4701', 'ws://127.0.0.1:4702'] })
+ * await citizen.put('colour', 'green')
+ * console.log((await citizen.get('colour')).value) // → green
+ * citizen.close()
  */
 export class Citizen {
   readonly #calls: PendingCalls
   readonly #lastSeen: LastSeen
   readonly #defaultLimits: CallLimits
-  readonly #clock: Clock
   readonly #lawCalls: LawCalls = {
     petition: (...call) => this.#petition(...call),
     inquiry: (...call) => this.#inquiry(...call),
@@ -163,7 +133,9 @@ export class Citizen {
   }
   readonly #leases: Leases
   readonly #locks: Locks
+  readonly #updates: Updates
   readonly #watches: Watches
+  #disposed: Promise<void> | null = null
 
   /**
    * Creates a citizen without connecting: the first call does that. Use {@link Citizen.connect} to find out at once
@@ -176,7 +148,6 @@ export class Citizen {
     const options = withPriestHere(given)
     const { at, clock = systemClock, chance = Math.random, learn = true, followRestore = false } = options
     this.#defaultLimits = { deadlineMs: deadlineFrom(options.deadlineMs) }
-    this.#clock = clock
     this.#lastSeen = new LastSeen(parliamentFrom(options.parliament))
     const book = new AddressBook(addressesFrom(at))
     const { secret = null, randomHex = platformRandomHex } = options
@@ -194,6 +165,7 @@ export class Citizen {
       list: this.#list,
       lastSeen: () => this.#lastSeen.decree,
     })
+    this.#updates = new Updates(this, this.#lawCalls, clock, chance)
     this.#leases = new Leases(this.#lawCalls, clock, (lease, lock) => this.#locks.unclaimed(lease, lock))
     this.#locks = new Locks(this.#lawCalls, clock, this.#leases, (name, limits) => this.watchLock(name, limits))
   }
@@ -207,7 +179,8 @@ export class Citizen {
    * @example const citizen = await Citizen.connect({ at: 'ws://127.0.0.1:4701' })
    */
   static async connect(options: CitizenOptions & CallOptions): Promise<Citizen> {
-    const citizen = new Citizen(options)
+    // Only `connect` has a signal, so the constructor would warn of it.
+    const citizen = new Citizen(options?.signal === undefined ? options : withoutSignal(options))
     try {
       const limits = citizen.#limits(options)
       await new Promise<void>((done, fail) => citizen.#calls.add({ kind: 'connect', done }, limits, fail))
@@ -243,7 +216,10 @@ export class Citizen {
    * @example const { deleted } = await citizen.delete('colour')
    */
   delete(key: string, options?: CallOptions): Promise<Deleted> {
-    const body = () => encode(() => deleteBody(key), { key })
+    const body = () => {
+      checkOptionsOf('delete', options)
+      return encode(() => deleteBody(key), { key })
+    }
     return this.#petition(body, options, ({ decree, body: answer }) => {
       return { decree, deleted: decode(readDeleteAnswer, answer, 'unknown').deleted }
     })
@@ -252,20 +228,13 @@ export class Citizen {
   /**
    * Compare and set: writes `to` if a condition holds, in one step that no other call can interrupt. The condition is
    * one of `if` (the key has this value), `ifVersion` (it has this version) and `ifAbsent: true` (it does not exist).
+   * @param options with `lease` the key is deleted when that lease ends
    * @returns whether it held, and the value and version after the call. A condition that does not hold is no error.
    * @throws ParliamentError as {@link put}
    * @example const { ok, value } = await citizen.cas('leader', { ifAbsent: true, to: 'ada' })
    */
-  cas(key: string, change: { readonly to: string } & CasCondition, options?: CallOptions): Promise<Swapped> {
-    const body = () => {
-      checkOptions('the new value and condition of cas', change, CHANGE)
-      const { to, if: value } = change as { readonly to: string; readonly if?: string }
-      return encode(() => casBody(key, change), value === undefined ? { key, to } : { key, to, if: value })
-    }
-    return this.#petition(body, options, ({ decree, body: answer }) => {
-      const { ok, value, version } = decode(readCasAnswer, answer, 'unknown')
-      return { decree, ok, value, version }
-    })
+  cas(key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
+    return cas(this.#lawCalls, key, change, options)
   }
 
   /**
@@ -277,27 +246,27 @@ export class Citizen {
    * @example const { value } = await citizen.get('colour', { level: 'local' })
    */
   get(key: string, options?: InquiryOptions): Promise<Got> {
-    const question = () => encode(() => getQuestion(key), { key })
+    const question = () => {
+      checkOptionsOf('get', options, OF_INQUIRY)
+      return encode(() => getQuestion(key), { key })
+    }
     return this.#inquiry(question, options, ({ decree, by, body: answer }) => {
-      const { value, version } = decode(readGetAnswer, answer, 'none')
-      return { decree, value, version, by }
+      return { decree, ...storedIn(decode(readGetAnswer, answer, 'none')), by }
     })
   }
 
   /**
-   * Reads, changes and writes a key in one step that no other call can interrupt.
+   * Reads, changes and writes a key in one step that no other call can interrupt. The updates of one key by this
+   * citizen take turns.
    * @param change gets the value, null if the key does not exist. It returns the new one, or null to delete the key. It
    * is called again if somebody else has changed the key meanwhile, so it should do nothing else.
+   * @param options with `lease` the key is deleted when that lease ends; without one it stays
    * @returns the value and version that the key has now
-   * @throws ParliamentError as {@link put}; `OVERLOADED` if others changed the key at each attempt until the deadline
+   * @throws ParliamentError as {@link put}; `OVERLOADED` if other updates of the key left no room for this one in time
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
    */
-  async update(
-    key: string,
-    change: (old: string | null) => string | null | Promise<string | null>,
-    options?: CallOptions,
-  ): Promise<Updated> {
-    return await update(this, key, change, { ...this.#limits(options), clock: this.#clock })
+  update(key: string, change: Change, options?: PutOptions): Promise<Updated> {
+    return this.#updates.update(key, change, options)
   }
 
   /**
@@ -340,7 +309,9 @@ export class Citizen {
    * @returns what `work` returned
    * @throws ParliamentError `LOCKED` if others held the lock for `waitMs`; `LEASE_ENDED` if the lock was lost before
    * `work` had ended; others as {@link put}. It also rejects with what `work` throws.
-   * @example await citizen.lock('jobs/nightly', async ({ token, signal }) => report(token, signal))
+   * @example await citizen.lock('jobs/nightly', async ({ token, signal }) => {
+   *   await fetch(`https://example.org/report?token=${token}`, { method: 'POST', signal })
+   * })
    */
   lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T> {
     return this.#locks.lock(name, work, options)
@@ -351,7 +322,7 @@ export class Citizen {
    * @returns the lock; with `waitMs` also null, if others held it for that time
    * @throws ParliamentError as {@link put}
    * @example const held = await citizen.acquire('jobs/nightly', { waitMs: 0 })
-   * if (held !== null) await report(held.token).finally(() => held.release())
+   * if (held !== null) await fetch(`https://example.org/report?token=${held.token}`).finally(() => held.release())
    */
   acquire(name: string, options?: LockOptions & { readonly waitMs?: undefined }): Promise<HeldLock>
   acquire(name: string, options?: LockOptions): Promise<HeldLock | null>
@@ -402,7 +373,7 @@ export class Citizen {
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what: KeyRange, options?: PageOptions): Promise<Page>
   page(what: KeyRange, options?: PageOptions): Promise<Page> {
-    return readPage(this.#list, what, options)
+    return page(this.#list, what, options)
   }
 
   /**
@@ -438,7 +409,10 @@ export class Citizen {
    */
   limitMemory(bytes: number, options?: CallOptions): Promise<MemoryLimited> {
     return this.#petition(
-      () => encode(() => limitBody(bytes), {}),
+      () => {
+        checkOptionsOf('limitMemory', options)
+        return encode(() => limitBody(bytes), {})
+      },
       options,
       ({ decree, body: answer }) => ({ decree, ...decode(readLimitAnswer, answer, 'unknown') }),
     )
@@ -449,13 +423,16 @@ export class Citizen {
    * @param body at most `BODY_BYTES_MAX` bytes; they are copied, so the array may be changed afterwards
    * @returns the decree's number and the law's answer
    * @throws ParliamentError as {@link put}
-   * @example const { answer } = await citizen.propose(new
-   * TextEncoder().encode('{"from":"ada","to":"bob","amount":30}'))
+   * @example const { answer } = await citizen.propose(new TextEncoder().encode('{"to":"bob","amount":30}'))
    */
   propose(body: Uint8Array, options?: CallOptions): Promise<Proposed> {
     // The answer is copied: it is a view of the whole frame, which would stay in memory with it.
     const read = ({ decree, body: answer }: Answer) => ({ decree, answer: answer.slice() })
-    return this.#petition(() => copyOf(body), options, read)
+    const copy = () => {
+      checkOptionsOf('propose', options)
+      return copyOf(body)
+    }
+    return this.#petition(copy, options, read)
   }
 
   /**
@@ -467,7 +444,11 @@ export class Citizen {
    */
   inquire(question: Uint8Array, options?: InquiryOptions): Promise<Inquired> {
     const read = ({ decree, by, body: answer }: Answer) => ({ decree, by, answer: answer.slice() })
-    return this.#inquiry(() => copyOf(question), options, read)
+    const copy = () => {
+      checkOptionsOf('inquire', options, OF_INQUIRY)
+      return copyOf(question)
+    }
+    return this.#inquiry(copy, options, read)
   }
 
   /**
@@ -477,6 +458,7 @@ export class Citizen {
    * @example const { name, president, applied } = await citizen.status()
    */
   async status(options?: CallOptions): Promise<PriestStatus> {
+    checkOptionsOf('status', options)
     const limits = this.#limits(options)
     return new Promise((done, fail) => this.#calls.add({ kind: 'status', done }, limits, fail))
   }
@@ -488,11 +470,15 @@ export class Citizen {
    * majority has to write the state to its disks
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release are in the parliament; others as {@link
    * get}
-   * @example await writeFile('island.backup', citizen.backup())
+   * @example const { writeFile } = await import('node:fs/promises')
+   * await writeFile('island.backup', citizen.backup())
    */
   backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
     return readBackup({
-      status: () => this.status(options),
+      status: () => {
+        checkOptionsOf('backup', options)
+        return this.status({ signal: options?.signal, deadlineMs: options?.deadlineMs })
+      },
       call: (build, deadlineMs) =>
         new Promise((done, fail) => {
           const limits = this.#limits({ ...options, deadlineMs: options?.deadlineMs ?? deadlineMs })
@@ -509,6 +495,18 @@ export class Citizen {
     this.#leases.close(closedError('none'))
     this.#watches.close()
     this.#calls.close()
+  }
+
+  /**
+   * Where the block of `await using` ends: gives all locks back, ends all leases, and closes. Their signals abort first.
+   * It never rejects, and waits for the parliament no longer than `deadlineMs` or 10 s.
+   * @example await using client = await Citizen.connect({ at: 'ws://127.0.0.1:4701' })
+   * await client.acquire('jobs/nightly')
+   */
+  [Symbol.asyncDispose](): Promise<void> {
+    const deadlineMs = Math.min(this.#defaultLimits.deadlineMs, DEADLINE_MS)
+    this.#disposed ??= this.#leases.endAll(closedError('none'), deadlineMs).then(() => this.close())
+    return this.#disposed
   }
 
   /**
@@ -558,6 +556,8 @@ export class Citizen {
   }
 }
 
+const withoutSignal = ({ signal: _, ...options }: CitizenOptions & CallOptions): CitizenOptions => options
+
 /** For Node and browsers alike. */
 const platformRandomHex = (bytes: number): string => hexOf(globalThis.crypto.getRandomValues(new Uint8Array(bytes)))
 
@@ -593,23 +593,3 @@ function checkedBytes(bytes: Uint8Array): Uint8Array {
     `A body or question has ${BODY_BYTES_MAX} bytes at most; this has ${bytes.length}.`,
   )
 }
-
-function putWith(key: string, value: string, options?: PutOptions): Uint8Array {
-  // Without its lease the key would stay for ever.
-  if (options !== undefined) checkPutOptions(options)
-  const lease = options?.lease
-  return encode(() => putBody(key, value, lease === undefined ? undefined : leaseId('lease', lease)), { key, value })
-}
-
-const PUT_OPTIONS = [...CALL_OPTIONS, 'lease']
-
-function checkPutOptions(options: PutOptions): void {
-  checkOptions('the options of a put', options, PUT_OPTIONS)
-  // As in Redis. Ignored, it would let the key stay for ever.
-  const ttl = ['ttl', 'ttlMs'].find((name) => name in options)
-  if (ttl !== undefined && options.lease === undefined)
-    throw badRequest(`A put has no "${ttl}": a key stays until it is deleted, or until its lease ends. See lease().`)
-}
-
-/** What `cas` takes as its second argument. */
-const CHANGE = ['to', 'if', 'ifVersion', 'ifAbsent']

@@ -64,6 +64,12 @@ export const wrongParliamentError = (url: string, theirs: string | null, ours: s
 export const leaseLostError = (why: string): ParliamentError =>
   new ParliamentError('LEASE_ENDED', `The lease is lost, and all that was held by it: ${why}.`)
 
+export const ttlTooShortError = (ttlMs: number): ParliamentError =>
+  new ParliamentError(
+    'LEASE_ENDED',
+    `The parliament answers too slowly to keep a lease of ${ttlMs} ms alive: choose a ttlMs of at least ten times what a write takes.`,
+  )
+
 export const lockLostError = (name: string, cause: unknown): ParliamentError =>
   new ParliamentError(
     'LEASE_ENDED',

@@ -1,4 +1,11 @@
-import { isRefusal, KEY_BYTES_MAX, type Answer as LawAnswer, type Refusal, VALUE_BYTES_MAX } from '@paxon/law'
+import {
+  type GetAnswer,
+  isRefusal,
+  KEY_BYTES_MAX,
+  type Answer as LawAnswer,
+  type Refusal,
+  VALUE_BYTES_MAX,
+} from '@paxon/law'
 import { badRequest, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
 import type { Answer } from './call.js'
 import { BODY_BYTES_MAX } from './limits.js'
@@ -13,6 +20,20 @@ export interface LawCalls {
   /** The deadline of a call that was given this one, for calls that ask several times. */
   deadlineMs(given: number | undefined): number
 }
+
+/** What a key has. In TypeScript, a check of one of the two for null also holds for the other. */
+export type Stored =
+  | {
+      readonly value: string
+      /** The number of the decree that wrote the value, for `cas` with `ifVersion`. */
+      readonly version: number
+    }
+  /** The key does not exist. */
+  | { readonly value: null; readonly version: null }
+
+/** The law gives a value and its version together, or neither. */
+export const storedIn = ({ value, version }: GetAnswer): Stored =>
+  value === null || version === null ? { value: null, version: null } : { value, version }
 
 /**
  * Encodes a call for the key-value law. Its functions throw RangeErrors, which become errors of this library.

@@ -10,12 +10,12 @@ import {
   readRenewAnswer,
   renewQuestion,
 } from '@paxon/law'
-import { type Clock, SharedTimer } from '@paxon/messenger'
-import { badRequest, checkOptions, nameValue, ParliamentError } from '@paxon/wire'
-import { closedError, leaseLostError } from './errors.js'
+import { type Clock, type OptionNames, SharedTimer, warnOfIgnored } from '@paxon/messenger'
+import { badRequest, checkOptions, nameValue, type ParliamentError } from '@paxon/wire'
+import { closedError, leaseLostError, ttlTooShortError } from './errors.js'
 import { decode, encode, type LawCalls } from './law-calls.js'
 import { DEADLINE_MS_MAX, LEASE_TTL_MS } from './limits.js'
-import { CALL_OPTIONS, type CallOptions } from './options.js'
+import { CALL_OPTIONS, type CallOptions, checkOptionsOf, OF_EVERY_CALL } from './options.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
 export interface Lease {
@@ -71,8 +71,11 @@ const RENEWED_ALONG_AFTER = 1 / 6
 const LOST_AFTER = 4 / 5
 /** An idle lease is given up when this part is over. */
 const IDLE_UNTIL = 1 / 2
-/** How often a lease is begun whose answer comes too late, for example since another president was elected. */
-const BEGINNINGS_MAX = 3
+/**
+ * How often in a row a call begins a lease that is lost before it is of use. Once or twice that may be due to the
+ * election of another president.
+ */
+export const BEGINNINGS_MAX = 3
 /** After the machine has slept, timers only go on. So the clocks are compared so often in the time of a lease. */
 const CHECKS = 10
 const CHECK_MS_MAX = 1_000
@@ -88,6 +91,8 @@ export class Leases {
   readonly #clock: Clock
   readonly #alarm: SharedTimer
   readonly #kept = new Set<KeptLease>()
+  /** Those whose end was asked for, and has no answer yet. */
+  readonly #ending = new Set<KeptLease>()
   #isClosed = false
   /** A renewal has shown that a lease holds a lock without a claim to it. */
   readonly #onUnclaimed: (lease: KeptLease, lock: string) => void
@@ -103,6 +108,7 @@ export class Leases {
   async begin(ttlMs: number, { deadlineMs, signal }: CallOptions): Promise<KeptLease> {
     const until = this.#clock.now() + this.#calls.deadlineMs(deadlineMs)
     for (let attempts = 1; attempts <= BEGINNINGS_MAX; attempts++) {
+      if (this.#isClosed) throw closedError('none')
       const sentAt = this.#moment()
       const id = await this.#calls.petition(
         () => encode(() => leaseBody(ttlMs), {}),
@@ -117,19 +123,21 @@ export class Leases {
       this.check()
       return lease
     }
-    throw new ParliamentError(
-      'LEASE_ENDED',
-      `The parliament needs longer than ${ttlMs} ms to begin a lease, which is over by then: choose a longer ttlMs.`,
-    )
+    throw ttlTooShortError(ttlMs)
   }
 
   async end(lease: KeptLease, options?: CallOptions): Promise<boolean> {
     this.#kept.delete(lease)
-    return await this.#calls.petition(
-      () => encode(() => endBody(lease.id), {}),
-      options,
-      ({ body }) => decode(readEndAnswer, body, 'unknown').ended,
-    )
+    this.#ending.add(lease)
+    try {
+      return await this.#calls.petition(
+        () => encode(() => endBody(lease.id), {}),
+        options,
+        ({ body }) => decode(readEndAnswer, body, 'unknown').ended,
+      )
+    } finally {
+      this.#ending.delete(lease)
+    }
   }
 
   /** The parliament has refused something since the lease has ended. */
@@ -180,6 +188,18 @@ export class Leases {
     this.#isClosed = true
     this.#alarm.stop()
     for (const lease of this.#kept) this.#lose(lease, why)
+  }
+
+  /**
+   * Closes, and ends the leases in the parliament too, so that nobody has to wait for their time. The program hears of
+   * the loss first, before anybody else can get one of its locks. It never rejects.
+   */
+  async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
+    const inUse = [...this.#kept, ...this.#ending].filter(({ isIdle, isInDoubt }) => !isIdle || isInDoubt)
+    this.close(why)
+    await Promise.allSettled(
+      inUse.map((lease) => this.end(lease, { deadlineMs: Math.min(this.leftMs(lease), deadlineMs) })),
+    )
   }
 
   async #renew(leases: readonly KeptLease[]): Promise<void> {
@@ -284,8 +304,9 @@ export class KeptLease implements Lease {
     for (const claim of this.claims.values()) claim.lost(why)
   }
 
-  end(options?: CallOptions): Promise<boolean> {
-    return this.#leases.end(this, options)
+  async end(options?: CallOptions): Promise<boolean> {
+    checkOptionsOf('the end of a lease', options)
+    return await this.#leases.end(this, options)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -293,9 +314,12 @@ export class KeptLease implements Lease {
   }
 }
 
+const OF_LEASE: OptionNames<LeaseOptions> = { ttlMs: true, ...OF_EVERY_CALL }
+
 /** Checks the options of `lease`. @throws ParliamentError BAD_REQUEST */
 export function leaseWishFrom(options: LeaseOptions = {}): { readonly ttlMs: number; readonly limits: CallOptions } {
   checkOptions('the options of a lease', options, [...CALL_OPTIONS, 'ttlMs'])
+  warnOfIgnored('lease', options, OF_LEASE)
   const { ttlMs, signal, deadlineMs } = options
   return { ttlMs: ttlFrom(ttlMs), limits: { signal, deadlineMs } }
 }

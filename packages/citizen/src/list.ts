@@ -1,8 +1,9 @@
 import { type ListRange, listQuestion, readListAnswer } from '@paxon/law'
+import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, type CitizenRequest, checkOptions, nameSchema, nameValue } from '@paxon/wire'
 import type { Answer } from './call.js'
 import { checkKeys, decode, encode } from './law-calls.js'
-import { CALL_OPTIONS, type CallOptions, checkCallOptions, type InquiryOptions } from './options.js'
+import { CALL_OPTIONS, type CallOptions, checkCallOptions, type InquiryOptions, OF_INQUIRY } from './options.js'
 
 /** A key with its value. */
 export interface Entry {
@@ -62,6 +63,8 @@ export type ListInquiry = <T>(
 ) => Promise<T>
 
 const LIST_OPTIONS = [...CALL_OPTIONS, 'values', 'limit']
+/** A list hands `after` on to its first page. */
+const OF_PAGE: OptionNames<PageOptions> = { ...OF_INQUIRY, values: true, limit: true, after: true }
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function checkRange(what: KeyRange): void {
@@ -83,10 +86,16 @@ function checkListOptions(options: PageOptions, names: readonly string[]): void 
   checkCallOptions({ signal, deadlineMs, ...(atLeast === undefined ? {} : { atLeast }) } as CallOptions)
 }
 
-/** One page of a list. @throws ParliamentError in its promise */
-export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
+/** One page of a list, for a program. @throws ParliamentError in its promise */
+export async function page(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
   checkRange(what)
   checkListOptions(options, [...LIST_OPTIONS, 'after'])
+  warnOfIgnored('page', options, OF_PAGE)
+  return await readPage(ask, what, options)
+}
+
+/** The same, for arguments that are checked already. */
+export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
   const { after, values, limit, ...inquiry } = options
   const place = after === undefined ? null : placeFrom(after)
   const { prefix, from, to } = what
@@ -137,14 +146,14 @@ export async function* listEntries(
   let left = limit ?? Number.POSITIVE_INFINITY
   let after: string | null | undefined
   while (after !== null && left > 0) {
-    const page: Page = await readPage(ask, what, {
+    const { entries, next }: Page = await readPage(ask, what, {
       ...options,
       ...(after === undefined ? {} : { after }),
       ...(left === Number.POSITIVE_INFINITY ? {} : { limit: left }),
     })
-    yield* page.entries
-    left -= page.entries.length
-    after = page.next
+    yield* entries
+    left -= entries.length
+    after = next
   }
 }
 
@@ -152,5 +161,6 @@ export async function* listEntries(
 export function list(ask: ListInquiry, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
   checkListOptions(options, LIST_OPTIONS)
+  warnOfIgnored('list', options, OF_PAGE)
   return listEntries(ask, what, options)
 }

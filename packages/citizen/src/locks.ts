@@ -9,14 +9,23 @@ import {
   readLockState,
   readUnlockAnswer,
   unlockBody,
+  WAITING_SHOWN_MAX,
 } from '@paxon/law'
-import type { Clock } from '@paxon/messenger'
+import { type Clock, type OptionNames, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, ParliamentError, utf8 } from '@paxon/wire'
-import { abortedError, leaseLostError, lockedError, lockLostError } from './errors.js'
+import { abortedError, leaseLostError, lockedError, lockLostError, ttlTooShortError } from './errors.js'
 import { checkText, decode, encode, type LawCalls } from './law-calls.js'
-import { type Claim, type KeptLease, type Leases, ttlFrom } from './leases.js'
+import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases, ttlFrom } from './leases.js'
 import { DEADLINE_MS, DEADLINE_MS_MAX } from './limits.js'
-import { CALL_OPTIONS, type CallOptions, checkCallOptions, type InquiryOptions } from './options.js'
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCallOptions,
+  checkOptionsOf,
+  type InquiryOptions,
+  OF_EVERY_CALL,
+  OF_INQUIRY,
+} from './options.js'
 import { onAbort } from './pending-calls.js'
 
 /** Options of `lock` and `acquire`. */
@@ -81,8 +90,10 @@ export interface LockStatus {
     /** For how long, in ms. */
     readonly heldMs: number
   }[]
-  /** What the first of those who wait gave as `value`, in the order in which they will get the lock. */
+  /** What the first 500 of those who wait gave as `value`, in the order in which they will get the lock. */
   readonly waiting: readonly string[]
+  /** `waiting` is as long as it can be, so there may be more behind these. */
+  readonly moreMayWait: boolean
 }
 
 /** Tells who holds a lock, now and each time that this changes, until the signal aborts. */
@@ -100,6 +111,9 @@ interface Wish {
   readonly value: string
   readonly limits: CallOptions
 }
+
+/** How an attempt has failed that is made again. Only in the second case is it known that others held the lock. */
+type Loss = 'lease lost' | 'lease lost behind others'
 
 /**
  * The locks of a citizen.
@@ -125,12 +139,17 @@ export class Locks {
   async acquire(name: string, options?: LockOptions): Promise<HeldLock | null> {
     const wish = wishFrom(name, options)
     const giveUpAt = this.#clock.now() + wish.waitMs
-    for (let attempts = 1; ; attempts++) {
+    // With its lease the place in the queue is lost too, so this begins anew. A lease that was idle may have ended
+    // without notice, so there is another attempt also if nobody wants to wait.
+    for (let attempts = 1, shortLived = 0; ; attempts++) {
+      const begunAt = this.#clock.now()
       const outcome = await this.#try(wish, giveUpAt)
-      if (outcome !== 'lease lost') return outcome
-      // The place in the queue was lost too, so this begins anew. A lease that was idle may have ended without notice,
-      // so there is another attempt also if nobody wants to wait.
-      if (attempts > 1 && this.#clock.now() >= giveUpAt) return null
+      if (outcome !== 'lease lost' && outcome !== 'lease lost behind others') return outcome
+      const now = this.#clock.now()
+      const isOver = attempts > 1 && now >= giveUpAt
+      if (isOver && outcome === 'lease lost behind others') return null
+      shortLived = now - begunAt < SHORT_LIVED_TTLS * wish.ttlMs ? shortLived + 1 : 0
+      if (isOver || shortLived >= BEGINNINGS_MAX) throw ttlTooShortError(wish.ttlMs)
     }
   }
 
@@ -157,8 +176,8 @@ export class Locks {
     let watched: ReturnType<WatchLock> | null = null
     const leaders = leadersAmong(() => {
       checkName(name)
-      checkCallOptions(options)
-      watched = this.#watch(name, options)
+      checkOptionsOf('leaders', options)
+      watched = this.#watch(name, { signal: options.signal, deadlineMs: options.deadlineMs })
       return watched
     })
     // A generator only ends when it gets something, which may never happen while the same program leads.
@@ -173,6 +192,7 @@ export class Locks {
   status(name: string, options?: InquiryOptions): Promise<LockStatus> {
     const question = () => {
       checkName(name)
+      checkOptionsOf('lockStatus', options, OF_INQUIRY)
       return encode(() => lockQuestion(name), {})
     }
     return this.#calls.inquiry(question, options, ({ decree, by, body }) => {
@@ -183,6 +203,7 @@ export class Locks {
         permits,
         holders: holders.map(({ token, value, since }) => ({ token, value, heldMs: Math.max(0, time - since) })),
         waiting: waiting.map(({ value }) => value),
+        moreMayWait: waiting.length >= WAITING_SHOWN_MAX,
       }
     })
   }
@@ -194,7 +215,7 @@ export class Locks {
   }
 
   /** Asks for the lock once, and waits until it is granted. */
-  async #try(wish: Wish, giveUpAt: number): Promise<HeldLock | null | 'lease lost'> {
+  async #try(wish: Wish, giveUpAt: number): Promise<HeldLock | null | Loss> {
     const { name, limits } = wish
     const { signal } = limits
     if (signal?.aborted) throw abortedError(signal, 'none')
@@ -231,7 +252,7 @@ export class Locks {
     // One decree leaves the queue, or gives the lock back if it was granted meanwhile.
     const released = release()
     if (signal?.aborted) throw abortedError(signal, 'none')
-    if (place.signal.aborted) return 'lease lost'
+    if (place.signal.aborted) return token === null ? 'lease lost behind others' : 'lease lost'
     await released
     return null
   }
@@ -370,6 +391,12 @@ async function* leadersAmong(watch: () => ReturnType<WatchLock>): AsyncGenerator
   }
 }
 
+/**
+ * A lease that is lost within so many times its `ttlMs` is short-lived. If that happens again and again, the parliament
+ * is too slow for this `ttlMs`, and further attempts would only pass decrees for ever.
+ */
+const SHORT_LIVED_TTLS = 10
+
 /** With less time than this, another attempt to begin a lease would only hide why the first one has failed. */
 const AGAIN_MS_MIN = 100
 
@@ -488,11 +515,13 @@ async function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined
 }
 
 const LOCK_OPTIONS = [...CALL_OPTIONS, 'ttlMs', 'waitMs', 'permits', 'value']
+const OF_LOCK: OptionNames<LockOptions> = { ttlMs: true, waitMs: true, permits: true, value: true, ...OF_EVERY_CALL }
 
 /** @throws ParliamentError BAD_REQUEST */
 function wishFrom(name: string, options: LockOptions = {}): Wish {
   checkName(name)
   checkOptions('the options of a lock', options, LOCK_OPTIONS)
+  warnOfIgnored('a lock', options, OF_LOCK)
   const { ttlMs, waitMs = Number.POSITIVE_INFINITY, permits = 1, value = '', signal, deadlineMs } = options
   const limits = { signal, deadlineMs }
   checkCallOptions(limits)

@@ -1,4 +1,4 @@
-import type { Clock, Network, Secret } from '@paxon/messenger'
+import { type Clock, type Network, type OptionNames, type Secret, warnOfIgnored } from '@paxon/messenger'
 import {
   badRequest,
   checkMs,
@@ -30,37 +30,37 @@ export interface CitizenOptions {
    * How long a call may take in ms, unless the call itself says so. Default 10,000; above 0 and at most 3,600,000 (an
    * hour).
    */
-  readonly deadlineMs?: number
+  readonly deadlineMs?: number | undefined
   /**
    * Whether to use the addresses of other priests that a priest names, besides those in `at`. Default true. Set it to
    * false where the priests' own addresses cannot be reached, as behind a port forwarding.
    */
-  readonly learn?: boolean
+  readonly learn?: boolean | undefined
   /**
    * The id of the parliament, as `parliament status --json` shows it. Priests of any other parliament are not asked; if
    * only such priests answer, calls fail at once with `WRONG_PARLIAMENT`. Unless given, the citizen belongs to the
    * parliament that answers first.
    */
-  readonly parliament?: string
+  readonly parliament?: string | undefined
   /**
    * Whether to go on with another parliament that has taken the place of the first one, as after `parliament restore`.
    * Default false: calls then fail with `WRONG_PARLIAMENT`. It is taken to have done so when no priest of the first one
    * answers at any address, and one of another does. What it has may be older than what this citizen has seen.
    */
-  readonly followRestore?: boolean
+  readonly followRestore?: boolean | undefined
   /**
    * The parliament's secret: the content of the file that its priests were started with (`--secret-file`), line end
    * included or not. It is never sent, only proved. Leave it out where the priests have none.
    */
-  readonly secret?: Secret
+  readonly secret?: Secret | undefined
   /** How connections are made. Default: WebSocket. Another network is for tests. */
-  readonly network?: Network
+  readonly network?: Network | undefined
   /** The clock for deadlines and pauses. Default: the system's. Another clock is for tests. */
-  readonly clock?: Clock
+  readonly clock?: Clock | undefined
   /** Gives random numbers from [0, 1), for the length of pauses. Default: `Math.random`. */
-  readonly chance?: () => number
+  readonly chance?: (() => number) | undefined
   /** Gives that many random bytes as hex digits, to prove the secret. Default: the platform's `crypto`. */
-  readonly randomHex?: (bytes: number) => string
+  readonly randomHex?: ((bytes: number) => string) | undefined
 }
 
 /** Options of every call. */
@@ -92,7 +92,23 @@ export interface InquiryOptions extends CallOptions {
   readonly atLeast?: number | undefined
 }
 
-export const CALL_OPTIONS = ['signal', 'deadlineMs', 'level', 'atLeast']
+export const OF_EVERY_CALL: OptionNames<CallOptions> = { deadlineMs: true, signal: true }
+export const OF_INQUIRY: OptionNames<InquiryOptions> = { ...OF_EVERY_CALL, level: true, atLeast: true }
+const OF_CITIZEN: OptionNames<CitizenOptions> = {
+  at: true,
+  deadlineMs: true,
+  learn: true,
+  parliament: true,
+  followRestore: true,
+  secret: true,
+  network: true,
+  clock: true,
+  chance: true,
+  randomHex: true,
+}
+
+/** The options of which a misspelling is refused. Other fields cause a warning. */
+export const CALL_OPTIONS = Object.keys(OF_INQUIRY)
 const CITIZEN_OPTIONS = ['at', 'deadlineMs', 'learn', 'parliament', 'followRestore', 'secret', 'signal']
 
 /**
@@ -101,6 +117,7 @@ const CITIZEN_OPTIONS = ['at', 'deadlineMs', 'learn', 'parliament', 'followResto
  */
 export function checkCitizenOptions(options: CitizenOptions): void {
   checkOptions('the options of a citizen', options, CITIZEN_OPTIONS)
+  warnOfIgnored('a Citizen', options, OF_CITIZEN)
   // The text "false", as from an environment variable, would count as true.
   for (const name of ['learn', 'followRestore'] as const) {
     const given: unknown = options[name]
@@ -129,6 +146,16 @@ export function checkCallOptions(options: CallOptions): void {
   const { signal } = options
   if (signal !== undefined && typeof signal?.addEventListener !== 'function')
     throw badRequest(`signal is ${nameValue(signal)}: give the signal of an AbortController, or leave it out.`)
+}
+
+/**
+ * Checks what a program has given to a call, and warns of what that call ignores.
+ * @throws ParliamentError BAD_REQUEST
+ */
+export function checkOptionsOf(call: string, options: CallOptions | undefined, names = OF_EVERY_CALL): void {
+  if (options === undefined) return
+  checkCallOptions(options)
+  warnOfIgnored(call, options, names)
 }
 
 /** Checks a deadline, or gives the default. @throws ParliamentError BAD_REQUEST */

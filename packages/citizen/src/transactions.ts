@@ -1,13 +1,8 @@
 import { type Condition, readTransactAnswer, transactBody } from '@paxon/law'
-import type { Clock } from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
-import type { Citizen } from './citizen.js'
-import { abortedError } from './errors.js'
-import { decode, encode, type LawCalls } from './law-calls.js'
+import { badRequest, nameValue } from '@paxon/wire'
+import { decode, encode, type LawCalls, type Stored } from './law-calls.js'
 import { type Lease, leaseId } from './leases.js'
-import { DEADLINE_MS_MAX } from './limits.js'
-import type { CallOptions } from './options.js'
-import { onAbort } from './pending-calls.js'
+import { type CallOptions, checkOptionsOf } from './options.js'
 
 /** One operation of a transaction. It sees what those before it have changed. */
 export type TransactStep =
@@ -27,10 +22,7 @@ export type StepResult<Step> = Step extends { readonly put: string }
     ? { /** Whether the key existed. */ readonly deleted: boolean }
     : Step extends { readonly deletePrefix: string }
       ? { /** How many keys. */ readonly deleted: number /** Whether some are left. */; readonly more: boolean }
-      : {
-          /** Both are null if the key does not exist. */ readonly value: string | null
-          readonly version: number | null
-        }
+      : Stored
 
 /** The results of a list of steps, in the same order. */
 export type StepResults<Steps extends readonly TransactStep[]> = {
@@ -64,16 +56,6 @@ export type Transacted<Then extends readonly TransactStep[], Else extends readon
       readonly results: StepResults<Else>
     }
 
-/** The result of `update`. */
-export interface Updated {
-  /** The number of the decree that wrote the value. If nothing had to be changed, that of a decree which had passed. */
-  readonly decree: number
-  /** What the key has now; null if it does not exist. */
-  readonly value: string | null
-  /** Its version, null if it does not exist. */
-  readonly version: number | null
-}
-
 const LISTS = ['if', 'then', 'else'] as const
 /** What a condition and a step may have: the field that says its kind, and those that go with it. */
 const FIELDS = {
@@ -84,13 +66,16 @@ const FIELDS = {
 const NO_TEXTS = ['version', 'token', 'lease']
 
 /** Passes a transaction. */
-export function transact<Then extends readonly TransactStep[], Else extends readonly TransactStep[]>(
+export function transact<const Then extends readonly TransactStep[], const Else extends readonly TransactStep[]>(
   { petition }: LawCalls,
   given: TransactRequest<Then, Else>,
   options?: CallOptions,
 ): Promise<Transacted<Then, Else>> {
   return petition(
-    () => bodyOf(given),
+    () => {
+      checkOptionsOf('transact', options)
+      return bodyOf(given)
+    },
     options,
     ({ decree, body }) => {
       const { ok, results } = decode(readTransactAnswer, body, 'unknown')
@@ -152,96 +137,3 @@ function checkedItem(
   if ('put' in checked && !('value' in checked)) throw badRequest(`${place} has "put", but no "value": add one.`)
   return checked
 }
-
-/** How long `update` may take, and what ends it before. */
-export interface UpdateLimits {
-  readonly clock: Clock
-  readonly signal?: AbortSignal | undefined
-  readonly deadlineMs: number
-}
-
-/** Reads, changes and writes a key until nobody else has changed it in between. */
-export async function update(
-  citizen: Pick<Citizen, 'get' | 'cas' | 'transact'>,
-  key: string,
-  change: (old: string | null) => string | null | Promise<string | null>,
-  limits: UpdateLimits,
-): Promise<Updated> {
-  const { clock, signal, deadlineMs } = limits
-  if (typeof change !== 'function')
-    throw badRequest(
-      `change is ${nameValue(change)}: it must be a function that gets the value and returns the new one.`,
-    )
-  const endsAt = clock.now() + deadlineMs
-  const rest = () => ({ signal, deadlineMs: Math.min(Math.max(1, endsAt - clock.now()), DEADLINE_MS_MAX) })
-  let old: Updated = await citizen.get(key, rest())
-  for (let attempts = 1; ; attempts++) {
-    const { value, version } = old
-    const leftMs = Math.max(0, endsAt - clock.now())
-    const to: unknown = await endingWith(change(value), limits, endsAt, () =>
-      attempts > 1 ? contentionError(key, attempts - 1, deadlineMs) : slowChangeError(leftMs, deadlineMs),
-    )
-    if (to === value) return { decree: old.decree, value, version }
-    if (to !== null && typeof to !== 'string')
-      throw badRequest(
-        `change returned ${nameValue(to)}: it must return the new value as a string, or null to delete it.`,
-      )
-    if (attempts > 1 && clock.now() >= endsAt) throw contentionError(key, attempts, deadlineMs)
-    const result =
-      to === null ? await remove(citizen, key, version, rest()) : await write(citizen, key, to, version, rest())
-    if (result.ok) return { decree: result.decree, value: result.value, version: result.version }
-    old = result
-  }
-}
-
-/**
- * What the function of an `update` returns, unless the call ends before. Nothing is under way then.
- * @param late why it has failed at `endsAt`
- */
-function endingWith(
-  changed: unknown,
-  { clock, signal }: UpdateLimits,
-  endsAt: number,
-  late: () => ParliamentError,
-): unknown {
-  if (!(changed instanceof Promise)) return changed
-  return new Promise((resolve, reject) => {
-    const stopClock = clock.after(Math.max(0, endsAt - clock.now()), () => settle(() => reject(late())))
-    const abort = () => signal !== undefined && settle(() => reject(abortedError(signal, 'none')))
-    const stopSignal = signal === undefined || signal.aborted ? null : onAbort(signal, abort)
-    const settle = (end: () => void) => {
-      stopClock()
-      stopSignal?.()
-      end()
-    }
-    if (signal?.aborted) abort()
-    changed.then(
-      (to) => settle(() => resolve(to)),
-      (error) => settle(() => reject(error)),
-    )
-  })
-}
-
-const write = (citizen: Pick<Citizen, 'cas'>, key: string, to: string, version: number | null, limits: CallOptions) =>
-  citizen.cas(key, version === null ? { to, ifAbsent: true } : { to, ifVersion: version }, limits)
-
-async function remove(citizen: Pick<Citizen, 'transact'>, key: string, version: number | null, limits: CallOptions) {
-  const isSame = version === null ? { key, is: null } : { key, version }
-  const { ok, decree, results } = await citizen.transact(
-    { if: [isSame], then: [{ delete: key }], else: [{ get: key }] },
-    limits,
-  )
-  return ok ? { ok, decree, value: null, version: null } : { ok, decree, ...results[0] }
-}
-
-const contentionError = (key: string, attempts: number, ms: number): ParliamentError =>
-  new ParliamentError(
-    'OVERLOADED',
-    `Others have changed ${quoted(key)} during each of ${attempts} attempts in ${ms} ms. Nothing was written: try again.`,
-  )
-
-/** @param leftMs how much of the deadline `change` had, after the key was read */
-const slowChangeError = (leftMs: number, deadlineMs: number): ParliamentError =>
-  badRequest(
-    `change has returned nothing in the ${Math.round(leftMs)} ms that were left of ${deadlineMs}, so nothing was written: do slow work before the call, or give it a longer deadlineMs.`,
-  )

@@ -7,12 +7,13 @@ import { World } from './world.js'
 
 function setUp() {
   const world = new World()
-  const alpha = new FakePriest(world, 'alpha', new FakeParliament())
-  return { world, alpha, citizen: world.citizen({ at: alpha.url }) }
+  const parliament = new FakeParliament()
+  const alpha = new FakePriest(world, 'alpha', parliament)
+  return { world, parliament, alpha, citizen: world.citizen({ at: alpha.url }) }
 }
 
 /** A call that rejects for wrong arguments. One that gives values to a loop rejects when it is asked for the first. */
-type CallName = Exclude<keyof Citizen, 'close' | 'list' | 'watch' | 'watchLock'>
+type CallName = Exclude<keyof Citizen, 'close' | 'list' | 'watch' | 'watchLock' | symbol>
 type Untyped = Readonly<
   Record<CallName, (...args: readonly unknown[]) => Promise<unknown> | AsyncIterableIterator<unknown>>
 >
@@ -61,6 +62,12 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['put', ['k', 'v', { leaseId: 7 }], /"leaseId".*lease/],
   ['put', ['k', 'v', { ttl: 5_000 }], /"ttl".*lease/],
   ['put', ['k', 'v', { ttlMs: 5_000 }], /"ttlMs".*lease/],
+  ['put', ['k', 'v', { EX: 5 }], /"EX".*lease/],
+  ['put', ['k', 'v', { expiresIn: '5s' }], /"expiresIn".*lease/],
+  ['cas', ['k', { to: 'v', ifAbsent: true, lease: '7' }], /^lease .*"7"/],
+  ['cas', ['k', { to: 'v', ifAbsent: true }, { lease: '7' }], /^lease .*"7"/],
+  ['cas', ['k', { to: 'v', ifAbsent: true, lease: 7 }, { lease: 8 }], /lease 7 .*lease 8/],
+  ['update', ['k', nothing, { lease: '7' }], /^lease .*"7"/],
   ['update', [], /^change .*undefined/],
   ['update', ['k', 'v'], /^change .*"v".*function/],
   ['update', [5, nothing], /^key .*5/],
@@ -258,6 +265,7 @@ test.each<[unknown, string, RegExp]>([
 
 test('a program may hand over objects of its own that have more in them than options', async () => {
   const { world, alpha } = setUp()
+  const warn = jest.spyOn(process, 'emitWarning').mockImplementation()
   const settings = {
     at: `${alpha.url}, `,
     name: 'worker',
@@ -273,6 +281,61 @@ test('a program may hand over objects of its own that have more in them than opt
     await world.until(citizen.cas('k', { to: 'w', if: 'v', why: 'news' } as { to: string; if: string })),
   ).toMatchObject({
     ok: true,
+  })
+  expect(warn).toHaveBeenCalledTimes(3)
+  warn.mockRestore()
+})
+
+describe('what a call ignores', () => {
+  let warnings: string[] = []
+  beforeEach(() => {
+    warnings = []
+    jest.spyOn(process, 'emitWarning').mockImplementation((warning) => void warnings.push(String(warning)))
+  })
+  afterEach(() => jest.restoreAllMocks())
+
+  const ALL = { ...RIGHT, list: [{}], watch: [{ key: 'k' }] }
+
+  test.each(Object.entries(ALL))('causes one warning in %s, without its value', async (name, args) => {
+    const { citizen } = setUp()
+    const field = `of${name}`.padEnd(20, '_x')
+    for (const options of [{ deadlineMs: 5, unset: undefined }, { [field]: 'hidden' }, { [field]: 'hidden' }])
+      call(citizen, name as CallName, [...args, options]).catch(() => {})
+    await Promise.resolve()
+    citizen.close()
+    expect(warnings).toEqual([expect.stringContaining(`"${field}"`)])
+    expect(warnings[0]).not.toContain('hidden')
+  })
+
+  test('may be an option of another call', async () => {
+    const { world, alpha, citizen } = setUp()
+    const { signal } = new AbortController()
+    const lease = await world.until(citizen.lease())
+    const ofOthers = { signal, lease, level: 'local' } as const
+    await world.until(citizen.get('k', ofOthers))
+    await world.until(citizen.put('k', 'v', ofOthers))
+    await world.until(citizen.delete('k', ofOthers))
+    await world.until(lease.end(ofOthers))
+    const options = { at: alpha.url, network: world.network(), clock: world, signal }
+    await world.until(Citizen.connect(options))
+    expect(warnings).toHaveLength(4)
+    new Citizen(options).close()
+    const named = warnings.map((warning) => warning.match(/"\w+"/g)?.join())
+    expect(named).toEqual(['"lease"', '"level"', '"lease","level"', '"lease","level"', '"signal"'])
+  })
+
+  test('a time to live on cas and update, or beside a lease, ends no key, and the warning points to lease()', async () => {
+    const { world, parliament, citizen } = setUp()
+    parliament.endLeases(world)
+    const lease = await world.until(citizen.lease())
+    const ofLock = { ttlMs: 1_000, deadlineMs: 500 }
+    await world.until(citizen.cas('a', { ifAbsent: true, to: '1' }, ofLock))
+    await world.until(citizen.cas('b', { ifAbsent: true, to: '1', ...{ ttlMs: 1_000 } }))
+    await world.until(citizen.update('c', () => '1', ofLock))
+    await world.until(citizen.put('d', '1', { lease, ...ofLock }))
+    expect(warnings).toEqual(Array(4).fill(expect.stringMatching(/"ttlMs".*lease\(\)/)))
+    await world.pass(3_000)
+    expect((await world.until(citizen.page({}))).entries).toHaveLength(4)
   })
 })
 

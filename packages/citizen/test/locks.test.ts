@@ -1,3 +1,4 @@
+import { leaseBody, lockBody } from '@paxon/law'
 import type { Citizen, HeldLock } from '../src/index.js'
 import { FakeParliament, FakePriest } from './fake-priest.js'
 import { failure, World } from './world.js'
@@ -346,4 +347,58 @@ test('await using ends a lease and gives a lock back', async () => {
   await world.until(Promise.all([lease[Symbol.asyncDispose](), held[Symbol.asyncDispose]()]))
   expect(await world.until(bob.get('k'))).toMatchObject({ value: null })
   expect(await isHeld(world, bob)).toBe(false)
+})
+
+test('lockStatus says when it may have left out some who wait', async () => {
+  const { world, ada, bob } = setUp()
+  const queueUp = async () => {
+    const { decree: lease } = await ada.propose(leaseBody(TTL))
+    await ada.propose(lockBody('l', { lease, permits: 1, value: '', wait: true }))
+  }
+  const wait = (length: number) => world.until(Promise.all(Array.from({ length }, queueUp)))
+  await wait(500)
+  const { waiting, moreMayWait } = await world.until(bob.lockStatus('l'))
+  expect([waiting.length, moreMayWait]).toEqual([499, false])
+  await wait(2)
+  const full = await world.until(bob.lockStatus('l'))
+  expect([full.waiting.length, full.moreMayWait]).toEqual([500, true])
+})
+
+describe('await using a citizen', () => {
+  test('gives back its locks and its places in queues, ends its leases, and closes it', async () => {
+    const { world, ada, bob } = setUp()
+    await world.until(bob.acquire('taken'))
+    const held = await world.until(ada.acquire('l'))
+    await world.until(ada.put('k', 'v', { lease: await world.until(ada.lease()) }))
+    const waiting = ada.acquire('taken', { ttlMs: 2 * TTL }).catch((error: unknown) => error)
+    const next = bob.acquire('l').then(() => held.signal.aborted)
+    await world.pass(100)
+    const before = world.now()
+    await world.until(Promise.race([ada[Symbol.asyncDispose](), ada[Symbol.asyncDispose]()]))
+    expect(world.now() - before).toBeLessThan(100)
+    expect(await world.until(bob.lockStatus('l'))).toMatchObject({ holders: [{}], waiting: [] })
+    expect(await world.until(next)).toBe(true)
+    expect(await waiting).toMatchObject({ code: 'CLOSED' })
+    expect(await world.until(bob.lockStatus('taken'))).toMatchObject({ waiting: [] })
+    expect(await world.until(bob.get('k'))).toMatchObject({ value: null })
+    expect(await failure(world, ada.get('k'))).toEqual({ code: 'CLOSED', outcome: 'none' })
+  })
+
+  test('does not cut short the end of a lease that is under way', async () => {
+    const { world, ada, bob } = setUp()
+    const lease = await world.until(ada.lease())
+    await world.until(ada.put('k', 'v', { lease }))
+    const ended = lease.end()
+    await world.until(ada[Symbol.asyncDispose]())
+    expect(await ended).toBe(true)
+    expect(await world.until(bob.get('k'))).toMatchObject({ value: null })
+  })
+
+  test('ends without an error within 10 s where no priest answers', async () => {
+    const { world, alpha } = setUp()
+    const patient = world.citizen({ at: alpha.url, deadlineMs: 3_600_000 })
+    await world.until(patient.acquire('l', { ttlMs: 3_600_000 }))
+    alpha.kill()
+    await expect(world.until(patient[Symbol.asyncDispose](), 10_001)).resolves.toBeUndefined()
+  })
 })

@@ -3,10 +3,8 @@ import { failure, World } from './world.js'
 
 function setUp() {
   const world = new World()
-  const parliament = new FakeParliament()
-  const alpha = new FakePriest(world, 'alpha', parliament)
-  const citizen = () => world.citizen({ at: alpha.url })
-  return { world, parliament, alpha, citizen: citizen(), other: citizen() }
+  const alpha = new FakePriest(world, 'alpha', new FakeParliament())
+  return { world, citizen: world.citizen({ at: alpha.url }) }
 }
 
 test('transact carries out all steps or none of them, in one decree', async () => {
@@ -61,81 +59,45 @@ test('transact refuses everything if a lease has ended, with LEASE_ENDED', async
   })
 })
 
-describe('update', () => {
-  const plusOne = (old: string | null) => String(Number(old ?? 0) + 1)
-
-  test('loses no change of several writers', async () => {
-    const { world, citizen, other } = setUp()
-    const updates = Array.from({ length: 10 }, (_, i) => (i % 2 === 0 ? citizen : other).update('n', plusOne))
-    await world.until(Promise.all(updates))
-    expect(await world.until(citizen.get('n'))).toMatchObject({ value: '10' })
-  })
-
-  test('deletes the key for null, and writes nothing if nothing changes', async () => {
-    const { world, parliament, citizen } = setUp()
-    const { version } = await world.until(citizen.put('a', '1'))
-    const { length } = parliament.executed
-    expect(await world.until(citizen.update('a', (old) => old))).toEqual({ decree: version, value: '1', version })
-    expect(parliament.executed).toHaveLength(length)
-    expect(await world.until(citizen.update('a', () => null))).toEqual({
-      decree: version + 1,
-      value: null,
-      version: null,
-    })
-    expect(await world.until(citizen.get('a'))).toMatchObject({ value: null })
-  })
-
-  test('rejects with what the function throws, and for anything but a string or null', async () => {
+describe('a write with a condition and a lease', () => {
+  test('gives the key to that lease, also where the value stays', async () => {
     const { world, citizen } = setUp()
-    const wrong = citizen.update('a', () => {
-      throw new Error('no idea')
-    })
-    await expect(world.until(wrong)).rejects.toThrow('no idea')
-    const number = (() => 5) as unknown as () => string
-    expect(await failure(world, citizen.update('a', number))).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
+    const lease = await world.until(citizen.lease())
+    for (const key of ['if', 'version', 'same', 'changed']) await world.until(citizen.put(key, 'old'))
+    const { version } = await world.until(citizen.put('version', 'old'))
+    const writes = [
+      citizen.cas('absent', { ifAbsent: true, to: 'new' }, { lease }),
+      citizen.cas('if', { if: 'old', to: 'new', lease }),
+      citizen.cas('version', { ifVersion: version, to: 'new', lease }, { lease: lease.id }),
+      citizen.update('same', (old) => old, { lease }),
+      citizen.update('changed', () => 'new', { lease }),
+    ]
+    for (const { decree, version } of await world.until(Promise.all(writes))) expect(version).toBe(decree)
+    expect((await world.until(citizen.page({}))).entries).toHaveLength(5)
+    await world.until(lease.end())
+    expect((await world.until(citizen.page({}))).entries).toEqual([])
   })
 
-  test('ends at its deadline and when its signal aborts, also while the function works', async () => {
+  test('answers like one without a lease if the condition does not hold, and leaves the key alone', async () => {
     const { world, citizen } = setUp()
-    const endless = () => new Promise<string>(() => {})
-    const late = citizen.update('a', endless, { deadlineMs: 500 })
-    expect(await failure(world, late)).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
-    expect(world.now()).toBeLessThan(600)
-    const user = new AbortController()
-    const aborted = citizen.update('a', endless, { signal: user.signal })
-    world.after(100, () => user.abort())
-    expect(await failure(world, aborted)).toEqual({ code: 'ABORTED', outcome: 'none' })
-    expect(world.now()).toBeLessThan(1_000)
-  })
-
-  test('takes the longest deadline although times are rounded, where a clock has coarse steps', async () => {
-    const { world, citizen } = setUp()
-    const longest = 3_600_000
-    await world.pass(8_000_000.3)
-    expect(world.now() + longest - world.now()).toBeGreaterThan(longest)
-    expect(await world.until(citizen.update('n', plusOne, { deadlineMs: longest }))).toMatchObject({ value: '1' })
-  })
-
-  test('does not blame the function for the time that the parliament took', async () => {
-    const { world, citizen } = setUp()
-    await world.until(citizen.put('a', '1'))
-    world.delayMs = () => 300
-    const late = citizen.update('a', () => new Promise<string>(() => {}), { deadlineMs: 1_000 })
-    await expect(world.until(late)).rejects.toThrow(/ 400 ms /)
-  })
-
-  test('ends with OVERLOADED at its deadline, if others change the key at each attempt', async () => {
-    const { world, citizen, other } = setUp()
-    const racing = citizen.update(
-      'a',
-      async (old) => {
-        await other.update('a', plusOne)
-        await new Promise<void>((resolve) => world.after(100, resolve))
-        return `${old}!`
-      },
-      { deadlineMs: 1_000 },
-    )
-    expect(await failure(world, racing)).toEqual({ code: 'OVERLOADED', outcome: 'none' })
-    expect(world.now()).toBeLessThan(1_500)
+    const lease = await world.until(citizen.lease())
+    const { version } = await world.until(citizen.put('k', 'old'))
+    for (const key of ['k', 'none'])
+      for (const condition of [
+        { if: '' },
+        { ifVersion: version + 100 },
+        ...(key === 'k' ? [{ ifAbsent: true } as const] : []),
+      ]) {
+        const plain = await world.until(citizen.cas(key, { ...condition, to: 'new' }))
+        const leased = await world.until(citizen.cas(key, { ...condition, to: 'new' }, { lease }))
+        expect(leased).toEqual({ ...plain, ok: false, decree: plain.decree + 1 })
+      }
+    await world.until(lease.end())
+    for (const write of [
+      citizen.cas('k', { if: 'old', to: 'new', lease }),
+      citizen.update('k', () => 'new', { lease }),
+    ].map((call) => call.catch((error: unknown) => error)))
+      expect(await world.until(write)).toMatchObject({ code: 'LEASE_ENDED', outcome: 'none' })
+    expect(await world.until(citizen.get('k'))).toMatchObject({ value: 'old', version })
   })
 })

@@ -5,9 +5,11 @@ import {
   type Connection,
   type Network,
   nodeMac,
+  type OptionNames,
   type Secret,
   systemClock,
   WebSocketNetwork,
+  warnOfIgnored,
 } from '@paxon/messenger'
 import { isName, type Name, nameOf } from '@paxon/synod'
 import {
@@ -33,15 +35,15 @@ export interface GodCommand {
   /** `down` ends all priests; `absent` cuts one off from peers and citizens; `present` ends that. */
   readonly command: 'down' | 'absent' | 'present'
   /** The priest, for `absent` and `present`. */
-  readonly name?: Name
+  readonly name?: Name | undefined
   /** How long the whole call may take. */
   readonly deadlineMs: number
   /** How long it may take to reach god, as a part of `deadlineMs`; all of it unless given. */
-  readonly reachMs?: number
+  readonly reachMs?: number | undefined
   readonly network: Network
   readonly clock: Clock
   /** The secret that god asks for; none unless given. */
-  readonly secret?: Secret
+  readonly secret?: Secret | undefined
   /** That many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
 }
@@ -126,11 +128,20 @@ export interface PresenceOptions {
   /** False cuts the priest off from peers and citizens, so that only god reaches it; true ends that. */
   readonly present: boolean
   /** The secret that god asks for; none unless given. */
-  readonly secret?: Secret
+  readonly secret?: Secret | undefined
   /** How long the call may take; default 5,000. */
-  readonly deadlineMs?: number
+  readonly deadlineMs?: number | undefined
   /** How long it may take to reach god, as a part of `deadlineMs`; all of it unless given. */
-  readonly reachMs?: number
+  readonly reachMs?: number | undefined
+}
+
+const PRESENCE_OPTIONS: OptionNames<PresenceOptions> = {
+  god: true,
+  name: true,
+  present: true,
+  secret: true,
+  deadlineMs: true,
+  reachMs: true,
 }
 
 /**
@@ -141,7 +152,8 @@ export interface PresenceOptions {
  * {@link commandGod}
  */
 export async function setPresence(options: PresenceOptions): Promise<void> {
-  checkOptions('the options of setPresence', options, ['god', 'name', 'present', 'secret', 'deadlineMs', 'reachMs'])
+  checkOptions('the options of setPresence', options, Object.keys(PRESENCE_OPTIONS))
+  warnOfIgnored('setPresence', options, PRESENCE_OPTIONS)
   const { god, name, present, deadlineMs = DEADLINE_MS, ...known } = options
   const url = typeof god === 'string' ? cleanText(god) : ''
   if (!isAddress({ peer: url, citizens: url }))

@@ -62,14 +62,14 @@ export interface GodOptions extends GodAddress {
   /** The priests to found a parliament of. */
   readonly names: readonly Name[]
   /** The most decrees that may be in progress at once. It is fixed at the founding. */
-  readonly alpha?: number
+  readonly alpha?: number | undefined
   /** A random number in [0, 1). */
   readonly chance: () => number
   /**
    * Decides on each priest that connects, before anything that it says counts: why it is turned away, or null to let it
    * in.
    */
-  readonly objection?: (hello: GodHello) => string | null
+  readonly objection?: ((hello: GodHello) => string | null) | undefined
   readonly listener: GodListener
 }
 

@@ -24,13 +24,13 @@ export interface GodAddress {
   /** 0 draws a free one. */
   readonly port: number
   /** The secret that priests and command lines must prove; none unless given. */
-  readonly secret?: Secret
+  readonly secret?: Secret | undefined
   readonly clock: Clock
   /** That many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
   readonly logger: Logger
   /** What god's port answers to browsers besides `/live`; nothing unless given. */
-  readonly pages?: Pages
+  readonly pages?: Pages | undefined
 }
 
 /** Answers requests that are no WebSocket. */

@@ -52,6 +52,7 @@ export {
   type RenewedLease,
   type Unlock,
   type UnlockAnswer,
+  WAITING_SHOWN_MAX,
 } from './key-value/lease-operations.js'
 export {
   type Answer,

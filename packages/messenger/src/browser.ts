@@ -2,9 +2,12 @@
  * The package in browsers, which the condition `browser` of package.json names. Nothing here may import anything of
  * Node's.
  */
+import type { WarnOfIgnored } from './ignored-options.js'
+
 export { BrowserNetwork as WebSocketNetwork } from './browser/network.js'
 export * from './clocks.js'
 export * from './connection-rate-limit.js'
+export type { OptionNames } from './ignored-options.js'
 export * from './memory/hub.js'
 export { MemoryNetwork } from './memory/network.js'
 export * from './network.js'
@@ -17,3 +20,9 @@ export * from './secret/network.js'
 export * from './secret/proofs.js'
 export { missingWebMacReason as missingMacReason, webMac as platformMac } from './secret/proofs.js'
 export type { WebSocketSettings } from './websocket/options.js'
+
+/**
+ * A page has nothing like the warnings of Node, and this package does not write to the console.
+ * @internal
+ */
+export const warnOfIgnored: WarnOfIgnored = () => {}

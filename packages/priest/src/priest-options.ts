@@ -1,7 +1,7 @@
 import { KeyValueLaw, type Law } from '@paxon/law'
-import type { Secret } from '@paxon/messenger'
+import { type OptionNames, type Secret, warnOfIgnored } from '@paxon/messenger'
 import type { Bounds, Timing } from '@paxon/synod'
-import { badRequest, checkOptions, lawSchema, listOf, nameValue, ParliamentError } from '@paxon/wire'
+import { badRequest, checkOptions, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import type { Environment } from './environment.js'
 import type { Log } from './logging/log.js'
 import type { BookFile } from './messagebook/book-file.js'
@@ -22,51 +22,76 @@ export interface PriestOptions {
    * Addresses of gods, `ws://host:port`. They found the parliament and tell where the others are. Not needed once the
    * ledger knows that.
    */
-  readonly god?: readonly string[]
+  readonly god?: readonly string[] | undefined
   /**
    * A secret of at least 16 bytes that priests, citizens and god must all know; none unless given. It may be the
    * content of the secret's file, since white space around it does not count.
    */
-  readonly secret?: Secret
+  readonly secret?: Secret | undefined
   /** Allow other machines to connect although there is no secret. */
-  readonly insecure?: boolean
+  readonly insecure?: boolean | undefined
   /** Default: a free port of 127.0.0.1. Port 0: a free one. */
-  readonly listen?: { readonly host: string; readonly port: number }
+  readonly listen?: { readonly host: string; readonly port: number } | undefined
   /**
    * Where peers, and where citizens, find this priest; default `ws://HOST:PORT` as in `listen`. Behind a reverse proxy
    * that chooses by the path, the address has that path.
    */
-  readonly advertise?: string
-  readonly advertiseCitizens?: string
+  readonly advertise?: string | undefined
+  readonly advertiseCitizens?: string | undefined
   /** Default: the built-in key-value law. Each `Priest` needs a new one, also when it follows one of the same name. */
-  readonly law?: Law
-  readonly log?: Log
+  readonly law?: Law | undefined
+  readonly log?: Log | undefined
   /** Start although a STOPPED.json says that this priest has stopped by itself. */
-  readonly resume?: boolean
-  readonly environment?: Environment
+  readonly resume?: boolean | undefined
+  readonly environment?: Environment | undefined
   /** The size of the ledger's pages; default: the ledger's own. */
-  readonly pageBytes?: number
+  readonly pageBytes?: number | undefined
   /** Default: `STOPPED.json` in the priest's folder. */
-  readonly stoppedNote?: StoppedNote
+  readonly stoppedNote?: StoppedNote | undefined
   /** Record all messages in a messagebook, with decrees whole or as digests; none unless given. */
-  readonly messagebook?: BookForm
+  readonly messagebook?: BookForm | undefined
   /** Default: `messagebook.jsonl` in the priest's folder. */
-  readonly openBookFile?: (path: string) => BookFile
+  readonly openBookFile?: ((path: string) => BookFile) | undefined
   /**
    * How many bytes of old decrees the ledger keeps at least, once snapshots stand for them; default 64 MiB. `all` keeps
    * every decree. The ledger always keeps what priests need that were away for a short time.
    */
-  readonly history?: number | 'all'
+  readonly history?: number | 'all' | undefined
   /** After how much the parliament saves a snapshot of its law, when this priest presides. */
-  readonly snapshotIntervals?: Partial<SnapshotIntervals>
-  readonly timing?: Partial<Timing>
-  readonly bounds?: Partial<Bounds>
-  readonly requestLimits?: Partial<RequestLimits>
+  readonly snapshotIntervals?: Optional<SnapshotIntervals> | undefined
+  readonly timing?: Optional<Timing> | undefined
+  readonly bounds?: Optional<Bounds> | undefined
+  readonly requestLimits?: Optional<RequestLimits> | undefined
   /**
    * The highest feature level that this priest supports; default: all that the program does. Tests of upgrades use a
    * lower one to get an older release.
    */
-  readonly latestLevel?: number
+  readonly latestLevel?: number | undefined
+}
+
+const ALL_OPTIONS: OptionNames<PriestOptions> = {
+  name: true,
+  dir: true,
+  god: true,
+  secret: true,
+  insecure: true,
+  listen: true,
+  advertise: true,
+  advertiseCitizens: true,
+  law: true,
+  log: true,
+  resume: true,
+  environment: true,
+  pageBytes: true,
+  stoppedNote: true,
+  messagebook: true,
+  openBookFile: true,
+  history: true,
+  snapshotIntervals: true,
+  timing: true,
+  bounds: true,
+  requestLimits: true,
+  latestLevel: true,
 }
 
 /** Those that are easily misspelt, and would be missed in silence. */
@@ -88,6 +113,7 @@ const OPTIONS = [
  */
 export function priestOptionsFrom(options: PriestOptions): PriestOptions {
   checkOptions('the options of a priest', options, OPTIONS)
+  warnOfIgnored('a Priest', options, ALL_OPTIONS)
   const { name, dir, listen, messagebook, history } = options
   const god: unknown = options.god ?? []
   if (typeof name !== 'string') throw badRequest(`name is ${nameValue(name)}: give this priest's name, such as alpha.`)

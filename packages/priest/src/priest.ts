@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { FIRST_LEVEL, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
 import { isTemporaryError, type Ledger, type Opened, type OpenOptions, openLedger } from '@paxon/ledger'
-import { Messenger } from '@paxon/messenger'
+import { Messenger, warnOfIgnored } from '@paxon/messenger'
 import {
   birthOf,
   type Founding,
@@ -12,7 +12,15 @@ import {
   type PeerMet,
   rollbackReason,
 } from '@paxon/synod'
-import { CLOSE, checkMs, ParliamentError, type PeerFrame, type PeerHello, type PriestStatus } from '@paxon/wire'
+import {
+  CLOSE,
+  checkMs,
+  definedOf,
+  ParliamentError,
+  type PeerFrame,
+  type PeerHello,
+  type PriestStatus,
+} from '@paxon/wire'
 import { type Environment, nodeEnvironment, withSecret } from './environment.js'
 import { GodClient } from './founding/god-client.js'
 import { NoSnapshotError } from './law/restore-law.js'
@@ -179,7 +187,9 @@ export class Priest {
    * priest has left; what `done` rejects with when it has stopped
    * @example await priest.enter(); await priest.ready({ deadlineMs: 10_000 })
    */
-  async ready({ deadlineMs }: { readonly deadlineMs?: number } = {}): Promise<void> {
+  async ready(options: { readonly deadlineMs?: number | undefined } = {}): Promise<void> {
+    warnOfIgnored('ready', options, { deadlineMs: true })
+    const { deadlineMs } = options
     const { clock } = this.environment
     if (deadlineMs !== undefined) checkMs('deadlineMs', deadlineMs, READY_MS_MAX)
     const end = clock.now() + (deadlineMs ?? Number.POSITIVE_INFINITY)
@@ -271,7 +281,8 @@ export class Priest {
    * batch. Resolves when everything is closed.
    * @param all everybody leaves, so no successor is named
    */
-  leave(options: { readonly all?: boolean } = {}): Promise<void> {
+  leave(options: { readonly all?: boolean | undefined } = {}): Promise<void> {
+    warnOfIgnored('leave', options, { all: true })
     const { state, member } = this
     // `done` may have rejected. A caller that ignores this promise would end its program with an unhandled rejection.
     if (state === 'ended') return this.done.catch(() => {})
@@ -386,7 +397,7 @@ export class Priest {
       messenger,
       onSent: () => (this.member === null ? endOfTurn(() => messenger.flush()) : this.member.loop.schedule()),
       history,
-      intervals: { ...SNAPSHOT_INTERVALS, ...snapshotIntervals },
+      intervals: { ...SNAPSHOT_INTERVALS, ...definedOf(snapshotIntervals) },
       member: () => this.member,
       onDiffers: (why) => this.member?.lawKeeper.stateDiffers(why) === true,
       onAgreed: () => this.member?.lawKeeper.stateAgrees(),
@@ -434,9 +445,9 @@ export class Priest {
         knownBatches: this.knownBatches,
         snapshots,
         log: this.log,
-        timing: this.options.timing ?? {},
-        bounds: this.options.bounds ?? {},
-        requestLimits: this.options.requestLimits ?? {},
+        timing: definedOf(this.options.timing),
+        bounds: definedOf(this.options.bounds),
+        requestLimits: definedOf(this.options.requestLimits),
         latestLevel: this.latestLevel,
         openBook: openMessagebook(this.options, { founding, ledger, disk }, this.log, isWanted),
         isWanted,

@@ -28,11 +28,11 @@ import { SimulatedWatcher } from './world/watchers.js'
 export interface RunOptions {
   readonly seed: number
   /** Called with each line of the run's log. */
-  readonly onLine?: (line: string) => void
+  readonly onLine?: ((line: string) => void) | undefined
   /** Changes the plan that the seed draws. */
-  readonly changePlan?: (plan: Plan) => Plan
+  readonly changePlan?: ((plan: Plan) => Plan) | undefined
   /** For tests that plant a fault between a priest and its disk. */
-  readonly wrapDisk?: (disk: SimulatedDisk) => Disk
+  readonly wrapDisk?: ((disk: SimulatedDisk) => Disk) | undefined
 }
 
 /** The virtual time within which a parliament must be founded if there are no faults. */

@@ -53,3 +53,12 @@ export function checkMs(name: string, given: unknown, most: number): number {
   const advice = typeof given === 'string' ? ': make it a number, as with Number(text)' : ''
   throw badRequest(`${name} is ${nameValue(given)}, and must be a number above 0, up to ${most}${advice}.`)
 }
+
+/** Like `Partial`, but a field may also be given as `undefined`, such as a variable of the environment that is not set. */
+export type Optional<T> = { readonly [Name in keyof T]?: T[Name] | undefined }
+
+/** Leaves out the fields that are `undefined`: spread over defaults, they would replace these. */
+export const definedOf = <T extends object>(given: T | undefined) =>
+  Object.fromEntries(Object.entries(given ?? {}).filter(([, value]) => value !== undefined)) as {
+    readonly [Name in keyof T]?: Exclude<T[Name], undefined>
+  }

@@ -28,9 +28,9 @@ import { decreeKey } from './votes.js'
 
 export interface AuditOptions {
   /** Also replay the messagebooks. */
-  readonly trace?: boolean
+  readonly trace?: boolean | undefined
   /** @deprecated It has no effect: the votes for a number are read when it is checked. */
-  readonly atOnce?: number
+  readonly atOnce?: number | undefined
 }
 
 /**

@@ -1,5 +1,5 @@
 import { getQuestion, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
-import type { Clock } from '@paxon/messenger'
+import { type Clock, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, type Topic, textOf } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../law-calls.js'
 import { type Entry, type ListInquiry, pageOf, readPage } from '../list.js'
@@ -70,6 +70,7 @@ export class Watches {
   watch(what: Watched, options: WatchOptions = {}): AsyncIterableIterator<WatchEvent, undefined> {
     const topic = topicFrom(what)
     checkOptions('the options of a watch', options, ['after', 'signal', 'deadlineMs'])
+    warnOfIgnored('watch', options, { after: true, signal: true, deadlineMs: true })
     const { after } = options
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
       throw badRequest(`after is ${nameValue(after)}: it must be the number of a decree.`)

@@ -19,24 +19,41 @@ import {
   type SnapshotInfo,
   snapshotsIn,
 } from '@paxon/ledger'
-import { systemClock, WebSocketNetwork } from '@paxon/messenger'
+import { type OptionNames, systemClock, WebSocketNetwork, warnOfIgnored } from '@paxon/messenger'
 import { birthOf, type Founding, type Name, nameOf, OLIVE_DAY, Roll, type SeatSet } from '@paxon/synod'
-import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
+import { badRequest, definedOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import { hasPriestOrCopy, pidOfPriest } from '../island/folders.js'
 import { type Access, priestAt } from '../island/priest-checks.js'
 import { mergedDecrees } from './merged-decrees.js'
 import { checkIslandOptions, priestNames } from './restore.js'
-import { type IslandWriterOptions, nodeIslandWriter, type WrittenIsland, writeIslandWith } from './write-island.js'
+import {
+  type IslandWriterOptions,
+  nodeIslandWriter,
+  WRITER_OPTIONS,
+  type WrittenIsland,
+  writeIslandWith,
+} from './write-island.js'
 
-export interface RefoundOptions extends Partial<IslandWriterOptions>, Partial<Access> {
+export interface RefoundOptions extends Optional<IslandWriterOptions>, Optional<Access> {
   /** The folders of the priests whose ledgers are left, each DIR/NAME. They are only read. */
   readonly folders: readonly string[]
   /** The folder of the new island. It must not exist yet, or be empty. */
   readonly dir: string
   /** The names of its priests; those of the old parliament unless given. */
-  readonly priests?: readonly string[]
+  readonly priests?: readonly string[] | undefined
   /** The law that the old parliament kept; keys and values unless given. */
-  readonly law?: Law
+  readonly law?: Law | undefined
+}
+
+const OPTIONS: OptionNames<RefoundOptions> = {
+  folders: true,
+  dir: true,
+  priests: true,
+  law: true,
+  secret: true,
+  network: true,
+  clock: true,
+  ...WRITER_OPTIONS,
 }
 
 /** A first and a last number. */
@@ -68,12 +85,13 @@ export interface Refounded extends WrittenIsland {
  */
 export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   checkIslandOptions('the options of refound', wanted, ['folders', 'law', 'secret'])
+  warnOfIgnored('refound', wanted, OPTIONS)
   const { folders, dir, priests, ...given } = wanted
   if (!Array.isArray(folders) || folders.some((folder) => typeof folder !== 'string'))
     throw badRequest(`folders is ${nameValue(folders)}: give a list with the paths of priests' folders.`)
   if (given.law !== undefined && (typeof given.law !== 'object' || typeof given.law?.name !== 'string'))
     throw badRequest(`law is ${nameValue(given.law)}: give an instance of the law that the old parliament kept.`)
-  const options = { ...nodeIslandWriter(), network: new WebSocketNetwork(), clock: systemClock, ...given }
+  const options = { ...nodeIslandWriter(), network: new WebSocketNetwork(), clock: systemClock, ...definedOf(given) }
   const { disk } = options
   const remains = folders.flatMap((folder) => remainsIn(disk, resolve(folder)))
   const { founding } = oneParliament(remains)

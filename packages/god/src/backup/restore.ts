@@ -1,18 +1,27 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { type Backup, readBackup } from '@paxon/ledger'
+import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
-import { badRequest, checkOptions, nameValue, ParliamentError } from '@paxon/wire'
-import { type IslandWriterOptions, nodeIslandWriter, type WrittenIsland, writeIslandWith } from './write-island.js'
+import { badRequest, checkOptions, definedOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
+import {
+  type IslandWriterOptions,
+  nodeIslandWriter,
+  WRITER_OPTIONS,
+  type WrittenIsland,
+  writeIslandWith,
+} from './write-island.js'
 
-export interface RestoreOptions extends Partial<IslandWriterOptions> {
+export interface RestoreOptions extends Optional<IslandWriterOptions> {
   /** The backup: the path of its file, or all of its bytes. */
   readonly file: string | Uint8Array
   /** The folder of the new island. It must not exist yet, or be empty. */
   readonly dir: string
   /** The names of its priests; those of the old parliament unless given. */
-  readonly priests?: readonly string[]
+  readonly priests?: readonly string[] | undefined
 }
+
+const OPTIONS: OptionNames<RestoreOptions> = { file: true, dir: true, priests: true, ...WRITER_OPTIONS }
 
 export interface Restored extends WrittenIsland {
   /** What the backup was of: the old parliament, and the decree as of which it has the state. */
@@ -27,6 +36,7 @@ export interface Restored extends WrittenIsland {
  */
 export async function restore(options: RestoreOptions): Promise<Restored> {
   checkIslandOptions('the options of restore', options, ['file'])
+  warnOfIgnored('restore', options, OPTIONS)
   const { file, dir, priests, ...given } = options
   if (typeof file !== 'string' && !(file instanceof Uint8Array))
     throw badRequest(`file is ${nameValue(file)}: give the path of a backup as text, or all of its bytes.`)
@@ -34,7 +44,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   const { parliament, decree, snapshot, law, alpha } = backup
   const names = priests === undefined ? backup.priests : priestNames(priests)
   const old = { snapshot, law, alpha, lastNumber: decree }
-  const island = await writeIslandWith(old, resolve(dir), names, { ...nodeIslandWriter(), ...given })
+  const island = await writeIslandWith(old, resolve(dir), names, { ...nodeIslandWriter(), ...definedOf(given) })
   return { ...island, from: { parliament, decree } }
 }
 

@@ -13,6 +13,7 @@ import {
   snapshotDigest,
   writeAll,
 } from '@paxon/ledger'
+import type { OptionNames } from '@paxon/messenger'
 import { birthOf, type Founding, type LedgerRecord, type Name, type Seat } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { GOD_LOCK } from '../island/folders.js'
@@ -41,6 +42,14 @@ export interface IslandWriterOptions {
   readonly randomHex: (bytes: number) => string
   /** Milliseconds since 1970. */
   readonly unixMs: () => number
+}
+
+export const WRITER_OPTIONS: OptionNames<IslandWriterOptions> = {
+  disk: true,
+  removeFolder: true,
+  later: true,
+  randomHex: true,
+  unixMs: true,
 }
 
 /** Writes on this machine. */

@@ -18,7 +18,7 @@ const POLL_MS = 10
 
 export interface EndIslandOptions extends Omit<IslandOptions, 'size' | 'port' | 'restarts' | 'launch'> {
   /** How long to wait; default 10,000. Whatever has begun to end by then still ends. */
-  readonly deadlineMs?: number
+  readonly deadlineMs?: number | undefined
 }
 
 /**

@@ -76,7 +76,7 @@ export interface IslandOptions extends IslandRequest {
    * The secret that priests, citizens and god share; none unless given. Priests read it from the file that
    * `launch.flags` names.
    */
-  readonly secret?: string
+  readonly secret?: string | undefined
   /** That many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
   readonly logger: Logger

@@ -35,7 +35,7 @@ export interface Access {
   readonly network: Network
   readonly clock: Clock
   readonly randomHex: (bytes: number) => string
-  readonly secret?: Secret
+  readonly secret?: Secret | undefined
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { Optional } from '@paxon/wire'
 import { bytesOf, copyParts, SUBPROTOCOL } from '@paxon/wire'
 import { limitExchange, systemClock } from '../clocks.js'
 import {
@@ -54,7 +55,7 @@ export class BrowserNetwork implements Network {
   private readonly socketClass: BrowserSocketClass | undefined
 
   /** @param socketClass instead of the platform's, for tests */
-  constructor(settings: Partial<WebSocketSettings> = {}, socketClass?: BrowserSocketClass) {
+  constructor(settings: Optional<WebSocketSettings> = {}, socketClass?: BrowserSocketClass) {
     this.highWaterBytes = settings.highWaterBytes ?? DEFAULT_SETTINGS.highWaterBytes
     this.socketClass = socketClass
   }

@@ -1,7 +1,7 @@
 import type { ClientRequestArgs } from 'node:http'
 import { isIP, type Socket } from 'node:net'
 import { connect as connectSecurely } from 'node:tls'
-import { SUBPROTOCOL } from '@paxon/wire'
+import { definedOf, type Optional, SUBPROTOCOL } from '@paxon/wire'
 import WebSocket from 'ws'
 import { limitExchange, systemClock } from '../clocks.js'
 import {
@@ -25,8 +25,8 @@ import { DEFAULT_SETTINGS, dialLimitMs, dialledUrl, INVALID_ADDRESS, type WebSoc
 export class WebSocketNetwork implements Network {
   private readonly settings: WebSocketSettings
 
-  constructor(settings: Partial<WebSocketSettings> = {}) {
-    this.settings = { ...DEFAULT_SETTINGS, ...settings }
+  constructor(settings: Optional<WebSocketSettings> = {}) {
+    this.settings = { ...DEFAULT_SETTINGS, ...definedOf(settings) }
   }
 
   dial(options: DialOptions, done: (connection: Connection | null, failure: DialFailure | null) => void): () => void {

@@ -47,8 +47,7 @@ export const inquire = command({
 export async function readKey({ values, args }: Call<typeof readSettings>): Promise<{ key: string; got: Got }> {
   const key = keyArgument(args.key ?? '')
   const got = await asCitizen(values, (citizen, signal) => citizen.get(key, { signal, ...recencyOf(values) }))
-  const { decree, value, version, by } = got
-  return { key, got: { decree, value, version, by } }
+  return { key, got }
 }
 
 async function inquireRaw({ values, args, json }: Call<typeof settings>): Promise<number> {

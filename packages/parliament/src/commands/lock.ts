@@ -59,7 +59,7 @@ async function show(name: string, { values, json }: Call<typeof settings>): Prom
   return EXIT.DONE
 }
 
-function statusText(name: string, { holders, waiting }: LockStatus): string {
+function statusText(name: string, { holders, waiting, moreMayWait }: LockStatus): string {
   if (holders.length === 0) return `${shown(name)} is free`
   return [
     ...holders.map(
@@ -67,6 +67,7 @@ function statusText(name: string, { holders, waiting }: LockStatus): string {
         `${shown(name)} is held by ${shown(who) || 'somebody'} for ${Math.round(heldMs / 1_000)} s, token ${token}`,
     ),
     ...waiting.map((who) => `${shown(who) || 'somebody'} waits`),
+    ...(moreMayWait ? [`more may wait: only the first ${waiting.length} are shown`] : []),
   ].join('\n')
 }
 

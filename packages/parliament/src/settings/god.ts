@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { SITE } from '@paxon/chamber'
-import type { GodCommand } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
@@ -45,7 +44,7 @@ export const givenGods = ({ values, origins }: Resolved<typeof godSettings>): re
   origins.dir === '--dir' && origins.god !== '--god' ? null : values.god
 
 /** `reachMs` is the part of `deadlineMs` in which god must be reached. */
-type Deadlines = Required<Pick<GodCommand, 'deadlineMs' | 'reachMs'>>
+type Deadlines = { readonly deadlineMs: number; readonly reachMs: number }
 
 /**
  * Tries one address after another, until a god is reached. Its answer counts, even if it is an error.

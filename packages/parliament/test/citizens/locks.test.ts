@@ -1,7 +1,7 @@
 import type { Citizen, Leader } from '@paxon/citizen'
 import { MemoryNetwork, type Network } from '@paxon/messenger'
 import { Island } from '../../../priest/test/island.js'
-import { citizenOf, settled } from './citizen.js'
+import { citizenOf, failure, said, settled } from './citizen.js'
 
 /** Locks, leases and elections with real priests, which tell waiters of their turn and end what nobody renews. */
 
@@ -168,4 +168,35 @@ test('leaders() can be left while the same program goes on leading', async () =>
     { done: true, value: undefined },
     { done: true, value: undefined },
   ])
+})
+
+describe('with priests that are 300 ms apart', () => {
+  const WRITE_MS = 600
+
+  async function distant() {
+    const { island, ada, bob } = await setUp()
+    await settled(island, ada.put('k', 'v'))
+    await settled(island, bob.acquire('taken', { ttlMs: 600_000 }))
+    const isPriest = (host: string) => NAMES.some((name) => name === host)
+    island.delayMs = (from, to) => (isPriest(from) && isPriest(to) ? WRITE_MS / 2 : 0)
+    return { island, ada, before: island.president.status.passed }
+  }
+
+  test.each([
+    ['free', undefined],
+    ['free', 0],
+    ['taken', undefined],
+  ])('a ttlMs of 1 s is refused after a few decrees: the lock is %s, waitMs is %s', async (name, waitMs) => {
+    const { island, ada, before } = await distant()
+    const refused = await failure(island, ada.acquire(name, { ttlMs: 1_000, waitMs }))
+    expect(refused).toEqual(said('LEASE_ENDED', 'none', /1000 ms.*ttlMs/))
+    expect(island.president.status.passed - before).toBeLessThan(30)
+  })
+
+  test('a ttlMs of ten times what a write takes is granted, and kept', async () => {
+    const { island, ada } = await distant()
+    const held = await settled(island, ada.acquire('free', { ttlMs: 10 * WRITE_MS }))
+    await island.pass(12_000)
+    expect(await settled(island, held.release())).toBe(true)
+  })
 })

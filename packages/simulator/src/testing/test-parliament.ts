@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { God, ISLAND_NAMES } from '@paxon/god'
 import type { Law } from '@paxon/law'
-import { systemClock, WebSocketNetwork } from '@paxon/messenger'
+import { type OptionNames, systemClock, WebSocketNetwork, warnOfIgnored } from '@paxon/messenger'
 import { type Log, silentLog } from '@paxon/priest'
 import { isName, type Name } from '@paxon/synod'
 import { badRequest, checkOptions, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
@@ -11,14 +11,14 @@ import { TestPriest } from './test-priest.js'
 
 export interface TestParliamentOptions {
   /** How many priests there are, 1 to 7, or their names. Default: 3. */
-  readonly priests?: number | readonly string[]
+  readonly priests?: number | readonly string[] | undefined
   /** Makes the law of each priest, anew for each of its starts. Default: the built-in key-value law. */
-  readonly law?: () => Law
+  readonly law?: (() => Law) | undefined
   /** Gets what the priests log. Default: nobody. */
-  readonly log?: Log
+  readonly log?: Log | undefined
 }
 
-const OPTIONS = ['priests', 'law', 'log']
+const OPTIONS: OptionNames<TestParliamentOptions> = { priests: true, law: true, log: true }
 const PRIESTS = 3
 /** How long the founding may take, and a restarted priest until it listens, ms. */
 const READY_MS = 20_000
@@ -51,7 +51,8 @@ export class TestParliament {
    * @throws ParliamentError BAD_REQUEST for an invalid option
    */
   static async start(options: TestParliamentOptions = {}): Promise<TestParliament> {
-    checkOptions('the options of a TestParliament', options, OPTIONS)
+    checkOptions('the options of a TestParliament', options, Object.keys(OPTIONS))
+    warnOfIgnored('a TestParliament', options, OPTIONS)
     const { priests: wanted = PRIESTS, law, log = silentLog } = options
     const names = namesFrom(wanted)
     if (law !== undefined && typeof law !== 'function')
