@@ -13,7 +13,9 @@ const ROOT = join(__dirname, '..')
 const tool = (path: string) => join(ROOT, 'node_modules', path)
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
 const page = read('docs/INSTALL.md')
-const TYPESCRIPT_5 = 'typescript@5.9.3'
+/** The oldest TypeScript that the page allows. */
+const TYPESCRIPT = `typescript@${/TypeScript (\d+\.\d+) or later/.exec(page)?.[1]}`
+const JSDOM = `jest-environment-jsdom@${JSON.parse(read('package.json')).devDependencies.jest}`
 
 /** The oldest versions of Node that package.json allows, and the latest. */
 const VERSIONS = ['20.19', '22.12', '24'] as const
@@ -31,6 +33,8 @@ const fromGit = sandbox.folder('from git')
 const fromTarball = sandbox.folder('from a tarball')
 const tarball = join(sandbox.root, `paxon-${JSON.parse(read('package.json')).version}.tgz`)
 const site = new Page()
+/** What `npm pack` has printed on stderr. */
+let packing: string
 let origin: string
 let parliament: Parliament
 
@@ -39,8 +43,8 @@ const node = (version: (typeof VERSIONS)[number] = '22.12') =>
 
 beforeAll(async () => {
   await Promise.all([installVersions(), installFromGit()])
-  await sandbox.run(ROOT, 'npm', 'pack', '--pack-destination', sandbox.root)
-  await sandbox.install(fromTarball, tarball, TYPESCRIPT_5)
+  packing = (await sandbox.run(ROOT, 'npm', 'pack', '--pack-destination', sandbox.root)).stderr
+  await sandbox.install(fromTarball, tarball, TYPESCRIPT, JSDOM)
   origin = await site.open()
   const program = [node(), join(fromTarball, 'node_modules/.bin/paxon')] as const
   parliament = await Parliament.start(sandbox, fromTarball, join(fromTarball, 'island'), program, origin)
@@ -90,6 +94,13 @@ const IMPORT = program("import { Citizen, Priest } from 'paxon'")
 const REQUIRE = program("const { Citizen, Priest } = require('paxon')")
 const PRINT = 'main(process.argv[2]).then((value) => console.log(value, typeof Priest))\n'
 const PRINTED = 'blue function\n'
+/** A priest locks its folder when it enters, which needs native code. */
+const ENTER = `async function enter() {
+  const priest = new Priest({ name: 'alpha', dir: 'data', god: [], listen: { host: '127.0.0.1', port: 0 } })
+  await priest.enter()
+  await priest.leave()
+}
+`
 
 /** The same program, with types. */
 const TYPED = `${IMPORT.replace('{ Citizen', '{ type CitizenOptions, Citizen').replace('(at)', "(at: CitizenOptions['at']): Promise<string | null>")}
@@ -111,6 +122,10 @@ describe.each([
   })
 })
 
+test('the package is built without a warning', () => {
+  expect(packing).not.toContain('[WARNING]')
+})
+
 test('publint and attw find no errors in the package', async () => {
   await sandbox.run(ROOT, tool('.bin/publint'), tarball, '--strict')
   // The resolution of Node 10 does not support `exports`.
@@ -130,7 +145,7 @@ test('a program with embedded priests can import everything from paxon', async (
 test.each([
   ['commonjs', ['use.ts']],
   ['node16', ['use.cts', 'use.mts']],
-])('strict TypeScript 5 with "module": "%s" compiles %j, which run', async (module, sources) => {
+])('the oldest TypeScript, strict and with "module": "%s", compiles %j, which run', async (module, sources) => {
   const folder = join(fromTarball, `typescript-${module}`)
   const types = { types: ['node'], typeRoots: [tool('@types')] }
   const options = { module, target: 'es2022', strict: true, exactOptionalPropertyTypes: true, esModuleInterop: true }
@@ -146,17 +161,22 @@ test.each([
   }
 })
 
-test('Jest runs a program, also with fake timers as the page says', async () => {
+test('Jest runs a client and a priest, and a client with fake timers or jsdom as the page says', async () => {
   const folder = join(fromTarball, 'jest')
   const [timers = 'nothing'] = page.match(/^jest\.useFakeTimers.*$/m) ?? []
+  const [codec = 'nothing'] = page.match(/^Object\.assign\(globalThis.*$/m) ?? []
+  const jsdom = `/**\n * @jest-environment jsdom\n * @jest-environment-options ${JSON.stringify({ url: origin })}\n */\n`
   const testOf = (name: string) => `test('${name}', async () => expect(await main('${parliament.url}')).toBe('blue'))\n`
   sandbox.write(folder, {
-    'package.json': '{}',
+    'package.json': '{ "jest": { "setupFiles": ["./codec.js"] } }',
+    'codec.js': `if (typeof document === 'object') ${codec}`,
+    'jsdom.test.js': jsdom + REQUIRE + testOf('jsdom'),
+    'priest.test.js': `${REQUIRE}${ENTER}test('priest', enter)\n`,
     'plain.test.js': REQUIRE + testOf('plain'),
     'timers.test.js': `${REQUIRE}${timers}\n${testOf('timers')}`,
   })
   const { stderr } = await sandbox.run(folder, node(), tool('jest/bin/jest.js'), '--rootDir', folder, '--runInBand')
-  expect(stderr).toContain('Tests:       2 passed, 2 total')
+  expect(stderr).toContain('Tests:       4 passed, 4 total')
 })
 
 test('esbuild makes an ES module for Node with the command of the page', async () => {
@@ -166,6 +186,24 @@ test('esbuild makes an ES module for Node with the command of the page', async (
   await sandbox.run(folder, 'bash', '-c', join(ROOT, 'node_modules/.bin', command))
   expect((await sandbox.run(folder, node(), 'bundle.mjs', parliament.url)).stdout).toBe(PRINTED)
 })
+
+test('a priest runs in the bundle that esbuild makes for Node by default, which is CommonJS', async () => {
+  const folder = join(fromTarball, 'esbuild-cjs')
+  sandbox.write(folder, { 'main.js': `${IMPORT}${ENTER}enter().then(() => console.log('left'))\n` })
+  await sandbox.run(folder, tool('.bin/esbuild'), 'main.js', '--bundle', '--platform=node', '--outfile=bundle.cjs')
+  expect((await sandbox.run(folder, node(), 'bundle.cjs')).stdout).toBe('left\n')
+})
+
+test.each(['', 'module-sync'])(
+  'a bundle for browsers can require paxon, with the conditions "%s"',
+  async (conditions) => {
+    const folder = join(fromTarball, 'required-page')
+    sandbox.write(folder, { 'page.js': REQUIRE })
+    const flags = ['--bundle', '--platform=browser', `--conditions=${conditions}`, '--outfile=bundle.js']
+    await sandbox.run(folder, tool('.bin/esbuild'), 'page.js', ...flags)
+    expect(readFileSync(join(folder, 'bundle.js'), 'utf8')).toContain('BrowserNetwork')
+  },
+)
 
 if (browsers.length > 0)
   test.each(browsers)('a page in %s can use paxon, and reports no violation of its strict policy', async (browser) => {

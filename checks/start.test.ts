@@ -119,11 +119,20 @@ test('Ctrl-C during scripts/prepare.js ends npm before it, so that it cannot cha
 })
 
 test.each([
-  ['ci', 0],
-  ['pack', 1],
-])('scripts/build-package.js without a compiler, run by `npm %s`, ends with exit code %d', (npm_command, code) => {
+  [{ npm_command: 'ci' }, 0, /^$/],
+  [{ npm_command: 'pack' }, 1, /npm ci/],
+  [{ npm_command: 'install', npm_config_global: 'true' }, 1, /npm pack/],
+  [{ npm_command: 'install', npm_config_location: 'global' }, 1, /npm pack/],
+])('scripts/build-package.js without a compiler, run with %j, ends with exit code %d', (npm, status, advice) => {
   cpSync(join('scripts', 'build-package.js'), join(clone, 'scripts', 'build-package.js'))
   write('package.json', '{ "type": "module" }')
-  const env = { ...process.env, npm_command }
-  expect(spawnSync(process.execPath, ['scripts/build-package.js'], { cwd: clone, env }).status).toBe(code)
+  const options = { cwd: clone, env: { ...process.env, ...npm }, encoding: 'utf8' } as const
+  const ended = spawnSync(process.execPath, ['scripts/build-package.js'], options)
+  expect(ended).toMatchObject({ status, stderr: expect.stringMatching(advice) })
+})
+
+test('the command line of a package that was installed without scripts says that', () => {
+  cpSync(join('bin', 'paxon.js'), join(folder, 'bin', 'paxon.mjs'))
+  const ended = spawnSync(process.execPath, ['bin/paxon.mjs', 'status'], { cwd: folder, encoding: 'utf8' })
+  expect(ended).toMatchObject({ status: 2, stderr: expect.stringContaining('--ignore-scripts') })
 })

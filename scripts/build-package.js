@@ -10,15 +10,26 @@ import { fileURLToPath } from 'node:url'
  * - `dist/NAME` is `packages/NAME`, but the packages import each other by relative paths.
  * - `dist/types` has the declarations. They are marked as CommonJS, which every kind of TypeScript project may import.
  * - `dist/chamber/dist/site` is the chamber page.
- * - `dist/index.cjs` is for programs that cannot `require` ES modules, such as Jest; `dist/browser.js` is for pages.
+ * - `dist/index.cjs` is for programs that cannot `require` ES modules, such as Jest.
+ * - `dist/browser.js` and `dist/browser.cjs` are for pages.
  */
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const DIST = join(ROOT, 'dist')
 const readJson = (path) => JSON.parse(readFileSync(join(ROOT, path), 'utf8'))
 
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
-// `npm ci --omit=dev` runs this script too, but installs nothing to build with.
-if (!existsSync(COMPILER) && ['ci', 'install'].includes(process.env.npm_command)) process.exit()
+if (!existsSync(COMPILER)) {
+  const { npm_command, npm_config_global, npm_config_location } = process.env
+  // With -g npm installs nothing into its clone of a git URL, and would leave a link to that clone, which it deletes.
+  const isGlobal = npm_config_global === 'true' || npm_config_location === 'global'
+  // `npm ci --omit=dev` runs this script too, but installs nothing to build with.
+  if (!isGlobal && ['ci', 'install'].includes(npm_command)) process.exit()
+  const advice = isGlobal
+    ? 'npm cannot install it globally from a git URL. Run "npm pack URL", and then "npm install -g" with the file that it makes.'
+    : 'Run "npm ci" first.'
+  console.error(`paxon cannot be built, because its compiler is not installed. ${advice}`)
+  process.exit(1)
+}
 
 const { build } = await import('esbuild')
 execFileSync(process.execPath, [COMPILER, '-b', ROOT], { stdio: 'inherit' })
@@ -42,19 +53,22 @@ writeFileSync(join(DIST, 'types/package.json'), '{ "type": "commonjs" }\n')
 writeFileSync(join(DIST, 'index.d.mts'), "export * from './types/parliament/library.js'\n")
 
 const library = join(ROOT, 'packages/parliament/dist/library')
-const options = { bundle: true, target: 'es2023', logLevel: 'warning' }
 // Only packages that others have written stay outside of the bundles.
 const external = Object.keys(readJson('package.json').dependencies)
+const options = { bundle: true, target: 'es2023', logLevel: 'warning', external }
+// CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled as CommonJS too.
+const commonJs = { format: 'cjs', define: { 'import.meta.url': 'undefined' } }
+const forPages = { ...options, entryPoints: [`${library}-browser.js`], platform: 'browser' }
 await Promise.all([
-  build({ ...options, external, entryPoints: [`${library}.js`], platform: 'node', outfile: join(DIST, 'index.cjs') }),
   build({
     ...options,
-    external,
-    entryPoints: [`${library}-browser.js`],
-    platform: 'browser',
-    format: 'esm',
-    outfile: join(DIST, 'browser.js'),
+    ...commonJs,
+    entryPoints: [`${library}.js`],
+    platform: 'node',
+    outfile: join(DIST, 'index.cjs'),
   }),
+  build({ ...forPages, format: 'esm', outfile: join(DIST, 'browser.js') }),
+  build({ ...forPages, ...commonJs, outfile: join(DIST, 'browser.cjs') }),
 ])
 
 /**

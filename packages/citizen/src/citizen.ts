@@ -585,7 +585,8 @@ const copyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(checkedBytes(by
  * @throws ParliamentError BAD_REQUEST, TOO_LARGE
  */
 function checkedBytes(bytes: Uint8Array): Uint8Array {
-  if (!(bytes instanceof Uint8Array))
+  // Not `instanceof`: under jsdom, TextEncoder makes arrays of another realm.
+  if (!ArrayBuffer.isView(bytes) || bytes[Symbol.toStringTag] !== 'Uint8Array')
     throw badRequest(`A body or question is a Uint8Array, and not ${nameValue(bytes)}: encode it with TextEncoder.`)
   if (bytes.length <= BODY_BYTES_MAX) return bytes
   throw new ParliamentError(

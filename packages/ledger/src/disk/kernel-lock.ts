@@ -21,7 +21,8 @@ interface Addon {
 function loadAddon(): Addon {
   const system = `${process.platform}-${process.arch}`
   try {
-    return createRequire(import.meta.url)(`${PACKAGE}/prebuilds/${system}/${PACKAGE}.node`) as Addon
+    // In a bundle that is CommonJS, `import.meta` is empty.
+    return createRequire(import.meta.url ?? __filename)(`${PACKAGE}/prebuilds/${system}/${PACKAGE}.node`) as Addon
   } catch (cause) {
     const why = cause instanceof Error ? (cause.message.split('\n', 1)[0] ?? '') : String(cause)
     throw new ParliamentError(
