@@ -1,3 +1,4 @@
+import { fstatSync, fsyncSync, writeSync } from 'node:fs'
 import { ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
 import { type ErrorCode, ParliamentError, showInvisible } from '@paxon/wire'
 
@@ -19,6 +20,7 @@ let isHandled = false
 export function handleOutputErrors(): void {
   if (isHandled) return
   isHandled = true
+  writeWholeToFiles()
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     // The reader has stopped before the end, as `head` does. That is no failure, and does not change the exit code.
     if (error.code === 'EPIPE') process.exit()
@@ -30,6 +32,45 @@ export function handleOutputErrors(): void {
   })
   // If stderr is full or closed, the message is lost. The exit code still says how the command ended.
   process.stderr.on('error', () => {})
+}
+
+/** Whether stdout is a file with bytes from this process that were not synced yet. */
+let isUnsynced = false
+
+/**
+ * For a file or a device Node calls write(2) once and ignores how much was written. A disk that fills takes a part
+ * without an error, and only the next call fails. For a block device Node writes nothing at all.
+ */
+function writeWholeToFiles(): void {
+  const { stdout } = process
+  // In a worker thread the stream has no file descriptor.
+  if (typeof stdout.fd !== 'number' || stdout.isTTY) return
+  const stats = fstatSync(stdout.fd)
+  if (!stats.isFile() && !stats.isCharacterDevice() && !stats.isBlockDevice()) return
+  stdout._write = (bytes: Buffer, _encoding, done) => {
+    try {
+      for (let at = 0; at < bytes.length; ) at += writeSync(stdout.fd, bytes, at)
+    } catch (error) {
+      return done(error as Error)
+    }
+    isUnsynced ||= bytes.length > 0 && !stats.isCharacterDevice()
+    done()
+  }
+}
+
+/** Waits until all that was printed is taken, and on the disk. A network file system may only then say that it is full. */
+async function flushStdout(): Promise<void> {
+  // The error of the last write is emitted after its callback, and before the next turn of the event loop.
+  await new Promise<void>((resolve) => process.stdout.write('', () => setImmediate(resolve)))
+  if (!isUnsynced) return
+  isUnsynced = false
+  try {
+    fsyncSync(process.stdout.fd)
+  } catch (error) {
+    // Some files cannot be synced, such as those in /proc.
+    if (!['EINVAL', 'ENOTSUP'].includes(String((error as NodeJS.ErrnoException).code)))
+      process.stdout.emit('error', error)
+  }
 }
 
 /** For commands that must go on when stdout is closed or full. */
@@ -79,11 +120,16 @@ export async function printLines(
   colour: (line: string) => string = (line) => line,
 ): Promise<void> {
   process.exitCode = exit
-  for (const line of lines) {
-    if (!process.stdout.write(`${colour(forReader(process.stdout, line))}\n`))
-      await new Promise<void>((resolve) => process.stdout.once('drain', resolve))
-  }
+  for (const line of lines) if (!process.stdout.write(`${colour(forReader(process.stdout, line))}\n`)) await drained()
 }
+
+/** Prints bytes no faster than the reader takes them. It resolves only once all of them were written. */
+export async function printPieces(pieces: AsyncIterable<Uint8Array>): Promise<void> {
+  for await (const piece of pieces) if (!process.stdout.write(piece)) await drained()
+  await flushStdout()
+}
+
+const drained = (): Promise<void> => new Promise((resolve) => process.stdout.once('drain', resolve))
 
 /**
  * Prints why a command failed: as JSON on stdout with `--json`, else as a sentence on stderr.
@@ -143,8 +189,7 @@ export async function endProcess(code: number): Promise<never> {
   // After a failure its exit code matters more than a full disk. After a success the user must learn that the result is
   // lost.
   if (code !== EXIT.DONE) ignoreStdoutErrors()
-  // The error of the last write is emitted after its callback, and before the next turn of the event loop.
-  await new Promise<void>((resolve) => process.stdout.write('', () => setImmediate(resolve)))
+  await flushStdout()
   process.exit(code)
 }
 
