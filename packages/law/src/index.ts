@@ -54,6 +54,7 @@ export {
   type UnlockAnswer,
   WAITING_SHOWN_MAX,
 } from './key-value/lease-operations.js'
+export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'
 export {
   type Answer,
   type CasAnswer,
@@ -123,4 +124,5 @@ export {
   type TransactResult,
 } from './key-value/transactions.js'
 export * from './law.js'
+export type { Pieces } from './piece-reader.js'
 export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './readable.js'

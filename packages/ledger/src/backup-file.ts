@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto'
 import { LATEST_LEVEL } from '@paxon/law'
 import { isName, type Name } from '@paxon/synod'
-import { ParliamentError } from '@paxon/wire'
 import {
   asArray,
   asInteger,
@@ -39,11 +38,6 @@ export interface BackupHead {
   readonly priests: readonly Name[]
 }
 
-export interface Backup extends BackupHead {
-  /** To be given to `LawExecutor.restore`. */
-  readonly snapshot: Uint8Array
-}
-
 const MAGIC = Buffer.from('PAXONBAK', 'latin1')
 const FORMAT = 1
 const DIGEST_DIGITS = 32
@@ -59,71 +53,71 @@ export function backupStart(head: BackupHead): Buffer {
   return bytes
 }
 
-/** The digest of a snapshot. */
-export const snapshotDigest = (snapshot: Uint8Array): string =>
-  createHash('sha256').update(snapshot).digest('hex').slice(0, DIGEST_DIGITS)
-
 /**
- * Reads a whole backup file. The snapshot is a view of `file`.
- * @throws RangeError which ends a sentence that begins with the name of the file
+ * Checks a backup while its bytes pass in pieces of any size. The message of each RangeError ends a sentence that
+ * begins with the name of the file.
  */
-export function readBackup(file: Buffer): Backup {
-  const { head, from } = readStart(file)
-  const missing = from + head.bytes - file.length
-  if (missing > 0) throw cutShort(`${missing} of its ${from + head.bytes} bytes are missing`)
-  if (missing < 0) throw new RangeError(`is damaged: ${-missing} bytes follow after its end`)
-  const snapshot = file.subarray(from)
-  if (snapshotDigest(snapshot) !== head.digest)
-    throw new RangeError('is damaged: its bytes have changed since it was written, so take another copy of it')
-  return { ...head, snapshot }
-}
-
-/** Checks a backup while it arrives in pieces. */
 export class BackupCheck {
+  /** What the backup is of; null until all of the head has passed. */
+  head: BackupHead | null = null
+  /** How many bytes of the snapshot have passed. */
+  length = 0
   private readonly hash = createHash('sha256')
-  private head: BackupHead | null = null
-  private length = 0
+  /** The bytes before the snapshot. */
+  private start: Buffer = Buffer.alloc(0)
 
-  /** The first piece must have the whole head. @throws ParliamentError LEDGER_FAILED */
-  add(piece: Uint8Array): void {
-    let snapshot = piece
-    if (this.head === null) {
-      const { head, from } = attempt(() => readStart(Buffer.from(piece)))
-      this.head = head
-      snapshot = piece.subarray(from)
-    }
-    this.hash.update(snapshot)
+  /** @returns the part of the piece that belongs to the snapshot. @throws RangeError */
+  add(piece: Uint8Array): Uint8Array {
+    const snapshot = this.head === null ? this.addToStart(piece) : piece
     this.length += snapshot.length
+    if (this.length > (this.head?.bytes ?? 0)) throw new RangeError('is damaged: more bytes follow after its end')
+    this.hash.update(snapshot)
+    return snapshot
   }
 
-  /** @returns what the backup is of. @throws ParliamentError LEDGER_FAILED where it is not complete, or damaged */
+  /** @returns what the backup is of. @throws RangeError where it is not complete, or damaged */
   finish(): BackupHead {
-    const { head, length } = this
-    const digest = this.hash.digest('hex').slice(0, DIGEST_DIGITS)
-    if (head !== null && length === head.bytes && digest === head.digest) return head
-    throw notIntact(`${length} of ${head?.bytes} bytes arrived, with the digest ${digest}`)
+    const { head, length, start } = this
+    if (start.length === 0) throw new RangeError('is empty: the backup was never written')
+    if (head === null) throw cutShort('it ends within its head')
+    if (length < head.bytes)
+      throw cutShort(`${head.bytes - length} of its ${start.length + head.bytes} bytes are missing`)
+    if (this.hash.copy().digest('hex').slice(0, DIGEST_DIGITS) !== head.digest)
+      throw new RangeError('is damaged: its bytes have changed since it was written, so take another copy of it')
+    return head
+  }
+
+  private addToStart(piece: Uint8Array): Uint8Array {
+    const bytes = Buffer.concat([this.start, piece])
+    const { head, from } = readStart(bytes)
+    this.head = head
+    this.start = bytes.subarray(0, from)
+    return bytes.subarray(from)
   }
 }
 
-function attempt<T>(read: () => T): T {
-  try {
-    return read()
-  } catch (error) {
-    throw error instanceof RangeError ? notIntact(`it ${error.message}`) : error
-  }
+/** What a backup may have been turned into, by its first bytes. */
+const OTHER_FORMS: Readonly<Record<string, string>> = {
+  '28b52ffd': compressedWith('zstd'),
+  fd377a58: compressedWith('xz'),
+  '425a68': compressedWith('bzip2'),
+  fffe5000: 'was turned into text, as PowerShell does with ">": take another backup, with --to',
 }
 
-const notIntact = (why: string): ParliamentError =>
-  new ParliamentError('LEDGER_FAILED', `the backup did not arrive as it was sent (${why}): run it again`, 'none')
+function compressedWith(program: string): string {
+  return `is compressed with ${program}: unpack it on the way, "${program} -dc FILE | parliament restore -"`
+}
 
-function readStart(file: Buffer): { readonly head: BackupHead; readonly from: number } {
-  if (file.length === 0) throw new RangeError('is empty: the backup was never written')
+/** @returns no head while a part of it has not come yet */
+function readStart(file: Buffer): { readonly head: BackupHead | null; readonly from: number } {
   const magic = file.subarray(0, MAGIC.length)
-  if (!magic.equals(MAGIC.subarray(0, magic.length)))
-    throw new RangeError('is no backup of a parliament: name a file that "parliament backup" has written')
+  if (!magic.equals(MAGIC.subarray(0, magic.length))) {
+    const form = Object.entries(OTHER_FORMS).find(([first]) => magic.toString('hex').startsWith(first))
+    throw new RangeError(form?.[1] ?? 'is no backup of a parliament: name a file that "parliament backup" has written')
+  }
   const at = MAGIC.length
   const end = at + (file.length < at + FRAME_HEAD_BYTES ? FRAME_HEAD_BYTES : frameBytes(file, at))
-  if (file.length < end && end <= HEAD_BYTES_MAX) throw cutShort('it ends within its head')
+  if (file.length < end && end <= HEAD_BYTES_MAX) return { head: null, from: file.length }
   const frame = frameAt(file, at, Math.min(file.length, at + HEAD_BYTES_MAX))
   const head = frame && nullIfMalformed(() => readHead(frame.head))
   if (frame === null || head === null)

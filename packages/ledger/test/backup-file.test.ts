@@ -1,12 +1,13 @@
+import { createHash } from 'node:crypto'
 import { nameOf } from '@paxon/synod'
-import { type BackupHead, backupStart, readBackup, snapshotDigest } from '../src/index.js'
+import { BackupCheck, type BackupHead, backupStart } from '../src/index.js'
 import { bytesOf } from './kit.js'
 
 const snapshot = bytesOf('a state of some bytes')
 const head: BackupHead = {
   parliament: '00112233445566778899aabbccddeeff',
   decree: 17,
-  digest: snapshotDigest(snapshot),
+  digest: createHash('sha256').update(snapshot).digest('hex').slice(0, 32),
   bytes: snapshot.length,
   level: 3,
   law: { name: 'key-value', version: 1 },
@@ -14,9 +15,16 @@ const head: BackupHead = {
   priests: ['alpha', 'beta', 'gamma'].map(nameOf),
 }
 const file = Buffer.concat([backupStart(head), snapshot])
+function readBackup(bytes: Uint8Array, pieceBytes: number) {
+  const check = new BackupCheck()
+  const pieces: Uint8Array[] = []
+  for (let at = 0; at < bytes.length; at += pieceBytes) pieces.push(check.add(bytes.subarray(at, at + pieceBytes)))
+  return { ...check.finish(), snapshot: Buffer.concat(pieces) }
+}
+
 const refusalOf = (bytes: Uint8Array): string => {
   try {
-    readBackup(Buffer.from(bytes))
+    readBackup(bytes, 50)
   } catch (error) {
     if (error instanceof RangeError) return error.message
     throw error
@@ -24,8 +32,8 @@ const refusalOf = (bytes: Uint8Array): string => {
   return 'read'
 }
 
-test('a backup is read back as it was written', () => {
-  const { snapshot: read, ...rest } = readBackup(file)
+test.each([1, 7, 1_000])('a backup is read back as it was written, in pieces of %d bytes', (pieceBytes) => {
+  const { snapshot: read, ...rest } = readBackup(file, pieceBytes)
   expect(rest).toEqual(head)
   expect(Buffer.compare(read, snapshot)).toBe(0)
 })
@@ -45,7 +53,7 @@ test('one changed byte anywhere is found', () => {
 })
 
 test('bytes after the end are found', () => {
-  expect(refusalOf(Buffer.concat([file, bytesOf('\n')]))).toMatch(/1 bytes follow/)
+  expect(refusalOf(Buffer.concat([file, bytesOf('\n')]))).toMatch(/bytes follow/)
 })
 
 test('a backup of a later release says so', () => {
@@ -55,4 +63,13 @@ test('a backup of a later release says so', () => {
 
 test('another file is no backup', () => {
   expect(refusalOf(bytesOf('{"parliament":null}'))).toMatch(/is no backup/)
+})
+
+test.each([
+  ['28b52ffd04580100', /zstd -dc/],
+  ['fd377a585a000004', /xz -dc/],
+  ['425a683931415926', /bzip2 -dc/],
+  [Buffer.from('\ufeffPAXONBAK', 'utf16le').toString('hex'), /PowerShell.*--to/],
+])('a file that begins with %s is named for what it is', (first, cause) => {
+  expect(refusalOf(Buffer.from(first, 'hex'))).toMatch(cause)
 })

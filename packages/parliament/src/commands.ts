@@ -119,7 +119,7 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'backup',
-    describe: 'write the whole state to stdout, for restore',
+    describe: 'write the whole state to a file, for restore',
     load: async () => (await import('./commands/backup.js')).backup,
   },
   {

@@ -25,7 +25,10 @@ test('a backup is not written to a terminal', async () => {
   const stdout = Object.getOwnPropertyDescriptor(process.stdout, 'isTTY')
   Object.defineProperty(process.stdout, 'isTTY', { value: true, configurable: true })
   try {
-    await expect(runCommand(backup, {})).rejects.toMatchObject({ code: 'USAGE', message: expect.stringMatching(/> /) })
+    await expect(runCommand(backup, {})).rejects.toMatchObject({
+      code: 'USAGE',
+      message: expect.stringMatching(/--to /),
+    })
   } finally {
     if (stdout === undefined) Reflect.deleteProperty(process.stdout, 'isTTY')
     else Object.defineProperty(process.stdout, 'isTTY', stdout)

@@ -27,33 +27,28 @@ import { type Access, priestAt } from '../island/priest-checks.js'
 import { mergedDecrees } from './merged-decrees.js'
 import { checkIslandOptions, priestNames } from './restore.js'
 import {
+  ISLAND_OPTIONS,
   type IslandWriterOptions,
+  type NewIslandOptions,
   nodeIslandWriter,
-  WRITER_OPTIONS,
   type WrittenIsland,
   writeIslandWith,
 } from './write-island.js'
 
-export interface RefoundOptions extends Optional<IslandWriterOptions>, Optional<Access> {
+export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterOptions>, Optional<Access> {
   /** The folders of the priests whose ledgers are left, each DIR/NAME. They are only read. */
   readonly folders: readonly string[]
-  /** The folder of the new island. It must not exist yet, or be empty. */
-  readonly dir: string
-  /** The names of its priests; those of the old parliament unless given. */
-  readonly priests?: readonly string[] | undefined
   /** The law that the old parliament kept; keys and values unless given. */
   readonly law?: Law | undefined
 }
 
 const OPTIONS: OptionNames<RefoundOptions> = {
   folders: true,
-  dir: true,
-  priests: true,
   law: true,
   secret: true,
   network: true,
   clock: true,
-  ...WRITER_OPTIONS,
+  ...ISLAND_OPTIONS,
 }
 
 /** A first and a last number. */
@@ -86,7 +81,7 @@ export interface Refounded extends WrittenIsland {
 export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   checkIslandOptions('the options of refound', wanted, ['folders', 'law', 'secret'])
   warnOfIgnored('refound', wanted, OPTIONS)
-  const { folders, dir, priests, ...given } = wanted
+  const { folders, dir, priests, endLeases = false, ...given } = wanted
   if (!Array.isArray(folders) || folders.some((folder) => typeof folder !== 'string'))
     throw badRequest(`folders is ${nameValue(folders)}: give a list with the paths of priests' folders.`)
   if (given.law !== undefined && (typeof given.law !== 'object' || typeof given.law?.name !== 'string'))
@@ -101,15 +96,18 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   const running = await requireNoMajorityRunning(founding.parliament, roll, remains, options)
   if (executor.level < SNAPSHOTS_LEVEL)
     executor.apply(found.decree + 1, encodeEnvelope({ kind: 'raise', level: SNAPSHOTS_LEVEL }))
+  let bytes = 0
+  for (const piece of executor.snapshotInPieces()) bytes += piece.length
   const old = {
-    snapshot: executor.snapshot(),
+    snapshot: executor.snapshotInPieces(),
+    bytes,
     law: { name: law.name, version: law.version },
     alpha: founding.alpha,
     // The priests that are lost may have voted for so many more.
     lastNumber: executor.number + founding.alpha,
   }
   const names = priestNames(priests ?? roll.seats.map(({ name }) => name))
-  const island = await writeIslandWith(old, resolve(dir), names, options)
+  const island = await writeIslandWith(old, { dir: resolve(dir), names, endLeases }, options)
   return { ...island, from: { parliament: founding.parliament, ...found }, running }
 }
 

@@ -1,27 +1,23 @@
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { type Backup, readBackup } from '@paxon/ledger'
 import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
 import { badRequest, checkOptions, definedOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
+import { type BackupFile, BackupSource } from './backup-source.js'
 import {
+  ISLAND_OPTIONS,
   type IslandWriterOptions,
+  type NewIslandOptions,
   nodeIslandWriter,
-  WRITER_OPTIONS,
   type WrittenIsland,
   writeIslandWith,
 } from './write-island.js'
 
-export interface RestoreOptions extends Optional<IslandWriterOptions> {
-  /** The backup: the path of its file, or all of its bytes. */
-  readonly file: string | Uint8Array
-  /** The folder of the new island. It must not exist yet, or be empty. */
-  readonly dir: string
-  /** The names of its priests; those of the old parliament unless given. */
-  readonly priests?: readonly string[] | undefined
+export interface RestoreOptions extends NewIslandOptions, Optional<IslandWriterOptions> {
+  /** The backup: the path of its file, all of its bytes, or a stream of them. It may be compressed with gzip. */
+  readonly file: BackupFile
 }
 
-const OPTIONS: OptionNames<RestoreOptions> = { file: true, dir: true, priests: true, ...WRITER_OPTIONS }
+const OPTIONS: OptionNames<RestoreOptions> = { file: true, ...ISLAND_OPTIONS }
 
 export interface Restored extends WrittenIsland {
   /** What the backup was of: the old parliament, and the decree as of which it has the state. */
@@ -37,15 +33,25 @@ export interface Restored extends WrittenIsland {
 export async function restore(options: RestoreOptions): Promise<Restored> {
   checkIslandOptions('the options of restore', options, ['file'])
   warnOfIgnored('restore', options, OPTIONS)
-  const { file, dir, priests, ...given } = options
-  if (typeof file !== 'string' && !(file instanceof Uint8Array))
-    throw badRequest(`file is ${nameValue(file)}: give the path of a backup as text, or all of its bytes.`)
-  const backup = backupIn(file)
-  const { parliament, decree, snapshot, law, alpha } = backup
-  const names = priests === undefined ? backup.priests : priestNames(priests)
-  const old = { snapshot, law, alpha, lastNumber: decree }
-  const island = await writeIslandWith(old, resolve(dir), names, { ...nodeIslandWriter(), ...definedOf(given) })
-  return { ...island, from: { parliament, decree } }
+  const { file, dir, priests, endLeases = false, ...given } = options
+  if (typeof file !== 'string' && !(file instanceof Uint8Array) && !(Symbol.asyncIterator in Object(file)))
+    throw badRequest(`file is ${nameValue(file)}: give the path of a backup as text, all of its bytes, or a stream.`)
+  const source = new BackupSource(file)
+  try {
+    const { parliament, decree, law, alpha, bytes, priests: oldNames } = await source.head()
+    const names = priests === undefined ? oldNames : priestNames(priests)
+    const old = { snapshot: source.snapshot(), bytes, law, alpha, lastNumber: decree }
+    const island = await writeIslandWith(
+      old,
+      { dir: resolve(dir), names, endLeases },
+      { ...nodeIslandWriter(), ...definedOf(given) },
+    )
+    return { ...island, from: { parliament, decree } }
+  } catch (error) {
+    throw error instanceof RangeError ? await source.refusalFor(error) : error
+  } finally {
+    await source.close()
+  }
 }
 
 /**
@@ -53,16 +59,13 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
  * @param names the options that only one of the two has
  * @throws ParliamentError BAD_REQUEST
  */
-export function checkIslandOptions(
-  what: string,
-  options: Pick<RestoreOptions, 'dir' | 'priests'>,
-  names: readonly string[],
-): void {
-  checkOptions(what, options, ['dir', 'priests', ...names])
-  const { dir, priests } = options
+export function checkIslandOptions(what: string, options: NewIslandOptions, names: readonly string[]): void {
+  checkOptions(what, options, ['dir', 'priests', 'endLeases', ...names])
+  const { dir, priests, endLeases = false } = options
   if (typeof dir !== 'string' || dir === '') throw badRequest(`dir is ${nameValue(dir)}: give the path of a folder.`)
   if (priests !== undefined && !Array.isArray(priests))
     throw badRequest(`priests is ${nameValue(priests)}: give a list of names, such as ["alpha"], or leave it out.`)
+  if (typeof endLeases !== 'boolean') throw badRequest(`endLeases is ${nameValue(endLeases)}: give true or false.`)
 }
 
 /** @throws ParliamentError USAGE */
@@ -79,42 +82,4 @@ export function priestNames(given: readonly string[]): readonly Name[] {
   const twice = names.find((name, index) => names.indexOf(name) !== index)
   if (twice !== undefined) throw new ParliamentError('USAGE', `${twice} is named twice: give each priest its own name`)
   return names
-}
-
-function backupIn(file: string | Uint8Array): Backup {
-  const [name, bytes] = typeof file === 'string' ? [file, wholeFile(file)] : ['the backup', Buffer.from(file)]
-  try {
-    return readBackup(bytes)
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error
-    throw new ParliamentError('USAGE', `${name} ${error.message}`)
-  }
-}
-
-const CHUNK_BYTES = 16 * 1024 * 1024
-
-/** Also reads pipes, and files that are too large for `readFileSync`. @throws ParliamentError USAGE */
-function wholeFile(path: string): Buffer {
-  try {
-    const fd = openSync(path, 'r')
-    try {
-      let bytes = Buffer.allocUnsafe(fstatSync(fd).size + 1)
-      for (let length = 0; ; ) {
-        const count = readSync(fd, bytes, length, Math.min(CHUNK_BYTES, bytes.length - length), null)
-        if (count === 0) return bytes.subarray(0, length)
-        length += count
-        if (length === bytes.length) bytes = Buffer.concat([bytes], 2 * length + CHUNK_BYTES)
-      }
-    } finally {
-      closeSync(fd)
-    }
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    throw new ParliamentError(
-      'USAGE',
-      `${path} cannot be read (${code}): name the file that "parliament backup" has written`,
-      'none',
-      { cause: error },
-    )
-  }
 }

@@ -1,50 +1,58 @@
 import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
-import { firstStateOf } from '@paxon/law'
-import {
-  asErrno,
-  DISK_RESERVE_BYTES,
-  type Disk,
-  type FileLedger,
-  isDiskFullError,
-  NodeDisk,
-  openLedger,
-  snapshotDigest,
-  writeAll,
-} from '@paxon/ledger'
+import { dirname, join } from 'node:path'
+import { firstStateInPieces, type OldLeases, type Pieces } from '@paxon/law'
+import { asErrno, DISK_RESERVE_BYTES, type Disk, isDiskFullError, NodeDisk, writeAll } from '@paxon/ledger'
 import type { OptionNames } from '@paxon/messenger'
-import { birthOf, type Founding, type LedgerRecord, type Name, type Seat } from '@paxon/synod'
+import { birthOf, type Founding, type Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { GOD_LOCK } from '../island/folders.js'
-import { ISLAND_FILE, islandOf, islandText } from '../island/island-file.js'
+import { ISLAND_FILE, islandText, UNFINISHED, unstartedIsland } from '../island/island-file.js'
+import { finished, type LedgerWriterOptions, writeLedgers } from './write-ledgers.js'
 
-/**
- * Founds a parliament that begins with a state, by writing the folders of all its priests. None of them runs yet, so
- * nobody has to vote on the founding: each ledger says that it has passed, and has the state as an agreed snapshot.
- */
+// Founds a parliament that begins with a state, by writing the folder of its island.
 
 /** The state of the old parliament, and what its founding said. */
 export interface OldState extends Pick<Founding, 'law' | 'alpha'> {
-  /** As `LawExecutor.snapshot` gives it. */
-  readonly snapshot: Uint8Array
+  /** As `LawExecutor.snapshotInPieces` gives it. */
+  readonly snapshot: Pieces
+  /** The length of the snapshot. */
+  readonly bytes: number
   /** The highest number that the old parliament is known to have given out. */
   readonly lastNumber: number
 }
 
-export interface IslandWriterOptions {
-  readonly disk: Disk
+/** What users say of the island that `restore` or `refound` is to write. */
+export interface NewIslandOptions {
+  /** The folder of the new island. It must not exist yet, or be empty. */
+  readonly dir: string
+  /** The names of its priests; those of the old parliament unless given. */
+  readonly priests?: readonly string[] | undefined
+  /** Leaves out all leases, with their locks and their keys. Otherwise each has its whole time to live once more. */
+  readonly endLeases?: boolean | undefined
+}
+
+/** The same, checked. */
+interface NewIsland {
+  readonly dir: string
+  readonly names: readonly Name[]
+  readonly endLeases: boolean
+}
+
+export interface IslandWriterOptions extends LedgerWriterOptions {
   /** Removes a folder with all that is in it, if it is there. */
   readonly removeFolder: (path: string) => void
-  /** Calls back, but not in the same turn. */
-  readonly later: (call: () => void) => void
   /** Draws so many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
   /** Milliseconds since 1970. */
   readonly unixMs: () => number
 }
 
-export const WRITER_OPTIONS: OptionNames<IslandWriterOptions> = {
+/** The options that `restore` and `refound` share. */
+export const ISLAND_OPTIONS: OptionNames<NewIslandOptions & IslandWriterOptions> = {
+  dir: true,
+  priests: true,
+  endLeases: true,
   disk: true,
   removeFolder: true,
   later: true,
@@ -69,6 +77,8 @@ export interface WrittenIsland {
   readonly priests: readonly Name[]
   /** The law of the old parliament, which this one keeps. */
   readonly law: Founding['law']
+  /** The leases and locks that the old parliament had. */
+  readonly leases: OldLeases
 }
 
 /**
@@ -78,111 +88,96 @@ export interface WrittenIsland {
 const NUMBERS_PER_SECOND = 2 ** 21
 
 /**
- * Writes a new island with this state. All is written beside `dir`, and one rename at the end gives it that name: if
- * the program is killed, there is either the whole island or none.
+ * Writes a new island with this state.
  * @throws ParliamentError USAGE where there is something in `dir` already, or it cannot be written
+ * @throws RangeError where the state is no snapshot
  */
 export async function writeIslandWith(
   old: OldState,
-  dir: string,
-  names: readonly Name[],
+  { dir, names, endLeases }: NewIsland,
   options: IslandWriterOptions,
 ): Promise<WrittenIsland> {
-  const { disk, removeFolder, randomHex, unixMs } = options
-  requireNoIsland(disk, dir)
+  const { disk, randomHex, unixMs } = options
   const decree = Math.max(old.lastNumber + 1, Math.floor(unixMs() / 1_000) * NUMBERS_PER_SECOND)
   const roll = names.map((name) => ({ name, incarnation: 1, birth: birthOf(randomHex(8)), weight: 1 }))
-  const { snapshot, level } = firstStateOf(old.snapshot, { number: decree, seats: roll })
+  const first = await firstStateInPieces(old.snapshot, { number: decree, seats: roll, law: old.law.name, endLeases })
   const parliament = randomHex(16)
-  const founding: Founding = { parliament, roll, alpha: old.alpha, law: old.law, format: level }
-  const unfinished = join(dirname(dir), `${basename(dir)}.unfinished`)
-  const write = async () => {
-    // A command that was killed may have left something.
-    for (const name of disk.list(unfinished) ?? []) if (name !== GOD_LOCK) removeFolder(join(unfinished, name))
-    for (const seat of roll)
-      await writeLedger(join(unfinished, seat.name), seat, { founding, decree, snapshot }, options)
-    await writeFile(disk, join(unfinished, ISLAND_FILE), islandText({ ...islandOf(names), parliament }))
-    await finished((done) => disk.syncFolder(unfinished, done))
-    disk.rename(unfinished, dir)
-    await finished((done) => disk.syncFolder(dirname(dir), done))
-  }
-  let unlock: (() => void) | null = null
+  const founding: Founding = { parliament, roll, alpha: old.alpha, law: old.law, format: first.level }
+  const neededBytes = DISK_RESERVE_BYTES + old.bytes * names.length
+  const noRoom = `${Math.ceil(neededBytes / 2 ** 20)} MiB must be free there, so make room, or give a --dir on another disk`
+  const refusal = (why: string, advice: string) =>
+    new ParliamentError('USAGE', `${dir} cannot be written (${why}), and nothing was changed: ${advice}`)
   try {
-    disk.makeFolder(unfinished)
-    unlock = disk.lock(join(unfinished, GOD_LOCK))
-    if (unlock === null)
-      throw new ParliamentError('USAGE', `another command is writing ${dir} at this moment: wait until it has ended`)
-    await write()
+    await writeWhole(dir, options, async (folder) => {
+      if (disk.freeBytes(folder) < neededBytes) throw refusal('its disk is too full', noRoom)
+      await writeLedgers(folder, { founding, decree, snapshot: first.pieces }, options)
+      await writeFile(disk, join(folder, ISLAND_FILE), islandText({ ...unstartedIsland(names), parliament }))
+    })
   } catch (error) {
-    if (unlock !== null) removeFolder(unfinished)
-    if (error instanceof ParliamentError && error.code === 'USAGE') throw error
+    if (error instanceof RangeError || (error instanceof ParliamentError && error.code === 'USAGE')) throw error
+    throw refusal(asErrno(error).message, isDiskFullError(error) ? noRoom : 'give a --dir that you may write')
+  }
+  return { parliament, decree, priests: names, law: old.law, leases: first.leases() }
+}
+
+/**
+ * Has an island written into another folder, and moves it to `dir` once it is complete. A new `dir` gets all by one
+ * rename. One that exists must keep its owner and mode, and may be a link or the root of a volume. So the other folder
+ * lies within it, and `island.json` is moved last.
+ */
+async function writeWhole(
+  dir: string,
+  { disk, removeFolder }: IslandWriterOptions,
+  write: (folder: string) => Promise<void>,
+): Promise<void> {
+  const isThere = disk.list(dir) !== null
+  const unfinished = isThere ? join(dir, UNFINISHED) : `${dir}${UNFINISHED}`
+  const contents = () => (disk.list(unfinished) ?? []).filter((name) => name !== GOD_LOCK)
+  const sync = (folder: string) => finished((done) => disk.syncFolder(folder, done))
+  const moved: string[] = []
+  const move = (from: string, to: string) => {
+    disk.rename(from, to)
+    moved.push(to)
+  }
+  requireEmpty(disk, dir)
+  disk.makeFolder(unfinished)
+  const unlock = disk.lock(join(unfinished, GOD_LOCK))
+  if (unlock === null)
+    throw new ParliamentError('USAGE', `another command is writing ${dir} at this moment: wait until it has ended`)
+  try {
+    // A command that was killed may have left something.
+    for (const name of contents()) removeFolder(join(unfinished, name))
+    await write(unfinished)
+    await sync(unfinished)
+    requireEmpty(disk, dir)
+    if (isThere) {
+      for (const name of contents()) if (name !== ISLAND_FILE) move(join(unfinished, name), join(dir, name))
+      await sync(dir)
+      move(join(unfinished, ISLAND_FILE), join(dir, ISLAND_FILE))
+    } else move(unfinished, dir)
+    await sync(isThere ? dir : dirname(dir))
+  } catch (error) {
+    for (const path of moved.toReversed()) removeFolder(path)
+    throw error
+  } finally {
+    unlock()
+    try {
+      removeFolder(unfinished)
+    } catch {
+      // The island is complete without that, or else the next command removes it.
+    }
+  }
+}
+
+/** The root of a new volume has `lost+found`. */
+function requireEmpty(disk: Disk, dir: string): void {
+  const found = (disk.list(dir) ?? []).find((name) => name !== UNFINISHED && name !== 'lost+found')
+  if (found !== undefined)
     throw new ParliamentError(
       'USAGE',
-      `${dir} cannot be written (${asErrno(error).message}), and nothing was changed: ${adviceAfter(error, snapshot.length * names.length)}`,
+      `there is something in ${dir} already (${found}): give a --dir that is empty or does not exist yet`,
     )
-  } finally {
-    unlock?.()
-  }
-  return { parliament, decree, priests: names, law: old.law }
 }
-
-/** @param bytes that the snapshots of all priests take */
-const adviceAfter = (error: unknown, bytes: number): string =>
-  isDiskFullError(error)
-    ? `${Math.ceil((DISK_RESERVE_BYTES + bytes) / 2 ** 20)} MiB must be free there, so make room, or give a --dir on another disk`
-    : 'give a --dir that does not exist yet, in a folder that you may write'
-
-function requireNoIsland(disk: Disk, dir: string): void {
-  if ((disk.list(dir) ?? []).length > 0)
-    throw new ParliamentError('USAGE', `there is something in ${dir} already: give a --dir that does not exist yet`)
-  // It would be replaced, and the shell would be left in a folder that is gone.
-  if (dir === process.cwd())
-    throw new ParliamentError('USAGE', `${dir} is the current folder: give a --dir that does not exist yet`)
-}
-
-interface Beginning {
-  readonly founding: Founding
-  readonly decree: number
-  readonly snapshot: Uint8Array
-}
-
-async function writeLedger(
-  folder: string,
-  seat: Seat,
-  { founding, decree, snapshot }: Beginning,
-  options: IslandWriterOptions,
-): Promise<void> {
-  const ledger = await opened(folder, seat, options)
-  ledger.raiseFormat(founding.format)
-  await written(ledger, [{ type: 'Founded', founding }])
-  const { snapshots } = ledger
-  const info = { number: decree, digest: snapshotDigest(snapshot), bytes: snapshot.length }
-  const writer = snapshots.receive(info)
-  await finished((done) => writer.write(snapshot, done))
-  await finished((done) => writer.finish((_, error) => done(error)))
-  await new Promise<void>((done) => ledger.close(done))
-  // The next opening goes on from the snapshot. After it the ledger can be read and audited, though no priest has run.
-  const again = await opened(folder, seat, options)
-  const { passedTo } = again.durableState
-  await new Promise<void>((done) => again.close(done))
-  if (passedTo !== decree) throw new Error(`the ledger in ${folder} begins at decree ${passedTo}, not at ${decree}`)
-}
-
-const opened = (folder: string, { name, birth }: Seat, { disk, later }: IslandWriterOptions): Promise<FileLedger> =>
-  new Promise((resolve, reject) => {
-    openLedger({ disk, folder, name, later, drawBirth: () => birth, now: () => 0 }, (result) => {
-      if (result.ok) resolve(result.ledger)
-      else reject(result.error)
-    })
-  })
-
-const written = (ledger: FileLedger, records: readonly LedgerRecord[]): Promise<void> =>
-  new Promise((resolve, reject) => {
-    ledger.onSynced = () => resolve()
-    ledger.onFailed = reject
-    ledger.append(records)
-    ledger.flush()
-  })
 
 async function writeFile(disk: Disk, path: string, text: string): Promise<void> {
   const file = disk.create(path)
@@ -193,6 +188,3 @@ async function writeFile(disk: Disk, path: string, text: string): Promise<void> 
     file.close()
   }
 }
-
-const finished = (begin: (done: (error: Error | null) => void) => void): Promise<void> =>
-  new Promise((resolve, reject) => begin((error) => (error === null ? resolve() : reject(error))))

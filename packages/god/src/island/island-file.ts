@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDiskFullError, replaceFile } from '@paxon/ledger'
 import { ISLAND_NAMES, isName, type Name } from '@paxon/synod'
@@ -36,6 +36,8 @@ export const ISLAND_SIZE = 3
 const PORT_MAX = 65_535
 
 export const ISLAND_FILE = 'island.json'
+/** The name of the folder in which `restore` and `refound` write an island, or the end of its name. */
+export const UNFINISHED = '.unfinished'
 
 /**
  * Reads `DIR/island.json`.
@@ -89,13 +91,19 @@ export interface IslandRequest {
 
 /**
  * The island of a folder, or a new one where there is none.
- * @throws ParliamentError USAGE when the file cannot be read, the island has another size, or there are no such ports
+ * @throws ParliamentError USAGE when the file cannot be read, the island is unfinished or has another size, or there are no such ports
  */
 export function islandIn(
   dir: string,
   request: IslandRequest,
 ): { readonly isOld: boolean; readonly record: IslandRecord } {
   const record = readIsland(dir)
+  // Otherwise an empty parliament would be founded where the user expects the restored one.
+  if (record === null && existsSync(join(dir, UNFINISHED)))
+    throw new ParliamentError(
+      'USAGE',
+      `a restore or refound into ${dir} has not finished: wait for it, run it again, or give another --dir`,
+    )
   if (record === null) return { isOld: false, record: newIsland(request) }
   const { size } = request
   if (size !== null && size !== record.priests.length)
@@ -117,8 +125,14 @@ function newIsland(request: IslandRequest): IslandRecord {
   return islandOf(ISLAND_NAMES.slice(0, size), port)
 }
 
-/** An island of these priests that was never started. @param port god's port, with the priests on the ports after it */
-export function islandOf(names: readonly Name[], port = ISLAND_PORT): IslandRecord {
+/** An island that was written and never started. Its priests have no ports, so it gets them as a new one does. */
+export const unstartedIsland = (names: readonly Name[]): IslandRecord => ({
+  ...islandOf(names, 0),
+  god: islandOf(names, ISLAND_PORT).god,
+})
+
+/** @param port god's port, with the priests on the ports after it */
+function islandOf(names: readonly Name[], port: number): IslandRecord {
   const url = (index: number) => `ws://${ISLAND_HOST}:${port + index}`
   const priests = names.map((name, index) => ({ name, url: port === 0 ? null : url(index + 1), pid: null }))
   return { parliament: null, god: url(0), pid: null, priests }

@@ -11,6 +11,7 @@ import { waitUntil } from '../wait.js'
 import { hasPriest, lockIsland, pidOfPriest, requireWritable } from './folders.js'
 import {
   ISLAND_HOST,
+  ISLAND_PORT,
   type IslandPriest,
   type IslandRecord,
   type IslandRequest,
@@ -45,6 +46,8 @@ export const LEAVE_MS = 2_500
 const KILL_MS = 2_000
 /** How long a process may take from its start until it has locked its ledger. */
 const START_MS = 3_000
+/** How long a priest may take to tell its address. One that hangs must not keep the others from being used. */
+const ADDRESS_MS = 30_000
 /** How often locks are checked while priests start or leave. */
 const POLL_MS = 10
 /**
@@ -214,6 +217,15 @@ export class Island {
   }
 
   /**
+   * Waits until each priest that runs has told its address. One that draws a free port does so when it connects to god,
+   * and a parliament that exists already may answer before that.
+   */
+  async awaitAddresses(): Promise<void> {
+    const isKnown = ({ name, url }: IslandPriest) => url !== null || this.priest(name)?.isAlive !== true
+    await waitUntil(this.options.clock, ADDRESS_MS, POLL_MS, () => this.current.priests.every(isKnown))
+  }
+
+  /**
    * Ends the priests of an island that has no god: adopts those that run, waits until they have connected to god's
    * port, and tells all to leave. Where another program has that port they are ended by signals.
    * @param reconnectMs how long priests may take to connect
@@ -275,18 +287,24 @@ export class Island {
 
   /**
    * An island keeps its ports; with `--port 0` it replaces only those that another program uses. Another `--port` is
-   * possible only while no priest runs, since a running one looks for god on the old port.
+   * possible only while no priest runs, since a running one looks for god on the old port. A restored island has no
+   * ports yet.
    * @throws ParliamentError USAGE
    */
   private async choosePorts(): Promise<void> {
     const { port } = this.options
     const own = portOf(this.current.god)
-    if (!this.isOld || port === null || port === own) return
+    const hasPorts = this.current.priests.some(({ url }) => url !== null)
+    const staysOwn = port === null || port === own
+    if (!this.isOld || (hasPorts && staysOwn)) return
     await this.awaitStarting()
     const running = this.current.priests.flatMap(({ name }) => (this.runs(name) ? [name] : []))
     if (running.length === 0)
-      this.current = port === 0 ? await this.withoutTakenPorts(this.current) : withPort(port, this.current)
-    else if (port !== 0)
+      this.current =
+        hasPorts && port === 0
+          ? await this.withoutTakenPorts(this.current)
+          : withPort(port ?? ISLAND_PORT, this.current)
+    else if (!staysOwn && port !== 0)
       throw new ParliamentError(
         'USAGE',
         `god's port in ${this.dir} stays ${own} while priests are running there (${running.join(', ')}): leave out --port, or end them first with "parliament down --dir ${shellWord(this.dir)}"`,

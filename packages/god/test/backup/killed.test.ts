@@ -39,24 +39,42 @@ class Machine {
   }
 }
 
-test.each(['kill', 'crash'] as const)('%s between any two operations leaves a whole island or none', async (end) => {
-  const whole = new Machine()
-  expect(await whole.restore()).toBe('done')
-  const found = new Set<string>()
-  const last = whole.disk.operations + 1
-  // The operations of a ledger have tests of their own; the last ones here give the island its name.
-  const stops = Array.from({ length: last + 1 }, (_, index) => index).filter((at) => at % 17 === 0 || at > last - 5)
-  for (const operations of stops) {
-    const machine = new Machine()
-    const { disk } = machine
-    disk.operationsLeft = operations
-    await machine.restore()
-    disk[end]()
-    const names = disk.list(DIR)
-    found.add(String(names))
-    if (names === null) expect(`${operations} ${await machine.restore()}`).toBe(`${operations} done`)
-    for (const name of ['ada', 'bob'])
-      expect(beginningOf(disk, `${DIR}/${name}`).get('shape')).toEqual({ value: 'value of shape', version: 3 })
-  }
-  expect(found).toEqual(new Set(['null', 'ada,bob,island.json']))
-})
+test.each([
+  ['kill', 'new'],
+  ['crash', 'new'],
+  ['crash', 'empty'],
+] as const)(
+  '%s between any two operations leaves a whole island or none in a folder that is %s',
+  async (end, folder) => {
+    const machineOf = () => {
+      const machine = new Machine()
+      if (folder === 'empty') machine.disk.makeFolder(DIR)
+      return machine
+    }
+    const whole = machineOf()
+    expect(await whole.restore()).toBe('done')
+    const found = new Set<boolean>()
+    const last = whole.disk.operations + 1
+    // The operations of a ledger have tests of their own; the last ones here give the island its name.
+    const stops = Array.from({ length: last + 1 }, (_, index) => index).filter((at) => at % 17 === 0 || at > last - 9)
+    for (const operations of stops) {
+      const machine = machineOf()
+      const { disk } = machine
+      disk.operationsLeft = operations
+      await machine.restore()
+      disk[end]()
+      const names = disk.list(DIR) ?? []
+      const isWhole = names.includes('island.json')
+      found.add(isWhole)
+      // Some priests were moved into the folder. `up` refuses it, and so does `restore`, which deletes no ledger there.
+      if (!isWhole && names.some((name) => name !== '.unfinished')) {
+        expect([folder, names[0], await machine.restore()]).toEqual(['empty', '.unfinished', 'USAGE'])
+        continue
+      }
+      if (!isWhole) expect(`${operations} ${await machine.restore()}`).toBe(`${operations} done`)
+      for (const name of ['ada', 'bob'])
+        expect(beginningOf(disk, `${DIR}/${name}`).get('shape')).toEqual({ value: 'value of shape', version: 3 })
+    }
+    expect(found).toEqual(new Set([false, true]))
+  },
+)

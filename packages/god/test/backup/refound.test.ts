@@ -62,6 +62,7 @@ test('one of three: takes its votes, and says that they are uncertain and that l
   const refounded = await refound({ folders: [folder], dir: at('one-new'), ...quietly() })
   expect(refounded).toEqual({
     parliament: expect.stringMatching(/^[0-9a-f]{32}$/),
+    leases: expect.objectContaining({ ended: false, leases: [] }),
     decree: 1_800_000_000 * 2 ** 21,
     priests: NAMES,
     law: founding.law,

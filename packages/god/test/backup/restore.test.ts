@@ -1,8 +1,21 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  chownSync,
+  createReadStream,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
 import { NodeDisk } from '@paxon/ledger'
 import { type RestoreOptions, readIsland, restore } from '../../src/index.js'
-import { backupOf, beginningOf, PARLIAMENT, temporaryFolder } from './kit.js'
+import { islandIn } from '../../src/island/island-file.js'
+import { backupOf, beginningOf, LargeBackup, LEASED, PARLIAMENT, temporaryFolder } from './kit.js'
 
 const at = temporaryFolder()
 const disk = new NodeDisk()
@@ -19,6 +32,7 @@ test('all priests begin with the state of the backup, in a parliament of their o
     priests: ['alpha', 'beta', 'gamma'],
     law: { name: 'key-value', version: 1 },
     from: { parliament: PARLIAMENT, decree: 3 },
+    leases: { ended: false, count: { leases: 0, holders: 0, waiters: 0, keys: 0 }, leases: [], holders: [] },
   })
   expect(parliament).not.toBe(PARLIAMENT)
   expect(readdirSync(dir).sort()).toEqual(['alpha', 'beta', 'gamma', 'god.lock', 'island.json'])
@@ -73,6 +87,19 @@ describe('is refused with one sentence, and changes nothing:', () => {
     expect(await refusalOf({ file: backupOf({ level: 99 }) })).toMatch(/newer release/)
     expect(await refusalOf({ file: at('nothing') })).toMatch(/cannot be read \(ENOENT\)/)
     expect(await refusalOf({ file: at('.') })).toMatch(/cannot be read \(EISDIR\)/)
+    expect(await refusalOf({ file: createReadStream(bad, 'utf8') })).toMatch(/no bytes/)
+    expect(await refusalOf({ file: gzipSync(good).subarray(0, -3) })).toMatch(/is cut short/)
+    expect(await refusalOf({ file: gzipSync(good).fill(0, 20, 40) })).toMatch(/is damaged/)
+    expect(await refusalOf({ file: gzipSync('other text') })).toMatch(/is no backup/)
+  })
+
+  test('a backup in which one byte of the state has changed, whatever that byte means', async () => {
+    const good = backupOf()
+    const first = good.indexOf(']}') + 2
+    for (const place of [first, first + 1, first + 56, first + 77, first + 98]) {
+      const changed = Buffer.from(good).fill(0xff, place, place + 1)
+      expect(await refusalOf({ file: changed, priests: ['ada'] })).toMatch(/is damaged/)
+    }
   })
 
   test('a folder that has an island, or anything else', async () => {
@@ -90,13 +117,6 @@ describe('is refused with one sentence, and changes nothing:', () => {
     expect(await refusalOf({ disk: full })).toMatch(/65 MiB must be free/)
   })
 
-  test('the current folder, even if it is empty', async () => {
-    const dir = at('here')
-    mkdirSync(dir)
-    const cwd = jest.spyOn(process, 'cwd').mockReturnValue(dir)
-    expect(await refusalOf({ dir }).finally(() => cwd.mockRestore())).toMatch(/here is the current folder/)
-  })
-
   test('priests without names, or with the same one', async () => {
     expect(await refusalOf({ priests: ['Alpha!'] })).toMatch(/"Alpha!" is no name/)
     expect(await refusalOf({ priests: ['ada', 'ada'] })).toMatch(/named twice/)
@@ -112,17 +132,79 @@ test.each([
   [{ file: 'b', dir: '' }, /dir is the text ""/],
   [{ file: 'b', dir: 'island', priests: 'ada' }, /priests is the text "ada"/],
   [{ file: 'b', dir: 'island', priests: null }, /priests is null/],
+  [{ file: 'b', dir: 'island', endLeases: 'no' }, /endLeases is the text "no"/],
   [{ file: 'b', dir: 'island', priest: ['ada'] }, /write priests/],
 ])('a program without types is told which option is wrong: %j', async (options, message) => {
   const error = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringMatching(message) }
   await expect(restore(options as unknown as RestoreOptions)).rejects.toMatchObject(error)
 })
 
-test('an empty folder is taken, and so is one beside which a killed command has left something', async () => {
-  const dir = at('empty')
-  mkdirSync(dir)
-  mkdirSync(`${dir}.unfinished/old/ledger`, { recursive: true })
-  await restore({ file: backupOf(), dir })
-  expect(readdirSync(dir)).toHaveLength(5)
-  expect(existsSync(`${dir}.unfinished`)).toBe(false)
+test('what a killed command has left is removed, and no island is started over it meanwhile', async () => {
+  const [fresh, there] = [at('fresh'), at('there')]
+  const left = [`${fresh}.unfinished`, join(there, '.unfinished')]
+  for (const folder of left) mkdirSync(`${folder}/old/ledger`, { recursive: true })
+  expect(() => islandIn(there, { size: null, port: null })).toThrow(/has not finished/)
+  for (const dir of [fresh, there]) await restore({ file: backupOf(), dir, priests: ['ada'] })
+  expect([fresh, there].map((dir) => readdirSync(dir).filter((name) => name !== 'god.lock'))).toEqual([
+    ['ada', 'island.json'],
+    ['ada', 'island.json'],
+  ])
+  expect(left.filter(existsSync)).toEqual([])
 })
+
+test('an empty folder, as the root of a volume is, stays the same one with its owner and mode, also behind a link', async () => {
+  const [volume, link] = [at('volume'), at('link')]
+  mkdirSync(volume, 0o710)
+  mkdirSync(join(volume, 'lost+found'))
+  if (process.geteuid?.() === 0) chownSync(volume, 1_000, 1_000)
+  symlinkSync(volume, link)
+  const { ino, uid, gid, mode } = statSync(volume)
+  await expect(restore({ file: backupOf().subarray(0, -1), dir: link })).rejects.toMatchObject({ code: 'USAGE' })
+  expect(readdirSync(volume)).toEqual(['lost+found'])
+  await restore({ file: backupOf(), dir: link, priests: ['ada'] })
+  expect(statSync(volume)).toMatchObject({ ino, uid, gid, mode })
+  expect(lstatSync(link).isSymbolicLink()).toBe(true)
+  expect(readdirSync(volume)).toEqual(['ada', 'island.json', 'lost+found'])
+  expect(beginningOf(disk, join(volume, 'ada')).get('colour')).toMatchObject({ version: 2 })
+})
+
+test.each([
+  ['plain', backupOf()],
+  ['gzip', gzipSync(backupOf())],
+])('a %s backup may come byte by byte, in a buffer that is used again', async (name, bytes) => {
+  async function* file() {
+    const piece = new Uint8Array(1)
+    for (const byte of bytes) yield piece.fill(byte)
+  }
+  await restore({ file: file(), dir: at(name), priests: ['ada'] })
+  expect(beginningOf(disk, at(`${name}/ada`)).get('shape')).toEqual({ value: 'value of shape', version: 3 })
+})
+
+test('only a small part of a backup is in memory at a time', async () => {
+  const file = new LargeBackup()
+  await restore({ file, dir: at('large'), priests: ['ada'] })
+  expect(file.grownBytes).toBeLessThan(12 * 2 ** 20)
+}, 60_000)
+
+test.each([false, true])(
+  'locks and leases are named, and come back unless endLeases is true: %s',
+  async (endLeases) => {
+    const dir = at(`leases-${endLeases}`)
+    const { leases } = await restore({ file: backupOf({}, LEASED), dir, priests: ['ada'], endLeases })
+    expect(leases).toEqual({
+      ended: endLeases,
+      count: { leases: 2, holders: 1, waiters: 1, keys: 1 },
+      leases: [
+        { lease: 4, ttlMs: 60_000, keys: 1, firstKey: 'nodes/a' },
+        { lease: 7, ttlMs: 5_000, keys: 0, firstKey: null },
+      ],
+      holders: [{ lock: 'nightly', lease: 4, token: 6, value: 'ada' }],
+    })
+    const { executor, get } = beginningOf(disk, join(dir, 'ada'))
+    const lock = JSON.parse(Buffer.from(executor.builtIn?.query(Buffer.from('{"lock":"nightly"}')) ?? []).toString())
+    expect([lock.holders.length, lock.waiting.length, executor.builtIn?.hasLease(4), get('nodes/a')]).toEqual(
+      endLeases ? [0, 0, false, { value: null, version: null }] : [1, 1, true, { value: 'here', version: 5 }],
+    )
+    expect(get('shape')).toEqual({ value: 'value of shape', version: 3 })
+  },
+)

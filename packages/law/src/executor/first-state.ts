@@ -1,6 +1,11 @@
+import { ByteWriter, INTEGER_BYTES } from '../encoding.js'
+import { KeyValueLaw } from '../key-value/key-value-law.js'
+import { LeaseFilter, type OldLeases } from '../key-value/old-leases.js'
 import type { Law } from '../law.js'
+import { PieceReader, type Pieces } from '../piece-reader.js'
 import { LawExecutor } from './law-executor.js'
 import type { RollSeat } from './roll.js'
+import { SESSIONS_MAX, UNACKED_ANSWERS_MAX } from './sessions.js'
 
 /** How another parliament begins. */
 export interface FirstState {
@@ -23,6 +28,54 @@ export function firstStateOf(
   executor.restore(snapshot)
   executor.beginAnew(number, seats)
   return { snapshot: executor.snapshot(), level: executor.level }
+}
+
+/**
+ * {@link firstStateOf} for a snapshot of any size, of which only a piece at a time is in memory. `leases` is complete
+ * once the last piece was drawn.
+ * @param first has the name of the law, and says whether leases are left out with their locks and keys
+ * @throws RangeError as {@link firstStateOf} does, also while the pieces are drawn
+ * @internal
+ */
+export async function firstStateInPieces(
+  snapshot: Pieces,
+  first: FirstState & { readonly law: string; readonly endLeases: boolean },
+): Promise<{ readonly pieces: AsyncIterable<Uint8Array>; readonly level: number; readonly leases: () => OldLeases }> {
+  const reader = new PieceReader(snapshot)
+  const { snapshot: head, level } = firstStateOf(await headWithoutSessions(reader), first)
+  const filter = new LeaseFilter(first.endLeases)
+  async function* pieces(): AsyncGenerator<Uint8Array, undefined> {
+    yield head
+    yield* first.law === KeyValueLaw.NAME ? filter.pass(reader.rest()) : reader.rest()
+  }
+  return { pieces: pieces(), level, leases: () => filter.found }
+}
+
+/** Rolls take some 50 bytes for each ledger that ever had a seat. A greater length is damaged. */
+const ROLLS_BYTES_MAX = 16 * 1024 * 1024
+
+/**
+ * Reads what `LawExecutor.snapshotInPieces` writes before the state of the law. Sessions end anyway, and their answers
+ * may have hundreds of MiB, so they are skipped.
+ */
+async function headWithoutSessions(reader: PieceReader): Promise<Uint8Array> {
+  const head = new ByteWriter()
+  const version = await reader.bytes(1)
+  head.bytes(version)
+  // From version 2 on the level; then the number, the time, and two digests of two words.
+  head.bytes(await reader.bytes((version[0] === 1 ? 6 : 7) * INTEGER_BYTES))
+  for (let sessions = await reader.integer(SESSIONS_MAX); sessions > 0; sessions--) {
+    await reader.skip(2 * INTEGER_BYTES)
+    for (let answers = await reader.integer(UNACKED_ANSWERS_MAX); answers > 0; answers--) {
+      await reader.skip(2 * INTEGER_BYTES)
+      await reader.skip(await reader.integer())
+    }
+  }
+  head.integer(0)
+  const rollsBytes = await reader.integer(ROLLS_BYTES_MAX)
+  head.integer(rollsBytes)
+  head.bytes(await reader.bytes(rollsBytes))
+  return head.done()
 }
 
 /** Keeps the state of another law as bytes. */

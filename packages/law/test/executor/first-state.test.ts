@@ -1,4 +1,13 @@
-import { encodeEnvelope, firstStateOf, KeyValueLaw, LawExecutor, SESSION_ID_MIN } from '../../src/index.js'
+import { joined } from '../../src/encoding.js'
+import {
+  encodeEnvelope,
+  firstStateInPieces,
+  firstStateOf,
+  KeyValueLaw,
+  LawExecutor,
+  OLD_NAMED_MAX,
+  SESSION_ID_MIN,
+} from '../../src/index.js'
 import { bytesOf, CountingLaw, inquireOf, opening, Parliament, petition, put } from '../helpers.js'
 
 const seats = ['ada', 'bob', 'eve'].map((name, index) => ({
@@ -76,6 +85,55 @@ test('numbers are never given out twice, and other bytes are refused', () => {
   expect(() => firstStateOf(snapshot, { number: 1, seats })).not.toThrow()
   expect(() => firstStateOf(snapshot.subarray(0, 20), { number, seats })).toThrow(RangeError)
   expect(() => firstStateOf(bytesOf('nothing'), { number, seats })).toThrow(RangeError)
+})
+
+async function inPieces(snapshot: Uint8Array, size: number, endLeases = false) {
+  const pieces = Array.from({ length: Math.ceil(snapshot.length / size) }, (_, at) =>
+    snapshot.slice(at * size, (at + 1) * size),
+  )
+  const first = await firstStateInPieces(pieces, { number, seats, law: KeyValueLaw.NAME, endLeases })
+  const passed: Uint8Array[] = []
+  for await (const piece of first.pieces) passed.push(piece)
+  return { snapshot: joined(passed), level: first.level, leases: first.leases() }
+}
+
+test.each([1, 3])(
+  'pieces of any size give the same state at level %d, also one that is not in lines',
+  async (level) => {
+    for (const law of [new KeyValueLaw(), new CountingLaw()]) {
+      const old = parliamentOf(law)
+      old.pass(encodeEnvelope({ kind: 'raise', level }))
+      for (let seq = 1; seq <= 3; seq++) old.pass(put(1, seq, `key ${seq}`, 'blue'))
+      const snapshot = old.executor.snapshot()
+      for (const size of [1, 13, 10_000])
+        expect(await inPieces(snapshot, size)).toMatchObject(firstStateOf(snapshot, { number, seats }))
+      await expect(inPieces(snapshot.subarray(0, 90), 13)).rejects.toThrow(RangeError)
+    }
+  },
+)
+
+test('all leases are counted and ended, the first ones are named, and no other key is taken for a leased one', async () => {
+  const old = parliamentOf(new KeyValueLaw())
+  old.pass(encodeEnvelope({ kind: 'raise', level: 3 }))
+  const plain = ['', '",1,2]', '\\', ',3', '\n[1,2]\n']
+  let seq = 0
+  for (const value of plain) old.pass(put(1, ++seq, `plain${value}`, value))
+  const withoutLeases = old.executor.snapshot()
+  for (let count = 0; count <= OLD_NAMED_MAX; count++) {
+    const lease = old.executor.number + 1
+    for (const operation of [
+      { op: 'lease', ttl: 5_000 },
+      { op: 'put', key: `plain ${lease}`, value: '",', lease },
+      { op: 'lock', lock: `lock ${lease}`, lease, permits: 1, value: '', wait: false },
+    ])
+      old.pass(petition(1, ++seq, JSON.stringify(operation)))
+  }
+  const { snapshot, leases } = await inPieces(old.executor.snapshot(), 100, true)
+  const all = OLD_NAMED_MAX + 1
+  expect(leases.count).toEqual({ leases: all, holders: all, waiters: 0, keys: all })
+  expect([leases.leases.length, leases.holders.length]).toEqual([OLD_NAMED_MAX, OLD_NAMED_MAX])
+  const stateOfLaw = (bytes: Uint8Array) => Buffer.from(bytes).toString().split('["key-value"')[1]
+  expect(stateOfLaw(snapshot)).toBe(stateOfLaw(withoutLeases))
 })
 
 /** A parliament in which decree 1 has opened a session. */

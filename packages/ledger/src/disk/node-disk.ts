@@ -229,7 +229,8 @@ const isFolder = (path: string): boolean => fs.statSync(path, { throwIfNoEntry: 
  */
 const UNSYNCABLE: readonly (string | null)[] = ['EACCES', 'EINVAL', 'EROFS']
 
-function syncNames(folder: string): void {
+/** Makes the names in a folder durable. */
+export function syncNames(folder: string): void {
   try {
     sync(folder, 'r')
   } catch (error) {

@@ -1,35 +1,79 @@
-import { BackupCheck } from '@paxon/ledger'
+import type { Citizen } from '@paxon/citizen'
+import { BackupCheck, type BackupHead } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
-import { EXIT } from '../output/print.js'
+import { writeBackupFile } from '../output/backup-target.js'
+import { EXIT, printPieces } from '../output/print.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import type { Settings } from '../settings/settings.js'
+import { path } from '../settings/readers.js'
+import { type Settings, value } from '../settings/settings.js'
 
-const settings = { ...citizenSettings } satisfies Settings
+const settings = {
+  to: value<string | null>('the file to write, which is replaced only by a whole backup; FILE.gz is compressed', path, {
+    defaultText: 'stdout',
+    default: null,
+  }),
+  ...citizenSettings,
+} satisfies Settings
 
 export const backup = command({
   usage: 'backup',
-  describe: 'write the whole state to stdout, as of this moment, for "restore"; the parliament goes on meanwhile',
+  describe: 'write the whole state as of this moment, for "restore"; the parliament goes on meanwhile',
   settings,
   examples: [
-    ['backup > island.backup', 'the parliament of ./island'],
-    ['backup --at ws://10.0.0.2:4701 > new.backup && mv new.backup island.backup', 'without risk for the last one'],
+    ['backup --to island.backup', 'the parliament of ./island, without risk for the last backup'],
+    ['backup --at ws://10.0.0.2:4701 | zstd > island.backup.zst', 'through another program'],
   ],
   run: async ({ values, json }) => {
-    if (process.stdout.isTTY)
-      throw new ParliamentError('USAGE', 'a backup is no text for a terminal: write it to a file, > island.backup')
-    const check = new BackupCheck()
+    const file = values.to === '-' ? null : values.to
+    if (file === null && process.stdout.isTTY)
+      throw new ParliamentError('USAGE', 'a backup is no text for a terminal: write it to a file, --to island.backup')
     // If the reader stops before the end, the process ends with this code: what it has is no backup.
     process.exitCode = EXIT.NOT_DONE
-    await asCitizen(values, async (citizen, signal) => {
-      for await (const piece of citizen.backup({ signal })) {
-        check.add(piece)
-        if (!process.stdout.write(piece)) await new Promise<void>((resolve) => process.stdout.once('drain', resolve))
-      }
+    const { parliament, decree, bytes, digest } = await asCitizen(values, async (citizen, signal) => {
+      const check = new BackupCheck()
+      const pieces = checkedPieces(citizen, signal, check, process.stderr.isTTY && !json ? showProgress : () => {})
+      await (file === null ? printPieces(pieces) : writeBackupFile(file, pieces))
+      return check.finish()
     })
-    const { parliament, decree, bytes, digest } = check.finish()
     const line = `backed up parliament ${parliament} as of decree ${decree}, ${bytes} bytes, digest ${digest}`
     process.stderr.write(`${json ? JSON.stringify({ parliament, decree, bytes, digest }) : line}\n`)
     return EXIT.DONE
   },
 })
+
+/** @throws ParliamentError LEDGER_FAILED, at the latest after the last piece, if they are no intact backup */
+async function* checkedPieces(
+  citizen: Citizen,
+  signal: AbortSignal,
+  check: BackupCheck,
+  show: (progress: string) => void,
+): AsyncGenerator<Uint8Array, undefined> {
+  let shown = ''
+  try {
+    for await (const piece of citizen.backup({ signal })) {
+      check.add(piece)
+      const progress = progressText(check.length, check.head)
+      if (progress !== shown) show(progress)
+      shown = progress
+      yield piece
+    }
+    check.finish()
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    const why = `the backup did not arrive as it was sent, so run it again (it ${error.message.split(':')[0]})`
+    throw new ParliamentError('LEDGER_FAILED', why, 'none')
+  } finally {
+    show('')
+  }
+}
+
+const progressText = (arrived: number, head: BackupHead | null): string =>
+  head === null
+    ? ''
+    : `backing up ${Math.ceil(head.bytes / 2 ** 20)} MiB: ${Math.floor((100 * arrived) / head.bytes)} %`
+
+/** Replaces the line of the cursor. */
+function showProgress(text: string): void {
+  process.stderr.write(`\r\x1b[K${text}`)
+}

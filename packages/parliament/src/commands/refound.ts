@@ -1,16 +1,18 @@
 import { type Refounded, refound as refoundIsland } from '@paxon/god'
 import { command } from '../command.js'
 import { howToStart } from '../output/how-to-start.js'
+import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print } from '../output/print.js'
 import { secretFile, secretFrom } from '../settings/flags.js'
 import { lawFrom } from '../settings/law-module.js'
-import { islandDir, priestNames } from '../settings/priests.js'
+import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import { path } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
 
 const settings = {
   dir: islandDir,
   priests: priestNames,
+  'end-leases': endLeases,
   law: value<string | null>('the module with the law of the old parliament', path, {
     defaultText: 'keys and values',
     default: null,
@@ -33,13 +35,14 @@ export const refound = command({
       ...secretFrom(values['secret-file']),
       folders: all,
       dir,
+      endLeases: values['end-leases'],
       ...(priests === null ? {} : { priests }),
       ...(values.law === null ? {} : { law: await lawFrom(values.law) }),
     })
-    const { parliament, decree, from, running } = refounded
+    const { parliament, decree, from, running, leases } = refounded
     print(
       json,
-      { parliament, decree, priests: refounded.priests, from, running },
+      { parliament, decree, priests: refounded.priests, from, running, leases },
       [
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...missingText(from),
@@ -47,6 +50,7 @@ export const refound = command({
           (name) =>
             `${name} of the old parliament still runs: end it, and run this again with its folder too and another --dir.`,
         ),
+        ...oldLeasesText(leases),
         howToStart(refounded, dir, values.law),
       ].join('\n'),
     )

@@ -1,29 +1,46 @@
 import { restore as restoreIsland } from '@paxon/god'
+import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { howToStart } from '../output/how-to-start.js'
+import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print } from '../output/print.js'
-import { islandDir, priestNames } from '../settings/priests.js'
+import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import type { Settings } from '../settings/settings.js'
 
-const settings = { dir: islandDir, priests: priestNames } satisfies Settings
+const settings = { dir: islandDir, priests: priestNames, 'end-leases': endLeases } satisfies Settings
 
 export const restore = command({
   usage: 'restore <file>',
   describe: 'found another parliament with the state of a backup; "up --dir DIR" then starts it',
   settings,
-  args: { file: 'what "parliament backup" has written' },
+  args: { file: 'what "parliament backup" has written, also compressed with gzip; - for stdin' },
   examples: [
-    ['restore island.backup --dir ./island2', 'with priests of the same names, in a folder that does not exist yet'],
+    [
+      'restore island.backup --dir ./island2',
+      'with priests of the same names, in a folder that is empty or does not exist yet',
+    ],
     ['restore island.backup --priests ada,bob,eve', 'with other priests, in ./island'],
+    ['restore - --end-leases < island.backup.gz', 'from stdin, with all locks free'],
   ],
-  run: async ({ values: { dir, priests }, args: { file = '' }, json }) => {
-    const restored = await restoreIsland({ file, dir, ...(priests === null ? {} : { priests }) })
-    const { parliament, decree, from } = restored
+  run: async ({ values: { dir, priests, 'end-leases': endLeases }, args: { file = '' }, json }) => {
+    if (file === '-' && process.stdin.isTTY)
+      throw new ParliamentError(
+        'USAGE',
+        'stdin is a terminal: name the file of the backup, or pipe it into the command',
+      )
+    const restored = await restoreIsland({
+      file: file === '-' ? process.stdin : file,
+      dir,
+      endLeases,
+      ...(priests === null ? {} : { priests }),
+    })
+    const { parliament, decree, from, leases } = restored
     print(
       json,
-      { parliament, decree, priests: restored.priests, from },
+      { parliament, decree, priests: restored.priests, from, leases },
       [
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
+        ...oldLeasesText(leases),
         howToStart(restored, dir, null),
       ].join('\n'),
     )

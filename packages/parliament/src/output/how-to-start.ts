@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import type { Restored } from '@paxon/god'
 import { KeyValueLaw } from '@paxon/law'
 import { shellWord } from '@paxon/wire'
@@ -12,5 +13,13 @@ export function howToStart(
   lawFile: string | null,
 ): string {
   const lawFlag = law.name === KeyValueLaw.NAME ? '' : ` --law ${lawFile === null ? 'FILE' : shellWord(lawFile)}`
-  return `Its decrees have numbers above ${decree}. Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".`
+  return `Its decrees have numbers above ${decree}. Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
+}
+
+/** A folder that was there keeps its owner, who cannot write the files that another user has made in it. */
+function ownerAdvice(dir: string): string {
+  const folder = statSync(dir, { throwIfNoEntry: false })
+  if (folder === undefined || folder.uid === 0 || folder.uid === process.geteuid?.()) return ''
+  const chown = `chown -R ${folder.uid}:${folder.gid} ${shellWord(dir.replace(/\/?$/, '/'))}`
+  return ` If the priests run as the owner of that folder, first run "${chown}".`
 }

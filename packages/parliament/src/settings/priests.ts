@@ -6,7 +6,7 @@ import { ParliamentError, shellWord } from '@paxon/wire'
 import { onSignals } from '../signals.js'
 import { deadline, secretFile, secretFrom } from './flags.js'
 import { names, path, urls } from './readers.js'
-import { list, type Setting, type Settings, type Values, value } from './settings.js'
+import { flag, list, type Setting, type Settings, type Values, value } from './settings.js'
 
 // Where a command finds the priests, and how it talks to them as a citizen.
 
@@ -28,6 +28,9 @@ export const priestNames: Setting<readonly Name[] | null> = list<readonly Name[]
   names,
   { defaultText: 'those of the old parliament', default: null },
 )
+
+/** `--end-leases` of commands that write a new island. */
+export const endLeases = flag('leave out all leases, with their locks and their keys')
 
 /** `--dir` of commands that do without one. */
 export const dir: Setting<string | null> = value<string | null>('the folder of the island', path, {

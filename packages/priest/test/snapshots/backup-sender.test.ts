@@ -1,5 +1,5 @@
 import type { Law } from '@paxon/law'
-import { DISK_RESERVE_BYTES, readBackup } from '@paxon/ledger'
+import { BackupCheck, DISK_RESERVE_BYTES } from '@paxon/ledger'
 import { Island } from '../island.js'
 import type { TestCitizen } from '../test-citizen.js'
 
@@ -36,7 +36,9 @@ test('any priest has the state saved, and any other one goes on sending it', asy
     if (piece.length === 0) break
     pieces.push(piece)
   }
-  const backup = readBackup(Buffer.concat(pieces))
+  const check = new BackupCheck()
+  check.add(Buffer.concat(pieces))
+  const backup = check.finish()
   expect(backup).toMatchObject({ decree, level: 3, law: { name: 'key-value', version: 1 }, priests: NAMES })
 })
 

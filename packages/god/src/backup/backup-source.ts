@@ -1,0 +1,95 @@
+import { createReadStream } from 'node:fs'
+import { pipeline } from 'node:stream'
+import { createGunzip } from 'node:zlib'
+import { asErrno, BackupCheck, type BackupHead } from '@paxon/ledger'
+import { ParliamentError } from '@paxon/wire'
+
+/** A backup: the path of its file, all of its bytes, or its bytes in pieces. It may be compressed with gzip. */
+export type BackupFile = string | Uint8Array | AsyncIterable<Uint8Array>
+
+const PIECE_BYTES = 256 * 1024
+
+/** Reads a backup once, from its beginning to its end, so that it may come through a pipe. */
+export class BackupSource {
+  private readonly name: string
+  private readonly check = new BackupCheck()
+  private readonly pieces: AsyncGenerator<Uint8Array, undefined>
+  /** The bytes of the snapshot that came in one piece with the end of the head. */
+  private first: Uint8Array = new Uint8Array(0)
+
+  constructor(file: BackupFile) {
+    this.name = typeof file === 'string' ? file : 'the backup'
+    this.pieces = this.checked(unzipped(piecesOf(file)))
+  }
+
+  /** @throws ParliamentError USAGE */
+  async head(): Promise<BackupHead> {
+    while (this.check.head === null) this.first = (await this.pieces.next()).value ?? this.first
+    return this.check.head
+  }
+
+  /** What follows the head. @throws ParliamentError USAGE, at the latest after the last piece, if it is not intact */
+  async *snapshot(): AsyncGenerator<Uint8Array, undefined> {
+    yield this.first
+    yield* this.pieces
+  }
+
+  /** For a snapshot that makes no sense. Damage is the likely cause, and only the end of the backup tells. */
+  async refusalFor({ message }: RangeError): Promise<ParliamentError> {
+    for await (const _ of this.pieces);
+    return new ParliamentError(
+      'USAGE',
+      `${this.name} has a state that cannot be read (${message}): take another backup`,
+    )
+  }
+
+  async close(): Promise<void> {
+    await this.pieces.return(undefined)
+  }
+
+  private async *checked(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, undefined> {
+    try {
+      for await (const piece of pieces) yield this.check.add(piece)
+      this.check.finish()
+    } catch (cause) {
+      throw new ParliamentError('USAGE', `${this.name} ${whatIsWrong(cause)}`, 'none', { cause })
+    }
+  }
+}
+
+function whatIsWrong(error: unknown): string {
+  if (error instanceof RangeError) return error.message
+  const { code, message, syscall } = asErrno(error)
+  if (code === 'Z_BUF_ERROR') return 'is cut short, as gzip finds: copy it again, or take another backup'
+  if (code?.startsWith('Z_')) return `is damaged, as gzip finds (${message}): take another copy of it`
+  if (syscall === undefined) return `cannot be read: ${message}`
+  return `cannot be read (${code}): name the file that "parliament backup" has written`
+}
+
+async function* piecesOf(file: BackupFile): AsyncGenerator<Uint8Array, undefined> {
+  const given = typeof file === 'string' ? createReadStream(file, { highWaterMark: PIECE_BYTES }) : file
+  for await (const bytes of given instanceof Uint8Array ? [given] : given) {
+    if (!ArrayBuffer.isView(bytes)) throw new TypeError('its pieces are no bytes, so read it without an encoding')
+    // Copied, since the giver may use its buffer again for the next piece.
+    for (let at = 0; at < bytes.byteLength; at += PIECE_BYTES)
+      yield new Uint8Array(bytes.buffer, bytes.byteOffset + at, Math.min(PIECE_BYTES, bytes.byteLength - at)).slice()
+  }
+}
+
+/** No backup begins with this byte. */
+const GZIP_FIRST_BYTE = 0x1f
+
+async function* unzipped(pieces: AsyncGenerator<Uint8Array, undefined>): AsyncGenerator<Uint8Array, undefined> {
+  const { value: first } = await pieces.next()
+  if (first === undefined) return
+  const all = (async function* () {
+    try {
+      yield first
+      yield* pieces
+    } finally {
+      await pieces.return(undefined)
+    }
+  })()
+  // An error of any part reaches the reader through the last one.
+  yield* first[0] === GZIP_FIRST_BYTE ? pipeline(all, createGunzip({ chunkSize: PIECE_BYTES }), () => {}) : all
+}

@@ -1,0 +1,77 @@
+import { type Disk, type FileLedger, openLedger, type SnapshotWriter } from '@paxon/ledger'
+import type { Founding, LedgerRecord, Seat } from '@paxon/synod'
+
+export interface LedgerWriterOptions {
+  readonly disk: Disk
+  /** Calls back, but not in the same turn. */
+  readonly later: (call: () => void) => void
+}
+
+/** How the ledgers of a new parliament begin. */
+export interface Beginning {
+  readonly founding: Founding
+  /** The number of the snapshot. */
+  readonly decree: number
+  readonly snapshot: AsyncIterable<Uint8Array>
+}
+
+/**
+ * Writes a folder for each priest. None of them runs yet, so nobody has to vote on the founding: each ledger says that
+ * it has passed, and has the state as an agreed snapshot. That is read once, and goes into all ledgers piece by piece.
+ */
+export async function writeLedgers(
+  dir: string,
+  { founding, decree, snapshot }: Beginning,
+  options: LedgerWriterOptions,
+): Promise<void> {
+  const ledgers: FileLedger[] = []
+  const writers: SnapshotWriter[] = []
+  try {
+    for (const seat of founding.roll) {
+      const ledger = await opened(dir, seat, options)
+      ledgers.push(ledger)
+      ledger.raiseFormat(founding.format)
+      await written(ledger, [{ type: 'Founded', founding }])
+      writers.push(ledger.snapshots.write(decree))
+    }
+    for await (const piece of snapshot)
+      await Promise.all(writers.map((writer) => finished((done) => writer.write(piece, done))))
+    await Promise.all(writers.map((writer) => finished((done) => writer.finish((_, error) => done(error)))))
+    for (const { snapshots } of ledgers) {
+      snapshots.agree(decree)
+      // The read has its turn after the snapshot has got its new name.
+      await finished((done) => snapshots.read(decree, 0, 1, (_, error) => done(error)))
+    }
+  } finally {
+    await Promise.all(ledgers.map(closed))
+  }
+  // The next opening goes on from the snapshot. After it the ledger can be read and audited, though no priest has run.
+  for (const seat of founding.roll) {
+    const ledger = await opened(dir, seat, options)
+    const { passedTo } = ledger.durableState
+    await closed(ledger)
+    if (passedTo !== decree)
+      throw new Error(`the ledger of ${seat.name} begins at decree ${passedTo}, not at ${decree}`)
+  }
+}
+
+const opened = (dir: string, { name, birth }: Seat, { disk, later }: LedgerWriterOptions): Promise<FileLedger> =>
+  new Promise((resolve, reject) => {
+    openLedger({ disk, folder: `${dir}/${name}`, name, later, drawBirth: () => birth, now: () => 0 }, (result) => {
+      if (result.ok) resolve(result.ledger)
+      else reject(result.error)
+    })
+  })
+
+const written = (ledger: FileLedger, records: readonly LedgerRecord[]): Promise<void> =>
+  new Promise((resolve, reject) => {
+    ledger.onSynced = () => resolve()
+    ledger.onFailed = reject
+    ledger.append(records)
+    ledger.flush()
+  })
+
+const closed = (ledger: FileLedger): Promise<void> => new Promise((done) => ledger.close(done))
+
+export const finished = (begin: (done: (error: Error | null) => void) => void): Promise<void> =>
+  new Promise((resolve, reject) => begin((error) => (error === null ? resolve() : reject(error))))

@@ -1,0 +1,90 @@
+import { randomBytes } from 'node:crypto'
+import { createReadStream, type Stats } from 'node:fs'
+import { type FileHandle, open, readlink, realpath, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
+import { pipeline } from 'node:stream'
+import { createGunzip, createGzip } from 'node:zlib'
+import { asErrno, BackupCheck, isDiskFullError, isFileError, syncNames } from '@paxon/ledger'
+import { ParliamentError } from '@paxon/wire'
+
+/**
+ * Writes a backup beside `file`, syncs it, reads it back, and only then gives it that name. So the file is always a
+ * whole backup, the last one or this one. A name that ends in `.gz` is compressed.
+ * @throws ParliamentError USAGE before a piece is drawn if no such file can be made; else DISK_FULL or LEDGER_FAILED
+ */
+export async function writeBackupFile(file: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+  const isZipped = /\.gz$/i.test(file)
+  const { path, unfinished, handle, before } = await openBeside(file)
+  try {
+    try {
+      if (before !== null) await takeOver(handle, before)
+      await writeFile(handle, isZipped ? pipeline(pieces, createGzip(), ignore) : pieces)
+      await handle.sync()
+    } finally {
+      await handle.close()
+    }
+    const check = new BackupCheck()
+    const written = createReadStream(unfinished)
+    for await (const piece of isZipped ? pipeline(written, createGunzip(), ignore) : written) check.add(piece)
+    check.finish()
+    await rename(unfinished, path)
+  } catch (error) {
+    await rm(unfinished, { force: true }).catch(ignore)
+    throw error instanceof RangeError || isFileError(error) ? notWritten(file, error) : error
+  }
+  try {
+    // Windows cannot sync a folder.
+    if (process.platform !== 'win32') syncNames(dirname(path))
+  } catch (error) {
+    const why = `${file} was written, but its folder cannot be synced (${asErrno(error).code}): write it to another disk`
+    throw new ParliamentError('LEDGER_FAILED', why, 'unknown')
+  }
+}
+
+/** The reader of a pipeline gets its errors. */
+const ignore = (): void => {}
+
+async function openBeside(file: string) {
+  try {
+    const before = await stat(file).catch((error) => (asErrno(error).code === 'ENOENT' ? null : Promise.reject(error)))
+    if (before?.isFile() === false || /[/\\]$/.test(file))
+      throw new ParliamentError('USAGE', `${file} is no plain file: give --to the name of one, or write to stdout`)
+    const path = await behindLinks(file)
+    // Two commands at once must not write into the same file.
+    const unfinished = `${path}.${randomBytes(4).toString('hex')}.unfinished`
+    return { path, unfinished, before, handle: await open(unfinished, 'wx', 0o600) }
+  } catch (error) {
+    if (!isFileError(error)) throw error
+    const why = `${file} cannot be written (${asErrno(error).code}): name a file in a folder that exists and that you may write`
+    throw new ParliamentError('USAGE', why)
+  }
+}
+
+/** A link stays, and the file that it leads to is written, also one that does not exist yet. */
+async function behindLinks(path: string): Promise<string> {
+  const target = await readlink(path).catch(() => null)
+  return target === null ? path : behindLinks(resolve(await realpath(dirname(path)), target))
+}
+
+/** Whoever could read the last backup can read the next one, as far as this user and the file system allow. */
+async function takeOver(handle: FileHandle, { uid, gid, mode }: Stats): Promise<void> {
+  const hasGroup = await handle.chown(uid, gid).then(
+    () => true,
+    () =>
+      handle.chown(-1, gid).then(
+        () => true,
+        () => false,
+      ),
+  )
+  await handle.chmod(mode & (hasGroup ? 0o777 : 0o707)).catch(ignore)
+}
+
+function notWritten(file: string, error: unknown): ParliamentError {
+  const { code, message } = asErrno(error)
+  const isFull = isDiskFullError(error) || code === 'EFBIG'
+  return new ParliamentError(
+    isFull ? 'DISK_FULL' : 'LEDGER_FAILED',
+    `the backup cannot be written to ${file} (${error instanceof RangeError ? 'it is read back with other bytes' : message}), and that file was not changed: ${isFull ? 'make room there' : 'write it to another disk'}`,
+    'none',
+  )
+}

@@ -1,0 +1,76 @@
+import { chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { gzipSync } from 'node:zlib'
+import { ISLAND_PORT } from '@paxon/god'
+import { backupOf, LEASED } from '../../../god/test/backup/kit.js'
+import { eventually } from './eventually.js'
+import { Terminal } from './terminal.js'
+
+/** Backups and other output where they meet files, pipes, terminals and disks that fill. */
+
+const terminal = new Terminal()
+afterAll(() => terminal.clear())
+
+const VALUE = 'x'.repeat(100_000)
+/** Files take a part of a write, as on a disk that fills: 50 blocks of 512 or 1,024 bytes. */
+const FILLING = 'ulimit -f 50; "$0" "$@"'
+
+test('a backup is restored from a pipe with gzip, and its locks and leases are named', async () => {
+  writeFileSync(terminal.path('old.gz'), gzipSync(backupOf({}, LEASED)))
+  mkdirSync(terminal.path('island'))
+  const isRoot = process.geteuid?.() === 0
+  if (isRoot) chownSync(terminal.path('island'), 1_000, 1_001)
+  const { code, stdout } = await terminal.run(['restore', '-'], { shell: 'cat old.gz | "$0" "$@"' })
+  expect(code).toBe(0)
+  expect(stdout).toMatch(/2 leases.*--end-leases.*\n.*"nightly".*"ada".*token 6.*\n.*lease 4.*"nodes\/a".*\n.*lease 7/)
+  expect(stdout.includes('chown -R 1000:1001 ./island/')).toBe(isRoot)
+  const ended = await terminal.json(['restore', 'old.gz', '--dir', 'free', '--end-leases'])
+  expect(ended).toMatchObject([{ leases: { ended: true, count: { leases: 2 } } }])
+  const refounded = await terminal.json(['refound', 'island/alpha', '--dir', 'refounded', '--end-leases'])
+  expect(refounded).toMatchObject([{ leases: { ended: true, holders: [{ lock: 'nightly' }] } }])
+})
+
+test('with --port 0 the restored island draws free ports, and all are known when it is ready', async () => {
+  // Gamma connects to god only after the two others have begun to answer.
+  const late = `
+    import { existsSync } from 'node:fs'
+    while (process.argv.includes('gamma') && !existsSync(${JSON.stringify(terminal.path('go'))}))
+      await new Promise((next) => setTimeout(next, 20))`
+  writeFileSync(terminal.path('late.mjs'), late)
+  const env = { NODE_OPTIONS: `--import=${terminal.path('late.mjs')}` }
+  const up = terminal.start(['up', '--port', '0', '--json'], { env })
+  await eventually('a decree', async () => ((await terminal.run(['put', 'large', VALUE])).code === 0 ? true : null))
+  writeFileSync(terminal.path('go'), '')
+  const { god, priests } = JSON.parse(await up.line('"ready"'))
+  const urls: string[] = [god, ...priests.map(({ url }: { url: string }) => url)]
+  expect(urls).toEqual(Array(4).fill(expect.stringMatching(/^ws:\/\/127\.0\.0\.1:\d+$/)))
+  expect(urls.filter((url, index) => url.endsWith(`:${ISLAND_PORT + index}`))).toEqual([])
+})
+
+test.each(['backup', 'get large', 'list --json'])(
+  '%s does not end with 0 when its file takes only a part',
+  async (words) => {
+    const { code, stderr } = await terminal.run(words.split(' '), { shell: `${FILLING} > out` })
+    expect([code, stderr]).toEqual([3, expect.stringMatching(/^parliament: [^\n]*EFBIG[^\n]*\n$/)])
+    expect(statSync(terminal.path('out')).size).toBeLessThan(VALUE.length)
+  },
+)
+
+test('--to shows progress on a terminal, and a disk that fills does not cost the last backup', async () => {
+  mkdirSync(terminal.path('backups'))
+  const shell = `exec script --quiet --return --command "'$0' '$1' backup --to backups/last" /dev/null`
+  expect(await terminal.run([], { shell })).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/100 %.*backed up/s),
+  })
+  const last = readFileSync(terminal.path('backups/last'))
+  const full = await terminal.run(['backup', '--to', 'backups/last', '--json'], { shell: FILLING })
+  expect([full.code, JSON.parse(full.stdout)]).toMatchObject([1, { error: { code: 'DISK_FULL', outcome: 'none' } }])
+  expect(readdirSync(terminal.path('backups'))).toEqual(['last'])
+  expect(readFileSync(terminal.path('backups/last')).equals(last)).toBe(true)
+  expect(await terminal.run(['restore', 'backups/last', '--dir', 'again'])).toMatchObject({ code: 0 })
+})
+
+test('a restore onto a disk that fills leaves nothing', async () => {
+  const { code } = await terminal.run(['restore', 'backups/last', '--dir', 'backups/island'], { shell: FILLING })
+  expect([code, readdirSync(terminal.path('backups'))]).toEqual([2, ['last']])
+})
