@@ -1,4 +1,6 @@
 import { statSync } from 'node:fs'
+import { Citizen } from '@paxon/citizen'
+import { leaseBody, lockBody } from '@paxon/law'
 import { isAlive } from './alive.js'
 import { eventually, soon } from './eventually.js'
 import { type Running, Terminal } from './terminal.js'
@@ -50,6 +52,18 @@ test('others wait for their turn, or give up with exit code 5; --show names them
   expect((await end(next)).code).toBe(1)
   await eventually('nobody waits', async () => ((await show('b')).waiting.length === 0 ? true : null))
   holder.child.kill('SIGKILL')
+})
+
+test('--show says when more may wait than it names', async () => {
+  const citizen = await Citizen.connect({ at: at.filter((word) => word !== '--at') })
+  const queueUp = async () => {
+    const { decree: lease } = await citizen.propose(leaseBody(600_000))
+    await citizen.propose(lockBody('crowded', { lease, permits: 1, value: 'ada', wait: true }))
+  }
+  await Promise.all(Array.from({ length: 502 }, queueUp)).finally(() => citizen.close())
+  expect(await show('crowded')).toMatchObject({ moreMayWait: true })
+  const lines = (await terminal.run(['lock', 'crowded', '--show', ...at])).stdout.trim().split('\n')
+  expect(lines.slice(1 + 500)).toEqual([expect.stringMatching(/more.*500/)])
 })
 
 test('a signal is passed on to the command, and the lock is given back when it has ended', async () => {
