@@ -8,6 +8,7 @@ import {
   ParliamentError,
   type PriestStatus,
 } from '@paxon/wire'
+import type { CallEvent } from './call-events.js'
 import { FIRST_TIMEOUT_MS, MARGIN_MS } from './limits.js'
 import type { StateCopy } from './list.js'
 import type { PriestConnection } from './priest-connection.js'
@@ -21,13 +22,16 @@ export interface Answer {
   readonly body: Uint8Array
 }
 
-/** What a call asks for, and whom to give the result. */
+/**
+ * What a call asks for, and whom to give the result. `done` returns the error that its caller gets instead, as when
+ * the answer is a refusal of the law.
+ */
 export type Operation =
   /** Resolves when a priest has welcomed this citizen; nothing is sent. */
   | { readonly kind: 'connect'; readonly done: () => void }
   /** Opens a session. The library makes this call itself, before the first petition. */
   | { readonly kind: 'session'; readonly done: (answer: Answer) => void }
-  | { readonly kind: 'petition'; readonly body: Uint8Array; readonly done: (answer: Answer) => void }
+  | { readonly kind: 'petition'; readonly body: Uint8Array; readonly done: (answer: Answer) => unknown }
   /** `seen`: the caller gets no answer from a law that is older than this decree. */
   | {
       readonly kind: 'inquiry'
@@ -38,7 +42,7 @@ export type Operation =
       readonly hasSeen: boolean
       /** For lists: the state is kept for their next pages, or was kept for this one. */
       readonly pages?: { readonly keep: true } | { readonly copy: StateCopy }
-      readonly done: (answer: Answer) => void
+      readonly done: (answer: Answer) => unknown
     }
   /** Has the state saved. The answer names the decree as of which it is. */
   | { readonly kind: 'save'; readonly done: (answer: Answer) => void }
@@ -108,6 +112,8 @@ export class Call {
   isDoubtful = false
   /** Why the last attempt failed. */
   lastError: ParliamentError | null = null
+  /** What was published of its start; null if nobody listened. */
+  event: CallEvent | null = null
   /** Stops listening to the caller's AbortSignal. */
   stopListening: () => void = () => {}
 

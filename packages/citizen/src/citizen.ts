@@ -567,14 +567,14 @@ function settleWith<T>(
   answer: Answer,
   resolve: (found: T) => void,
   fail: (why: unknown) => void,
-): void {
-  let found: T
+): unknown {
   try {
-    found = read(answer)
+    resolve(read(answer))
+    return null
   } catch (error) {
-    return fail(error)
+    fail(error)
+    return error
   }
-  resolve(found)
 }
 
 /** The bytes are sent later, and again at each retry. The caller may have changed its array by then. */

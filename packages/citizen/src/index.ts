@@ -1,6 +1,7 @@
 export type { KeyChange } from '@paxon/law'
 export { type ErrorCode, type Level, type Outcome, ParliamentError, type PriestStatus } from '@paxon/wire'
 export { addressesFrom } from './addresses.js'
+export type { CallEvent } from './call-events.js'
 export * from './citizen.js'
 export type { Stored } from './law-calls.js'
 export type { Lease, LeaseOptions } from './leases.js'

@@ -2,6 +2,7 @@ import { SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
 import { type CitizenReply, decodeSessionId, ParliamentError } from '@paxon/wire'
 import { Call, type Operation, Session } from './call.js'
+import { callEnded, callStarted } from './call-events.js'
 import { ConnectionManager, type ConnectionManagerOwner } from './connection-manager.js'
 import {
   abortedError,
@@ -61,14 +62,24 @@ export class PendingCalls implements ConnectionManagerOwner {
 
   /** Adds a call. Either its operation's `done` or `fail` is called, once. */
   add(operation: Operation, { signal, deadlineMs }: CallLimits, fail: (error: ParliamentError) => void): void {
-    if (this.#isClosed) return fail(closedError('none'))
-    if (signal?.aborted) return fail(abortedError(signal, 'none'))
-    if (this.#byId.size >= CALLS_MAX) return fail(overloadedError())
+    const event = callStarted(operation.kind)
+    const refusal = this.#refusalOfNewCall(signal)
+    if (refusal !== null) {
+      fail(refusal)
+      return callEnded({ event, attempts: 0 }, null, refusal)
+    }
     const call = this.#register(operation, deadlineMs, fail)
+    call.event = event
     if (signal !== undefined) call.stopListening = onAbort(signal, () => this.#aborted(call, signal))
     if (operation.kind === 'connect') this.#connectCall = call
     else this.#queue.add(call)
     this.#sendSoon()
+  }
+
+  #refusalOfNewCall(signal: AbortSignal | undefined): ParliamentError | null {
+    if (this.#isClosed) return closedError('none')
+    if (signal?.aborted) return abortedError(signal, 'none')
+    return this.#byId.size >= CALLS_MAX ? overloadedError() : null
   }
 
   close(): void {
@@ -149,10 +160,11 @@ export class PendingCalls implements ConnectionManagerOwner {
     if (this.#isClosed || this.#byId.size === 0) return
     const connection = this.#connections.current
     if (connection === null) return this.#connections.connect()
-    if (this.#connectCall?.operation.kind === 'connect') {
-      const { operation } = this.#connectCall
-      this.#settle(this.#connectCall)
-      operation.done()
+    const connectCall = this.#connectCall
+    if (connectCall?.operation.kind === 'connect') {
+      this.#settle(connectCall)
+      connectCall.operation.done()
+      callEnded(connectCall, null)
     }
     const now = this.#options.clock.now()
     this.#alarm.setBy(connection.replyDueAt)
@@ -199,13 +211,13 @@ export class PendingCalls implements ConnectionManagerOwner {
       case 'save':
       case 'saved':
         this.#settle(call)
-        return operation.done({ decree, by, body })
+        return callEnded(call, answer, operation.done({ decree, by, body }))
       case 'inquiry':
         // Compared with what had been seen when the call was made: calls in progress at the same time may see newer
         // states.
         if (decree >= operation.seen) {
           this.#settle(call)
-          return operation.done({ decree, by, body })
+          return callEnded(call, answer, operation.done({ decree, by, body }))
         }
         this.#retryLater(call, behindError(by, decree, operation.seen))
         this.#connections.switchFrom(connection, false)
@@ -222,6 +234,7 @@ export class PendingCalls implements ConnectionManagerOwner {
     const { done } = call.operation
     this.#settle(call)
     done(status)
+    callEnded(call, { by: status.name })
   }
 
   #refused(connection: PriestConnection, { id, code, message, outcome }: Reply<'error'>): void {
@@ -315,6 +328,7 @@ export class PendingCalls implements ConnectionManagerOwner {
   #fail(call: Call, error: ParliamentError): void {
     this.#settle(call)
     call.fail(error)
+    callEnded(call, null, error)
   }
 
   #aborted(call: Call, signal: AbortSignal): void {

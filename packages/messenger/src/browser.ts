@@ -26,3 +26,15 @@ export type { WebSocketSettings } from './websocket/options.js'
  * @internal
  */
 export const warnOfIgnored: WarnOfIgnored = () => {}
+
+/** What is used of a channel of `node:diagnostics_channel`. */
+export interface DiagnosticsChannel {
+  readonly hasSubscribers: boolean
+  publish(message: unknown): void
+}
+
+/**
+ * In a browser nobody can subscribe.
+ * @internal
+ */
+export const diagnosticsChannel = (_name: string): DiagnosticsChannel => ({ hasSubscribers: false, publish() {} })

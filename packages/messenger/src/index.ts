@@ -1,5 +1,7 @@
-/** The package in Node: all that browsers have, with Node's own sockets, HMAC and warnings in the place of theirs. */
+/** The package in Node: all that browsers have, with Node's own sockets, HMAC, warnings and channels in their place. */
 import { createHmac } from 'node:crypto'
+import { channel } from 'node:diagnostics_channel'
+import type { DiagnosticsChannel } from './browser.js'
 import { warningOnce } from './ignored-options.js'
 import type { Mac } from './secret/proofs.js'
 
@@ -8,6 +10,9 @@ export { WebSocketNetwork } from './websocket/network.js'
 
 export const nodeMac: Mac = (key, bytes, done) => done(createHmac('sha256', key).update(bytes).digest())
 export { nodeMac as platformMac }
+
+/** @internal */
+export const diagnosticsChannel = (name: string): DiagnosticsChannel => channel(name)
 
 /** Why this platform cannot make proofs, as a sentence. Node always can. */
 export const missingMacReason = (): string | null => null
