@@ -127,3 +127,7 @@ test('the services of deploy/kubernetes give the pods the names that god and the
   expect(text).toContain(`"--found", "${pods.join()}"`)
   expect(text).toContain('value: "ws://$(PARLIAMENT_NAME).parliament:4701"')
 })
+
+test('Kubernetes replaces no priest by itself, since it would not wait for one that is down already', () => {
+  expect(read(KUBERNETES)).toContain('\n  updateStrategy: { type: OnDelete }\n')
+})

@@ -5,7 +5,7 @@
 #
 #   kubectl create secret generic parliament --from-literal=secret="$(openssl rand -hex 32)"
 #   kubectl apply -f parliament.yaml
-#   kubectl exec parliament-0 -- parliament status
+#   kubectl exec parliament-0 -- parliament health
 apiVersion: v1
 kind: Service
 metadata: { name: parliament }
@@ -36,11 +36,11 @@ metadata: { name: parliament }
 spec:
   serviceName: parliament
   replicas: 3
-  # The founding needs all priests, so they start together. Upgrades still replace one pod at a time, and each waits
-  # until the one before it is ready.
+  # The founding needs all priests, so they start together.
   podManagementPolicy: Parallel
-  updateStrategy: { type: RollingUpdate }
-  minReadySeconds: 10
+  # With Parallel, a rolling update replaces a pod although another one is down, and the disruption budget has no say:
+  # one of three would be left. So delete the pods one by one, each after `parliament health` has ended with 0.
+  updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: parliament, part: priest } }
   template:
     metadata: { labels: { app: parliament, part: priest } }
@@ -75,7 +75,7 @@ spec:
             - { name: PARLIAMENT_SECRET_FILE, value: /secret/secret }
             # For commands inside the pod.
             - { name: PARLIAMENT_AT, value: "ws://127.0.0.1:4701" }
-          ports: [{ containerPort: 4701 }]
+          ports: [{ name: parliament, containerPort: 4701 }]
           livenessProbe:
             { httpGet: { path: /live, port: 4701 }, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /ready, port: 4701 }, periodSeconds: 2 }
