@@ -1,4 +1,5 @@
 export { ISLAND_NAMES } from '@paxon/synod'
+export { type Access, askPriest, type PriestAnswer } from './ask-priest.js'
 export { type Refounded, type RefoundOptions, refound } from './backup/refound.js'
 export { type Restored, type RestoreOptions, restore } from './backup/restore.js'
 export * from './chamber.js'

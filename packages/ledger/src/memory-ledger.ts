@@ -132,7 +132,7 @@ export class MemoryLedger implements Ledger {
     this.beganAt = null
     this.batch += 1
     this.heldTo = heldToOf(this.state)
-    this.onSynced(position, this.batch)
+    this.onSynced(position, this.batch, 0)
     this.flush()
   }
 

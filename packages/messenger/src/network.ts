@@ -101,6 +101,8 @@ export interface ListenOptions {
   readonly doors: Partial<Record<DoorName, Door>>
   /** Answers GET requests such as `/live` and `/ready`. Null is answered with 404. */
   readonly onGet: (path: string) => HttpAnswer | null
+  /** Asked before `onGet`, for answers that are not there at once. Only a real network serves them. */
+  readonly onGetLater?: (path: string) => Promise<HttpAnswer> | null
   /** Answers POST requests with up to {@link POST_BYTES_MAX}. Without it, only GET is served. */
   readonly onPost?: (path: string, request: HttpPost) => Promise<HttpAnswer>
 }

@@ -88,6 +88,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/status.js')).status,
   },
   {
+    usage: 'health',
+    describe: 'say in one line, and by the exit code, whether a write could pass now',
+    load: async () => (await import('./commands/health.js')).health,
+  },
+  {
     usage: 'absent <name>',
     describe: 'cut a priest off from other priests and from citizens',
     load: async () => (await import('./commands/presence.js')).absent,
@@ -185,7 +190,8 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   ledger: ['dump', 'history'],
   up: ['start', 'run', 'init', 'serve'],
   down: ['stop', 'shutdown', 'kill', 'quit', 'exit'],
-  status: ['health', 'info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],
+  health: ['ping', 'ready', 'healthcheck'],
+  status: ['info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],
   logs: ['tail', 'journal'],
   audit: ['check', 'verify', 'fsck'],
   '--version': ['version'],

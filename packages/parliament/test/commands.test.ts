@@ -57,10 +57,10 @@ jest.mock('@paxon/god', () => ({
 }))
 jest.mock('../src/commands/survey.js', () => ({
   ...jest.requireActual<object>('../src/commands/survey.js'),
-  askStatus: async (...[, , , , parliament]: [unknown, unknown, unknown, unknown, string | null]) => {
+  askStatus: async (_: string, parliament: string | null) => {
     mockAsked.push(parliament)
     mockOnAsked()
-    return null
+    return { welcome: null, reply: null, isAbsent: false, secretError: null }
   },
 }))
 

@@ -1,4 +1,4 @@
-import type { Door, Listener, Network } from '@paxon/messenger'
+import type { Door, HttpAnswer, Listener, Network } from '@paxon/messenger'
 import type { Address, Name } from '@paxon/synod'
 import { CLOSE, HELLO_BYTES_MAX, hideCredentials, isAddress, ParliamentError } from '@paxon/wire'
 import type { PriestOptions } from './priest-options.js'
@@ -12,12 +12,13 @@ export interface PriestListenerOptions {
   /** Null while no peer may connect. */
   readonly peer: () => Pick<Door, 'onConnection'> | null
   readonly health: () => Health
+  readonly metrics: () => Promise<HttpAnswer>
 }
 
 const LOOPBACK = '127.0.0.1'
 const PEER_DOOR = { maxFrameBytes: 16 * 1024 * 1024, maxConnections: 128 }
 
-/** The one port of a priest, for peers, citizens, and GET requests about its health. */
+/** The one port of a priest, for peers, citizens, and GET requests about its health and metrics. */
 export class PriestListener {
   private readonly options: PriestListenerOptions
   private listener: Listener | null = null
@@ -69,8 +70,9 @@ export class PriestListener {
       },
     }
     const onGet = (path: string) => answerHealth(path, this.options.health())
+    const onGetLater = (path: string) => (path === '/metrics' ? this.options.metrics() : null)
     this.listener = await new Promise((resolve, reject) => {
-      network.listen({ host, port, doors: { peer, citizen }, onGet }, (listener, error) => {
+      network.listen({ host, port, doors: { peer, citizen }, onGet, onGetLater }, (listener, error) => {
         if (listener !== null) resolve(listener)
         else reject(portError(host, port, error))
       })

@@ -46,7 +46,8 @@ export interface LoopListener {
   /** A peer has asked for the decrees after a number. @param isCut they were cut from the ledger */
   onPageWanted(from: Name, after: number, isCut: boolean): void
   /** Called regularly, for deadlines. */
-  onTick(now: number): void
+  /** @param lateMs by how much the tick came later than it should */
+  onTick(now: number, lateMs: number): void
 }
 
 export interface LoopOptions {
@@ -420,7 +421,7 @@ export class PriestLoop {
     this.applyPassed()
     for (const [to, after] of this.postponedPages) this.sendPage(to, after)
     if (this.heldQuestion !== null) this.send(this.heldQuestion.to, this.heldQuestion.message)
-    listener.onTick(now)
+    listener.onTick(now, lateMs)
   }
 }
 

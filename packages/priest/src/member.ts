@@ -39,6 +39,7 @@ import { logNotice, PresidentLog, StallLog, StoreLog } from './logging/member-lo
 import { Story } from './logging/story.js'
 import { type LoopListener, type PeerSender, PriestLoop } from './loop.js'
 import type { Messagebook } from './messagebook/messagebook.js'
+import type { Counts } from './metrics/counts.js'
 import type { KnownBatches } from './peer-hello.js'
 import type { CitizensDoor } from './requests/citizens-door.js'
 import type { Carrier, Life } from './requests/forwarding.js'
@@ -64,6 +65,7 @@ export interface MemberOptions {
   /** Marks the requests that this member forwards. */
   readonly life: Life
   readonly knownBatches: KnownBatches
+  readonly counts: Counts
   readonly snapshots: Snapshots
   readonly log: Log
   readonly timing: Partial<Timing>
@@ -118,7 +120,7 @@ export class Member implements LoopListener, MemberFacts {
   private readonly presidentLog: PresidentLog
   private readonly unreadableLog: UnreadableLog
   private readonly lawErrorLog: LawErrorLog
-  private readonly diskSpace: DiskSpace
+  readonly diskSpace: DiskSpace
   private expiredAt = 0
   /** As president it has asked for a snapshot, and that decree has not passed. */
   private isSaveUnderWay = false
@@ -435,7 +437,8 @@ export class Member implements LoopListener, MemberFacts {
     this.options.snapshots.pageWanted(from, after, isCut)
   }
 
-  onTick(now: number): void {
+  onTick(now: number, lateMs: number): void {
+    this.options.counts.tick(lateMs, this.core.presidingBallot)
     this.lawKeeper.tick(now)
     this.options.snapshots.tick(now)
     this.stallLog.tick(now)
@@ -481,6 +484,8 @@ interface DiskSpaceOptions {
  * free.
  */
 class DiskSpace {
+  /** As it was read last. Infinity before that, and where the disk does not tell. */
+  freeBytes = Number.POSITIVE_INFINITY
   private readonly options: DiskSpaceOptions
   private checkedAt = Number.NEGATIVE_INFINITY
   private isFull = false
@@ -497,6 +502,7 @@ class DiskSpace {
     if (ledger.syncingSince !== null && now - ledger.syncingSince >= HUNG_SYNC_MS) return
     this.checkedAt = now
     const { freeBytes } = ledger
+    this.freeBytes = freeBytes
     const isFull = freeBytes < DISK_RESERVE_BYTES
     if (isFull === this.isFull) return
     this.isFull = isFull

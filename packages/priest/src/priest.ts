@@ -30,6 +30,8 @@ import { type Log, silentLog } from './logging/log.js'
 import { logMember, logPresence } from './logging/member-log.js'
 import { Member } from './member.js'
 import { openMessagebook } from './messagebook/messagebook.js'
+import { Counts } from './metrics/counts.js'
+import { metricsPage, metricsText } from './metrics/metrics.js'
 import { type CheckFacts, checkPeerHello, helloOf, KnownBatches, peerMetEvent, wrongLawReason } from './peer-hello.js'
 import { claimLaw, type PriestOptions, priestOptionsFrom, releaseLaw } from './priest-options.js'
 import { CitizensDoor, carrierOver } from './requests/citizens-door.js'
@@ -92,6 +94,7 @@ export class Priest {
   private readonly faultLog: FaultLog
   private readonly note: StoppedNote
   private readonly knownBatches = new KnownBatches()
+  private readonly counts = new Counts()
   private readonly door: CitizensDoor
   private readonly listener: PriestListener
   private readonly completion = new Completion()
@@ -146,6 +149,7 @@ export class Priest {
       backups: () => this.member?.backups ?? null,
       watches: () => this.member?.watches ?? null,
       openingText: this.openingText,
+      counts: this.counts,
       onReply: () => this.scheduleFlush(),
       onFault: (remote, reason) => this.faultLog.add({ peer: null, remote, by: 'us', ...reason }),
     })
@@ -156,6 +160,7 @@ export class Priest {
       citizen: this.door,
       peer: () => this.parts?.messenger.door ?? null,
       health: () => this.health(),
+      metrics: metricsPage(this.environment.clock, () => this.metrics()),
     })
   }
 
@@ -321,6 +326,12 @@ export class Priest {
     })
   }
 
+  /** The text of `GET /metrics`, in the format of Prometheus. */
+  metrics(): Promise<string> {
+    const { counts, member, door } = this
+    return metricsText({ status: this.status(), health: this.health(), counts, member, citizens: door.size })
+  }
+
   /** As the law knows this priest, or before there is a law, as its ledger does. */
   private get identity(): Identity | undefined {
     return this.member?.core.me ?? this.parts?.ledger.opened.me
@@ -338,7 +349,8 @@ export class Priest {
   private start({ ledger, messenger, godClient }: Parts): void {
     this.knownBatches.remember(ledger.durableState.peerLedgers)
     logOpened(this.log, ledger.opened, this.port)
-    ledger.onSynced = (position, batch) => {
+    ledger.onSynced = (position, batch, tookMs) => {
+      this.counts.syncs.add(tookMs)
       this.member?.loop.onSynced(position, batch)
       godClient.onSynced(position)
     }
@@ -443,6 +455,7 @@ export class Priest {
         environment: this.environment,
         life: this.forwardingLife,
         knownBatches: this.knownBatches,
+        counts: this.counts,
         snapshots,
         log: this.log,
         timing: definedOf(this.options.timing),

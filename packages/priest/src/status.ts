@@ -28,6 +28,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...facts
   const core = member?.core
   const ballot = core?.presidingBallot ?? null
   const applied = member?.lawKeeper.number ?? 0
+  const diskFreeBytes = member?.diskSpace.freeBytes ?? Number.POSITIVE_INFINITY
   return {
     ...facts,
     ...snapshots,
@@ -41,10 +42,17 @@ export function statusOf({ member, openingText, environment, snapshots, ...facts
     law: member === null ? null : member.lawKeeper.status,
     ...(member === null ? {} : { level: member.lawKeeper.level }),
     ...(member?.store ? { store: member.store.use } : {}),
+    ...(member === null ? {} : { held: member.heldTo, seats: seatsOf(member) }),
+    ...(Number.isSafeInteger(diskFreeBytes) ? { diskFreeBytes } : {}),
     lag: Math.max(0, (core?.knownTo ?? 0) - applied),
     rss: environment.residentBytes(),
     pid: environment.pid,
   }
+}
+
+function seatsOf({ roll, attendance }: Member): NonNullable<PriestStatus['seats']> {
+  const { absent } = attendance.rollCall
+  return roll.map(({ name }) => ({ name, present: !absent.some((seat) => seat.name === name) }))
 }
 
 const notMemberReason = (who: string, openingText: string | null): string =>

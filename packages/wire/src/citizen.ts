@@ -194,6 +194,12 @@ export const statusSchema = object({
     limitBytes: numberSchema.nullable(),
     usedPercent: numberSchema,
   }).optional(),
+  /** Its synced ledger has all decrees up to here. Older releases tell neither this nor the next two. */
+  held: numberSchema.optional(),
+  /** The roll in force, and whom this priest hears vote. */
+  seats: z.array(object({ name: nameSchema, present: z.boolean() })).optional(),
+  /** On the disk of the ledger, as it was read within the last second. Not every disk tells it. */
+  diskFreeBytes: numberSchema.optional(),
   ledgerBytes: numberSchema,
   rss: numberSchema,
   pid: z.number().int(),

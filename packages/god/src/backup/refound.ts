@@ -22,8 +22,9 @@ import {
 import { type OptionNames, systemClock, WebSocketNetwork, warnOfIgnored } from '@paxon/messenger'
 import { birthOf, type Founding, type Name, nameOf, OLIVE_DAY, Roll, type SeatSet } from '@paxon/synod'
 import { badRequest, definedOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
+import type { Access } from '../ask-priest.js'
 import { hasPriestOrCopy, pidOfPriest } from '../island/folders.js'
-import { type Access, priestAt } from '../island/priest-checks.js'
+import { priestAt } from '../island/priest-checks.js'
 import { mergedDecrees } from './merged-decrees.js'
 import { checkIslandOptions, priestNames } from './restore.js'
 import {

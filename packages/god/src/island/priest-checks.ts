@@ -4,20 +4,9 @@
  */
 import { join } from 'node:path'
 import { type Disk, parliamentIn } from '@paxon/ledger'
-import { AuthenticatedNetwork, type Clock, type Network, nodeMac, type Secret } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
-import {
-  BadFrame,
-  CITIZEN_FRAME_BYTES_MAX,
-  CITIZEN_VERSIONS,
-  type CitizenReply,
-  CLOSE,
-  decodeReplies,
-  encodeRequests,
-  type GodHello,
-  ParliamentError,
-  type PriestStatus,
-} from '@paxon/wire'
+import { type GodHello, ParliamentError } from '@paxon/wire'
+import { type Access, askPriest, type PriestAnswer } from '../ask-priest.js'
 import { pause } from '../wait.js'
 import { hasPriest, pidOfPriest } from './folders.js'
 import type { IslandRecord } from './island-file.js'
@@ -27,16 +16,9 @@ import type { IslandRecord } from './island-file.js'
  * longer.
  */
 export const WELCOME_MS = 1_000
+const leftMs = () => WELCOME_MS
 /** How often a priest is asked that has not read its ledger yet, and so does not know its parliament. */
 const ASK_AGAIN_MS = 20
-
-/** What is needed to ask a running priest. */
-export interface Access {
-  readonly network: Network
-  readonly clock: Clock
-  readonly randomHex: (bytes: number) => string
-  readonly secret?: Secret | undefined
-}
 
 /**
  * Checks that all ledgers of an island, and its `island.json`, belong to one parliament. Otherwise god would join the
@@ -102,11 +84,11 @@ async function runsElsewhere(
 }
 
 /** A priest listens before it has opened its ledger. It is asked again until it knows its parliament. */
-async function askForParliament(url: string, access: Access): Promise<Answer> {
+async function askForParliament(url: string, access: Access): Promise<PriestAnswer> {
   const { clock } = access
   const endMs = clock.now() + WELCOME_MS
   for (;;) {
-    const answer = await askPriest(url, access)
+    const answer = await askPriest(url, access, { leftMs })
     if (answer.welcome === null || answer.welcome.parliament !== null || clock.now() >= endMs) return answer
     await pause(clock, ASK_AGAIN_MS)
   }
@@ -117,7 +99,7 @@ async function askForParliament(url: string, access: Access): Promise<Answer> {
  * @throws ParliamentError USAGE when the secrets differ, or only one side has one
  */
 export async function requireSameSecret(name: Name, url: string, access: Access): Promise<void> {
-  const { secretError } = await askPriest(url, access)
+  const { secretError } = await askPriest(url, access, { leftMs })
   if (secretError === null) return
   throw new ParliamentError(
     'USAGE',
@@ -152,7 +134,8 @@ export async function priestAt(
     )
   if (isAbsent) return { name: known.name, votes: true, hearsPresident: false }
   if (welcome?.parliament !== known.parliament) return null
-  const { status } = await askPriest(url, access, 'status')
+  const { reply } = await askPriest(url, access, { leftMs, request: { type: 'status', id: 1 } })
+  const status = reply?.type === 'status' ? reply.status : null
   return { name: welcome.name, votes: status?.role !== 'learner', hearsPresident: (status?.president ?? null) !== null }
 }
 
@@ -180,65 +163,4 @@ export function folderObjection({ name, pid }: GodHello, disk: Disk, dir: string
     return String(error)
   }
   return `${name}, process ${pid}, does not run over ${folder}`
-}
-
-type Reply<T> = Extract<CitizenReply, { type: T }>
-
-/** Nothing is known where nobody listens, which is known at once, or nobody answers in time. */
-interface Answer {
-  readonly welcome: Reply<'welcome'> | null
-  readonly status: PriestStatus | null
-  /** The priest was made absent, and says no more than that. */
-  readonly isAbsent: boolean
-  /** Why the two sides could not prove the same secret to each other. */
-  readonly secretError: string | null
-}
-
-const NO_ANSWER: Answer = { welcome: null, status: null, isAbsent: false, secretError: null }
-
-/**
- * Connects to a priest as a citizen does, to read its welcome.
- * @param last the reply to wait for. The status is asked for only if it is that
- */
-function askPriest(
-  url: string,
-  { network: inner, clock, randomHex, secret }: Access,
-  last: 'welcome' | 'status' = 'welcome',
-): Promise<Answer> {
-  const network = new AuthenticatedNetwork(inner, { secret: secret ?? null, clock, randomHex, mac: nodeMac })
-  const dial = { url, door: 'citizen', timeoutMs: WELCOME_MS, maxFrameBytes: CITIZEN_FRAME_BYTES_MAX } as const
-  return new Promise((resolve) => {
-    network.dial(dial, (connection, failure) => {
-      if (connection === null)
-        return resolve(failure?.kind === 'unproved' ? { ...NO_ANSWER, secretError: failure.message } : NO_ANSWER)
-      let welcome: Reply<'welcome'> | null = null
-      let status: PriestStatus | null = null
-      const cancelTimeout = clock.after(WELCOME_MS, () => connection.close(1000, 'late'))
-      connection.onFrame = (frame) => {
-        const replies = repliesIn(frame)
-        for (const reply of replies ?? []) {
-          if (reply.type === 'welcome') welcome ??= reply
-          if (reply.type === 'status') status = reply.status
-        }
-        if (replies?.some(({ type }) => type === last) !== false) connection.close(1000, 'done')
-      }
-      connection.onClose = ({ code, reason }) => {
-        cancelTimeout()
-        const secretError = code === CLOSE.UNPROVED ? `${url}: ${reason}` : null
-        resolve({ welcome, status, isAbsent: code === CLOSE.ABSENT, secretError })
-      }
-      connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament: null, seen: 0 }]))
-      if (last === 'status') connection.send(encodeRequests([{ type: 'status', id: 1 }]))
-    })
-  })
-}
-
-/** Null for a frame that cannot be read. */
-function repliesIn(frame: Uint8Array): CitizenReply[] | null {
-  try {
-    return decodeReplies(frame)
-  } catch (error) {
-    if (error instanceof BadFrame) return null
-    throw error
-  }
 }

@@ -453,6 +453,11 @@ export class KeyValueLaw implements Law {
     return entry === undefined ? NO_ENTRY : { value: entry.value, version: entry.version }
   }
 
+  /** How many leases have not ended. */
+  get leaseCount(): number {
+    return this.leases.size
+  }
+
   /** How full the store is. `usedPercent` is of the limit that is nearest, which may also be that of the keys. */
   get use(): { keys: number; usedBytes: number; limitBytes: number | null; usedPercent: number } {
     const { bytesMax, entries, leases } = this

@@ -69,6 +69,11 @@ export class Leases {
     return this.usedBytes
   }
 
+  /** How many leases have not ended. */
+  get size(): number {
+    return this.living.size
+  }
+
   /** Whether ended leases still have keys, or locks could be granted: {@link KeyValueLaw.expire} goes on with both. */
   get isUnfinished(): boolean {
     return this.ended.size + this.free.size > 0

@@ -381,10 +381,11 @@ export class FileLedger implements Ledger {
 
   /** The batch under way is durable, unless the ledger failed while its sync was under way. */
   private synced(position: number): void {
-    if (this.syncingSince === null) return
+    const since = this.syncingSince
+    if (since === null) return
     this.stage = { kind: 'idle' }
     this.syncedHeldTo = heldToOf(this.state)
-    this.onSynced(position, this.link.batch)
+    this.onSynced(position, this.link.batch, this.options.now() - since)
     this.flush()
     if (this.closers !== null) this.closeWhenIdle()
   }

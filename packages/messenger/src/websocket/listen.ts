@@ -117,7 +117,9 @@ export function listenForWebSockets(
       response.writeHead(status, { ...usual, ...headers })
       response.end(body)
     }
-    if (request.method === 'GET') answer(options.onGet(pathOf(request)))
+    const later = request.method === 'GET' ? options.onGetLater?.(pathOf(request)) : null
+    if (later) later.then(answer, () => response.destroy())
+    else if (request.method === 'GET') answer(options.onGet(pathOf(request)))
     else if (request.method === 'POST' && options.onPost !== undefined)
       answerPost(request, options.onPost).then(answer, () => response.destroy())
     else answer({ status: 405, body: `only ${allow}\n` })

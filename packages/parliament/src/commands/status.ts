@@ -1,6 +1,3 @@
-import { readIsland } from '@paxon/god'
-import { AuthenticatedNetwork, nodeMac } from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { EXIT, print, printText, wantsColours } from '../output/print.js'
 import {
@@ -14,12 +11,11 @@ import {
   statusTable,
   storeOf,
 } from '../output/status-table.js'
-import { countdown, secretFile, secretFrom } from '../settings/flags.js'
-import { godEnvironment } from '../settings/god.js'
-import { at, dir, noPriestFound, priestAddresses, sayGuessed } from '../settings/priests.js'
+import { countdown, secretFile } from '../settings/flags.js'
+import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
-import { askStatus, type StatusLine, survey } from './survey.js'
+import { accessWith, askStatus, type StatusLine, surveyPriests } from './survey.js'
 
 const ANSWER_MS = 1_000
 const WATCH_MS = 1_000
@@ -48,28 +44,15 @@ export const status = command({
   ],
   run: async ({ values, json }) => {
     const addresses = await priestAddresses(values)
-    const { network: inner, clock, randomHex } = godEnvironment()
-    const { secret = null } = secretFrom(values['secret-file'])
-    const network = new AuthenticatedNetwork(inner, { secret, clock, randomHex, mac: nodeMac })
+    const access = accessWith(values['secret-file'])
     const asTable = !json && process.stdout.isTTY
     const redraws = asTable && values.watch
     if (redraws) printText(CLEAR)
     for (let isFirst = true; ; isFirst = false) {
-      const refusals: ParliamentError[] = []
       const leftMs = values.deadline === null ? () => ANSWER_MS : countdown(values.deadline)
-      // The island may be deleted and founded again while it is watched.
-      const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
-      const lines = await survey(addresses, async (url) => {
-        try {
-          return await askStatus(network, clock, url, leftMs(), parliament)
-        } catch (error) {
-          if (!(error instanceof ParliamentError)) throw error
-          refusals.push(error)
-          return null
-        }
-      })
-      if (refusals[0] !== undefined && lines.every(({ pid }) => pid === null)) throw refusals[0]
-      if (lines.length === 0) throw noPriestFound()
+      const lines = await surveyPriests(addresses, (url, parliament) =>
+        askStatus(url, parliament, access, countdown(leftMs())),
+      )
       if (addresses.guessed && isFirst && !redraws) sayGuessed()
       const notes = [releaseText(lines), disputeText(lines), fullStoreText(lines)].filter((note) => note !== null)
       if (asTable) {

@@ -1,16 +1,8 @@
-import type { Clock, Connection, Network } from '@paxon/messenger'
-import {
-  BadFrame,
-  CITIZEN_VERSIONS,
-  type CitizenReply,
-  CLOSE,
-  decodeReplies,
-  encodeRequests,
-  ParliamentError,
-  PEER_FRAME_BYTES_MAX,
-  type PriestStatus,
-} from '@paxon/wire'
-import type { PriestAddresses } from '../settings/priests.js'
+import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
+import { ParliamentError, type PriestStatus } from '@paxon/wire'
+import { secretFrom } from '../settings/flags.js'
+import { godEnvironment } from '../settings/god.js'
+import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
 
 // Finds all priests of a parliament, starting from a few addresses, and asks each for its status.
 
@@ -110,6 +102,9 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   keptFrom: null,
   snapshot: null,
   store: null,
+  held: null,
+  seats: null,
+  diskFreeBytes: null,
   ledgerBytes: null,
   rss: null,
   pid: null,
@@ -124,65 +119,37 @@ export interface StatusAnswer {
   readonly priests: Readonly<Record<string, string>>
 }
 
+export const accessWith = (secretFile: string | null): Access => ({ ...godEnvironment(), ...secretFrom(secretFile) })
+
+/** @param parliament priests of any other parliament refuse to answer; null: any may answer */
+export const askStatus = (url: string, parliament: string | null, access: Access, leftMs: () => number) =>
+  askPriest(url, access, { request: { type: 'status', id: 1 }, parliament, leftMs })
+
+export const statusIn = ({ reply }: PriestAnswer): PriestStatus | null =>
+  reply?.type === 'status' ? reply.status : null
+
 /**
- * Asks one priest for its status.
- * @param parliament priests of any other parliament refuse to answer; null: any may answer
- * @returns null when it does not answer in time, or refuses; 'absent' when that is why it refuses.
- * @throws ParliamentError WRONG_SECRET
+ * A {@link survey} for a command.
+ * @param ask gets the parliament of the user's folder, as {@link askStatus} takes it
+ * @throws ParliamentError WRONG_SECRET if that is why none answers; UNREACHABLE if none does at guessed addresses
  */
-export function askStatus(
-  network: Network,
-  clock: Clock,
-  url: string,
-  deadlineMs: number,
-  parliament: string | null,
-): Promise<StatusAnswer | 'absent' | null> {
-  return new Promise((resolve, reject) => {
-    const dial = { url, door: 'citizen', timeoutMs: deadlineMs, maxFrameBytes: PEER_FRAME_BYTES_MAX } as const
-    const giveUp = network.dial(dial, (connection, failure) => {
-      if (connection !== null) askAt(connection, parliament, settle)
-      else settle(failure?.kind === 'unproved' ? wrongSecret(failure.message) : null)
-    })
-    const cancel = clock.after(deadlineMs, () => {
-      giveUp()
-      settle(null)
-    })
-    function settle(answer: Settled): void {
-      cancel()
-      if (answer instanceof ParliamentError) reject(answer)
-      else resolve(answer)
-    }
+export async function surveyPriests(
+  addresses: PriestAddresses,
+  ask: (url: string, parliament: string | null) => Promise<PriestAnswer>,
+): Promise<StatusLine[]> {
+  const secretErrors: string[] = []
+  // The island may be deleted and founded again while it is watched.
+  const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
+  const lines = await survey(addresses, async (url) => {
+    const answer = await ask(url, parliament)
+    const { welcome, isAbsent, secretError } = answer
+    const status = statusIn(answer)
+    if (secretError !== null) secretErrors.push(secretError)
+    if (status === null || welcome === null) return isAbsent ? 'absent' : null
+    return { status, parliament: welcome.parliament, priests: welcome.priests }
   })
-}
-
-type Settled = StatusAnswer | 'absent' | ParliamentError | null
-
-const wrongSecret = (why: string) => new ParliamentError('WRONG_SECRET', why)
-
-function askAt(connection: Connection, parliament: string | null, settle: (answer: Settled) => void): void {
-  let welcome: Pick<StatusAnswer, 'parliament' | 'priests'> = { parliament: null, priests: {} }
-  connection.onClose = ({ code, reason }) => {
-    if (code === CLOSE.UNPROVED) settle(wrongSecret(`${connection.remote}: ${reason}`))
-    else settle(code === CLOSE.ABSENT ? 'absent' : null)
-  }
-  connection.onFrame = (frame) => {
-    for (const reply of repliesIn(frame)) {
-      if (reply.type === 'welcome') welcome = reply
-      if (reply.type !== 'status') continue
-      const { parliament, priests } = welcome
-      settle({ status: reply.status, parliament, priests })
-      connection.close(1000, 'done')
-    }
-  }
-  connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0 }]))
-  connection.send(encodeRequests([{ type: 'status', id: 1 }]))
-}
-
-function repliesIn(frame: Uint8Array): CitizenReply[] {
-  try {
-    return decodeReplies(frame)
-  } catch (error) {
-    if (error instanceof BadFrame) return []
-    throw error
-  }
+  if (secretErrors[0] !== undefined && lines.every(({ pid }) => pid === null))
+    throw new ParliamentError('WRONG_SECRET', secretErrors[0])
+  if (lines.length === 0) throw noPriestFound()
+  return lines
 }

@@ -6,10 +6,19 @@ import { type ErrorCode, ParliamentError, showInvisible } from '@paxon/wire'
 
 /**
  * 0: done. 1: certainly not done. 2: wrong use. 3: it is not known whether it was done. Only `get`, `put`, `delete`,
- * `cas` and `lock` have the others, which all mean that nothing was done. 4: the key does not exist. 5: the condition
- * did not hold. 6: the parliament did not answer.
+ * `cas` and `lock` have the next three, which all mean that nothing was done. 4: the key does not exist. 5: the
+ * condition did not hold. 6: the parliament did not answer. Only `health` has 7: writes pass, but not all is well.
  */
-export const EXIT = { DONE: 0, NOT_DONE: 1, USAGE: 2, UNKNOWN: 3, ABSENT: 4, NOT_MET: 5, NO_ANSWER: 6 } as const
+export const EXIT = {
+  DONE: 0,
+  NOT_DONE: 1,
+  USAGE: 2,
+  UNKNOWN: 3,
+  ABSENT: 4,
+  NOT_MET: 5,
+  NO_ANSWER: 6,
+  DEGRADED: 7,
+} as const
 
 let isHandled = false
 

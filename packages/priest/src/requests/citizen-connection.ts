@@ -1,5 +1,13 @@
 import type { CloseReason, Connection } from '@paxon/messenger'
-import { BadFrame, type CitizenReply, type CitizenRequest, CLOSE, decodeRequests, encodeReplies } from '@paxon/wire'
+import {
+  BadFrame,
+  type CitizenReply,
+  type CitizenRequest,
+  CLOSE,
+  decodeRequests,
+  type ErrorCode,
+  encodeReplies,
+} from '@paxon/wire'
 import type { Watcher } from '../watches/watches.js'
 import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from './overload.js'
 import { type Requester, splitIntoFrames } from './request.js'
@@ -9,6 +17,8 @@ export interface CitizenHandlers {
   onHello(connection: CitizenConnection, hello: Extract<CitizenRequest, { type: 'hello' }>): CloseReason | null
   onRequest(connection: CitizenConnection, request: Exclude<CitizenRequest, { type: 'hello' }>): void
   onEnded(connection: CitizenConnection): void
+  /** The citizen is sent an error. */
+  onRefused(code: ErrorCode): void
   /** The connection was closed because of what the citizen sent. */
   onFault(remote: string, reason: CloseReason): void
   /** A reply waits to be flushed. */
@@ -54,6 +64,7 @@ export class CitizenConnection implements Requester, Watcher {
 
   push(reply: CitizenReply): void {
     if (this.gone) return
+    if (reply.type === 'error') this.handlers.onRefused(reply.code)
     this.replies.push(reply)
     this.bytes += replyBytes(reply)
     this.handlers.onReply()

@@ -10,6 +10,7 @@ import {
   ParliamentError,
   type PriestStatus,
 } from '@paxon/wire'
+import type { Counts } from '../metrics/counts.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Watches } from '../watches/watches.js'
 import { CitizenConnection } from './citizen-connection.js'
@@ -49,6 +50,7 @@ export interface DoorOptions {
   readonly watches: () => Watches | null
   /** What this priest still does before there is a request table; null if it belongs to no parliament. */
   readonly openingText: () => string | null
+  readonly counts: Pick<Counts, 'requests' | 'refused'>
   /** Replies wait to be flushed, so a turn has to end. */
   readonly onReply: () => void
   /** The connection of a citizen was closed because of what it sent. */
@@ -88,6 +90,9 @@ export class CitizensDoor implements Door {
         this.citizens.delete(ended)
         this.options.watches()?.watcherGone(ended)
       },
+      onRefused: (code) => {
+        this.options.counts.refused[code] += 1
+      },
       onFault: this.options.onFault,
       onReply: this.options.onReply,
     })
@@ -95,6 +100,11 @@ export class CitizensDoor implements Door {
     citizen.cancelHelloTimeout = this.options.after(HELLO_MS, () =>
       citizen.close(CLOSE.LATE, `no hello in ${HELLO_MS} ms`),
     )
+  }
+
+  /** How many citizens are connected. */
+  get size(): number {
+    return this.citizens.size
   }
 
   /**
@@ -204,7 +214,8 @@ export class CitizensDoor implements Door {
   }
 
   private receiveRequest(citizen: CitizenConnection, asked: Exclude<CitizenRequest, { type: 'hello' }>): void {
-    const { me, requestTable, now, status } = this.options
+    const { me, requestTable, now, status, counts } = this.options
+    counts.requests[asked.type] += 1
     if (asked.type === 'status') {
       this.status ??= status()
       return citizen.reply({ type: 'status', id: asked.id, status: this.status })

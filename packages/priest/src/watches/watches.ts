@@ -83,6 +83,11 @@ export class Watches {
     this.forgetChanges()
   }
 
+  /** How many watches there are. */
+  get size(): number {
+    return this.count
+  }
+
   watch(watcher: Watcher, request: WatchRequest): void {
     const { law, me } = this.options
     const { id, topic } = request

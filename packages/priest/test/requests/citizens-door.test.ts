@@ -3,6 +3,7 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { BadFrame, type CitizenReply, CLOSE, encodeRequests, type PriestStatus } from '@paxon/wire'
 import fc from 'fast-check'
+import { Counts } from '../../src/metrics/counts.js'
 import { CitizensDoor } from '../../src/requests/citizens-door.js'
 import {
   decodeForwarded,
@@ -74,6 +75,7 @@ function openDoor(status?: () => PriestStatus) {
     backups: () => null,
     watches: () => null,
     openingText: () => null,
+    counts: new Counts(),
     onReply: () => {},
     onFault: () => {},
   })

@@ -1,0 +1,74 @@
+# Alert rules for Prometheus. docs/MONITORING.md says what each alert means and what to do about it.
+# A parliament is all priests with the same `job` and `namespace`. The name of the job has `paxon` in it.
+groups:
+  - name: paxon
+    rules:
+      - alert: PaxonNoPresident
+        expr: group by (job, namespace) (up{job=~".*paxon.*"}) unless on (job, namespace) paxon_presides == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "No priest of {{ $labels.job }} presides, so no write can pass."
+      - alert: PaxonSeatAbsent
+        expr: max by (job, namespace) (paxon_seats - paxon_seats_present > 0 and paxon_presides == 1)
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The president of {{ $labels.job }} misses {{ $value }} of its seats."
+      - alert: PaxonPriestDown
+        expr: up{job=~".*paxon.*"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The priest at {{ $labels.instance }} cannot be scraped."
+      - alert: PaxonPriestNotReady
+        expr: paxon_ready == 0 and paxon_has_seat == 1 and on (job, namespace) paxon_presides == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The priest at {{ $labels.instance }} lags, has no vote or does not hear the president."
+      - alert: PaxonFrequentElections
+        expr: max by (job, namespace) (increase(paxon_president_changes_total[15m])) > 4
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has had more than four elections in 15 minutes."
+      - alert: PaxonPriestStalls
+        expr: increase(paxon_loop_stall_seconds_sum[5m]) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: "The priest at {{ $labels.instance }} stood still for {{ $value | humanizeDuration }} in 5 minutes."
+      - alert: PaxonDiskSlow
+        expr: histogram_quantile(0.99, rate(paxon_sync_seconds_bucket[5m])) > 0.1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "One in a hundred syncs at {{ $labels.instance }} takes {{ $value | humanizeDuration }} or more."
+      - alert: PaxonDiskHangs
+        expr: paxon_sync_pending_seconds > 10
+        labels: { severity: critical }
+        annotations:
+          summary: "A sync at {{ $labels.instance }} has not ended in {{ $value | humanizeDuration }}."
+      - alert: PaxonDiskNearlyFull
+        expr: paxon_disk_free_bytes < 268435456 + paxon_snapshot_bytes
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk at {{ $labels.instance }} has {{ $value | humanize1024 }}B left."
+      - alert: PaxonStoreNearlyFull
+        expr: max by (job, namespace) (paxon_store_used_ratio) >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The store of {{ $labels.job }} is {{ $value | humanizePercentage }} full."
+      - alert: PaxonLawSilent
+        expr: paxon_law_answers == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The law at {{ $labels.instance }} differs from the others, and answers no citizen."
+      - alert: PaxonRefusingLoad
+        expr: sum by (job, namespace, code) (rate(paxon_refused_total{code=~"OVERLOADED|DISK_FULL"}[1m])) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} keeps refusing requests with {{ $labels.code }}."

@@ -1,0 +1,101 @@
+import { AuthenticatedNetwork, type Clock, type Connection, type Network, nodeMac, type Secret } from '@paxon/messenger'
+import {
+  BadFrame,
+  CITIZEN_FRAME_BYTES_MAX,
+  CITIZEN_VERSIONS,
+  type CitizenReply,
+  type CitizenRequest,
+  CLOSE,
+  decodeReplies,
+  encodeRequests,
+} from '@paxon/wire'
+
+/** What is needed to ask a running priest. */
+export interface Access {
+  readonly network: Network
+  readonly clock: Clock
+  readonly randomHex: (bytes: number) => string
+  readonly secret?: Secret | undefined
+}
+
+export interface PriestQuestion {
+  /** How long the priest may take, ms. It is called for the connection, and again for the answer. */
+  readonly leftMs: () => number
+  /** Without one, the welcome is the whole answer. */
+  readonly request?: Extract<CitizenRequest, { type: 'status' | 'session' }>
+  /** Priests of any other parliament refuse to answer. By default any may. */
+  readonly parliament?: string | null
+}
+
+/** Nothing is known where nobody listens, which is known at once, or nobody answers in time. */
+export interface PriestAnswer {
+  readonly welcome: Extract<CitizenReply, { type: 'welcome' }> | null
+  /** To the request. */
+  readonly reply: CitizenReply | null
+  /** The priest was made absent, and says no more than that. */
+  readonly isAbsent: boolean
+  /** Why the two sides could not prove the same secret to each other. */
+  readonly secretError: string | null
+}
+
+const NO_ANSWER: PriestAnswer = { welcome: null, reply: null, isAbsent: false, secretError: null }
+
+/**
+ * Connects to one priest as a citizen does, once, and asks at most one thing.
+ * @internal
+ */
+export function askPriest(url: string, access: Access, question: PriestQuestion): Promise<PriestAnswer> {
+  const { clock, randomHex, secret = null } = access
+  const network = new AuthenticatedNetwork(access.network, { secret, clock, randomHex, mac: nodeMac })
+  const dial = { url, door: 'citizen', timeoutMs: question.leftMs(), maxFrameBytes: CITIZEN_FRAME_BYTES_MAX } as const
+  return new Promise((resolve) => {
+    const giveUp = network.dial(dial, (connection, failure) => {
+      cancelTimeout()
+      if (connection !== null) askAt(connection, url, clock, question, resolve)
+      else resolve(failure?.kind === 'unproved' ? { ...NO_ANSWER, secretError: failure.message } : NO_ANSWER)
+    })
+    // The proof of the secret has a time of its own after that of the dial.
+    const cancelTimeout = clock.after(dial.timeoutMs, () => {
+      giveUp()
+      resolve(NO_ANSWER)
+    })
+  })
+}
+
+function askAt(
+  connection: Connection,
+  url: string,
+  clock: Clock,
+  { leftMs, request, parliament = null }: PriestQuestion,
+  done: (answer: PriestAnswer) => void,
+): void {
+  let answer = NO_ANSWER
+  const end = () => {
+    connection.close(1000, 'done')
+    done(answer)
+  }
+  const cancelTimeout = clock.after(leftMs(), end)
+  connection.onFrame = (frame) => {
+    const replies = repliesIn(frame)
+    for (const reply of replies ?? [])
+      answer = reply.type === 'welcome' ? { ...answer, welcome: reply } : { ...answer, reply }
+    if (replies === null || (request === undefined ? answer.welcome : answer.reply) !== null) end()
+  }
+  connection.onClose = ({ code, reason }) => {
+    cancelTimeout()
+    const secretError = code === CLOSE.UNPROVED ? `${url}: ${reason}` : null
+    done({ ...answer, isAbsent: code === CLOSE.ABSENT, secretError })
+  }
+  connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0 }]))
+  if (request !== undefined) connection.send(encodeRequests([request]))
+}
+
+/** Null for a frame that cannot be read. */
+function repliesIn(frame: Uint8Array): CitizenReply[] | null {
+  try {
+    return decodeReplies(frame)
+  } catch (error) {
+    if (error instanceof BadFrame) return null
+    throw error
+  }
+}

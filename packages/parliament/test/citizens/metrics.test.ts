@@ -1,0 +1,163 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { LATEST_LEVEL } from '@paxon/law'
+import { ManualClock } from '@paxon/messenger'
+import { metricsPage } from '../../../priest/src/metrics/metrics.js'
+import type { Host } from '../../../priest/test/host.js'
+import { Island } from '../../../priest/test/island.js'
+import { samplesOf } from '../../../priest/test/scrape.js'
+import { citizenOf, failure, settled } from './citizen.js'
+
+const NAMES = ['alpha', 'beta', 'gamma']
+const scrape = async (host: Host) => samplesOf(await host.priest.metrics())
+
+test('a priest without a parliament has metrics, and leaves out what it does not know', async () => {
+  const island = new Island(...NAMES)
+  void island.host('alpha').start()
+  await island.pass(100)
+  const samples = await scrape(island.host('alpha'))
+  expect(samples).toMatchObject({ paxon_presides: 0, paxon_has_president: 0, paxon_ready: 0 })
+  expect(samples).not.toHaveProperty('paxon_seats')
+  expect(Object.values(samples).filter((value) => !Number.isFinite(value))).toEqual([])
+})
+
+test('the metrics tell what citizens do, with no key, value or name of a lock, and the manual lists them', async () => {
+  const island = await Island.founded(...NAMES)
+  const { president, follower } = island
+  for (const name of NAMES) island.host(name).disk.capacityBytes = 2 ** 30
+  await island.pass(1_000)
+  const series = Object.keys(await scrape(follower))
+  const citizen = citizenOf(island, [follower.name])
+  await settled(island, citizen.put('private-key', 'private-value'))
+  await settled(island, citizen.put('private-other', 'private-value'))
+  await settled(island, citizen.get('private-key'))
+  await failure(island, citizen.get('private-key', { level: 'at-least', atLeast: 1_000, deadlineMs: 200 }))
+  const counted = await scrape(follower)
+  expect(counted).toMatchObject({
+    'paxon_requests_total{kind="session"}': 1,
+    'paxon_requests_total{kind="petition"}': 2,
+    'paxon_requests_total{kind="inquiry"}': 2,
+    'paxon_refused_total{code="BEHIND"}': 1,
+    paxon_presides: 0,
+  })
+  await settled(island, citizen.acquire('private-lock'))
+  const watching = citizen.watch({ key: 'private-key' })
+  await settled(island, watching.next())
+  await island.pass(200)
+  expect(await scrape(president)).toMatchObject({
+    'paxon_requests_total{kind="petition"}': 0,
+    paxon_presides: 1,
+    paxon_has_president: 1,
+    paxon_has_seat: 1,
+    paxon_ready: 1,
+    paxon_law_answers: 1,
+    paxon_seats: 3,
+    paxon_seats_present: 3,
+    paxon_lag_decrees: 0,
+    paxon_feature_level: LATEST_LEVEL,
+    paxon_keys: 2,
+    paxon_leases: 1,
+    paxon_watches: 0,
+    paxon_memory_used_bytes: president.status.store?.usedBytes,
+    paxon_ledger_bytes: president.status.ledgerBytes,
+    paxon_snapshot_age_decrees: president.status.applied,
+    paxon_disk_free_bytes: president.disk.freeBytes(),
+  })
+  await settled(island, citizen.limitMemory(2 ** 20))
+  await island.pass(100)
+  const text = await follower.priest.metrics()
+  expect(samplesOf(text)).toMatchObject({ paxon_citizens: 2, paxon_watches: 1, paxon_memory_limit_bytes: 2 ** 20 })
+  expect(text).not.toContain('private')
+  expect(new Set(Object.keys(samplesOf(text)))).toEqual(new Set([...series, 'paxon_memory_limit_bytes']))
+
+  const page = readFileSync(join(__dirname, '../../../../docs/MONITORING.md'), 'utf8')
+  const listed = [...page.matchAll(/^\| (`(?:paxon|process|nodejs)_.*?) \|/gm)].flatMap(([, cell = '']) =>
+    [...cell.matchAll(/`(\w+)/g)].map(([, name]) => name),
+  )
+  expect(listed.sort()).toEqual([...text.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name).sort())
+})
+
+test('a killed president raises the changes of president by one, and takes a seat away', async () => {
+  const island = await Island.founded(...NAMES)
+  await island.pass(1_000)
+  const { president } = island
+  const others = NAMES.map((name) => island.host(name)).filter((host) => host !== president)
+  for (const host of others) expect(await scrape(host)).toMatchObject({ paxon_president_changes_total: 0 })
+  president.kill()
+  await island.pass(3_000)
+  for (const host of others)
+    expect(await scrape(host)).toMatchObject({ paxon_president_changes_total: 1, paxon_seats_present: 2 })
+})
+
+test('a scrape asks no disk, and shows how long a sync has hung and has taken', async () => {
+  const island = await Island.founded(...NAMES)
+  await island.pass(1_000)
+  const { follower, president } = island
+  const slowSyncs = (of: Record<string, number>) =>
+    (of.paxon_sync_seconds_count ?? 0) - (of['paxon_sync_seconds_bucket{le="1"}'] ?? 0)
+  follower.disk.hang()
+  await settled(island, citizenOf(island, [president.name]).put('k', 'v'))
+  await island.pass(2_000)
+  const asked = (['freeBytes', 'size', 'list', 'read'] as const).map((call) => jest.spyOn(follower.disk, call))
+  const hanging = await scrape(follower)
+  for (const call of asked) expect(call).not.toHaveBeenCalled()
+  expect(hanging.paxon_sync_pending_seconds).toBeCloseTo(2, 1)
+  expect(slowSyncs(hanging)).toBe(0)
+  expect(follower.status.held).toBeLessThan(president.status.applied)
+  follower.disk.release()
+  await island.pass(100)
+  const after = await scrape(follower)
+  expect(slowSyncs(after)).toBe(1)
+  expect(after.paxon_sync_pending_seconds).toBe(0)
+  expect(after['paxon_sync_seconds_bucket{le="2.5"}']).toBe(after.paxon_sync_seconds_count)
+})
+
+test('a process that stood still counts as a stall, and writes between quiet times do not', async () => {
+  const island = await Island.founded('alpha')
+  const alpha = island.host('alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  for (let pause = 1_000; pause < 1_100; pause += 20) {
+    await island.pass(pause)
+    await settled(island, citizen.put('k', 'v'))
+  }
+  expect(await scrape(alpha)).toMatchObject({ paxon_loop_stall_seconds_count: 0 })
+  alpha.work(500)
+  await island.pass(600)
+  const samples = await scrape(alpha)
+  expect(samples.paxon_loop_stall_seconds_count).toBe(1)
+  expect(samples.paxon_loop_stall_seconds_sum).toBeCloseTo(0.5, 1)
+})
+
+test('no counter falls when a priest goes on from the snapshot of another', async () => {
+  const options = { history: 0, pageBytes: 16 * 1024, snapshotIntervals: { decrees: 20 } }
+  const island = await Island.foundedWith(options, ...NAMES)
+  const { follower, president } = island
+  await settled(island, citizenOf(island, [follower.name]).put('k', 'v'))
+  const before = await scrape(follower)
+  follower.priest.setPresent(false)
+  const citizen = citizenOf(island, [president.name])
+  const others = NAMES.map((name) => island.host(name)).filter((host) => host !== follower)
+  while (others.some(({ status }) => (status.keptFrom ?? 1) <= follower.status.passed + 1)) {
+    await settled(island, citizen.put('k', 'v'.repeat(1_000)))
+    await island.pass(20)
+  }
+  follower.priest.setPresent(true)
+  await island.until(() => follower.status.applied === president.status.applied)
+  expect(follower.log.filter((line) => line.startsWith('entered:'))).toHaveLength(2)
+  const after = await scrape(follower)
+  const counters = Object.keys(before).filter((name) => /^paxon_.*_(total|count|sum|bucket)/.test(name))
+  expect(counters.filter((name) => (after[name] ?? -1) < (before[name] ?? 0))).toEqual([])
+  expect(after['paxon_requests_total{kind="petition"}']).toBe(1)
+  expect(after.paxon_snapshot_age_decrees).toBe(follower.status.applied - (follower.status.snapshot?.decree ?? 0))
+})
+
+test('a flood of requests makes the text ten times a second at most', async () => {
+  const clock = new ManualClock()
+  let made = 0
+  const page = metricsPage(clock, async () => String(++made))
+  for (let ms = 0; ms < 1_000; ms++) {
+    await page()
+    clock.advance(1)
+  }
+  expect(made).toBe(10)
+})

@@ -1,0 +1,213 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Citizen } from '@paxon/citizen'
+import type { Host, HostOptions } from '../../../priest/test/host.js'
+import { Island } from '../../../priest/test/island.js'
+import { samplesOf } from '../../../priest/test/scrape.js'
+import { TwistedLaw } from '../../../priest/test/twisted-law.js'
+import { DISK_WARN_BYTES } from '../../src/output/health-report.js'
+import { citizenOf, settled } from '../citizens/citizen.js'
+import { TEST_MS } from './eventually.js'
+import { MONITORING, promtool, withPrometheus } from './prometheus.js'
+
+/**
+ * Each alert is tested with its cause. Real priests suffer it for minutes of simulated time, and promtool runs the
+ * rules as they are shipped over what they were scraped for.
+ */
+
+const NAMES = ['alpha', 'beta', 'gamma']
+const RULES = join(MONITORING, 'alerts.yml')
+const SCRAPE_S = 15
+const SCRAPES = 12
+
+interface Scene {
+  readonly island: Island
+  /** As they were at the start. */
+  readonly president: Host
+  readonly follower: Host
+  readonly citizen: Citizen
+}
+
+interface Cause {
+  readonly what: string
+  /** All alerts that fire in the end. */
+  readonly fires: readonly string[]
+  readonly options?: () => HostOptions
+  readonly once?: (scene: Scene) => unknown
+  /** Between two scrapes. */
+  readonly again?: (scene: Scene, scrape: number) => unknown
+}
+
+const hostsOf = (island: Island) => NAMES.map((name) => island.host(name))
+const write = ({ island, citizen }: Scene) => settled(island, citizen.put('key', 'value'))
+
+async function restart(island: Island, host: Host): Promise<void> {
+  host.kill()
+  await island.pass(2_000)
+  void host.start()
+}
+
+/** A law whose answers differ from those of every other. */
+function wrongLaw(): TwistedLaw {
+  const law = new TwistedLaw()
+  law.twist = () => Uint8Array.from(String(++twists), (digit) => digit.charCodeAt(0))
+  return law
+}
+let twists = 0
+
+const CAUSES: readonly Cause[] = [
+  { what: 'writes pass', fires: [], again: write },
+  {
+    what: 'each priest is restarted once, as in an upgrade',
+    fires: [],
+    again: ({ island }, scrape) => scrape < NAMES.length && restart(island, island.president),
+  },
+  {
+    what: 'a follower is killed',
+    fires: ['PaxonPriestDown', 'PaxonSeatAbsent'],
+    once: ({ follower }) => follower.kill(),
+  },
+  {
+    what: 'a follower is cut off',
+    fires: ['PaxonPriestNotReady', 'PaxonSeatAbsent'],
+    once: ({ follower }) => follower.priest.setPresent(false),
+  },
+  {
+    what: 'a majority is killed',
+    fires: ['PaxonNoPresident', 'PaxonPriestDown'],
+    once: ({ president, follower }) => [president.kill(), follower.kill()],
+  },
+  {
+    what: 'all are killed',
+    fires: ['PaxonNoPresident', 'PaxonPriestDown'],
+    once: ({ island }) => hostsOf(island).map((host) => host.kill()),
+  },
+  {
+    what: 'presidents keep being cut off',
+    fires: ['PaxonFrequentElections'],
+    again: async ({ island }) => {
+      const { priest } = island.president
+      priest.setPresent(false)
+      await island.pass(2_000)
+      priest.setPresent(true)
+    },
+  },
+  { what: 'a priest keeps standing still', fires: ['PaxonPriestStalls'], again: ({ follower }) => follower.work(500) },
+  {
+    what: 'syncs take 300 ms',
+    fires: ['PaxonDiskSlow'],
+    again: async (scene) => {
+      scene.follower.disk.hang()
+      await write(scene)
+      await scene.island.pass(300)
+      scene.follower.disk.release()
+    },
+  },
+  {
+    what: 'a sync does not end',
+    fires: ['PaxonDiskHangs'],
+    once: (scene) => [scene.follower.disk.hang(), write(scene)],
+  },
+  {
+    what: 'a disk fills up',
+    fires: ['PaxonDiskNearlyFull'],
+    once: ({ follower: { disk } }) => {
+      disk.capacityBytes = disk.usedBytes + DISK_WARN_BYTES - 1
+    },
+  },
+  {
+    what: 'the store fills up',
+    fires: ['PaxonStoreNearlyFull'],
+    once: async ({ island, citizen }) => {
+      await settled(island, citizen.limitMemory(2 ** 20))
+      for (let i = 0; (island.president.status.store?.usedPercent ?? 0) < 80; i++)
+        await settled(island, citizen.put(`key ${i}`, 'v'.repeat(10_000)))
+    },
+  },
+  {
+    what: 'the law is not deterministic',
+    fires: ['PaxonLawSilent'],
+    options: () => ({ law: wrongLaw() }),
+    once: ({ citizen }) => void citizen.put('key', 'value').catch(() => {}),
+  },
+  {
+    what: 'more is asked than may wait',
+    fires: ['PaxonRefusingLoad'],
+    options: () => ({ requestLimits: { waitingMax: 2 } }),
+    again: ({ island, citizen }) => settled(island, Promise.all(['a', 'b', 'c', 'd'].map((key) => citizen.get(key)))),
+  },
+]
+
+/** @returns for each series its values, as promtool reads them */
+async function suffer({ options, once, again }: Cause): Promise<{ series: string; values: string }[]> {
+  const island = new Island(...NAMES)
+  island.god()
+  for (const host of hostsOf(island)) {
+    host.disk.capacityBytes = 2 ** 30
+    void host.start(options?.())
+  }
+  await island.until(() => hostsOf(island).every((host) => host.get('/ready')?.status === 200))
+  await island.pass(1_000)
+  const { president, follower } = island
+  const scene = { island, president, follower, citizen: citizenOf(island, NAMES) }
+  const scrapes = [await scrapeAll(island)]
+  await once?.(scene)
+  for (let scrape = 0; scrape < SCRAPES; scrape++) {
+    const end = island.clock.now() + SCRAPE_S * 1_000
+    await again?.(scene, scrape)
+    while (island.clock.now() < end) {
+      island.clock.advance(50)
+      await island.pass(0)
+    }
+    scrapes.push(await scrapeAll(island))
+  }
+  const all = new Set(scrapes.flatMap((samples) => [...samples.keys()]))
+  return [...all].map((series) => ({ series, values: scrapes.map((at) => at.get(series) ?? 'stale').join(' ') }))
+}
+
+/** With the labels and the series `up` that Prometheus adds. */
+async function scrapeAll(island: Island): Promise<Map<string, number>> {
+  const all = new Map<string, number>()
+  for (const host of hostsOf(island)) {
+    const samples = host.isUp ? { ...samplesOf(await host.priest.metrics()), up: 1 } : { up: 0 }
+    for (const [series, value] of Object.entries(samples))
+      all.set(series.replace(/\{|$/, `{job="paxon",instance="${host.name}",`).replace(/,$/, '}'), value)
+  }
+  return all
+}
+
+withPrometheus('the alert rules', () => {
+  test.each(CAUSES)(
+    'when $what: $fires',
+    async (cause) => {
+      const end = `${SCRAPES * SCRAPE_S}s`
+      const check = {
+        // Of a parliament that is well, no alert may have fired at any time.
+        expr: `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${end}]))`,
+        eval_time: end,
+        exp_samples: cause.fires.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+      }
+      const tests = [{ interval: `${SCRAPE_S}s`, input_series: await suffer(cause), promql_expr_test: [check] }]
+      const folder = mkdtempSync(join(tmpdir(), 'alerts-'))
+      try {
+        const file = join(folder, 'test.yml')
+        writeFileSync(file, JSON.stringify({ rule_files: [RULES], evaluation_interval: `${SCRAPE_S}s`, tests }))
+        promtool(['test', 'rules', file])
+      } finally {
+        rmSync(folder, { recursive: true })
+      }
+    },
+    TEST_MS,
+  )
+})
+
+test('each alert has a cause here and a row in the manual, and a disk is nearly full for it as for `health`', () => {
+  const rules = readFileSync(RULES, 'utf8')
+  const namesIn = (text: string, pattern: RegExp) => new Set([...text.matchAll(pattern)].map(([, name]) => name))
+  const alerts = namesIn(rules, /- alert: (\w+)/g)
+  expect(new Set(CAUSES.flatMap(({ fires }) => fires))).toEqual(alerts)
+  const page = readFileSync(join(MONITORING, '../../docs/MONITORING.md'), 'utf8')
+  expect(namesIn(page, /^\| `(Paxon\w+)`/gm)).toEqual(alerts)
+  expect(rules).toContain(`paxon_disk_free_bytes < ${DISK_WARN_BYTES} + paxon_snapshot_bytes`)
+})

@@ -1,0 +1,90 @@
+import type { Clock, HttpAnswer } from '@paxon/messenger'
+import type { PriestStatus } from '@paxon/wire'
+import type { Member } from '../member.js'
+import type { Health } from '../status.js'
+import type { Counts } from './counts.js'
+import { CONTENT_TYPE, counter, counterBy, gauge, histogram, type Metric, textOf } from './exposition.js'
+import { processMetrics } from './process-metrics.js'
+
+export interface MetricsFacts {
+  readonly status: PriestStatus
+  readonly health: Health
+  readonly counts: Counts
+  /** Null until the priest takes part in a parliament. */
+  readonly member: Member | null
+  /** How many are connected. */
+  readonly citizens: number
+}
+
+/**
+ * The metrics of a priest, which docs/MONITORING.md lists. Only numbers that are at hand are read: a scrape that asked
+ * a hanging disk, or counted the keys, would stop the heartbeats. Anybody may read them, so no label comes from a client.
+ */
+export const metricsText = (facts: MetricsFacts): Promise<string> =>
+  textOf([...ofParliament(facts), ...ofCitizens(facts), ...ofStorage(facts), ...processMetrics(facts.status.rss)])
+
+function ofParliament({ status, health, counts, member }: MetricsFacts): Metric[] {
+  const { name, president, seats, law } = status
+  return [
+    gauge('paxon_presides', member?.core.presides === true, 'Whether this priest is the president.'),
+    gauge('paxon_has_president', president !== null, 'Whether it hears a president, or presides itself.'),
+    counter('paxon_president_changes_total', counts.presidentChanges, 'Elections that gave it a new president.'),
+    gauge('paxon_seats', seats?.length, 'Seats of the roll in force.'),
+    gauge(
+      'paxon_seats_present',
+      seats?.filter(({ present }) => present).length,
+      'Seats whose priests it hears, its own included.',
+    ),
+    gauge(
+      'paxon_has_seat',
+      seats?.some((seat) => seat.name === name),
+      'Whether its name is on the roll in force.',
+    ),
+    gauge('paxon_ready', health.notReady === null, 'Whether GET /ready answers 200.'),
+    gauge('paxon_applied_decree', status.applied, 'The number of the last decree that its law has carried out.'),
+    gauge('paxon_lag_decrees', status.lag, 'Decrees known to have passed that its law has not carried out.'),
+    gauge('paxon_law_answers', law && law.state === 'good', 'Whether its law may answer citizens.'),
+    gauge('paxon_feature_level', status.level, 'The feature level of the parliament.'),
+    gauge('paxon_feature_level_supported', status.latestLevel, 'The highest feature level of its release.'),
+    histogram('paxon_loop_stall_seconds', counts.stalls, 'Times in which it was paused or busy for over 150 ms.'),
+  ]
+}
+
+function ofCitizens({ status: { store }, counts, member, citizens }: MetricsFacts): Metric[] {
+  return [
+    gauge('paxon_citizens', citizens, 'Connections of citizens.'),
+    counterBy('paxon_requests_total', 'kind', counts.requests, 'Requests of the citizens connected to it.'),
+    counterBy('paxon_refused_total', 'code', counts.refused, 'Errors that it has sent to these citizens.'),
+    gauge('paxon_watches', member?.watches.size, 'Watches that it serves.'),
+    gauge('paxon_leases', member?.store?.leaseCount, 'Leases that have not ended.'),
+    gauge('paxon_keys', store?.keys, 'Keys in the store.'),
+    gauge('paxon_memory_used_bytes', store?.usedBytes, 'Memory that keys, values, leases and locks take.'),
+    gauge('paxon_memory_limit_bytes', store?.limitBytes, 'The memory that they may take, if a limit was decreed.'),
+    gauge('paxon_store_used_ratio', store && store.usedPercent / 100, 'How near the store is to its nearest limit.'),
+  ]
+}
+
+function ofStorage({ status, health, counts, member }: MetricsFacts): Metric[] {
+  const { snapshot, applied } = status
+  const snapshotAge = member && Math.max(0, applied - (snapshot?.decree ?? 0))
+  return [
+    histogram('paxon_sync_seconds', counts.syncs, 'How long it took to write and sync a batch of the ledger.'),
+    gauge('paxon_sync_pending_seconds', (health.syncingMs ?? 0) / 1_000, 'How long the sync under way has taken.'),
+    gauge('paxon_ledger_bytes', status.ledgerBytes, 'The size of its ledger, without snapshots.'),
+    gauge('paxon_disk_free_bytes', status.diskFreeBytes, 'Free space on the disk of its ledger.'),
+    gauge('paxon_snapshot_bytes', snapshot?.bytes ?? 0, 'The size of its last snapshot.'),
+    gauge('paxon_snapshot_age_decrees', snapshotAge, 'Decrees carried out since its last snapshot.'),
+  ]
+}
+
+/** Requests within this time get the same text, ms. They need no secret, and a flood of them must cost little. */
+const SAME_TEXT_MS = 100
+
+/** @returns what answers `GET /metrics` */
+export function metricsPage(clock: Clock, text: () => Promise<string>): () => Promise<HttpAnswer> {
+  let last: { readonly at: number; readonly text: Promise<string> } | null = null
+  return async () => {
+    if (last === null || clock.now() - last.at >= SAME_TEXT_MS) last = { at: clock.now(), text: text() }
+    return { status: 200, body: await last.text, headers: { 'content-type': CONTENT_TYPE } }
+  }
+}
