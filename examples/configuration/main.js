@@ -1,5 +1,4 @@
 import { Citizen } from '@paxon/citizen'
-import { follow } from './follow.js'
 
 /** What an operator does while the service runs. Each change is made when the service has the last one. */
 const CHANGES = [
@@ -17,18 +16,17 @@ const CHANGES = [
 async function main(at) {
   const citizen = await Citizen.connect({ at })
   await citizen.transact({ then: [{ deletePrefix: 'config/' }, { put: 'config/log', value: 'info' }] })
-  const end = new AbortController()
-  await follow(
-    citizen,
-    'config/',
-    (values) => {
-      console.log('the service uses', JSON.stringify(Object.fromEntries(values)))
-      const change = CHANGES.shift()
-      if (change === undefined) end.abort()
-      else void change(citizen)
-    },
-    end.signal,
-  )
+  const config = citizen.mirror({ prefix: 'config/' })
+  config.onChange(() => {
+    console.log('the service uses', JSON.stringify(Object.fromEntries(config)))
+    const change = CHANGES.shift()
+    if (change === undefined) config.close()
+    else void change(citizen)
+  })
+  await config.ready
+  // The service goes on with the values that it has, and says that they may be stale.
+  config.onTouch((inTouch) => console.warn(inTouch ? 'the configuration is current' : 'the configuration may be stale'))
+  await config.done
   citizen.close()
 }
 

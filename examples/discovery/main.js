@@ -1,10 +1,10 @@
 import { Citizen } from '@paxon/citizen'
-import { follow } from '../configuration/follow.js'
 import { register } from './register.js'
 
 async function main(at) {
   const [client, ada, bob] = await Promise.all([1, 2, 3].map(() => Citizen.connect({ at })))
-  const [never, leaving, end] = [1, 2, 3].map(() => new AbortController())
+  const [never, leaving] = [1, 2].map(() => new AbortController())
+  const nodes = client.mirror({ prefix: 'nodes/' })
   const steps = [
     () => register(ada, 'ada', 'http://10.0.0.1', never.signal),
     () => register(bob, 'bob', 'http://10.0.0.2', leaving.signal),
@@ -12,15 +12,16 @@ async function main(at) {
     () => ada.close(),
     // Bob says goodbye.
     () => leaving.abort(),
-    () => end.abort(),
+    () => nodes.close(),
   ]
-  const showAll = (nodes) => {
-    console.log('services:', [...nodes.keys()].join(' and ') || 'none')
+  nodes.onChange(() => {
+    console.log('services:', [...nodes.keys()].map((key) => key.slice('nodes/'.length)).join(' and ') || 'none')
     steps
       .shift()?.()
       ?.catch(({ code }) => console.log(`a service has ended: ${code}`))
-  }
-  await follow(client, 'nodes/', showAll, end.signal)
+  })
+  await nodes.ready
+  await nodes.done
   for (const citizen of [client, bob]) citizen.close()
 }
 

@@ -54,6 +54,7 @@ import {
 import { type CallLimits, PendingCalls } from './pending-calls.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './transactions.js'
 import { type Change, type Updated, Updates } from './updates.js'
+import type { Mirror } from './watches/mirror.js'
 import { type LockEvent, type WatchEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
 import { WatchFeed } from './watches/watch-feed.js'
 import { type CasChange, cas, type PutOptions, putWith, type Swapped } from './writes.js'
@@ -389,6 +390,19 @@ export class Citizen {
    */
   watch(what: Watched, options?: WatchOptions): AsyncIterableIterator<WatchEvent, undefined> {
     return this.#watches.watch(what, options)
+  }
+
+  /**
+   * A read-only map that follows all keys with a prefix, or one key. Reading it costs nothing, and `inTouch` says
+   * whether it may be stale.
+   * @param options `deadlineMs` is the time until it must be ready; `signal` closes it
+   * @throws ParliamentError `BAD_REQUEST` for a wrong argument; all other errors come from `ready` and `done`
+   * @example const config = citizen.mirror({ prefix: 'config/' })
+   * await config.ready
+   * console.log(config.get('config/log'), config.inTouch)
+   */
+  mirror(what: Watched, options?: CallOptions): Mirror {
+    return this.#watches.mirror(what, options)
   }
 
   /**

@@ -107,3 +107,13 @@ export const WATCH_IDLE_MS = 10_000
  * state when it reads on.
  */
 export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
+
+/** A mirror is in touch while a majority has confirmed that it has everything that had passed this long ago, ms. */
+export const IN_TOUCH_MS = 5_000
+/** How often a citizen with mirrors asks for that, ms. */
+export const CONFIRM_EVERY_MS = 1_000
+/**
+ * How long a priest gets for it at first, ms. A change of president fits into this time, and afterwards there is time
+ * to ask another priest before the mirror is out of touch.
+ */
+export const CONFIRM_TIMEOUT_MS = 1_500

@@ -389,10 +389,11 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onApplied(number: number, outcome: DecreeOutcome): void {
+    // Changes come first: a mirror takes an answer as of this decree to mean that it has got them.
+    this.watches.applied(number)
     this.requestTable.decreeApplied(number, outcome)
     // Renewals may have waited for this decree.
     if (this.leaseKeeper.applied(number)) this.loop.schedule()
-    this.watches.applied(number)
     if (outcome.kind === 'raised') this.levelReached(outcome.level)
     if (outcome.kind === 'save') this.isSaveUnderWay = false
   }

@@ -2,6 +2,7 @@ import type { Clock } from '@paxon/messenger'
 import { badRequest, ParliamentError, type Topic } from '@paxon/wire'
 import { isFinal } from '../errors.js'
 import { WATCH_LAG_BYTES_MAX } from '../limits.js'
+import type { Moment } from '../moment.js'
 import { onAbort } from '../pending-calls.js'
 import type { Follower, WatchFeed } from './watch-feed.js'
 
@@ -19,6 +20,8 @@ export interface EventReader<E> {
   change(decree: number, body: Uint8Array): E
   /** Null where this is no event. */
   seen(decree: number): E | null
+  /** If this is given, a majority confirms regularly that the events before lack nothing. */
+  confirmed?(asOf: Moment): E
 }
 
 export interface FollowingOptions<E> {
@@ -88,6 +91,10 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     return this.#after
   }
 
+  get wantsConfirmations(): boolean {
+    return this.#options.reader.confirmed !== undefined
+  }
+
   next(): Promise<IteratorResult<E, undefined>> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ resolve, reject })
@@ -153,15 +160,23 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
 
   seen(decree: number): void {
     this.#after = decree
-    const event = this.#options.reader.seen(decree)
-    if (event === null) return
-    if (this.#queue.at(-1)?.isSeen) this.#queue.pop()
-    this.#add({ event, more: null, bytes: 0, isSeen: true })
+    this.#addSeen(this.#options.reader.seen(decree))
+  }
+
+  confirmed(asOf: Moment): void {
+    this.#addSeen(this.#options.reader.confirmed?.(asOf) ?? null)
   }
 
   startOver(): void {
     this.#forgetEvents()
     this.#after = null
+  }
+
+  /** An event that only says that nothing is missing makes such an event before it needless. */
+  #addSeen(event: E | null): void {
+    if (event === null) return
+    if (this.#queue.at(-1)?.isSeen) this.#queue.pop()
+    this.#add({ event, more: null, bytes: 0, isSeen: true })
   }
 
   #begin(): void {
@@ -277,7 +292,7 @@ const notPassed = (after: number, latest: number): ParliamentError =>
 /** Roughly what an event takes besides its body. */
 const EVENT_BYTES = 100
 
-function notServed(ms: number, last: ParliamentError | null): ParliamentError {
+export function notServed(ms: number, last: ParliamentError | null): ParliamentError {
   const why = last === null ? '' : ` (the last try: ${last.message})`
   const code = last === null || !isFinal(last.code) ? 'UNREACHABLE' : last.code
   return new ParliamentError(code, `No priest has served this watch in ${ms} ms${why}.`, 'none', { cause: last })

@@ -11,14 +11,18 @@ import {
 } from '@paxon/wire'
 import { closedError, isFinal, lateError, wrongParliamentError } from '../errors.js'
 import { PRESIDENT_RETRY_MS, WATCH_IDLE_MS, WATCH_SILENCE_MS } from '../limits.js'
+import type { Moment } from '../moment.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from '../priest-connection.js'
 import { PriestSearch, type SearchOptions } from '../priest-search.js'
+import { Confirmations } from './confirmations.js'
 
 /** Somebody who follows a topic. */
 export interface Follower {
   readonly topic: Topic
   /** Where to go on: after this decree; null for the state. */
   readonly after: number | null
+  /** Whether a majority is to confirm regularly that it lacks nothing. */
+  readonly wantsConfirmations: boolean
   /** The priest sends what has changed after this decree. */
   watching(decree: number): void
   /** What was sent before is outdated: this is the state as of a decree. @param by the priest that sends it */
@@ -26,6 +30,8 @@ export interface Follower {
   event(decree: number, body: Uint8Array): void
   /** All events up to this decree have arrived. */
   seen(decree: number): void
+  /** All that had passed at this moment has arrived. */
+  confirmed(asOf: Moment): void
   /** The priest waits for a decree that it does not have, and has for long. */
   delayed(): void
   /** Another parliament is followed from now on, in which `after` means nothing. */
@@ -48,6 +54,7 @@ interface Followed {
 export class WatchFeed implements PriestConnectionOwner {
   readonly #options: SearchOptions
   readonly #search: PriestSearch
+  readonly #confirmations: Confirmations
   readonly #followed = new NumberMap<Followed>()
   readonly #ids = new Map<Follower, number>()
   #lastId = 0
@@ -67,6 +74,12 @@ export class WatchFeed implements PriestConnectionOwner {
     const { chance, clock, lastSeen } = options
     // Citizens that know the same addresses begin at different ones.
     this.#search = new PriestSearch(options, this, chance())
+    this.#confirmations = new Confirmations(options, {
+      nextId: () => ++this.#lastId,
+      wanting: () => this.#wantingConfirmations(),
+      confirmed: (ids, asOf) => this.#confirmed(ids, asOf),
+      failed: (connection, why) => this.#notConfirmed(connection, why),
+    })
     lastSeen.onForgotten((why) => this.#replaced(why))
     this.#alarm = new SharedTimer(clock, () => this.#checkAlarm.setBy(clock.now()))
     this.#checkAlarm = new SharedTimer(clock, () => this.#check())
@@ -89,6 +102,7 @@ export class WatchFeed implements PriestConnectionOwner {
     if (this.#welcome === null) return this.#connect()
     this.#connection?.send([this.#request(this.#lastId, follower)])
     this.#alarm.setBy(this.#options.clock.now() + WATCH_SILENCE_MS)
+    if (follower.wantsConfirmations) this.#confirmations.askSoon()
   }
 
   leave(follower: Follower): void {
@@ -131,6 +145,7 @@ export class WatchFeed implements PriestConnectionOwner {
     for (let i = 0; i < requests.length; i += REQUESTS_PER_FRAME)
       connection.send(requests.slice(i, i + REQUESTS_PER_FRAME))
     this.#alarm.setBy(this.#since + WATCH_SILENCE_MS)
+    this.#confirmations.start(connection, name)
   }
 
   welcomedAgain(connection: PriestConnection, welcome: Welcome): void {
@@ -159,6 +174,7 @@ export class WatchFeed implements PriestConnectionOwner {
     if (!lastSeen.admits(connection.parliament))
       return this.#next(connection, wrongParliamentError(connection.url, connection.parliament, lastSeen.parliament))
     for (const reply of replies) if (connection === this.#connection) this.#receive(connection, reply)
+    if (connection === this.#connection) this.#confirmations.received(replies)
   }
 
   drained(): void {}
@@ -169,6 +185,7 @@ export class WatchFeed implements PriestConnectionOwner {
     if (connection !== this.#connection) return
     this.#connection = null
     this.#welcome = null
+    this.#confirmations.stop()
     this.#search.failed(connection, why)
     this.#connect()
   }
@@ -185,6 +202,7 @@ export class WatchFeed implements PriestConnectionOwner {
       case 'event': {
         const followed = this.#followed.get(reply.id)
         if (followed === undefined) return
+        if (followed.askedAt !== null && followed.follower.wantsConfirmations) this.#confirmations.askNow()
         followed.askedAt = null
         this.#saw(connection, reply.decree)
         if (reply.type === 'watching') followed.follower.watching(reply.decree)
@@ -203,6 +221,24 @@ export class WatchFeed implements PriestConnectionOwner {
       }
       default:
     }
+  }
+
+  #wantingConfirmations(): number[] | null {
+    const ids = [...this.#ids].filter(([follower]) => follower.wantsConfirmations).map(([, id]) => id)
+    return ids.length === 0 ? null : ids.filter((id) => this.#followed.get(id)?.askedAt === null)
+  }
+
+  #confirmed(ids: readonly number[], asOf: Moment): void {
+    this.#search.helped()
+    for (const id of ids) this.#followed.get(id)?.follower.confirmed(asOf)
+  }
+
+  #notConfirmed(connection: PriestConnection, why: ParliamentError): void {
+    if (isFinal(why.code))
+      for (const { follower } of this.#followed.values()) if (follower.wantsConfirmations) follower.fail(why)
+    // A priest that is frozen would not answer a request to close.
+    connection.terminate()
+    this.ended(connection, why)
   }
 
   /** A later answer to a call must not show an earlier state. */
@@ -273,6 +309,7 @@ export class WatchFeed implements PriestConnectionOwner {
 
   #end(): void {
     this.#search.stop()
+    this.#confirmations.stop()
     this.#stopIdle?.()
     this.#stopIdle = null
     this.#alarm.stop()

@@ -1,10 +1,12 @@
-import { getQuestion, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
+import { type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
 import { type Clock, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, type Topic, textOf } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../law-calls.js'
 import { type Entry, type ListInquiry, pageOf, readPage } from '../list.js'
 import { type CallOptions, checkCallOptions } from '../options.js'
-import { Following, type Piece } from './following.js'
+import { ANY_QUESTION } from './confirmations.js'
+import { type EventReader, Following, notServed, type Piece } from './following.js'
+import { KeyMirror, type Mirror, type MirrorEvent } from './mirror.js'
 import type { WatchFeed } from './watch-feed.js'
 
 /** What `watch` follows: one key, or all keys that begin with a text. */
@@ -74,12 +76,21 @@ export class Watches {
     const { after } = options
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
       throw badRequest(`after is ${nameValue(after)}: it must be the number of a decree.`)
-    return this.#follow<WatchEvent>(topic, options, {
-      state: (decree, body, by) =>
-        'key' in topic ? stateOfKey(topic.key, decree, body) : this.#page(topic, decree, body, by),
-      change: (decree, body) => ({ kind: 'change', decree, changes: changesIn(body) }),
-      seen: (decree) => ({ kind: 'seen', decree }),
-    })
+    return this.#follow(topic, options, this.#readerOfKeys(topic))
+  }
+
+  mirror(what: Watched, options: CallOptions = {}): Mirror {
+    const topic = topicFrom(what)
+    checkOptions('the options of a mirror', options, ['signal', 'deadlineMs'])
+    const { clock, feed } = this.#options
+    const { signal } = options
+    const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
+    const events = this.#follow<MirrorEvent>(
+      topic,
+      { signal, deadlineMs },
+      { ...this.#readerOfKeys(topic), seen: () => null, confirmed: (asOf) => ({ kind: 'confirmed', asOf }) },
+    )
+    return new KeyMirror({ events, clock, signal, deadlineMs, notServed: () => notServed(deadlineMs, feed.lastError) })
   }
 
   watchLock(name: string, options: Pick<WatchOptions, 'signal'> = {}): AsyncIterableIterator<LockEvent, undefined> {
@@ -99,7 +110,7 @@ export class Watches {
     this.#options.feed.close()
   }
 
-  #follow<E>(topic: Topic, options: WatchOptions, reader: ConstructorParameters<typeof Following<E>>[0]['reader']) {
+  #follow<E>(topic: Topic, options: WatchOptions, reader: EventReader<E>) {
     const { after = null, signal, deadlineMs } = options
     checkCallOptions({ signal, deadlineMs } satisfies CallOptions)
     const following = new Following<E>({
@@ -112,7 +123,7 @@ export class Watches {
       feed: this.#options.feed,
       latest: () =>
         this.#options.inquiry(
-          () => getQuestion('-'),
+          () => ANY_QUESTION,
           {},
           ({ decree }) => decree,
         ),
@@ -121,6 +132,15 @@ export class Watches {
       onEnded: () => this.#followings.delete(following),
     })
     return following
+  }
+
+  #readerOfKeys(topic: ReturnType<typeof topicFrom>): EventReader<WatchEvent> {
+    return {
+      state: (decree, body, by) =>
+        'key' in topic ? stateOfKey(topic.key, decree, body) : this.#page(topic, decree, body, by),
+      change: (decree, body) => ({ kind: 'change', decree, changes: changesIn(body) }),
+      seen: (decree) => ({ kind: 'seen', decree }),
+    }
   }
 
   #page(

@@ -1,5 +1,4 @@
 import { MemoryNetwork } from '@paxon/messenger'
-import { follow } from '../../../../examples/configuration/follow.js'
 import { register } from '../../../../examples/discovery/register.js'
 import { order } from '../../../../examples/inventory/order.js'
 import { stand } from '../../../../examples/leader/stand.js'
@@ -89,12 +88,9 @@ test('examples/discovery: a service is on the list as long as it lives, and agai
   const { island, ada, bob } = await setUp()
   const [leaving, end] = [new AbortController(), new AbortController()]
   const seen: string[] = []
-  const following = follow(
-    bob,
-    'nodes/',
-    (nodes: ReadonlyMap<string, string>) => void seen.push([...nodes.values()].join()),
-    end.signal,
-  )
+  const nodes = bob.mirror({ prefix: 'nodes/' }, { signal: end.signal })
+  nodes.onChange(() => seen.push([...nodes.values()].join()))
+  await settled(island, nodes.ready)
   const registered = register(ada, 'a', 'here', leaving.signal)
   await island.until(() => seen.at(-1) === 'here')
   const links = NAMES.flatMap((name) => [
@@ -109,7 +105,7 @@ test('examples/discovery: a service is on the list as long as it lives, and agai
   await settled(island, registered)
   await island.until(() => seen.at(-1) === '')
   end.abort()
-  await settled(island, following)
+  await settled(island, nodes.done)
   expect(seen).toEqual(['', 'here', '', 'here', ''])
 })
 

@@ -1,0 +1,18 @@
+import type { Clock } from '@paxon/messenger'
+
+/** A time by both clocks: the monotonic one stands still while the machine sleeps, and the time of day can be set back. */
+export interface Moment {
+  readonly now: number
+  readonly wall: number
+}
+
+export function momentOf(clock: Clock): Moment {
+  const now = clock.now()
+  return { now, wall: clock.wallNow?.() ?? now }
+}
+
+/** How long ago a moment was, by the clock that says it was longer ago. */
+export function msSince(moment: Moment, clock: Clock): number {
+  const { now, wall } = momentOf(clock)
+  return Math.max(now - moment.now, wall - moment.wall)
+}

@@ -1,0 +1,286 @@
+import type { Clock } from '@paxon/messenger'
+import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
+import { abortedError } from '../errors.js'
+import { IN_TOUCH_MS } from '../limits.js'
+import { type Moment, msSince } from '../moment.js'
+import type { WatchEvent } from './watch.js'
+
+/** A read-only map of keys and their values that follows the parliament. Its keys are in no particular order. */
+export interface Mirror extends ReadonlyMap<string, string> {
+  /**
+   * Resolves when the map has everything that had passed when `mirror` was called. Until then it is empty. If it
+   * rejects, the mirror has ended.
+   */
+  readonly ready: Promise<void>
+  /**
+   * Resolves when the mirror is closed. Rejects when it cannot go on, as with `WRONG_PARLIAMENT` after a restore, and
+   * with what a listener has thrown. The map keeps its last values.
+   */
+  readonly done: Promise<void>
+  /**
+   * Whether a majority has confirmed that the map has everything that had passed 5 s ago. Otherwise it keeps its
+   * values, which may be stale, and catches up by itself.
+   */
+  readonly inTouch: boolean
+  /** The map shows the state as of this decree; 0 before it is ready. */
+  readonly decree: number
+  /**
+   * Calls the listener after each change of the map. Keys that were written together change together. A listener that
+   * is added before the mirror is ready is first called with all keys, even if there are none.
+   * @returns removes the listener
+   */
+  onChange(listener: (changes: readonly MirrorChange[]) => void): () => void
+  /**
+   * Calls the listener each time that `inTouch` changes, except when the mirror is closed.
+   * @returns removes the listener
+   */
+  onTouch(listener: (inTouch: boolean) => void): () => void
+  /** Stops following. The map keeps its last values. */
+  close(): void
+}
+
+/** How a key of a mirror has changed. */
+export interface MirrorChange {
+  readonly key: string
+  /** Null if the key was deleted. */
+  readonly value: string | null
+  /** Null if the key is new. */
+  readonly previous: string | null
+}
+
+/** The events before this one have everything that had passed at that moment. */
+interface Confirmed {
+  readonly kind: 'confirmed'
+  readonly asOf: Moment
+}
+export type MirrorEvent = WatchEvent | Confirmed
+
+export interface KeyMirrorOptions {
+  readonly events: AsyncIterableIterator<MirrorEvent, undefined>
+  readonly clock: Clock
+  readonly signal: AbortSignal | undefined
+  readonly deadlineMs: number
+  /** The error at the deadline if no priest has served the watch. */
+  readonly notServed: () => ParliamentError
+}
+
+/** Makes a map of the events of a watch. */
+export class KeyMirror implements Mirror {
+  readonly ready: Promise<void>
+  readonly done: Promise<void>
+  readonly #options: KeyMirrorOptions
+  readonly #readiness = settleable()
+  readonly #ending = settleable()
+  #state: 'new' | 'ready' | 'over' = 'new'
+  /** What the program sees. */
+  #shown = new Map<string, string>()
+  #shownDecree = 0
+  /** What the events go into. It is the map that is shown, except before the mirror is ready and while a state comes. */
+  #values: Map<string, string> | null = null
+  #decree = 0
+  #confirmedAsOf: Moment | null = null
+  #toldInTouch = false
+  /** Of the deadline, and once the mirror is ready, of the last confirmation. */
+  #stopTimer: () => void
+  readonly #changeListeners = new Set<(changes: readonly MirrorChange[]) => void>()
+  readonly #touchListeners = new Set<(inTouch: boolean) => void>()
+
+  constructor(options: KeyMirrorOptions) {
+    this.#options = options
+    this.ready = this.#readiness.promise
+    this.done = this.#ending.promise
+    this.#stopTimer = options.clock.after(options.deadlineMs, () => this.#fail(this.#lateError()))
+    this.#follow().then(
+      () => this.close(),
+      (error) => this.#fail(error),
+    )
+  }
+
+  get inTouch(): boolean {
+    return this.#confirmedAsOf !== null && msSince(this.#confirmedAsOf, this.#options.clock) < IN_TOUCH_MS
+  }
+
+  get decree(): number {
+    return this.#shownDecree
+  }
+
+  onChange(listener: (changes: readonly MirrorChange[]) => void): () => void {
+    return listen(this.#changeListeners, listener)
+  }
+
+  onTouch(listener: (inTouch: boolean) => void): () => void {
+    return listen(this.#touchListeners, listener)
+  }
+
+  close(): void {
+    if (this.#state === 'over') return
+    this.#end()
+    const { signal } = this.#options
+    // The program has ended it, so it need not wait for `ready` any more.
+    this.ready.catch(() => {})
+    this.#readiness.reject(
+      signal?.aborted
+        ? abortedError(signal, 'none')
+        : new ParliamentError('CLOSED', 'The mirror was closed before it was ready.', 'none'),
+    )
+    this.#ending.resolve()
+  }
+
+  get size(): number {
+    return this.#shown.size
+  }
+
+  get(key: string): string | undefined {
+    return this.#shown.get(key)
+  }
+
+  has(key: string): boolean {
+    return this.#shown.has(key)
+  }
+
+  keys() {
+    return this.#shown.keys()
+  }
+
+  values() {
+    return this.#shown.values()
+  }
+
+  entries() {
+    return this.#shown.entries()
+  }
+
+  [Symbol.iterator]() {
+    return this.#shown.entries()
+  }
+
+  forEach(call: (value: string, key: string, map: ReadonlyMap<string, string>) => void, thisArg?: unknown): void {
+    for (const [key, value] of this.#shown) call.call(thisArg, value, key, this)
+  }
+
+  /** `console.log` shows the keys. */
+  [Symbol.for('nodejs.util.inspect.custom')](): ReadonlyMap<string, string> {
+    return new Map(this.#shown)
+  }
+
+  async #follow(): Promise<void> {
+    for await (const event of this.#options.events) {
+      if (this.#state === 'over') return
+      if (event.kind === 'confirmed') this.#confirmed(event)
+      else this.#apply(event)
+    }
+  }
+
+  #apply(event: WatchEvent): void {
+    const values = event.kind === 'state' && event.first ? new Map<string, string>() : this.#values
+    if (values === null) return
+    this.#values = values
+    this.#decree = event.decree
+    if (event.kind === 'state') {
+      for (const { key, value } of event.entries) values.set(key, value)
+      if (this.#state !== 'ready') return
+      // Changes were left out, and nobody knows how long the rest of the state takes.
+      if (event.more) this.#setConfirmed(null)
+      else this.#show(values)
+      return
+    }
+    const changes: MirrorChange[] = []
+    for (const { key, value } of event.kind === 'change' ? event.changes : []) {
+      const previous = values.get(key) ?? null
+      if (value === null) values.delete(key)
+      else values.set(key, value)
+      if (value !== previous) changes.push({ key, value, previous })
+    }
+    if (this.#state !== 'ready') return
+    this.#shownDecree = this.#decree
+    if (changes.length > 0) this.#tell(this.#changeListeners, changes)
+  }
+
+  #confirmed({ asOf }: Confirmed): void {
+    if (this.#state === 'new' && this.#values !== null) {
+      this.#confirmedAsOf = asOf
+      this.#readiness.resolve()
+      this.#show(this.#values)
+    }
+    if (this.#state === 'ready') this.#setConfirmed(asOf)
+  }
+
+  /** Puts a whole state in the place of the one that is shown, and tells how they differ. */
+  #show(values: Map<string, string>): void {
+    const changes: MirrorChange[] = []
+    for (const [key, previous] of this.#shown) if (!values.has(key)) changes.push({ key, value: null, previous })
+    for (const [key, value] of values) {
+      const previous = this.#shown.get(key) ?? null
+      if (value !== previous) changes.push({ key, value, previous })
+    }
+    const isFirst = this.#state === 'new'
+    this.#state = 'ready'
+    this.#shown = values
+    this.#shownDecree = this.#decree
+    if (isFirst || changes.length > 0) this.#tell(this.#changeListeners, changes)
+  }
+
+  #setConfirmed(asOf: Moment | null): void {
+    const { clock } = this.#options
+    this.#stopTimer()
+    this.#confirmedAsOf = asOf
+    if (asOf !== null)
+      this.#stopTimer = clock.after(Math.max(0, IN_TOUCH_MS - msSince(asOf, clock)), () => this.#setConfirmed(null))
+    if (this.inTouch === this.#toldInTouch) return
+    this.#toldInTouch = !this.#toldInTouch
+    this.#tell(this.#touchListeners, this.#toldInTouch)
+  }
+
+  #tell<T>(listeners: ReadonlySet<(news: T) => void>, news: T): void {
+    try {
+      for (const listener of [...listeners]) if (listeners.has(listener)) listener(news)
+    } catch (error) {
+      this.#fail(error)
+    }
+  }
+
+  /** One promise reports the error if the program awaits neither: `ready` before it has resolved, then `done`. */
+  #fail(error: unknown): void {
+    if (this.#state === 'over') return
+    if (this.#state === 'new') this.done.catch(() => {})
+    this.#state = 'over'
+    this.#setConfirmed(null)
+    this.#end()
+    this.#readiness.reject(error)
+    this.#ending.reject(error)
+  }
+
+  #end(): void {
+    this.#state = 'over'
+    this.#stopTimer()
+    this.#confirmedAsOf = null
+    this.#changeListeners.clear()
+    this.#touchListeners.clear()
+    void this.#options.events.return?.()
+  }
+
+  #lateError(): ParliamentError {
+    const { notServed, deadlineMs } = this.#options
+    if (this.#values === null) return notServed()
+    return new ParliamentError(
+      'NO_MAJORITY',
+      `The mirror has not got a whole state that a majority has confirmed in ${deadlineMs} ms. See whether a majority of the priests runs, or give a large state a longer deadlineMs.`,
+    )
+  }
+}
+
+function listen<T>(listeners: Set<(news: T) => void>, listener: (news: T) => void): () => void {
+  if (typeof listener !== 'function') throw badRequest(`The listener is ${nameValue(listener)}: it must be a function.`)
+  listeners.add(listener)
+  return () => void listeners.delete(listener)
+}
+
+/** Node 20 has no `Promise.withResolvers`. */
+function settleable() {
+  let resolve = () => {}
+  let reject = (_error: unknown) => {}
+  const promise = new Promise<void>((...settlers) => {
+    ;[resolve, reject] = settlers
+  })
+  return { promise, resolve, reject }
+}
