@@ -15,10 +15,10 @@ const SAVE_MS = 600_000
 /** Has the state saved, and reads it. The pieces together are a backup file. */
 export async function* readBackup({ status, call }: BackupCalls): AsyncGenerator<Uint8Array, void, undefined> {
   // A priest of an older release does not know the requests, and would close the connection.
-  const { name, level, latestLevel = 1 } = await status()
-  if (latestLevel < SNAPSHOTS_LEVEL || (level ?? SNAPSHOTS_LEVEL) < SNAPSHOTS_LEVEL)
+  const { name, latestLevel = 1 } = await status()
+  if (latestLevel < SNAPSHOTS_LEVEL)
     throw badRequest(
-      `Backups need feature level ${SNAPSHOTS_LEVEL}, and the parliament of ${name} has level ${level ?? 1}: upgrade all of its priests, which "parliament status" shows.`,
+      `Backups need feature level ${SNAPSHOTS_LEVEL}, and ${name} runs an older release: upgrade all priests, which "parliament status" shows.`,
     )
   const saved = await call((done) => ({ kind: 'save', done }))
   // Where a later state was saved meanwhile, that one may be sent instead.

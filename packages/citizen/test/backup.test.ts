@@ -109,14 +109,11 @@ describe('a backup', () => {
     ])
   })
 
-  test.each([undefined, 2])(
-    'is refused in one sentence while a priest is of an older release (level %s)',
-    async (level) => {
-      const { world, alpha, citizen } = saving(level)
-      expect(await failure(world, whole(citizen.backup()))).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
-      expect(alpha.asked('save')).toEqual([])
-    },
-  )
+  test('is refused without asking a priest of the first release, which would close the connection', async () => {
+    const { world, alpha, citizen } = saving(undefined)
+    expect(await failure(world, whole(citizen.backup()))).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
+    expect(alpha.asked('save')).toEqual([])
+  })
 
   test('rejects for a wrong option', async () => {
     const { world, citizen } = saving(3)

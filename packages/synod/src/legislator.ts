@@ -223,6 +223,11 @@ export class LegislatorCore {
     return this.featureLevel.without(level)
   }
 
+  /** The legislators that are known not to support a feature level. */
+  olderThanLevel(level: number): Name[] {
+    return this.featureLevel.olderThan(level)
+  }
+
   /** How many more petitions may be proposed now. */
   get petitionRoom(): number {
     return this.departure.hasBegun ? 0 : this.president.room

@@ -41,6 +41,7 @@ import {
   lawBehind,
   lawNotDeterministic,
   lawThrew,
+  levelNotRaisedYet,
   levelUnknown,
   needsLevel,
   noMajority,
@@ -221,7 +222,8 @@ export class RequestTable {
     // whether it lacks any.
     const isBehind = core.presidentName === null || core.isBehind || this.loop?.isLawBehind === true
     if (isBehind) return levelUnknown(me, level, law.number)
-    return needsLevel(level, law.level, core.withoutLevel(level))
+    const older = core.olderThanLevel(level)
+    return older.length > 0 ? needsLevel(level, law.level, older) : levelNotRaisedYet(level, core.withoutLevel(level))
   }
 
   private levelOf({ type, body }: Pick<RequestMessage, 'type'> & { readonly body?: Uint8Array }): number {

@@ -220,12 +220,23 @@ export function parliamentBehind(me: Name, knownTo: number, seen: number): Parli
 export const notRenewedAt = (level: Level): ParliamentError =>
   new ParliamentError('BAD_REQUEST', `leases are renewed by a linearizable inquiry, and this one has level ${level}`)
 
-/** @param without the priests whose programs are not known to support the level */
-export function needsLevel(level: number, now: number, without: readonly Name[]): ParliamentError {
-  const who =
-    without.length === 0 ? 'until the president has raised it' : `while ${without.join(', ')} run an older release`
+/** @param older the priests whose programs do not support the level */
+export function needsLevel(level: number, now: number, older: readonly Name[]): ParliamentError {
+  const who = `while ${older.join(', ')} ${older.length === 1 ? 'runs' : 'run'} an older release`
   const what = `this needs feature level ${level}, and the parliament stays at level ${now} ${who}`
   return new ParliamentError('BAD_REQUEST', `${what}; see docs/DEPLOYMENT.md, "Upgrading"`)
+}
+
+/**
+ * No priest is known to be too old, so the citizen asks again until its deadline.
+ * @param unmet the priests that have not said yet which level they support
+ */
+export function levelNotRaisedYet(level: number, unmet: readonly Name[]): ParliamentError {
+  const missing = unmet.length === 0 ? '' : `; nothing was heard of ${unmet.join(', ')}`
+  return new ParliamentError(
+    'BEHIND',
+    `this needs feature level ${level}, which the parliament reaches once all priests are upgraded and present${missing}`,
+  )
 }
 
 /** The priest lacks decrees, and with them perhaps the one that has raised the level. @param at its last decree */

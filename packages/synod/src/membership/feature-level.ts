@@ -65,6 +65,13 @@ export class FeatureLevel {
     return rolls.names().filter(isWithout)
   }
 
+  /** The legislators that are known not to support a level. Of the others some may not have been met yet. */
+  olderThan(level: number): Name[] {
+    const { rolls, me } = this.context
+    const levelOf = (name: Name) => (name === me.name ? this.options?.latest : this.supporters.get(name)?.level)
+    return rolls.names().filter((name) => (levelOf(name) ?? level) < level)
+  }
+
   /** The highest level that everybody supports who has a seat or will have one; null where it is no higher than now. */
   next(progress: ReplicaProgress): number | null {
     const { options, context } = this
