@@ -73,3 +73,12 @@ test('a wrong option or name is refused with a sentence that names it', async ()
     message: expect.stringContaining('alpha'),
   })
 })
+
+test('errors of its priests have their messages', async () => {
+  parliament = await TestParliament.start({ priests: 1 })
+  const citizen = await parliament.connect()
+  await expect(citizen.page({}, { after: 'alpha/417/a' })).rejects.toMatchObject({
+    code: 'STATE_GONE',
+    message: expect.stringMatching(/alpha.*417/),
+  })
+})

@@ -71,7 +71,8 @@ export class TestPriest {
       stoppedNote: new MemoryNote(),
       environment: {
         clock: process.clock,
-        network: new ProcessNetwork(cuts.networkOf(name, network), process, null),
+        // Errors keep their texts, since programs read them here.
+        network: new ProcessNetwork(cuts.networkOf(name, network), process, null, (frame) => frame),
         disk: this.disk,
         chance: Math.random,
         randomHex: (bytes) => randomBytes(bytes).toString('hex'),

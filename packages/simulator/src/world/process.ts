@@ -210,9 +210,14 @@ export class ProcessNetwork implements Network {
   private readonly inner: Network
   private readonly process: SimulatedProcess
   private readonly traffic: PeerTraffic | null
+  private readonly rewrite: (frame: FrameParts) => FrameParts
 
-  /** @param traffic null for a process that has no peers */
-  constructor(inner: Network, process: SimulatedProcess, traffic: PeerTraffic | null) {
+  /**
+   * @param traffic null for a process that has no peers
+   * @param rewrite changes the frames to citizens; a seeded run needs the default
+   */
+  constructor(inner: Network, process: SimulatedProcess, traffic: PeerTraffic | null, rewrite = withoutErrorTexts) {
+    this.rewrite = rewrite
     this.inner = inner
     this.process = process
     this.traffic = traffic
@@ -251,7 +256,7 @@ export class ProcessNetwork implements Network {
         const connection =
           name === 'peer' && this.traffic !== null
             ? new PeerConnection(inner, this.process, this.traffic, false)
-            : new ProcessConnection(inner, this.process)
+            : new ProcessConnection(inner, this.process, this.rewrite)
         wrapped.set(inner, connection)
         this.process.run(() => door.onConnection(connection))
       },
@@ -268,7 +273,7 @@ export class ProcessNetwork implements Network {
   private wrap(inner: Connection, door: DoorName): Connection {
     return door === 'peer' && this.traffic !== null
       ? new PeerConnection(inner, this.process, this.traffic, true)
-      : new ProcessConnection(inner, this.process)
+      : new ProcessConnection(inner, this.process, this.rewrite)
   }
 }
 
@@ -281,9 +286,11 @@ class ProcessConnection implements Connection {
   protected readonly inner: Connection
   /** The process has closed the connection, so it gets no more frames. */
   private isClosed = false
+  private readonly rewrite: (frame: FrameParts) => FrameParts
 
-  constructor(inner: Connection, process: SimulatedProcess) {
+  constructor(inner: Connection, process: SimulatedProcess, rewrite = withoutErrorTexts) {
     this.inner = inner
+    this.rewrite = rewrite
     inner.onFrame = (frame) =>
       process.run(() => {
         if (!this.isClosed) this.receive(frame)
@@ -320,7 +327,7 @@ class ProcessConnection implements Connection {
   }
 
   send(frame: FrameParts): boolean {
-    return this.inner.send(withoutErrorTexts(frame))
+    return this.inner.send(this.rewrite(frame))
   }
 
   ping(): void {
