@@ -93,11 +93,13 @@ const exceeds = (text: string, bytesMax: number): boolean => utf8(text).length >
 
 /** How the law refuses what needs a lease that has ended. Its texts never change. */
 const LEASE_ENDED = /^lease \d+ has ended$/
+/** How it refuses a call that it does not know yet. A priest of an older release passes such a call on to it. */
+const TOO_NEW = /^not (?:an operation of|a question to) this law: (?:"op" is |.* more than 16 values$)/
 
 /**
  * Decodes an answer of the key-value law.
  * @param outcome that of the call if its answer cannot be read
- * @throws ParliamentError REFUSED_BY_LAW; BAD_REQUEST when the parliament has another law
+ * @throws ParliamentError REFUSED_BY_LAW; BAD_REQUEST when the parliament has another law, or an older release of it
  */
 export function decode<T extends LawAnswer>(
   read: (bytes: Uint8Array) => T | Refusal,
@@ -106,6 +108,10 @@ export function decode<T extends LawAnswer>(
 ): Exclude<T, Refusal> {
   const answer = readOrExplain(read, bytes, outcome)
   if (isRefusal(answer)) {
+    if (TOO_NEW.test(answer.refused))
+      throw badRequest(
+        'This needs a higher feature level, and a priest runs an older release: upgrade all priests, which "parliament status" shows.',
+      )
     const code = LEASE_ENDED.test(answer.refused) ? 'LEASE_ENDED' : 'REFUSED_BY_LAW'
     throw new ParliamentError(code, `The law refused it: ${answer.refused}.`)
   }
@@ -117,8 +123,7 @@ function readOrExplain<T>(read: (bytes: Uint8Array) => T, bytes: Uint8Array, out
     return read(bytes)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    const message =
-      'This parliament keeps a law of its own, not key-value: use propose() and inquire(), or "parliament decree propose" and "parliament inquire --raw".'
+    const message = 'This parliament keeps a law of its own, not key-value: use propose() and inquire().'
     throw new ParliamentError('BAD_REQUEST', message, outcome, { cause: error })
   }
 }

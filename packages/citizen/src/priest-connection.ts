@@ -270,9 +270,13 @@ export class PriestConnection {
     if (this.#isOver) return
     this.#isOver = true
     this.#stopConnecting()
-    this.#owner.ended(this, new ParliamentError(code, message))
+    this.#owner.ended(this, new ParliamentError(code, code === 'WRONG_SECRET' ? withOption(message) : message))
   }
 }
+
+/** Priests of every release advise a flag of the command line, which a program does not have. */
+const withOption = (message: string): string =>
+  message.replace(/pass [^:]*--secret-file.*$/, 'give the option `secret` if the priests have one, and only then')
 
 /** A port where there is no door for citizens is god's, as a rule, or that of a web server. */
 function textOf(failure: DialFailure | null): string | undefined {

@@ -31,11 +31,12 @@ export class FakeParliament {
   readonly id: string
   /** Bodies in the order in which the law carried them out. */
   readonly executed: string[] = []
-  readonly #book = new LawExecutor(recordingLaw(this.executed), { seats: [], alpha: 1, level: 3 })
+  readonly #book: LawExecutor
   /** When each lease was renewed last, for {@link endLeases}. */
   readonly #renewedAt = new Map<number, { readonly at: number; readonly ttl: number }>()
 
-  constructor(id = 'a'.repeat(32)) {
+  constructor(id = 'a'.repeat(32), level = 3) {
+    this.#book = new LawExecutor(recordingLaw(this.executed), { seats: [], alpha: 1, level })
     this.id = id
   }
 

@@ -42,15 +42,12 @@ test.each([
   expect(await world.until(citizen.get('colour'))).toMatchObject({ value: 'blue' })
 })
 
+const ADVICE = 'give the option `secret` if the priests have one, and only then'
+
 test.each([
   ['another secret', 'shut sesame, please', SECRET, 'the two sides have different secrets: compare their secret files'],
-  ['no secret', undefined, SECRET, 'a secret is required here: pass it with --secret-file FILE'],
-  [
-    'a secret that nobody asks for',
-    SECRET,
-    null,
-    'the listening side has no secret: pass the same --secret-file FILE to both sides, or to neither',
-  ],
+  ['no secret', undefined, SECRET, `a secret is required here: ${ADVICE}`],
+  ['a secret that nobody asks for', SECRET, null, `the listening side has no secret: ${ADVICE}`],
 ])('with %s every call fails at once', async (_what, mine, theirs, why) => {
   const world = new World()
   const { url, asked } = guarded(world, 'alpha', theirs)

@@ -99,12 +99,12 @@ function portError(host: string, port: number, error: NodeJS.ErrnoException | nu
   if (error?.code === 'EADDRINUSE') {
     return new ParliamentError(
       'USAGE',
-      `${where} is taken by another process: stop that one, or give another port with --listen`,
+      `${where} is taken by another process: stop that one, or give another port with the option \`listen\``,
     )
   }
   return new ParliamentError(
     'USAGE',
-    `${where} cannot be listened on (${error?.message}): give an address of this machine with --listen`,
+    `${where} cannot be listened on (${error?.message}): give an address of this machine with the option \`listen\``,
     'none',
     { cause: error },
   )

@@ -149,6 +149,6 @@ export function stoppedError(stopped: Stopped): ParliamentError {
   const code = stopped.exit === EXIT_LEDGER ? 'LEDGER_FAILED' : 'INVARIANT_BROKEN'
   return new ParliamentError(
     code,
-    `this priest stopped before: ${stopped.why}; find out why, then start it with --resume`,
+    `this priest stopped before: ${stopped.why}; find out why, then start it with the option \`resume\``,
   )
 }

@@ -71,7 +71,7 @@ test('a ledger that cannot be opened leaves a note, also when it was opened with
   }
   alpha.disk.list = list
   const { stopped } = alpha.note
-  expect(await enter(false)).toMatchObject({ code: 'LEDGER_FAILED', message: expect.stringContaining('--resume') })
+  expect(await enter(false)).toMatchObject({ code: 'LEDGER_FAILED', message: expect.stringContaining('`resume`') })
   expect(alpha.note.stopped).toBe(stopped)
   expect(await enter(true)).toBeUndefined()
   expect(alpha.note.stopped).toBeNull()
@@ -272,7 +272,7 @@ describe('STOPPED.json', () => {
     expect(stoppedError({ exit: EXIT_LEDGER, why: 'the disk' })).toMatchObject({ code: 'LEDGER_FAILED' })
     expect(stoppedError({ exit: EXIT_INVARIANT, why: 'B2' })).toMatchObject({
       code: 'INVARIANT_BROKEN',
-      message: expect.stringMatching(/B2.*--resume/),
+      message: expect.stringMatching(/B2.*`resume`/),
     })
   })
 })

@@ -268,7 +268,7 @@ function lockFolder(disk: Disk, folder: string, pagesFolder: string): (() => voi
     if (!isFileError(error) || DISK_CODES.includes(code) || isDiskFullError(error)) throw error
     throw new ParliamentError(
       'USAGE',
-      `${folder} cannot be the folder of a priest (${asErrno(error).message}): give another --dir, or see who owns it`,
+      `${folder} cannot be the folder of a priest (${asErrno(error).message}): give another one with the option \`dir\`, or see who owns it`,
       'none',
       { cause: error },
     )

@@ -5,6 +5,7 @@ import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest, stoppedFile } fro
 import type { Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../command.js'
+import { forCommandLine } from '../output/advice.js'
 import { logLevel, openPriestLog } from '../output/logger.js'
 import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
 import {
@@ -146,7 +147,7 @@ async function runPriest(
   } catch (error) {
     const code = exitCodeOf(error)
     if (code === null) throw asUsageError(error)
-    const why = messageOf(error)
+    const why = forCommandLine(messageOf(error))
     log.fatal({ event: 'ended', exit: code }, why.includes('--resume') ? why : `${why}: ${adviceFor(code)}`)
     return code
   } finally {

@@ -1,6 +1,7 @@
 import { fstatSync, fsyncSync, writeSync } from 'node:fs'
 import { ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
 import { type ErrorCode, ParliamentError, showInvisible } from '@paxon/wire'
+import { forCommandLine } from './advice.js'
 
 // What commands print, and the exit code of the process.
 
@@ -145,7 +146,8 @@ const drained = (): Promise<void> => new Promise((resolve) => process.stdout.onc
  * @returns the exit code
  */
 export function printFailure(error: unknown, json: boolean): number {
-  const { code, message, outcome } = asParliamentError(error)
+  const { code, message: said, outcome } = asParliamentError(error)
+  const message = forCommandLine(said)
   if (json) print(true, { error: { code, message, outcome } }, '')
   // What a message quotes may have come with a line end, as from a script that was saved on Windows.
   else

@@ -1,0 +1,8 @@
+/**
+ * The errors of the libraries speak of their options and calls. This gives the flags and commands for them instead.
+ * @example forCommandLine('give another port with the option `listen`') // → 'give another port with --listen'
+ */
+export const forCommandLine = (message: string): string =>
+  message
+    .replace(/the option `(\w+)`/g, (_, option: string) => (option === 'secret' ? '--secret-file' : `--${option}`))
+    .replace('propose() and inquire()', '"parliament decree propose" and "parliament inquire --raw"')
