@@ -114,6 +114,8 @@ export class Call {
   lastError: ParliamentError | null = null
   /** What was published of its start; null if nobody listened. */
   event: CallEvent | null = null
+  /** The deadline that the program has given, if this is only a step of its call. */
+  wholeMs: number | undefined = undefined
   /** Stops listening to the caller's AbortSignal. */
   stopListening: () => void = () => {}
 
@@ -178,7 +180,7 @@ export class Call {
 
   /** @param obstacle what keeps the citizen from sending anything, if there is something */
   deadlineError(obstacle: ParliamentError | null): ParliamentError {
-    const after = `No answer in ${Math.round(this.deadlineAt - this.startedAt)} ms`
+    const after = `No answer in ${Math.round(this.wholeMs ?? this.deadlineAt - this.startedAt)} ms`
     const last = this.lastError ?? obstacle
     const why = last === null ? '' : ` (the last try: ${last.message})`
     const options = last === null ? {} : { cause: last }

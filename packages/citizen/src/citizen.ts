@@ -21,6 +21,7 @@ import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxo
 import { AddressBook, addressesFrom } from './addresses.js'
 import { readBackup } from './backup.js'
 import type { Answer, Operation } from './call.js'
+import { wholeMsOf } from './deadline.js'
 import { closedError } from './errors.js'
 import { LastSeen } from './last-seen.js'
 import { decode, encode, type LawCalls, type Stored, storedIn } from './law-calls.js'
@@ -566,7 +567,8 @@ export class Citizen {
     if (options === undefined) return this.#defaultLimits
     checkCallOptions(options)
     const { signal, deadlineMs } = options
-    return { signal, deadlineMs: deadlineMs === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(deadlineMs) }
+    const ms = deadlineMs === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(deadlineMs)
+    return { signal, deadlineMs: ms, wholeMs: wholeMsOf(options) }
   }
 }
 

@@ -12,9 +12,11 @@ import {
 } from '@paxon/law'
 import { type Clock, type OptionNames, SharedTimer, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, type ParliamentError } from '@paxon/wire'
+import { stepOf } from './deadline.js'
 import { closedError, leaseLostError, ttlTooShortError } from './errors.js'
 import { decode, encode, type LawCalls } from './law-calls.js'
 import { DEADLINE_MS_MAX, LEASE_TTL_MS } from './limits.js'
+import { type Moment, momentOf, msSince } from './moment.js'
 import { CALL_OPTIONS, type CallOptions, checkOptionsOf, OF_EVERY_CALL } from './options.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
@@ -55,12 +57,6 @@ export interface Claim {
   notHeld(decree: number): void
   /** The lease is lost, and everything with it. */
   lost(why: ParliamentError): void
-}
-
-/** A point in time on two clocks: one that nobody can set, and one that also runs while the machine sleeps. */
-interface Moment {
-  readonly now: number
-  readonly wall: number
 }
 
 /** A lease is renewed when this part of its time is over, so three renewals may fail before it counts as lost. */
@@ -105,14 +101,15 @@ export class Leases {
   }
 
   /** Begins a lease and keeps it alive. */
-  async begin(ttlMs: number, { deadlineMs, signal }: CallOptions): Promise<KeptLease> {
-    const until = this.#clock.now() + this.#calls.deadlineMs(deadlineMs)
+  async begin(ttlMs: number, limits: CallOptions): Promise<KeptLease> {
+    const deadlineMs = this.#calls.deadlineMs(limits.deadlineMs)
+    const until = this.#clock.now() + deadlineMs
     for (let attempts = 1; attempts <= BEGINNINGS_MAX; attempts++) {
       if (this.#isClosed) throw closedError('none')
-      const sentAt = this.#moment()
+      const sentAt = momentOf(this.#clock)
       const id = await this.#calls.petition(
         () => encode(() => leaseBody(ttlMs), {}),
-        { deadlineMs: Math.min(Math.max(1, until - sentAt.now), DEADLINE_MS_MAX), signal },
+        stepOf({ ...limits, deadlineMs }, until - sentAt.now),
         ({ body }) => decode(readLeaseAnswer, body, 'unknown').lease,
       )
       if (this.#isClosed) throw closedError('unknown')
@@ -203,7 +200,7 @@ export class Leases {
   }
 
   async #renew(leases: readonly KeptLease[]): Promise<void> {
-    const sentAt = this.#moment()
+    const sentAt = momentOf(this.#clock)
     for (const lease of leases) lease.askedAt = sentAt.now
     // An answer names all locks. If they are too many for one, it is only about the first leases.
     for (let rest = leases; rest.length > 0; ) {
@@ -256,13 +253,7 @@ export class Leases {
   }
 
   #ageOf({ renewedAt }: KeptLease): number {
-    const { now, wall } = this.#moment()
-    return Math.max(now - renewedAt.now, wall - renewedAt.wall)
-  }
-
-  #moment(): Moment {
-    const now = this.#clock.now()
-    return { now, wall: this.#clock.wallNow?.() ?? now }
+    return msSince(renewedAt, this.#clock)
   }
 }
 

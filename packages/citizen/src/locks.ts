@@ -13,6 +13,7 @@ import {
 } from '@paxon/law'
 import { type Clock, type OptionNames, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, ParliamentError, utf8 } from '@paxon/wire'
+import { stepOf } from './deadline.js'
 import { abortedError, leaseLostError, lockedError, lockLostError, ttlTooShortError } from './errors.js'
 import { checkText, decode, encode, type LawCalls } from './law-calls.js'
 import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases, ttlFrom } from './leases.js'
@@ -349,7 +350,7 @@ export class Locks {
    * The name is entered at once, so that nobody else takes the same lease for it.
    * @returns `isOwn`: the lease was begun for this call
    */
-  #leaseFor({ name, ttlMs }: Wish, until: number): { readonly shared: SharedLease; readonly isOwn: boolean } {
+  #leaseFor({ name, ttlMs, limits }: Wish, until: number): { readonly shared: SharedLease; readonly isOwn: boolean } {
     for (const shared of this.#shared) {
       if (shared.lease?.signal.aborted) this.#shared.delete(shared)
       else if (shared.ttlMs === ttlMs && shared.isThereBy(until) && shared.hasRoomFor(name)) {
@@ -357,8 +358,9 @@ export class Locks {
         return { shared, isOwn: false }
       }
     }
-    const deadlineMs = Math.min(until - this.#clock.now(), DEADLINE_MS_MAX)
-    const shared = new SharedLease(ttlMs, until, this.#leases.begin(ttlMs, { deadlineMs }))
+    // Others share the lease, so the signal of this call must not end it.
+    const step = stepOf({ deadlineMs: this.#calls.deadlineMs(limits.deadlineMs) }, until - this.#clock.now())
+    const shared = new SharedLease(ttlMs, until, this.#leases.begin(ttlMs, step))
     shared.opened.catch(() => this.#shared.delete(shared))
     shared.names.add(name)
     this.#shared.add(shared)

@@ -28,6 +28,8 @@ type Reply<T extends CitizenReply['type']> = Extract<CitizenReply, { type: T }>
 export interface CallLimits {
   readonly signal?: AbortSignal | undefined
   readonly deadlineMs: number
+  /** The deadline that the program has given, if this is only a step of its call. */
+  readonly wholeMs?: number | undefined
 }
 
 /**
@@ -61,7 +63,7 @@ export class PendingCalls implements ConnectionManagerOwner {
   }
 
   /** Adds a call. Either its operation's `done` or `fail` is called, once. */
-  add(operation: Operation, { signal, deadlineMs }: CallLimits, fail: (error: ParliamentError) => void): void {
+  add(operation: Operation, { signal, deadlineMs, wholeMs }: CallLimits, fail: (error: ParliamentError) => void): void {
     const event = callStarted(operation.kind)
     const refusal = this.#refusalOfNewCall(signal)
     if (refusal !== null) {
@@ -70,6 +72,7 @@ export class PendingCalls implements ConnectionManagerOwner {
     }
     const call = this.#register(operation, deadlineMs, fail)
     call.event = event
+    call.wholeMs = wholeMs
     if (signal !== undefined) call.stopListening = onAbort(signal, () => this.#aborted(call, signal))
     if (operation.kind === 'connect') this.#connectCall = call
     else this.#queue.add(call)

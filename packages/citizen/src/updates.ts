@@ -1,9 +1,10 @@
 import type { Clock } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import type { Citizen } from './citizen.js'
+import { stepOf } from './deadline.js'
 import { abortedError } from './errors.js'
 import { type LawCalls, type Stored, storedIn } from './law-calls.js'
-import { DEADLINE_MS_MAX, retryPauseMs } from './limits.js'
+import { retryPauseMs } from './limits.js'
 import type { CallOptions } from './options.js'
 import { onAbort } from './pending-calls.js'
 import { leaseFor, type PutOptions } from './writes.js'
@@ -159,8 +160,8 @@ export class Updates {
   }
 
   /** The limits of the next call that an update makes. */
-  #rest({ signal, endsAt }: Wish): CallOptions {
-    return { signal, deadlineMs: Math.min(Math.max(1, endsAt - this.#clock.now()), DEADLINE_MS_MAX) }
+  #rest(wish: Wish): CallOptions {
+    return stepOf(wish, wish.endsAt - this.#clock.now())
   }
 
   /**

@@ -1,6 +1,7 @@
 import { type CasCondition, type Condition, casBody, putBody, readCasAnswer } from '@paxon/law'
 import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions } from '@paxon/wire'
+import { limitsIn } from './deadline.js'
 import { decode, encode, type LawCalls, type Stored, storedIn } from './law-calls.js'
 import { type Lease, leaseId } from './leases.js'
 import { CALL_OPTIONS, type CallOptions, checkCallOptions, OF_EVERY_CALL } from './options.js'
@@ -84,7 +85,7 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
   const { ok, decree, results } = await transact(
     calls,
     { if: [conditionOf(key, change)], then: [{ put: key, value: to, lease }], else: [{ get: key }] },
-    { signal: options?.signal, deadlineMs: options?.deadlineMs },
+    limitsIn(options),
   )
   return ok ? { decree, ok, value: to, version: decree } : { decree, ok, ...results[0] }
 }

@@ -82,6 +82,7 @@ export class Watches {
   mirror(what: Watched, options: CallOptions = {}): Mirror {
     const topic = topicFrom(what)
     checkOptions('the options of a mirror', options, ['signal', 'deadlineMs'])
+    warnOfIgnored('mirror', options, { signal: true, deadlineMs: true })
     const { clock, feed } = this.#options
     const { signal } = options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
