@@ -60,7 +60,7 @@ export async function commandGod(options: GodCommand): Promise<void> {
   const endMs = clock.now() + deadlineMs
   return new Promise((resolve, reject) => {
     const fail = (why: string) =>
-      reject(new ParliamentError('UNREACHABLE', `no god answers at ${url} (${why}): start it, or see --god`))
+      reject(new ParliamentError('UNREACHABLE', `no god answers at ${url} (${why}): start it, or check its address`))
     const cancelDial = network.dial(dial, (connection, failure) => {
       cancelTimeout()
       if (connection !== null) return sendCommand(connection, options, endMs - clock.now(), { resolve, reject })

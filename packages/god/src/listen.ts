@@ -65,10 +65,7 @@ export async function listenAsGod(
 function godPortError(host: string, port: number, error: NodeJS.ErrnoException | null): ParliamentError {
   const where = `god's port ${host}:${port}`
   return error?.code === 'EADDRINUSE'
-    ? new ParliamentError(
-        'USAGE',
-        `${where} is taken by another program: free it, or choose another one with --port of "up" or --listen of "god"`,
-      )
+    ? new ParliamentError('USAGE', `${where} is taken by another program: free it, or give god another port`)
     : new ParliamentError(
         'USAGE',
         `${where} cannot be listened on (${error?.message}): give an address of this machine`,

@@ -180,7 +180,7 @@ function oneParliament(remains: readonly Remains[]): Remains {
 function lawOf({ law: { name } }: Founding, given: Law | undefined): Law {
   const law = given ?? new KeyValueLaw()
   if (law.name === name) return law
-  throw usage(`this parliament keeps the law ${name}, not ${law.name}: give the module of its law with --law`)
+  throw usage(`this parliament keeps the law ${name}, not ${law.name}: give that law with the option \`law\``)
 }
 
 function carryOutAll(

@@ -104,7 +104,7 @@ export async function writeIslandWith(
   const parliament = randomHex(16)
   const founding: Founding = { parliament, roll, alpha: old.alpha, law: old.law, format: first.level }
   const neededBytes = DISK_RESERVE_BYTES + old.bytes * names.length
-  const noRoom = `${Math.ceil(neededBytes / 2 ** 20)} MiB must be free there, so make room, or give a --dir on another disk`
+  const noRoom = `${Math.ceil(neededBytes / 2 ** 20)} MiB must be free there, so make room, or give the option \`dir\` a folder on another disk`
   const refusal = (why: string, advice: string) =>
     new ParliamentError('USAGE', `${dir} cannot be written (${why}), and nothing was changed: ${advice}`)
   try {
@@ -115,7 +115,10 @@ export async function writeIslandWith(
     })
   } catch (error) {
     if (error instanceof RangeError || (error instanceof ParliamentError && error.code === 'USAGE')) throw error
-    throw refusal(asErrno(error).message, isDiskFullError(error) ? noRoom : 'give a --dir that you may write')
+    throw refusal(
+      asErrno(error).message,
+      isDiskFullError(error) ? noRoom : 'give the option `dir` a folder that you may write',
+    )
   }
   return { parliament, decree, priests: names, law: old.law, leases: first.leases() }
 }
@@ -175,7 +178,7 @@ function requireEmpty(disk: Disk, dir: string): void {
   if (found !== undefined)
     throw new ParliamentError(
       'USAGE',
-      `there is something in ${dir} already (${found}): give a --dir that is empty or does not exist yet`,
+      `there is something in ${dir} already (${found}): give the option \`dir\` a folder that is empty or does not exist yet`,
     )
 }
 
