@@ -45,7 +45,8 @@ export class FirstRelease {
   }
 }
 
-function unpack(archive: string, to: string): void {
+/** Unpacks one of the archives in `chaos/released`. */
+export function unpack(archive: string, to: string): void {
   mkdirSync(to, { recursive: true })
   execFileSync('tar', ['-xzf', join(STORED, archive), '-C', to])
 }
