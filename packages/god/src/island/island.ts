@@ -192,7 +192,7 @@ export class Island {
 
   /**
    * Opens god's port, adopts the priests that run already, starts the others, and waits until a parliament is founded
-   * or found.
+   * or found, and the addresses of the priests are known.
    * @throws ParliamentError USAGE when there can be none. The priests that were started here have then ended; adopted
    * ones still run.
    */
@@ -211,18 +211,12 @@ export class Island {
       throw error
     }
     const outcome = await Promise.race([this.founded, this.withoutMajority])
-    if (!(outcome instanceof ParliamentError)) return outcome
-    await this.giveUp()
-    throw outcome
-  }
-
-  /**
-   * Waits until each priest that runs has told its address. One that draws a free port does so when it connects to god,
-   * and a parliament that exists already may answer before that.
-   */
-  async awaitAddresses(): Promise<void> {
-    const isKnown = ({ name, url }: IslandPriest) => url !== null || this.priest(name)?.isAlive !== true
-    await waitUntil(this.options.clock, ADDRESS_MS, POLL_MS, () => this.current.priests.every(isKnown))
+    if (outcome instanceof ParliamentError) {
+      await this.giveUp()
+      throw outcome
+    }
+    await this.awaitAddresses()
+    return outcome
   }
 
   /**
@@ -323,6 +317,15 @@ export class Island {
       god: (await isFree(record.god)) ? record.god : `ws://${ISLAND_HOST}:0`,
       priests: await Promise.all(record.priests.map(withFreePort)),
     }
+  }
+
+  /**
+   * Waits until each priest that runs has told its address. One that draws a free port does so when it connects to god,
+   * and a parliament that exists already may answer before that.
+   */
+  private async awaitAddresses(): Promise<void> {
+    const isKnown = ({ name, url }: IslandPriest) => url !== null || this.priest(name)?.isAlive !== true
+    await waitUntil(this.options.clock, ADDRESS_MS, POLL_MS, () => this.current.priests.every(isKnown))
   }
 
   /** Waits for priests that a killed god had just started: they cannot be seen before they have their locks. */

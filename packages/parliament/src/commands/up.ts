@@ -75,7 +75,6 @@ export const up = command({
       const founding = await Promise.race([island.raise(), ended])
       if (founding === null) return EXIT.DONE
       try {
-        await island.awaitAddresses()
         if (await answered(island, secret, ended, log)) printReady(json, island, founding.parliament, values)
       } catch (error) {
         // Otherwise the priests would go on running without god.
