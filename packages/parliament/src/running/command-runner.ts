@@ -84,7 +84,10 @@ export class CommandRunner {
         env: { ...process.env, [variable[0]]: String(variable[1]) },
         stdio: [stdin?.stdio ?? 'inherit', 'inherit', 'inherit', ...furtherStdio()],
       })
-      if (child.pid === undefined) throw new CannotRun(file, (await once(child, 'error'))[0].code)
+      if (child.pid === undefined) {
+        const [{ code }] = (await once(child, 'error')) as [NodeJS.ErrnoException]
+        throw new CannotRun(file, code)
+      }
       this.#run = new Run(child, child.pid, guard, this.#options, now)
       stdin?.feed(child)
       return await this.#run.outcome()

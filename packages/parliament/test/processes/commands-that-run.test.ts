@@ -31,7 +31,10 @@ beforeAll(async () => {
   writeFileSync(terminal.path('job.sh'), JOB)
   writeFileSync(terminal.path('package.json'), JSON.stringify({ scripts: { job: 'sh job.sh; echo done' } }))
 })
-afterEach(() => jobs.splice(0).filter(runs).forEach(kill))
+afterEach(() => {
+  // A script that a failed test leaves behind leads the group of its job.
+  for (const pid of jobs.splice(0).filter(runs)) for (const target of [-pid, pid]) kill(target)
+})
 afterAll(async () => {
   citizen.close()
   await terminal.clear()
