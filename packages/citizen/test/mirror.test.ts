@@ -123,3 +123,17 @@ test('wrong arguments are refused at once', () => {
   for (const wrong of wrongs) expect(wrong).toThrow(expect.objectContaining({ code: 'BAD_REQUEST' }))
   citizen.close()
 })
+
+test('while a long state comes anew it shows the old one, and is out of touch', async () => {
+  const { world, alpha, citizen } = setUp((request, ...rest) => {
+    // The rest of a state never comes.
+    if (request.type === 'inquiry' && request.copy !== undefined) return null
+    if (request.type !== 'watch') return serving(request, ...rest)
+    return { type: 'state', id: request.id, decree: 1, body: Buffer.from('{"entries":[["a","old",1]],"next":null}') }
+  })
+  const mirror = citizen.mirror({ prefix: '' })
+  await world.until(mirror.ready)
+  alpha.say({ type: 'state', id: 1, decree: 1, body: Buffer.from('{"entries":[["a","new",1]],"next":"a"}') })
+  await world.pass(1_200)
+  expect([mirror.get('a'), mirror.inTouch]).toEqual(['old', false])
+})
