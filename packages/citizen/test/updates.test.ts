@@ -130,7 +130,7 @@ describe('many updates of one key', () => {
   })
 
   test('those for which the deadline is too short are OVERLOADED, and none has an unknown outcome', async () => {
-    const { world, citizen } = setUp(50)
+    const { world, citizen } = setUp(47)
     const ends = burst(citizen, 200).map((update) =>
       update.then(
         () => 'ok',

@@ -173,30 +173,33 @@ test('leaders() can be left while the same program goes on leading', async () =>
 describe('with priests that are 300 ms apart', () => {
   const WRITE_MS = 600
 
-  async function distant() {
-    const { island, ada, bob } = await setUp()
-    await settled(island, ada.put('k', 'v'))
-    await settled(island, bob.acquire('taken', { ttlMs: 600_000 }))
+  let island: Island
+  let ada: Citizen
+  beforeAll(async () => {
+    island = await Island.founded(...NAMES)
     const isPriest = (host: string) => NAMES.some((name) => name === host)
     island.delayMs = (from, to) => (isPriest(from) && isPriest(to) ? WRITE_MS / 2 : 0)
-    return { island, ada, before: island.president.status.passed }
-  }
+    // The sudden distance causes an election.
+    await island.pass(6_000)
+    // At the president a lease begins in time, and only its first renewal is too late.
+    ada = citizenOf(island, [island.president.name])
+    await settled(island, ada.acquire('taken', { ttlMs: 600_000 }))
+  })
 
   test.each([
     ['free', undefined],
-    ['free', 0],
+    ['tried', 0],
     ['taken', undefined],
-  ])('a ttlMs of 1 s is refused after a few decrees: the lock is %s, waitMs is %s', async (name, waitMs) => {
-    const { island, ada, before } = await distant()
+  ])('a ttlMs of 1 s is refused after a few decrees: the lock %s, waitMs is %s', async (name, waitMs) => {
+    const before = island.president.status.passed
     const refused = await failure(island, ada.acquire(name, { ttlMs: 1_000, waitMs }))
     expect(refused).toEqual(said('LEASE_ENDED', 'none', /1000 ms.*ttlMs/))
-    expect(island.president.status.passed - before).toBeLessThan(30)
+    expect(island.president.status.passed - before).toBeLessThan(20)
   })
 
   test('a ttlMs of ten times what a write takes is granted, and kept', async () => {
-    const { island, ada } = await distant()
-    const held = await settled(island, ada.acquire('free', { ttlMs: 10 * WRITE_MS }))
-    await island.pass(12_000)
+    const held = await settled(island, ada.acquire('kept', { ttlMs: 10 * WRITE_MS }))
+    await island.pass(8_000)
     expect(await settled(island, held.release())).toBe(true)
   })
 })
