@@ -294,7 +294,7 @@ describe('what a call ignores', () => {
   })
   afterEach(() => jest.restoreAllMocks())
 
-  const ALL = { ...RIGHT, list: [{}], watch: [{ key: 'k' }] }
+  const ALL = { ...RIGHT, list: [{}], watch: [{ key: 'k' }], mirror: [{ key: 'k' }] }
 
   test.each(Object.entries(ALL))('causes one warning in %s, without its value', async (name, args) => {
     const { citizen } = setUp()
