@@ -1,6 +1,7 @@
 import { type Ballot, compareBallots } from './ballot.js'
 import { type Effects, type Notice, noEffects } from './effects.js'
 import { ElectionTime } from './election/election-time.js'
+import { invariant } from './invariant.js'
 import type { Rolls } from './membership/rolls.js'
 import type { MessageAfterSync, MessageAtOnce } from './messages.js'
 import type { Identity, Name } from './names.js'
@@ -82,12 +83,15 @@ export class LegislatorContext {
 
   /** @returns the position of the record, which is durable once `synced` has reached it */
   write(record: LedgerRecord): number {
-    this.gathered.writes.push(record)
-    this.position += 1
-    if (record.type === 'LastTried') this.lastTried = record.ballot
-    if ((record.type === 'NextBal' || record.type === 'Voted') && compareBallots(record.ballot, this.nextBal) > 0) {
+    if (record.type === 'LastTried') {
+      invariant(compareBallots(record.ballot, this.lastTried) > 0, 'no ballot is tried twice')
+      this.lastTried = record.ballot
+    } else if (record.type === 'NextBal' || record.type === 'Voted') {
+      invariant(compareBallots(record.ballot, this.nextBal) >= 0, 'no promise or vote is below an earlier promise')
       this.nextBal = record.ballot
     }
+    this.gathered.writes.push(record)
+    this.position += 1
     return this.position
   }
 

@@ -1,5 +1,6 @@
 import { type Ballot, compareBallots, sameBallot } from '../ballot.js'
 import { type Decree, forEachDecree, lastOf, partOf, type Run, sameDecree, type Vote } from '../decree.js'
+import { invariant } from '../invariant.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import { RangeMap, type ValueRange } from '../range-map.js'
 import { type DurableState, type Entry, heldToOf, holdsDecree } from './durable-state.js'
@@ -154,6 +155,7 @@ export class DecreeLog {
 
   /** Step 4: this priest's votes, written at `position`. It never votes for a number that is known to have passed. */
   recordVotes(run: Run, ballot: Ballot, position: number): void {
+    invariant(run.from > this.passedTo, 'nobody votes for a number that has passed')
     forEachDecree(run, (decree, from, to) => this.setEntry(from, { ballot, decree, position, passed: false }, to))
     // The "passed up to" of this ballot may have overtaken its BeginBallot.
     if (this.announced !== null && run.from <= this.announced.to && sameBallot(this.announced.ballot, ballot))
@@ -212,7 +214,11 @@ export class DecreeLog {
   /** This ledger has the decree for these numbers already, which are the same to it. */
   private isWrittenBefore(decree: Decree, from: number, to: number): boolean {
     const [range] = this.entries.cut(from, to)
-    if (from <= this.heldTo || range?.value.passed === true) return true
+    if (from <= this.heldTo) return true
+    if (range?.value.passed === true) {
+      invariant(sameDecree(range.value.decree, decree), 'a number that has passed never gets another decree')
+      return true
+    }
     this.onLearnt(decree, from, to)
     if (range !== undefined && sameDecree(range.value.decree, decree)) range.value.passed = true
     else if (this.isInPages(from)) this.setEntry(from, { ballot: null, decree, position: 0, passed: true }, to)
@@ -256,6 +262,7 @@ export class DecreeLog {
    */
   writePassedTo(atOnce: boolean): void {
     if (this.passedTo === this.passedToWritten) return
+    invariant(this.passedTo > this.passedToWritten, 'what has passed stays passed')
     const { now, timing, effects } = this.context
     this.unwrittenSince ??= now
     if (!atOnce && effects.writes.length === 0 && now - this.unwrittenSince < timing.passedToMs) return

@@ -1,5 +1,6 @@
 import { addDecree, type Decree, forEachDecree, lastOf, OLIVE_DAY, type Run } from '../decree.js'
 import type { Tag } from '../events.js'
+import { invariant } from '../invariant.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { DecreeLog } from '../log/decree-log.js'
 import type { Roll, SeatSet } from '../membership/rolls.js'
@@ -90,6 +91,8 @@ export class Proposer {
     const { context } = this
     const { now } = context
     const roll = context.rolls.of(from)
+    invariant(roll.isMajority(quorum), 'a decree is chosen on the LastVotes of a majority (B2)')
+    invariant(!this.log.hasPassed(from) && !this.inFlight.has(from), 'a ballot proposes one decree for a number')
     const members = roll.members(quorum)
     if (!sameLegislators(members, inHand.quorum)) {
       context.write({ type: 'Begun', ballot: inHand.ballot, from, quorum: members })
@@ -104,6 +107,7 @@ export class Proposer {
       if (tag !== null) context.effects.proposed.push({ tag, number })
       addDecree(run.decrees, decree, count)
     }
+    invariant(context.rolls.of(lastOf(run)) === roll, 'the decrees of a run have one roll')
     const message: BeginBallot = {
       type: 'BeginBallot',
       ballot: inHand.ballot,
