@@ -22,6 +22,11 @@ export interface Answer {
   readonly body: Uint8Array
 }
 
+/** A request about the roll, without what each attempt adds. */
+export type RollRequest =
+  | Omit<Extract<CitizenRequest, { type: 'roll' }>, 'id' | 'left'>
+  | Omit<Extract<CitizenRequest, { type: 'want' }>, 'id' | 'left'>
+
 /**
  * What a call asks for, and whom to give the result. `done` returns the error that its caller gets instead, as when
  * the answer is a refusal of the law.
@@ -53,6 +58,7 @@ export type Operation =
       readonly offset: number | null
       readonly done: (answer: Answer) => void
     }
+  | { readonly kind: 'roll'; readonly request: RollRequest; readonly done: (answer: Answer) => void }
   | { readonly kind: 'status'; readonly done: (status: PriestStatus) => void }
 
 /** Where a call is. Times are ms of the clock. */
@@ -137,14 +143,20 @@ export class Call {
    * never sent, or each attempt was refused with the outcome `none`.
    */
   get outcome(): Outcome {
-    return this.operation.kind === 'petition' && (this.isDoubtful || this.state.at === 'priest') ? 'unknown' : 'none'
+    return this.isWrite && (this.isDoubtful || this.state.at === 'priest') ? 'unknown' : 'none'
+  }
+
+  /** Whether it asks for a decree that changes something for the caller. */
+  get isWrite(): boolean {
+    const { operation } = this
+    return operation.kind === 'petition' || (operation.kind === 'roll' && operation.request.type === 'want')
   }
 
   /** Whether a majority has to take part; otherwise the priest that is asked answers by itself. */
   get needsMajority(): boolean {
     const { operation } = this
     if (operation.kind === 'inquiry') return operation.level === 'linearizable' || operation.level === 'decree'
-    return operation.kind === 'session' || operation.kind === 'petition' || operation.kind === 'save'
+    return operation.kind !== 'connect' && operation.kind !== 'saved' && operation.kind !== 'status'
   }
 
   /** From when on the priest that has the call will not answer it any more; infinity while no priest has it. */
@@ -194,7 +206,7 @@ export class Call {
       )
     }
     const code = codeWithoutDoubt(last)
-    const effect = this.operation.kind === 'petition' ? ' Nothing was decreed.' : ''
+    const effect = this.isWrite ? ' Nothing was decreed.' : ''
     // What may still pass then is only the session for it. To quote that would contradict the outcome.
     const reason = last?.code === 'OUTCOME_UNKNOWN' ? '' : why
     return new ParliamentError(code, `${after}${reason}.${effect}${ADVICE[code] ?? ''}`, 'none', options)
@@ -227,6 +239,8 @@ export class Call {
         return { type: 'save', id, left }
       case 'saved':
         return { type: 'saved', id, left, decree: operation.decree, offset: operation.offset }
+      case 'roll':
+        return { ...operation.request, id, left }
       case 'status':
         return { type: 'status', id }
     }

@@ -11,6 +11,7 @@ import {
 } from '@paxon/law'
 import {
   AuthenticatedNetwork,
+  type Clock,
   hexOf,
   missingMacReason,
   platformMac,
@@ -20,7 +21,7 @@ import {
 import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { AddressBook, addressesFrom } from './addresses.js'
 import { readBackup } from './backup.js'
-import type { Answer, Operation } from './call.js'
+import type { Answer, Operation, RollRequest } from './call.js'
 import { wholeMsOf } from './deadline.js'
 import { closedError } from './errors.js'
 import { LastSeen } from './last-seen.js'
@@ -53,6 +54,14 @@ import {
   withPriestHere,
 } from './options.js'
 import { type CallLimits, PendingCalls } from './pending-calls.js'
+import {
+  type ChangeRollOptions,
+  OF_ROLL_CHANGE,
+  ROLL_CHANGE_MS,
+  RollCall,
+  type RollStatus,
+  type RollWish,
+} from './roll.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './transactions.js'
 import { type Change, type Updated, Updates } from './updates.js'
 import type { Mirror } from './watches/mirror.js'
@@ -128,6 +137,7 @@ export class Citizen {
   readonly #calls: PendingCalls
   readonly #lastSeen: LastSeen
   readonly #defaultLimits: CallLimits
+  readonly #clock: Clock
   readonly #lawCalls: LawCalls = {
     petition: (...call) => this.#petition(...call),
     inquiry: (...call) => this.#inquiry(...call),
@@ -167,6 +177,7 @@ export class Citizen {
       list: this.#list,
       lastSeen: () => this.#lastSeen.decree,
     })
+    this.#clock = clock
     this.#updates = new Updates(this, this.#lawCalls, clock, chance)
     this.#leases = new Leases(this.#lawCalls, clock, (lease, lock) => this.#locks.unclaimed(lease, lock))
     this.#locks = new Locks(this.#lawCalls, clock, this.#leases, (name, limits) => this.watchLock(name, limits))
@@ -476,6 +487,58 @@ export class Citizen {
     checkOptionsOf('status', options)
     const limits = this.#limits(options)
     return new Promise((done, fail) => this.#calls.add({ kind: 'status', done }, limits, fail))
+  }
+
+  /**
+   * Tells who has a seat, who only learns, and what a change of the roll waits for. The president answers.
+   * @throws ParliamentError `BAD_REQUEST` while priests of an older release have seats; others as {@link get}
+   * @example const { seats, waitsFor } = await citizen.roll()
+   */
+  async roll(options?: CallOptions): Promise<RollStatus> {
+    checkOptionsOf('roll', options)
+    return await this.#rollCall(options).read()
+  }
+
+  /**
+   * Gives seats to some priests and takes them from others, in one change. Newcomers are started like any other priest,
+   * before or after this call. It resolves when the removed priests may be stopped and their disks destroyed. To repeat
+   * it does no harm.
+   * @throws ParliamentError `OUTCOME_UNKNOWN` at the deadline: the message says what the change waits for, and it stays
+   * wanted; `ABORTED` if somebody cancels it; `BAD_REQUEST` for a wrong name, or a roll of no priests or over 31
+   * @example await citizen.changeRoll({ add: ['delta'], remove: ['beta'] })
+   */
+  async changeRoll(wish: RollWish, options?: ChangeRollOptions): Promise<RollStatus> {
+    checkOptionsOf('changeRoll', options, OF_ROLL_CHANGE)
+    return await this.#rollCall(options, ROLL_CHANGE_MS).change(wish, this.#defaultLimits.deadlineMs, options?.onWait)
+  }
+
+  /**
+   * Takes back a change of the roll that still waits. `cancelled` is false if there was none.
+   * @throws ParliamentError as {@link roll}
+   * @example const { cancelled } = await citizen.cancelRollChange()
+   */
+  async cancelRollChange(options?: CallOptions): Promise<RollStatus & { readonly cancelled: boolean }> {
+    checkOptionsOf('cancelRollChange', options)
+    return await this.#rollCall(options).cancel()
+  }
+
+  /**
+   * Makes this priest the president, as before the present one is upgraded. It stays so until it fails or hands over.
+   * @throws ParliamentError `BAD_REQUEST` if it has no seat; `UNREACHABLE` if it is not ready by the deadline
+   * @example await citizen.preside('gamma')
+   */
+  async preside(name: string, options?: CallOptions): Promise<RollStatus> {
+    checkOptionsOf('preside', options)
+    return await this.#rollCall(options).preside(name)
+  }
+
+  #rollCall(options: CallOptions | undefined, defaultMs?: number): RollCall {
+    const { signal, deadlineMs } = this.#limits(options)
+    const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
+      new Promise<Answer>((done, fail) => {
+        this.#calls.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
+      })
+    return new RollCall(ask, this.#clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)
   }
 
   /**

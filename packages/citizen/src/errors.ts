@@ -1,3 +1,4 @@
+import { MEMBERSHIP_LEVEL } from '@paxon/law'
 import { type ErrorCode, type Outcome, ParliamentError, quoted } from '@paxon/wire'
 import { CALLS_MAX } from './limits.js'
 
@@ -45,6 +46,12 @@ export const fullError = ({ message }: ParliamentError): ParliamentError =>
 /** A petition was never sent, since its citizen has as many under way as it may have. */
 export const noRoomError = (): ParliamentError =>
   new ParliamentError('OVERLOADED', 'it waited for earlier calls of this citizen, which took too long')
+
+export const olderReleaseError = (url: string): ParliamentError =>
+  new ParliamentError(
+    'BAD_REQUEST',
+    `Calls about the roll need feature level ${MEMBERSHIP_LEVEL}, and the priest at ${url} runs an older release: upgrade all priests first.`,
+  )
 
 export const lateError = (url: string): ParliamentError =>
   new ParliamentError('UNREACHABLE', `${url}: no answer in time`)

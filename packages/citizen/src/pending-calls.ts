@@ -1,6 +1,6 @@
 import { SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
-import { type CitizenReply, decodeSessionId, ParliamentError } from '@paxon/wire'
+import { type CitizenReply, decodeSessionId, ParliamentError, ROLL_VERSION } from '@paxon/wire'
 import { Call, type Operation, Session } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
 import { ConnectionManager, type ConnectionManagerOwner } from './connection-manager.js'
@@ -14,6 +14,7 @@ import {
   isSlowness,
   lateError,
   noRoomError,
+  olderReleaseError,
   overloadedError,
   wrongParliamentError,
 } from './errors.js'
@@ -175,11 +176,18 @@ export class PendingCalls implements ConnectionManagerOwner {
     if (connection.replyDueAt <= now) return
     if (this.#queue.session === null && this.#sessionCall === null && this.#queue.petitionCount > 0)
       this.#openSession(now)
+    if (connection.version < ROLL_VERSION) this.#refuseRollCalls(connection)
     while (connection.isWritable) {
       const requests = this.#queue.takeFrame(connection, now, this.#connections.isSwitching)
       if (requests.length === 0) return
       connection.send(requests)
     }
+  }
+
+  /** A priest of an older release would close the connection at a request that it does not know. */
+  #refuseRollCalls({ url }: PriestConnection): void {
+    for (const call of this.#queue.rollCalls)
+      if (call.state.at !== 'priest') this.#failFinally(call, olderReleaseError(url))
   }
 
   /** Its deadline is the latest of the petitions that wait for it. */
@@ -213,6 +221,7 @@ export class PendingCalls implements ConnectionManagerOwner {
       case 'petition':
       case 'save':
       case 'saved':
+      case 'roll':
         this.#settle(call)
         return callEnded(call, answer, operation.done({ decree, by, body }))
       case 'inquiry':
@@ -265,7 +274,7 @@ export class PendingCalls implements ConnectionManagerOwner {
     for (const call of this.#byId.values()) {
       const { state } = call
       if (call.id === refusedId || state.at !== 'priest' || state.connection !== connection) continue
-      const isSafe = call.operation.kind !== 'petition' || call.isDoubtful
+      const isSafe = !call.isWrite || call.isDoubtful
       if (isSafe && call.needsMajority && state.overdueAt > now + FIRST_TIMEOUT_MS + GRACE_MS)
         this.#queue.retry(call, now)
     }
@@ -286,7 +295,7 @@ export class PendingCalls implements ConnectionManagerOwner {
   #failFinally(call: Call, { code, message }: ParliamentError): void {
     // What the law itself says holds for all attempts, since it answers them alike. Any other error is about the last
     // one.
-    const isDoubtful = call.operation.kind === 'petition' && call.isDoubtful && code !== 'REFUSED_BY_LAW'
+    const isDoubtful = call.isWrite && call.isDoubtful && code !== 'REFUSED_BY_LAW'
     this.#fail(call, new ParliamentError(code, message, isDoubtful ? 'unknown' : 'none'))
   }
 

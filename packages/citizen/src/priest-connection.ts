@@ -50,6 +50,8 @@ export interface Environment {
  */
 export class PriestConnection {
   readonly url: string
+  /** The version of the messages that both sides speak; 0 before the welcome. */
+  version = 0
   readonly #clock: Clock
   readonly #hello: () => Hello
   readonly #owner: PriestConnectionOwner
@@ -241,6 +243,7 @@ export class PriestConnection {
         `it speaks version ${welcome.version}, this library ${CITIZEN_VERSIONS.join(' to ')}`,
       )
     this.#isWelcome = true
+    this.version = welcome.version
     this.#stopConnecting()
     this.#owner.welcomed(this, welcome)
     if (rest.length > 0) this.#readReplies(rest)

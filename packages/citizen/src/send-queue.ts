@@ -26,6 +26,8 @@ interface Queue {
 export class SendQueue {
   /** New petitions are numbered in this session; null until it is open. */
   session: Session | null = null
+  /** The calls about the roll that are not settled. */
+  readonly rollCalls = new Set<Call>()
   /** Petitions that have no number in a session yet. */
   readonly #petitions = new NumberMap<Call>()
   /** No petition in the queue has an id below this one. */
@@ -58,6 +60,7 @@ export class SendQueue {
 
   /** Adds a new call. Each has a higher id than the last. */
   add(call: Call): void {
+    if (call.operation.kind === 'roll') this.rollCalls.add(call)
     if (call.operation.kind === 'petition') {
       if (this.#petitions.size === 0) this.#firstId = call.id
       this.#petitions.set(call.id, call)
@@ -86,6 +89,7 @@ export class SendQueue {
 
   /** The call is settled and is never sent again. */
   remove(call: Call): void {
+    if (call.operation.kind === 'roll') this.rollCalls.delete(call)
     this.#leaveState(call)
     if (call.petitionId !== null) call.petitionId.session.settle(call.petitionId.seq)
     const queue = this.#queueOf(call)

@@ -158,6 +158,10 @@ const OPTIONS: readonly (readonly [options: unknown, named: RegExp])[] = [
 
 const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
   backup: [],
+  roll: [],
+  changeRoll: [{ add: ['delta'] }],
+  cancelRollChange: [],
+  preside: ['alpha'],
   put: ['k', 'v'],
   delete: ['k'],
   cas: ['k', { to: 'v', ifAbsent: true }],

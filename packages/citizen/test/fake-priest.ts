@@ -209,6 +209,9 @@ export class FakePriest {
       }
       case 'status':
         return { type: 'status', id: request.id, status: statusOf(this) }
+      case 'roll':
+      case 'want':
+        throw new Error('this priest has no roll, unless its script has')
       case 'save':
       case 'saved':
         throw new Error('this priest makes no backups, unless its script does')

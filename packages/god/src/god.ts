@@ -22,6 +22,7 @@ import {
   isAddress,
   ParliamentError,
   PEER_VERSIONS,
+  type RollState,
   VERSIONS,
 } from '@paxon/wire'
 import { type GodAddress, listenAsGod } from './listen.js'
@@ -35,6 +36,10 @@ export const FOUNDING_BEAT_MS = 100
 const REFUSALS_MAX = 6
 /** After waiting this long for the same missing priests, the log says what may be wrong. */
 const MISSING_MS = 10_000
+/** A cautious god founds nothing for this long after its start. Priests dial their gods at least once a second. */
+export const CAUTION_MS = 2_000
+/** How often a cautious god warns that its names are not those of the roll. */
+const WARN_MS = 60_000
 /** How many priests beyond the named ones are remembered: their addresses, and why they were turned away. */
 const REMEMBERED_MAX = 64
 const DISMISS_MS = 3_000
@@ -52,6 +57,8 @@ export interface GodListener {
   onLost(name: Name): void
   /** A parliament was founded, or the priests already had one. */
   onFounded(founding: Founding): void
+  /** A priest has told of a later roll than god knew. */
+  onRoll?(roll: RollState): void
   /** No parliament can be founded until a person acts; `why` says what to do. */
   onStopped(why: string): void
   /** The command `down` has come. Resolves when all priests have left; rejects with the error to report. */
@@ -59,8 +66,13 @@ export interface GodListener {
 }
 
 export interface GodOptions extends GodAddress {
-  /** The priests to found a parliament of. */
+  /** The priests to found a parliament of. Without any, god founds nothing and only passes addresses on. */
   readonly names: readonly Name[]
+  /**
+   * For a god that may be started again with the names of long ago. If their priests have lost their disks, it would
+   * found a second parliament. So it first gives other priests time to connect, and warns while the roll has other names.
+   */
+  readonly isCautious?: boolean | undefined
   /** The most decrees that may be in progress at once. It is fixed at the founding. */
   readonly alpha?: number | undefined
   /** A random number in [0, 1). */
@@ -101,20 +113,34 @@ export class God {
   private refusals = 0
   /** The status that was logged last. */
   private loggedStatus = ''
+  private reportedParliament: string | null = null
   /** When to log what may be wrong if priests are still missing. */
   private remindAtMs = 0
+  private foundsFromMs = Number.NEGATIVE_INFINITY
+  /** The latest roll that a priest has told, and its parliament. */
+  private latest: { readonly parliament: string; readonly roll: RollState } | null = null
+  /** What was last logged of names that are not those of the roll, and when. */
+  private warned = { text: '', at: 0 }
 
   constructor(options: GodOptions) {
     const { names, randomHex, alpha = ALPHA_DEFAULT } = options
     this.options = options
     this.id = randomHex(8)
-    this.founder = new Founder({ names, god: this.id, parliament: randomHex(16), alpha, latestLevel: PEER_VERSIONS[1] })
+    this.founder = new Founder({
+      names,
+      god: this.id,
+      parliament: randomHex(16),
+      alpha,
+      latestLevel: PEER_VERSIONS[1],
+      mayFound: () => options.clock.now() >= this.foundsFromMs,
+    })
     this.presence = new PresenceRequests(options.clock, (name) => this.links.get(name)?.connection)
   }
 
   /** Begins to listen, and to found a parliament. @throws ParliamentError USAGE when the port is not available */
   async enter(port = this.options.port): Promise<void> {
     this.listening = await listenAsGod({ ...this.options, port }, this.greet)
+    if (this.options.isCautious === true) this.foundsFromMs = this.options.clock.now() + CAUTION_MS
     this.scheduleBeat()
     this.reportStatus()
   }
@@ -127,6 +153,12 @@ export class God {
   /** How far the founding has come. */
   get status(): FoundingStatus {
     return this.founder.status
+  }
+
+  /** The latest roll that a priest of god's parliament has told; null while none has, as below feature level 4. */
+  get roll(): RollState | null {
+    const { status, latest } = this
+    return 'founding' in status && status.founding.parliament === latest?.parliament ? latest.roll : null
   }
 
   private get isWaiting(): boolean {
@@ -198,12 +230,12 @@ export class God {
     const { name } = hello
     if (commonVersion(hello.versions) === null)
       return connection.close(CLOSE.VERSION, `this god speaks versions ${VERSIONS.join(' to ')}`)
-    if (this.turnAway({ hello, connection }, this.options.objection?.(hello) ?? null)) return
+    if (this.turnAway({ hello, connection }, this.options.objection?.(hello) ?? null)) return this.showRefused(hello)
     this.founder.toldParliament(hello)
     // God joins the parliament of the first priest that has one. This hello may show that the first one does not belong
     // here.
     for (const link of this.links.values()) this.turnAway(link)
-    if (this.turnAway({ hello, connection })) return
+    if (this.turnAway({ hello, connection })) return this.showRefused(hello)
     this.turnedAway.delete(name)
     this.links.get(name)?.connection.close(CLOSE.REPLACED, `a newer connection of ${name} took its place`)
     this.links.set(name, { hello, connection })
@@ -221,11 +253,37 @@ export class God {
       { event: 'priest met', priest: name, birth: hello.birth, pid: hello.pid },
       'connected to god',
     )
-    send(connection, { type: 'god', id: this.id })
+    send(connection, { type: 'god', id: this.id, hearsAgain: true })
     this.shareAddress(name, hello.address)
     this.options.listener.onMet(hello)
+    this.heard(hello)
+  }
+
+  private heard(hello: GodHello): void {
     this.sendAll(this.founder.priestConnected(hello))
+    const { status, roll: known } = this
+    const { roll, founding } = hello
+    const isOurs = 'founding' in status && status.founding.parliament === founding?.parliament
+    const isNews = isOurs && roll !== undefined && roll !== null && (known === null || isLater(roll, known))
+    if (isNews) this.latest = { parliament: status.founding.parliament, roll }
     this.reportStatus()
+    if (isNews) this.options.listener.onRoll?.(roll)
+  }
+
+  /** The roll has changed. The priest may have ignored the address of a name that is wanted now. */
+  private heardAgain(connection: Connection, hello: GodHello): void {
+    this.links.set(hello.name, { hello, connection })
+    this.founder.toldParliament(hello)
+    if (this.turnAway({ hello, connection })) return
+    this.shareAddress(hello.name, hello.address)
+    this.heard(hello)
+  }
+
+  /** A newcomer that is waited for was turned away. With its address the president finds out why, and tells the user. */
+  private showRefused({ name, address }: GodHello): void {
+    const { roll } = this
+    if (roll?.wanted.includes(name) === true && !hasSeat(roll, name) && !this.links.has(name))
+      this.shareAddress(name, address)
   }
 
   /**
@@ -257,6 +315,9 @@ export class God {
       }
       case 'presence':
         return this.presence.changed(name, message.present)
+      case 'hello':
+        if (message.name === name) return this.heardAgain(connection, message)
+        return connection.close(CLOSE.BAD_FRAME, `${name} does not say hello as ${message.name}`)
       case undefined:
         return
       default:
@@ -289,12 +350,23 @@ export class God {
   /** Stores a priest's address. All priests get the list when it changes; the priest itself gets it in any case. */
   private shareAddress(name: Name, address: Address): void {
     const before = this.addresses.get(name)
-    const isNamed = this.options.names.includes(name)
-    if (before === undefined && !isNamed && this.addresses.size >= REMEMBERED_MAX) return
+    if (before === undefined && !this.makeRoom() && !this.isNeeded(name)) return
     const isNew = isAddress(address) && (before?.peer !== address.peer || before.citizens !== address.citizens)
     if (isNew) this.addresses.set(name, address)
     const message: GodMessage = { type: 'addresses', addresses: Object.fromEntries(this.addresses) }
     for (const [other, { connection }] of this.links) if (isNew || other === name) send(connection, message)
+  }
+
+  /** Forgets the oldest address that is of no use, if there are too many. @returns whether another one fits */
+  private makeRoom(): boolean {
+    if (this.addresses.size < REMEMBERED_MAX) return true
+    const unused = [...this.addresses.keys()].find((name) => !this.links.has(name) && !this.isNeeded(name))
+    return unused !== undefined && this.addresses.delete(unused)
+  }
+
+  private isNeeded(name: Name): boolean {
+    const { roll } = this
+    return this.options.names.includes(name) || (roll !== null && (roll.wanted.includes(name) || hasSeat(roll, name)))
   }
 
   private sendAll(messages: readonly FounderMessage[]): void {
@@ -310,7 +382,8 @@ export class God {
    */
   private reportStatus(): void {
     const { status } = this.founder
-    const text = statusText(status)
+    const text = statusText(status, this.options.names, this.roll)
+    if (status.state === 'founded') this.warnOfNames(this.roll?.seats ?? status.founding.roll)
     if (text === this.loggedStatus) return this.remind(status)
     this.loggedStatus = text
     const { logger, listener, clock } = this.options
@@ -318,8 +391,31 @@ export class God {
     if (status.state === 'stopped') logger.error({ event: 'founding stopped' }, text)
     else if (status.state === 'lost') logger.error({ event: 'parliament lost' }, text)
     else logger.info({ event: 'founding', state: status.state }, text)
-    if (status.state === 'founded') listener.onFounded(status.founding)
+    if (status.state === 'founded' && status.founding.parliament !== this.reportedParliament)
+      listener.onFounded(status.founding)
+    this.reportedParliament = status.state === 'founded' ? status.founding.parliament : null
     if (status.state === 'stopped') listener.onStopped(status.why)
+  }
+
+  private warnOfNames(seats: readonly { readonly name: Name }[]): void {
+    const { names, isCautious, clock, logger } = this.options
+    if (isCautious !== true || names.length === 0) return
+    const unnamed = seats.map(({ name }) => name).filter((name) => !names.includes(name))
+    const unseated = names.filter((name) => !seats.some((seat) => seat.name === name))
+    const text = [
+      ...(unnamed.length === 0
+        ? []
+        : [
+            `--found leaves out ${unnamed.join(', ')}, so after a lost disk this god could found a second parliament: start it without --found`,
+          ]),
+      ...(unseated.length === 0
+        ? []
+        : [`the roll has no seat for ${unseated.join(', ')}, and --found gives none: "parliament roll add" does`]),
+    ].join('; ')
+    const isRepeated = text === this.warned.text && (unnamed.length === 0 || clock.now() - this.warned.at < WARN_MS)
+    if (text === '' || isRepeated) return
+    this.warned = { text, at: clock.now() }
+    logger.warn({ event: 'other roll', unnamed, unseated }, text)
   }
 
   /** Logs what to do about missing priests, once for each change of who is missing. */
@@ -361,6 +457,11 @@ export class God {
     }
   }
 }
+
+const hasSeat = ({ seats }: RollState, name: Name): boolean => seats.some((seat) => seat.name === name)
+
+const isLater = (roll: RollState, than: RollState): boolean =>
+  roll.changedAt > than.changedAt || (roll.changedAt === than.changedAt && roll.isSettled && !than.isSettled)
 
 function send(connection: Connection, message: GodMessage | FoundingMessage): void {
   if (connection.bufferedBytes > BUFFERED_BYTES_MAX) connection.terminate()
@@ -422,18 +523,19 @@ class PresenceRequests {
 }
 
 /** The founding's status, for the log. */
-function statusText(status: FoundingStatus): string {
+function statusText(status: FoundingStatus, names: readonly Name[], roll: RollState | null): string {
   switch (status.state) {
     case 'waiting':
+      if (names.length === 0) return 'no priests are named: this god passes addresses on, and founds nothing'
       return status.missing.length === 0
-        ? 'all named priests are connected: the next beat begins a founding ballot'
+        ? 'all named priests are connected: a founding ballot begins unless they, or others, turn out to have a parliament'
         : `waiting for ${status.missing.join(', ')}: a new parliament needs all of them, and one that exists goes on without them`
     case 'trying':
       return `founding ballot ${foundingBallotText(status.ballot)}: asking all priests for their last votes`
     case 'polling':
       return `founding ballot ${foundingBallotText(status.ballot)}: asking all priests to vote`
     case 'founded':
-      return `parliament ${status.founding.parliament} has the priests ${status.founding.roll.map((seat) => seat.name).join(', ')}`
+      return `parliament ${status.founding.parliament} has the priests ${(roll?.seats ?? status.founding.roll).map((seat) => seat.name).join(', ')}`
     case 'lost':
       return (
         `no ledger of parliament ${status.founding.parliament} is left: all its priests have come back without one. If ` +

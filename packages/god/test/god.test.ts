@@ -83,7 +83,7 @@ test('every priest gets all addresses when it connects, and whenever they change
   expect(alpha.book.get(BETA)).toEqual(beta.address)
 })
 
-test('god hands out at most 64 addresses of priests that it was not told to found', async () => {
+test('god hands out at most 64 addresses, and forgets those of priests that have gone to make room', async () => {
   const world = new World()
   await world.enter(world.god([ALPHA]))
   for (let count = 0; count < 65; count++) {
@@ -93,7 +93,8 @@ test('god hands out at most 64 addresses of priests that it was not told to foun
   }
   const alpha = new FakePriest(world, ALPHA)
   await alpha.dial()
-  expect(alpha.book.size).toBe(64 + 1)
+  expect(alpha.book.size).toBe(64)
+  expect([alpha.book.has(nameOf('stranger-0')), alpha.book.has(nameOf('stranger-64'))]).toEqual([false, true])
   expect(alpha.book.get(ALPHA)).toEqual(alpha.address)
 })
 

@@ -1,5 +1,11 @@
 import { base64 } from './encoding.js'
-import { type BallotNumber, decodeEnvelope, type Envelope, SESSION_ID_MIN } from './executor/envelope.js'
+import {
+  type BallotNumber,
+  decodeEnvelope,
+  type EnrolEnvelope,
+  type Envelope,
+  SESSION_ID_MIN,
+} from './executor/envelope.js'
 import { KeyValueLaw } from './key-value/key-value-law.js'
 import { type Operation, plainPutText, readOperation, readQuestion } from './key-value/operations.js'
 import type { GetQuestion, Question } from './key-value/questions.js'
@@ -17,6 +23,9 @@ export type BodyJson =
   | Base64
   | { readonly op: 'session'; readonly id?: number }
   | { readonly op: 'readmit'; readonly name: string; readonly birth: string }
+  | { readonly op: 'want'; readonly after: number; readonly names: readonly string[] }
+  | { readonly op: 'enrol'; readonly after: number; readonly newcomers: EnrolEnvelope['newcomers'] }
+  | { readonly op: 'settle'; readonly after: number }
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
   | { readonly op: 'presides'; readonly ballot: string }
@@ -75,6 +84,12 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
       return envelope.uniqueId < SESSION_ID_MIN ? { op: 'session' } : { op: 'session', id: envelope.uniqueId }
     case 'readmit':
       return { op: 'readmit', name: envelope.name, birth: envelope.birth }
+    case 'want':
+      return { op: 'want', after: envelope.after, names: envelope.names }
+    case 'enrol':
+      return { op: 'enrol', after: envelope.after, newcomers: envelope.newcomers }
+    case 'settle':
+      return { op: 'settle', after: envelope.after }
     case 'raise':
       return { op: 'raise', level: envelope.level }
     case 'save':
@@ -125,6 +140,12 @@ function bodyText(body: BodyJson): string {
       return 'session'
     case 'readmit':
       return `readmit ${body.name} ${body.birth}`
+    case 'want':
+      return `want the roll ${body.names.join(' ')}`
+    case 'enrol':
+      return `enrol what decree ${body.after} wants${body.newcomers.map(({ name, birth }) => `, ${name} ${birth}`).join('')}`
+    case 'settle':
+      return `settle the roll of decree ${body.after}`
     case 'raise':
       return `raise the feature level to ${body.level}`
     case 'save':

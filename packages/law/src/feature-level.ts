@@ -7,9 +7,12 @@
  * - 2: sessions have ids that cannot repeat, and the key-value law limits the memory of its keys and values.
  * - 3: the law is saved as snapshots, so that ledgers can be cut; and the key-value law has transactions, leases and
  *   locks.
+ * - 4: priests can be added to the roll and removed from it.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
-export const LATEST_LEVEL = 3
+export const LATEST_LEVEL = 4
 /** From this level on snapshots are saved, and ledgers may be cut: an older priest could never catch up with one. */
 export const SNAPSHOTS_LEVEL = 3
+/** From this level on the names on the roll may change. */
+export const MEMBERSHIP_LEVEL = 4

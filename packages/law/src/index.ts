@@ -5,6 +5,7 @@ export {
   type DecreeEnvelope,
   decodeEnvelope,
   ENVELOPE_HEAD_BYTES_MAX,
+  type EnrolEnvelope,
   type Envelope,
   EXPIRED_MAX,
   type ExpireEnvelope,
@@ -18,10 +19,12 @@ export {
   type SaveEnvelope,
   SESSION_ID_MIN,
   type SessionEnvelope,
+  type SettleEnvelope,
+  type WantEnvelope,
 } from './executor/envelope.js'
 export * from './executor/first-state.js'
 export * from './executor/law-executor.js'
-export type { FirstRoll, ReadmissionRefusal, RollInForce, RollSeat } from './executor/roll.js'
+export type { FirstRoll, Membership, ReadmissionRefusal, RollInForce, RollSeat } from './executor/roll.js'
 export {
   ANSWERS_BYTES_MAX,
   type Answered,
@@ -29,7 +32,7 @@ export {
   SESSIONS_MAX,
   UNACKED_ANSWERS_MAX,
 } from './executor/sessions.js'
-export { FIRST_LEVEL, LATEST_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
+export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
 export { KEY_BYTES_MAX, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter, VALUE_BYTES_MAX } from './key-value/ascii-put.js'
 export type { Reason } from './key-value/fields.js'
 export * from './key-value/key-value-law.js'

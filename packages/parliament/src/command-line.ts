@@ -76,7 +76,10 @@ async function findTarget(
   const below = { path: `${path} ${word}`, describe: entry.describe }
   if ('run' in loaded) return { ...below, describe: loaded.describe, command: loaded, commands: [], argv: others }
   const members = loaded.map((command) => ({ ...command, load: async () => command }))
-  return await findTarget(others, { ...below, commands: members })
+  const target = await findTarget(others, { ...below, commands: members })
+  const isGroupMeant = target.command === null && !target.argv.some((each) => each === '--help' || each === '-h')
+  if (!isGroupMeant || entry.byDefault === undefined) return target
+  return await findTarget([entry.byDefault, ...others], { ...below, commands: members })
 }
 
 /** The command that the user most likely meant; null if none is likely. */

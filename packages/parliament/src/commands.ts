@@ -9,6 +9,8 @@ export interface Entry {
   readonly describe: string
   /** For the help of the group that the command is in. */
   readonly examples?: Command['examples']
+  /** The command of a group that runs if none is named. */
+  readonly byDefault?: string
   /** Several commands are those of a group, such as `decree put` and `decree delete`. */
   readonly load: () => Promise<Command | readonly Command[]>
 }
@@ -91,6 +93,17 @@ export const COMMANDS: readonly Entry[] = [
     usage: 'health',
     describe: 'say in one line, and by the exit code, whether a write could pass now',
     load: async () => (await import('./commands/health.js')).health,
+  },
+  {
+    usage: 'roll',
+    describe: 'show who has a seat, and add, remove or replace priests while the parliament runs',
+    byDefault: 'show',
+    load: async () => (await import('./commands/roll.js')).rollCommands,
+  },
+  {
+    usage: 'preside <name>',
+    describe: 'make a priest the president',
+    load: async () => (await import('./commands/roll.js')).preside,
   },
   {
     usage: 'absent <name>',

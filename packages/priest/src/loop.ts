@@ -13,9 +13,11 @@ import type {
   Name,
   Notice,
   Outgoing,
+  RollPlan,
   Tag,
 } from '@paxon/synod'
-import { ApplyQueue, rollChangeOf } from './law/apply-queue.js'
+import { ApplyQueue } from './law/apply-queue.js'
+import { rollChangeBy } from './law/roll.js'
 import type { Messagebook } from './messagebook/messagebook.js'
 
 /** The part of the messenger that the loop uses. */
@@ -59,6 +61,7 @@ export interface LoopOptions {
   readonly law: {
     readonly number: number
     readonly level: number
+    readonly plan?: RollPlan | null
     apply(number: number, decree: Decree): DecreeOutcome | null
   }
   readonly clock: Clock
@@ -186,8 +189,9 @@ export class PriestLoop {
    * events of this turn: it has to know of a change of the roll before anything that follows from later decrees.
    */
   appliedInRebuild(number: number, outcome: DecreeOutcome): void {
-    const rolls = outcome.kind === 'readmitted' ? [rollChangeOf(outcome)] : []
-    this.step({ type: 'Applied', upTo: number, rolls, level: this.options.law.level })
+    const change = rollChangeBy(outcome)
+    const { level, plan = null } = this.options.law
+    this.step({ type: 'Applied', upTo: number, rolls: change === null ? [] : [change], level, plan })
     this.schedule()
   }
 
@@ -303,8 +307,8 @@ export class PriestLoop {
     if (this.applyQueue.isEmpty) return
     const rolls = this.applyQueue.applySlice()
     const behind = this.isLawBehind ? this.applyQueue.count : 0
-    const { number: upTo, level } = this.options.law
-    this.step({ type: 'Applied', upTo, rolls, behind, level })
+    const { number: upTo, level, plan = null } = this.options.law
+    this.step({ type: 'Applied', upTo, rolls, behind, level, plan })
     const { leftNotice } = this
     if (leftNotice === null || this.isLawBehind) return
     this.leftNotice = null

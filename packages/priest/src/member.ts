@@ -24,18 +24,19 @@ import {
   type Tag,
   type Timing,
 } from '@paxon/synod'
-import type { LawState, PeerFrame } from '@paxon/wire'
+import type { LawState, PeerFrame, RollState } from '@paxon/wire'
 import { Attendance } from './attendance.js'
 import type { Environment } from './environment.js'
-import { encodeReadmission, rollChangeOf } from './law/apply-queue.js'
 import { DIGESTS, decodeDigests, encodeDigests } from './law/digests.js'
 import { LawKeeper } from './law/law-keeper.js'
 import { ParliamentTime } from './law/parliament-time.js'
 import { replayLedger } from './law/replay.js'
 import { restoreLaw } from './law/restore-law.js'
+import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll.js'
 import { LawErrorLog, UnreadableLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
 import { logNotice, PresidentLog, StallLog, StoreLog } from './logging/member-log.js'
+import { logRoll } from './logging/roll-log.js'
 import { Story } from './logging/story.js'
 import { type LoopListener, type PeerSender, PriestLoop } from './loop.js'
 import type { Messagebook } from './messagebook/messagebook.js'
@@ -59,7 +60,7 @@ export interface MemberOptions {
   readonly batch: number
   readonly ledger: Ledger
   readonly law: Law
-  readonly messenger: PeerSender & Carrier & Pick<Messenger, 'isConnected' | 'whyUnconnected'>
+  readonly messenger: PeerSender & Carrier & Pick<Messenger, 'isConnected' | 'connectedNames' | 'whyUnconnected'>
   readonly door: CitizensDoor
   readonly environment: Environment
   /** Marks the requests that this member forwards. */
@@ -82,6 +83,10 @@ export interface MemberOptions {
   readonly onBroken: (error: Error) => void
   /** The parliament has reached this feature level, or had reached it before. */
   readonly onLevel: (level: number) => void
+  /** The law says something else of the roll than in the last turn. */
+  readonly onRoll: () => void
+  /** Called with each tick. @param roll null while the law may have an old one */
+  readonly onTick: (now: number, roll: RollState | null, hearsPresident: boolean) => void
   /** The core has left the chamber. */
   readonly onLeft: () => void
   /** The ledger is in doubt, and a record in it says so. */
@@ -122,6 +127,8 @@ export class Member implements LoopListener, MemberFacts {
   private readonly lawErrorLog: LawErrorLog
   readonly diskSpace: DiskSpace
   private expiredAt = 0
+  /** The roll at the end of the last turn, and whether this priest was removed from it. */
+  private lastRoll: { readonly state: RollState; readonly isRemoved: boolean }
   /** As president it has asked for a snapshot, and that decree has not passed. */
   private isSaveUnderWay = false
   /** When the ledger last remembered how far its peers were, and what had passed by then. */
@@ -178,6 +185,7 @@ export class Member implements LoopListener, MemberFacts {
       rolls: executor.rolls.map(rollChangeOf),
       wasSeatedByLaw: executor.hadSeat(me.birth),
       encodeReadmission,
+      rollChanges: { plan: rollPlanOf(executor.membership, executor.level), encode: encodeEnvelope },
       featureLevel: {
         now: executor.level,
         latest: options.latestLevel,
@@ -199,7 +207,7 @@ export class Member implements LoopListener, MemberFacts {
       log: options.log,
       onCarriedOut: (number, decree, outcome) => options.snapshots.applied(number, decree, outcome, executor),
       onWrong: () => options.snapshots.lawWasWrong(),
-      onDigests: () => this.sendDigests(...this.core.roll.map(({ name }) => name)),
+      onDigests: () => this.sendDigests(...messenger.connectedNames()),
       onApplied: (number, outcome) => this.appliedInRebuild(number, outcome),
       onState: (state) => this.lawStateChanged(state),
       onDoubt: (why) => this.loop.post({ type: 'Doubt', why }),
@@ -235,6 +243,7 @@ export class Member implements LoopListener, MemberFacts {
       leases: this.leaseKeeper,
       lawName: options.law.name,
       copies: this.watches.copies,
+      roll: () => rollAnswerOf(this.lawKeeper.roll, this.core, messenger),
       onLawThrew: (error) => this.lawErrorLog.add(error),
       clock,
       time: this.time,
@@ -282,6 +291,7 @@ export class Member implements LoopListener, MemberFacts {
     this.stallLog = new StallLog(options.log, ledger, clock.now(), timing.electionMs)
     this.storeLog = this.store && new StoreLog(options.log, this.store)
     this.levelReached(executor.level)
+    this.lastRoll = { state: this.lawKeeper.roll, isRemoved: this.core.isRemoved }
     this.remembered = { at: clock.now(), passedTo: this.core.passedTo }
   }
 
@@ -410,11 +420,23 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onTurnEnds(): void {
+    this.followRoll()
     this.saveIfDue()
     this.leaseKeeper.advance()
     this.requestTable.dispatch()
     this.watches.beginWaiting()
     this.options.door.flushForwarded()
+  }
+
+  /** Looks once a turn, so that a priest that catches up does not tell of each roll of the past. */
+  private followRoll(): void {
+    const { lastRoll, options } = this
+    const [state, { isRemoved }] = [this.lawKeeper.roll, this.core]
+    if (state === lastRoll.state && isRemoved === lastRoll.isRemoved) return
+    this.lastRoll = { state, isRemoved }
+    logRoll(options.log, options.me.name, lastRoll.state, state)
+    if (state !== lastRoll.state) options.onRoll()
+    if (isRemoved && !lastRoll.isRemoved) options.door.closeOlder()
   }
 
   /** As president, asks all priests for a snapshot once enough has passed since the last one. */
@@ -446,6 +468,10 @@ export class Member implements LoopListener, MemberFacts {
     this.presidentLog.tick()
     this.diskSpace.check()
     this.rememberPeers(now)
+    const hearsPresident = this.core.presidentName !== null
+    // A ledger that has never had a seat may be empty, and cannot tell by itself how much it lacks.
+    const knowsRoll = !this.isCatchingUp && (hearsPresident || !this.core.wantsSeat)
+    this.options.onTick(now, knowsRoll ? this.lawKeeper.roll : null, hearsPresident)
     if (now - this.expiredAt < EXPIRE_MS) return
     this.expiredAt = now
     this.requestTable.expire(now)

@@ -17,6 +17,8 @@ export interface HelloFacts {
   readonly law: { readonly name: string; readonly version: number }
   readonly knownBatches: KnownBatches
   readonly addresses: ReadonlyMap<Name, Address>
+  /** The peers that are connected. */
+  readonly reaches?: readonly Name[]
 }
 
 /** What a priest says of itself at the beginning of each connection with a peer. */
@@ -30,6 +32,7 @@ export function helloOf({
   law,
   knownBatches,
   addresses,
+  reaches = [],
 }: HelloFacts): PeerHello {
   const { start } = opened
   return {
@@ -46,6 +49,7 @@ export function helloOf({
     batch,
     remembers: knownBatches.forHello(),
     addresses: Object.fromEntries(addresses),
+    reaches: [...reaches],
   }
 }
 

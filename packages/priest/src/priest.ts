@@ -143,7 +143,7 @@ export class Priest {
       carrier: carrierOver(() => this.parts?.messenger ?? null),
       parliament: () => this.parts?.godClient.founding?.parliament ?? null,
       president: () => this.member?.core.presidentName ?? null,
-      citizensUrls: () => this.parts?.godClient.addresses.citizensUrls ?? new Map(),
+      citizensUrls: () => this.citizensUrls(),
       status: () => this.status(),
       requestTable: () => this.member?.requestTable ?? null,
       backups: () => this.member?.backups ?? null,
@@ -337,6 +337,13 @@ export class Priest {
     return this.member?.core.me ?? this.parts?.ledger.opened.me
   }
 
+  /** Where citizens find the priests. They are not sent to others that were removed, since these may end at any time. */
+  private citizensUrls(): Map<Name, string> {
+    const urls = this.parts?.godClient.addresses.citizensUrls ?? new Map<Name, string>()
+    for (const { name } of this.member?.lawKeeper.roll.former ?? []) if (name !== this.name) urls.delete(name)
+    return urls
+  }
+
   private health(): Health {
     const since = this.parts?.ledger.syncingSince ?? null
     const syncingMs = since === null ? null : this.environment.clock.now() - since
@@ -384,7 +391,11 @@ export class Priest {
       versions: [FIRST_LEVEL, this.latestLevel],
       environment: this.environment,
       write: (records) => this.write(ledger, records),
-      onAddresses: (book) => messenger.setAddresses(book.peerUrls),
+      onAddresses: (book) => {
+        messenger.setAddresses(book.peerUrls)
+        this.door.welcomeAgain()
+      },
+      onForgotten: (name) => this.peerLost(parts, name, false),
       onFounded: (founding, doubted) => this.becomeMember(parts, founding, doubted),
       onLeave: (all) => void this.leave({ all }),
       onPresence: (present) => this.setPresent(present),
@@ -431,7 +442,7 @@ export class Priest {
   }
 
   private becomeMember(parts: Parts, founding: Founding, doubted: string | null): void {
-    const { ledger, messenger, snapshots } = parts
+    const { ledger, messenger, godClient, snapshots } = parts
     const wrongLaw = wrongLawReason(founding, this.law)
     if (wrongLaw !== null) return this.refuse(wrongLaw)
     if (founding.format > this.latestLevel)
@@ -466,6 +477,8 @@ export class Priest {
         isWanted,
         onBroken: (error) => this.broken(error),
         onLevel: (level) => messenger.endOlderThan(level),
+        onRoll: () => this.door.welcomeAgain(),
+        onTick: (...facts) => godClient.tick(...facts),
         onLeft: () => this.environment.endOfTurn(() => this.close()),
         onDoubted: (member) => this.environment.endOfTurn(() => this.reopenLedger(member)),
       },
@@ -492,7 +505,7 @@ export class Priest {
     return this.options.latestLevel ?? LATEST_LEVEL
   }
 
-  private hello({ ledger: { opened }, godClient }: Parts): PeerHello {
+  private hello({ ledger: { opened }, messenger, godClient }: Parts): PeerHello {
     return helloOf({
       versions: [this.member?.lawKeeper.level ?? opened.format, this.latestLevel],
       opened,
@@ -503,6 +516,7 @@ export class Priest {
       law: this.law,
       knownBatches: this.knownBatches,
       addresses: godClient.addresses.all,
+      reaches: [...godClient.addresses.all.keys()].filter((name) => messenger.hasGreeted(name)),
     })
   }
 

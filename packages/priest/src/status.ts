@@ -40,7 +40,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...facts
     passed: core?.passedTo ?? 0,
     applied,
     law: member === null ? null : member.lawKeeper.status,
-    ...(member === null ? {} : { level: member.lawKeeper.level }),
+    ...(member === null ? {} : { roll: member.lawKeeper.roll, level: member.lawKeeper.level }),
     ...(member?.store ? { store: member.store.use } : {}),
     ...(member === null ? {} : { held: member.heldTo, seats: seatsOf(member) }),
     ...(Number.isSafeInteger(diskFreeBytes) ? { diskFreeBytes } : {}),

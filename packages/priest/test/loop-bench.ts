@@ -14,7 +14,7 @@ import {
 } from '@paxon/synod'
 import type { BookForm } from '../src/index.js'
 import { type LoopListener, PriestLoop } from '../src/index.js'
-import { encodeReadmission } from '../src/law/apply-queue.js'
+import { encodeReadmission } from '../src/law/roll.js'
 import { TICK_MS } from '../src/loop.js'
 import { Messagebook } from '../src/messagebook/messagebook.js'
 

@@ -24,7 +24,7 @@ export type Notice =
   /** The president proposes to raise the feature level of the parliament, as decree `number`. */
   | { readonly event: 'raises'; readonly level: number; readonly number: number }
   | { readonly event: 'cannot readmit'; readonly name: Name; readonly why: string }
-  /** The law has given this ledger a seat. */
+  /** The law has given this ledger the seat of a name that has had one before. */
   | { readonly event: 'readmitted'; readonly incarnation: number; readonly from: number }
   | { readonly event: 'left' }
 
@@ -41,6 +41,8 @@ export type ResignReason =
   | 'its ledger is in doubt'
   | 'its ballot was not answered'
   | 'another ledger has its seat'
+  | 'it was removed from the roll'
+  | 'it was asked to hand over'
 
 /** What the caller must do after a step. The core itself does no I/O. */
 export interface Effects {

@@ -1,4 +1,5 @@
 import type { Decree } from './decree.js'
+import type { RollPlan } from './membership/roll-change.js'
 import type { RollChange } from './membership/rolls.js'
 import type { Message } from './messages.js'
 import type { Identity, Name } from './names.js'
@@ -53,7 +54,11 @@ export type Event =
       readonly behind?: number
       /** The feature level for the next decree; left out where it has not changed. */
       readonly level?: number
+      /** What the law says of changes of the roll; left out or null while the feature level allows none. */
+      readonly plan?: RollPlan | null
     }
+  /** A citizen asks the president to hand over to this priest. */
+  | { readonly type: 'Preside'; readonly name: Name }
   /**
    * Whether this priest's law may answer citizens from now on. It may not while it is rebuilt, nor once
    * it was found wrong.

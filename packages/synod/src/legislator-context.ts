@@ -2,11 +2,15 @@ import { type Ballot, compareBallots } from './ballot.js'
 import { type Effects, type Notice, noEffects } from './effects.js'
 import { ElectionTime } from './election/election-time.js'
 import { invariant } from './invariant.js'
+import type { RollPlan } from './membership/roll-change.js'
 import type { Rolls } from './membership/rolls.js'
 import type { MessageAfterSync, MessageAtOnce } from './messages.js'
 import type { Identity, Name } from './names.js'
 import type { LedgerRecord } from './records.js'
 import type { Bounds, Timing } from './timing.js'
+
+/** The most connected peers that are remembered; of more, the one that connected first is forgotten. */
+const CONNECTED_MAX = 64
 
 /**
  * What the parts of a legislator share: who it is, the time, what its ledger says of ballots, and the effects of the
@@ -44,6 +48,10 @@ export class LegislatorContext {
   /** The priest was told to leave: it finishes what is under way, and begins no change of the roll. */
   isLeaving = false
 
+  /** What the law says of changes of the roll; null while the feature level allows none. */
+  plan: RollPlan | null = null
+
+  private readonly connected = new Set<Name>()
   private gathered: Effects = noEffects()
 
   constructor(options: {
@@ -107,14 +115,34 @@ export class LegislatorContext {
     this.gathered.afterSync.push({ to, message })
   }
 
-  /** Sends the message to every other priest on the rolls. */
+  /** Sends the message to every other priest, with a seat or without. */
   sendToAll(message: MessageAtOnce): void {
     for (const name of this.others()) this.send(name, message)
   }
 
   /** Every other priest on the rolls. */
-  others(): Name[] {
+  otherLegislators(): Name[] {
     return this.rolls.names().filter((name) => name !== this.me.name)
+  }
+
+  /** The connected priests whose names are on no roll. They learn all decrees, and count nowhere. */
+  learners(): Name[] {
+    return [...this.connected].filter((name) => !this.rolls.knows(name))
+  }
+
+  others(): Name[] {
+    return [...this.otherLegislators(), ...this.learners()]
+  }
+
+  isConnected(name: Name): boolean {
+    return this.connected.has(name)
+  }
+
+  linkChanged(name: Name, isLost: boolean): void {
+    this.connected.delete(name)
+    if (!isLost) this.connected.add(name)
+    const [first] = this.connected
+    if (this.connected.size > CONNECTED_MAX && first !== undefined) this.connected.delete(first)
   }
 
   notice(notice: Notice): void {

@@ -12,11 +12,13 @@ import type { DurableState } from './log/durable-state.js'
 import { FeatureLevel, type FeatureLevelOptions } from './membership/feature-level.js'
 import { OwnSeat, rollbackReason, type SeatState } from './membership/own-seat.js'
 import type { EncodeReadmission } from './membership/readmission.js'
+import type { EncodeRollStep, RollPlan } from './membership/roll-change.js'
 import { type Roll, type RollChange, Rolls } from './membership/rolls.js'
 import type { Beat, Message } from './messages.js'
 import type { Identity, Name, Seat } from './names.js'
 import { LinearizableInquiries } from './president/linearizable-inquiries.js'
 import { President } from './president/president.js'
+import type { Readiness } from './president/replica-progress.js'
 import { BOUNDS, type Bounds, TIMING, type Timing } from './timing.js'
 import { Voter } from './voter.js'
 
@@ -35,6 +37,8 @@ export interface LegislatorOptions {
   /** Among these decrees was one that gave this birth a seat, which another ledger may have by now; default false. */
   readonly wasSeatedByLaw?: boolean
   readonly encodeReadmission: EncodeReadmission
+  /** What the law says of changes of the roll at that point, and how their steps are decreed. Default: there are none. */
+  readonly rollChanges?: { readonly plan: RollPlan | null; readonly encode: EncodeRollStep }
   /** Default: the feature level never changes. */
   readonly featureLevel?: FeatureLevelOptions
   /** Monotonic ms. */
@@ -85,6 +89,7 @@ export class LegislatorCore {
       batch: options.batch,
     })
     this.context.now = options.now
+    this.context.plan = options.rollChanges?.plan ?? null
     this.openedAt = options.batch
     this.seat = new OwnSeat(this.context, {
       lostReason: durableState.doubted,
@@ -95,8 +100,15 @@ export class LegislatorCore {
     this.log = new DecreeLog(this.context, durableState)
     this.voter = new Voter(this.context, this.log)
     this.featureLevel = new FeatureLevel(this.context, options.featureLevel ?? null)
-    const { encodeReadmission } = options
-    this.president = new President(this.context, this.log, this.voter, encodeReadmission, this.featureLevel)
+    const { encodeReadmission, rollChanges } = options
+    this.president = new President(
+      this.context,
+      this.log,
+      this.voter,
+      encodeReadmission,
+      this.featureLevel,
+      rollChanges?.encode ?? null,
+    )
     this.presidentWatch = new PresidentWatch(this.context)
     this.election = new Election(this.context, this.log, this.presidentWatch, this.president)
     this.inquiries = new LinearizableInquiries(this.context, this.log, this.president)
@@ -194,6 +206,21 @@ export class LegislatorCore {
     return this.context.rolls.of(number)
   }
 
+  /** This birth had a seat, and its name is on no roll any more. */
+  get isRemoved(): boolean {
+    return this.seat.isRemoved
+  }
+
+  /** The connected priests whose names are on no roll. */
+  get learners(): Name[] {
+    return this.context.learners()
+  }
+
+  /** Whether a priest could do its part on the wanted roll, or preside; null unless this priest presides. */
+  readinessOf(name: Name): Readiness | null {
+    return this.president.readinessOf(name)
+  }
+
   /** This priest presides, so it takes petitions. */
   get presides(): boolean {
     return this.president.presides
@@ -256,14 +283,16 @@ export class LegislatorCore {
   private handle(event: Event): void {
     switch (event.type) {
       case 'Tick':
-        if (!this.isSeated(this.context.me)) this.president.resign('another ledger has its seat')
-        if (this.seat.isReplaced) this.doubt('another ledger has its seat')
+        if (!this.isSeated(this.context.me) && !this.seat.isRemoved)
+          this.president.resign('another ledger has its seat')
+        this.doubt(this.seat.beginsAnewReason)
         this.president.tick(event.lateMs, event.stalledMs)
         this.participation.stalledMs = event.stalledMs
         return this.election.tick(event.chance)
       case 'Received':
         return this.receive(event.from, event.message)
       case 'PeerMet':
+        this.context.linkChanged(event.peer.name, false)
         this.election.peerMet(event.peer.name)
         this.catchingUp.linkChanged(event.peer.name, false)
         this.participation.peerMet(event.peer)
@@ -272,6 +301,7 @@ export class LegislatorCore {
       case 'Doubt':
         return this.doubt(event.why)
       case 'PeerLost':
+        this.context.linkChanged(event.name, true)
         this.participation.peerLost(event.name)
         this.catchingUp.linkChanged(event.name, true)
         return this.election.peerLost(event.name, event.refused)
@@ -284,13 +314,16 @@ export class LegislatorCore {
       case 'Synced':
         this.context.synced = event.position
         this.context.batch = event.batch
-        return this.log.advance()
+        return this.log.synced()
       case 'Applied':
         this.context.rolls.applied(event.upTo, event.rolls)
         this.context.lawBehind = event.behind ?? 0
+        this.context.plan = event.plan ?? this.context.plan
         if (event.level !== undefined) this.featureLevel.reached(event.level)
         if (event.rolls.length > 0) this.seat.take(event.rolls)
         return
+      case 'Preside':
+        return this.president.askToHandOver(event.name)
       case 'Law':
         this.context.lawUnavailableSince = event.answers ? null : (this.context.lawUnavailableSince ?? this.context.now)
         return
@@ -354,9 +387,18 @@ export class LegislatorCore {
   /** Answers a president's heartbeat. */
   private beat(from: Identity, message: Beat): void {
     const { context, log, seat, participation } = this
-    if (seat.isWanted && !participation.isStalled) context.send(from.name, { type: 'SeatWanted', heldTo: log.heldTo })
+    const fitness = {
+      beat: message.beat,
+      answers: context.lawUnavailableSince === null,
+      hasRoom: context.diskFullSince === null,
+    }
+    if (seat.isWanted && !participation.isStalled) {
+      const forNewRoll = context.plan === null ? {} : { lawAt: context.rolls.lawAt, ...fitness }
+      context.send(from.name, { type: 'SeatWanted', heldTo: log.heldTo, ...forNewRoll })
+    }
     if (compareBallots(message.ballot, context.nextBal) < 0) {
-      if (participation.mayVote()) this.voter.refuse(from, message.ballot, 'Beat')
+      // A removed priest keeps its last promise. It would hear no president unless that one went above it.
+      if (participation.mayVote() || seat.isRemoved) this.voter.refuse(from, message.ballot, 'Beat')
       return
     }
     this.presidentWatch.heardBeat(message)
@@ -366,14 +408,13 @@ export class LegislatorCore {
     context.send(from.name, {
       type: 'BeatAnswer',
       ballot: message.ballot,
-      beat: message.beat,
+      ...fitness,
       stalled: participation.isStalled,
       heldTo: log.heldTo,
       full: log.bufferFill,
-      answers: context.lawUnavailableSince === null,
-      hasRoom: context.diskFullSince === null,
       lawBehind: context.lawBehind,
       batch: context.batch,
+      ...(context.plan?.isSettled === false ? { durableTo: log.durableTo } : {}),
     })
   }
 
@@ -388,7 +429,8 @@ export class LegislatorCore {
   private advance(): void {
     const { log, president, presidentWatch, catchingUp, participation, departure } = this
     president.advance()
-    if (!departure.hasBegun && participation.mayVoteNow()) this.election.askOrStand()
+    const { isRemoved } = this.seat
+    if (!departure.hasBegun && (participation.mayVoteNow() || isRemoved)) this.election.askOrStand(isRemoved)
     this.inquiries.advance()
     // A page costs a write, so a priest whose disk is stalled would not accept it.
     if (!participation.isStalled) catchingUp.askForPage(presidentWatch.president())

@@ -121,6 +121,8 @@ export interface BeatAnswer {
   /** How many passed decrees wait for the sender's law, which is slow or has just been given many at once by a page. */
   readonly lawBehind: number
   readonly batch: number
+  /** While a change of the roll is not settled: the heldTo that the sender would have after a crash. */
+  readonly durableTo?: number
 }
 
 /**
@@ -156,11 +158,18 @@ export interface PageWanted {
 }
 
 /**
- * A learner's answer to a beat: it has lost the ledger that had its seat, and asks to be readmitted (section 3.3.6).
+ * The answer to a beat of a ledger that has never had a seat: its priest is new, or has lost the ledger that had one
+ * (section 3.3.6). The optional fields are there once the sender's law has a feature level at which the roll may change.
  */
 export interface SeatWanted {
   readonly type: 'SeatWanted'
   readonly heldTo: number
+  /** The last decree that the sender's law has carried out. */
+  readonly lawAt?: number
+  /** As in a BeatAnswer. */
+  readonly beat?: number
+  readonly answers?: boolean
+  readonly hasRoom?: boolean
 }
 
 /**

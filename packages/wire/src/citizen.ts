@@ -14,6 +14,7 @@ import {
   parseHead,
 } from './frame.js'
 import { MESSAGES_MAX } from './limits.js'
+import { rollStateSchema, wantedSchema } from './roll.js'
 import {
   columnSchema,
   nameSchema,
@@ -133,6 +134,16 @@ const requestSchema = z.discriminatedUnion('type', [
     decree: numberSchema,
     offset: numberSchema.nullable(),
   }),
+  /**
+   * From version 3 on, at feature level 4. The president answers it like a linearizable inquiry, with a `RollAnswer`.
+   * With `preside` it then hands over to that priest, if it is ready.
+   */
+  object({ type: z.literal('roll'), id: numberSchema, left: leftSchema, preside: nameSchema.optional() }),
+  /**
+   * Becomes the decree that wants these names on the roll, and has the same answer. If its `changedAt` is not the
+   * number of that decree, it had no effect, because it did not follow the decree `after` or that one is not settled.
+   */
+  object({ type: z.literal('want'), id: numberSchema, left: leftSchema, after: numberSchema, names: wantedSchema }),
 ])
 type RequestHead = z.infer<typeof requestSchema>
 
@@ -200,6 +211,8 @@ export const statusSchema = object({
   seats: z.array(object({ name: nameSchema, present: z.boolean() })).optional(),
   /** On the disk of the ledger, as it was read within the last second. Not every disk tells it. */
   diskFreeBytes: numberSchema.optional(),
+  /** The roll as of `applied`. Older releases do not name it, nor does a priest without a law. */
+  roll: rollStateSchema.optional(),
   ledgerBytes: numberSchema,
   rss: numberSchema,
   pid: z.number().int(),
@@ -209,6 +222,7 @@ export type PriestStatus = z.infer<typeof statusSchema>
 const replySchema = z.discriminatedUnion('type', [
   /**
    * The answer to a hello. `priests`: the address of each priest for citizens. `president`: whom this priest follows.
+   * From version 3 on it is sent again whenever addresses or seats change.
    */
   object({
     type: z.literal('welcome'),

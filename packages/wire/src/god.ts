@@ -1,6 +1,7 @@
 import type { FoundingMessage } from '@paxon/synod'
 import * as z from 'zod'
 import { decodeFrame, encodeFrame, type FrameParts } from './frame.js'
+import { rollStateSchema } from './roll.js'
 import {
   addressSchema,
   birthSchema,
@@ -31,7 +32,7 @@ const foundingMessageSchemas = [
 /** What god, priests and command lines send each other. These frames have a head and nothing behind it. */
 export const godMessageSchema = z.discriminatedUnion('type', [
   ...foundingMessageSchemas,
-  /** The first frame of a priest. */
+  /** The first frame of a priest. It is said again when `roll` changes, to a god that `hearsAgain`. */
   object({
     type: z.literal('hello'),
     versions: z.tuple([z.number().int(), z.number().int()]),
@@ -45,6 +46,11 @@ export const godMessageSchema = z.discriminatedUnion('type', [
     seated: z.boolean(),
     /** The decree 0 that this priest has voted for, if any. */
     voted: foundingSchema.nullable(),
+    /**
+     * The present roll. Null while the priest does not know it, since its law is still read or catches up. Left out
+     * below feature level 4, where the names are those of the founding.
+     */
+    roll: rollStateSchema.nullable().optional(),
     law: lawSchema,
     address: addressSchema,
     /** God sends signals to this process. A pid of 0 or below would address many processes, so it is refused. */
@@ -54,7 +60,7 @@ export const godMessageSchema = z.discriminatedUnion('type', [
    * God's answer to a hello. `id` is that of its founding ballots, and tells one god from another that is reached by
    * two addresses.
    */
-  object({ type: z.literal('god'), id: godIdSchema }),
+  object({ type: z.literal('god'), id: godIdSchema, hearsAgain: z.literal(true).optional() }),
   /** Where all priests are: sent after the hello, and whenever it changes. */
   object({ type: z.literal('addresses'), addresses: recordSchema(addressSchema) }),
   /**

@@ -65,7 +65,8 @@ export function readFields<T>(
   if (!isObject(json)) throw unexpected(place, 'an object')
   for (const key in fields) {
     const name = key as NameOf<T>
-    value[name] = fields[name].read(json, name, place, bytes)
+    const read = fields[name].read(json, name, place, bytes)
+    if (read !== undefined) value[name] = read
   }
   // It is whole now: `fields` names each property of T but the type, which the caller gave.
   return value as T
@@ -174,6 +175,16 @@ function orNull<T>({ write, read }: Field<T>): Field<T | null> {
   }
 }
 
+/** A field that older programs do not send, and ignore. */
+function optional<T>({ write, read }: Field<T>): Field<T | undefined> {
+  return {
+    write: (value, json, name, bytes) => {
+      if (value !== undefined) write(value, json, name, bytes)
+    },
+    read: (json, name, place, bytes) => (json[name] === undefined ? undefined : read(json, name, place, bytes)),
+  }
+}
+
 function listOf<T>(fields: Fields<T>): Field<readonly T[]> {
   return {
     write: (values, json, name, bytes) => {
@@ -194,6 +205,7 @@ function oneOf<T extends string>(texts: Readonly<Record<T, true>>): Field<T> {
 }
 
 const whole = valueField<number>('a whole number', unchanged, (json) => (isWhole(json) ? json : undefined))
+const flag = valueField<boolean>('true or false', unchanged, (json) => (typeof json === 'boolean' ? json : undefined))
 const ballot = valueField<Ballot>('a ballot', ballotJson, ballotIn)
 
 const run: Fields<Run> = {
@@ -215,10 +227,12 @@ const run: Fields<Run> = {
 export const FIELDS = {
   whole,
   wholeOrNull: orNull(whole),
+  optionalWhole: optional(whole),
   perMille: valueField<number>('a number from 0 to 1000', unchanged, (json) =>
     isWhole(json) && json <= 1_000 ? json : undefined,
   ),
-  flag: valueField<boolean>('true or false', unchanged, (json) => (typeof json === 'boolean' ? json : undefined)),
+  flag,
+  optionalFlag: optional(flag),
   ballot,
   ballotOrNull: orNull(ballot),
   quorum: valueField<readonly Legislator[]>('a quorum', (quorum) => quorum.map(legislatorText), quorumIn),

@@ -27,6 +27,7 @@ type MessageType = Message['type']
 type MessageOf<T extends MessageType> = Extract<Message, { readonly type: T }>
 
 const { whole, wholeOrNull, perMille, flag, ballot, ballotOrNull, quorum, role, refused, runs, voteRuns } = FIELDS
+const { optionalWhole, optionalFlag } = FIELDS
 const run = { from: FIELDS.firstNumber, decrees: FIELDS.decrees }
 
 /**
@@ -61,12 +62,19 @@ export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
     hasRoom: flag,
     lawBehind: whole,
     batch: whole,
+    durableTo: optionalWhole,
   },
   Ask: { round: whole, heldTo: whole },
   AskAnswer: { round: whole, role, hears: ballotOrNull, promised: ballotOrNull, heldTo: whole },
   Handover: { ballot, heldTo: whole },
   PageWanted: { after: whole },
-  SeatWanted: { heldTo: whole },
+  SeatWanted: {
+    heldTo: whole,
+    lawAt: optionalWhole,
+    beat: optionalWhole,
+    answers: optionalFlag,
+    hasRoom: optionalFlag,
+  },
   Page: { passedTo: whole, ...run },
 }
 

@@ -40,6 +40,8 @@ export const peerHelloSchema = object({
   remembers: z.array(z.tuple([birthSchema, lifeSchema, numberSchema, numberSchema, numberSchema])).max(64),
   /** Where the sender finds everyone: a priest that lost its ledger learns it from here when it reaches no god. */
   addresses: recordSchema(addressSchema),
+  /** Those of them that are connected to the sender, and have told it their addresses themselves. */
+  reaches: z.array(nameSchema).max(64).optional(),
 })
 export type PeerHello = z.infer<typeof peerHelloSchema>
 

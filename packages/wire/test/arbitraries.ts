@@ -71,6 +71,8 @@ export const message = messagesOf({
   wholeOrNull: fc.option(number),
   perMille: fc.integer({ min: 0, max: 1_000 }),
   flag: fc.boolean(),
+  optionalWhole: fc.option(number, { nil: undefined }),
+  optionalFlag: fc.option(fc.boolean(), { nil: undefined }),
   ballot,
   ballotOrNull: fc.option(ballot),
   quorum: fc.array(legislator, { maxLength: 31 }),

@@ -15,6 +15,8 @@ const DEFAULTS: {
   wholeOrNull: null,
   perMille: 0,
   flag: true,
+  optionalWhole: undefined,
+  optionalFlag: undefined,
   ballot,
   ballotOrNull: ballot,
   quorum: [ballot.by],

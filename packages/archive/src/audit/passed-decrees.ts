@@ -84,7 +84,8 @@ export class PassedDecrees {
   /** Adds the decree that passed as the next number. */
   add(number: number, decree: Uint8Array): void {
     const ruling = this.executor.apply(number, decree)
-    if (ruling.kind === 'readmitted') this.rolls.push({ from: ruling.from, seats: ruling.seats })
+    if (ruling.kind === 'readmitted' || ruling.kind === 'enrolled')
+      this.rolls.push({ from: ruling.from, seats: ruling.seats })
     if (ruling.kind === 'session') this.useSession(ruling.id ?? number, { acked: 0, petitions: new Map() })
     const envelope = decodeEnvelope(decree)
     if (envelope?.kind === 'decree') this.checkPetition(number, envelope, ruling.kind === 'ended')

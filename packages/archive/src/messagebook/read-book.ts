@@ -264,6 +264,9 @@ const SHOWN: ReadonlyMap<unknown, readonly string[]> = new Map([
   ['limit', ['bytes']],
   ['session', []],
   ['readmit', ['name', 'birth']],
+  ['want', ['after']],
+  ['enrol', ['after']],
+  ['settle', ['after']],
   ['raise', ['level']],
   ['save', []],
   ['transact', []],
@@ -275,10 +278,12 @@ const SHOWN: ReadonlyMap<unknown, readonly string[]> = new Map([
   ['expire', ['ballot']],
 ])
 /** All others are texts. */
-const NUMBERS: ReadonlySet<string> = new Set(['bytes', 'level', 'ttl', 'lease'])
+const NUMBERS: ReadonlySet<string> = new Set(['after', 'bytes', 'level', 'ttl', 'lease'])
 
 function isBody(body: Fields): boolean {
   if (body.op === 'inquire' && ['list', 'lock', 'renew'].some((question) => question in body)) return true
+  if (body.op === 'want' && !Array.isArray(body.names)) return false
+  if (body.op === 'enrol' && !(Array.isArray(body.newcomers) && body.newcomers.every(Boolean))) return false
   const shown = body.op === 'inquire' ? ['key' in body ? 'key' : 'b64'] : SHOWN.get(body.op)
   return shown?.every((field) => typeof body[field] === (NUMBERS.has(field) ? 'number' : 'string')) === true
 }

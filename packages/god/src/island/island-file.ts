@@ -25,6 +25,8 @@ export interface IslandRecord {
   /** God's pid; null while none runs. */
   readonly pid: number | null
   readonly priests: readonly IslandPriest[]
+  /** The last decree that changed the roll or the wanted names, which `priests` follows; left out before the first. */
+  readonly rollAt?: number
 }
 
 /** The address on which god and the priests of an island listen: they are reached from this machine only. */
@@ -109,7 +111,7 @@ export function islandIn(
   if (size !== null && size !== record.priests.length)
     throw new ParliamentError(
       'USAGE',
-      `${dir} is an island of ${record.priests.length} priests, not ${size}: leave out --priests, or give another --dir`,
+      `${dir} is an island of ${record.priests.length} priests, not ${size}: leave out --priests, or give another --dir. "parliament roll add" and "roll remove" change a running one`,
     )
   return { isOld: true, record }
 }
@@ -157,14 +159,15 @@ export const portOf = (url: string): number => Number(/^ws:\/\/[^/]+:(\d+)\/?$/.
 
 /** @throws RangeError which ends a sentence that begins with the file */
 function parse(json: unknown): IslandRecord {
-  const { parliament, god, pid, priests } = fieldsOf(json)
+  const { parliament, god, pid, priests, rollAt } = fieldsOf(json)
   if (!isTextOrNull(parliament)) throw wrongField('parliament', parliament)
   if (!isUrl(god)) throw wrongField('god', god)
   if (!isPidOrNull(pid)) throw wrongField('pid', pid)
   if (!Array.isArray(priests) || priests.length === 0) throw new RangeError('has no priests')
   const parsed = priests.map(parsePriest)
   if (new Set(parsed.map(({ name }) => name)).size !== parsed.length) throw new RangeError('names a priest twice')
-  return { parliament, god, pid, priests: parsed }
+  if (rollAt !== undefined && !Number.isSafeInteger(rollAt)) throw wrongField('rollAt', rollAt)
+  return { parliament, god, pid, priests: parsed, ...(rollAt === undefined ? {} : { rollAt: Number(rollAt) }) }
 }
 
 function parsePriest(json: unknown): IslandPriest {

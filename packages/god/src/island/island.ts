@@ -95,7 +95,7 @@ export class Island {
   private readonly options: IslandOptions
   private readonly dir: string
   private readonly unlock: () => void
-  private readonly priests: readonly PriestProcess[]
+  private priests: readonly PriestProcess[]
   private readonly god: God
   /** Whoever knows it may change priests from the chamber page. */
   private readonly token: string
@@ -110,6 +110,8 @@ export class Island {
   private readonly isOld: boolean
   /** Whether god listens, or has. */
   private entered = false
+  /** Ends when the processes are those of the last roll; null until the priests of `island.json` were started. */
+  private following: Promise<void> | null = null
   private ending: Promise<void> | null = null
   private readonly founded: Promise<Founding | ParliamentError>
   private readonly stopped: StoppedPriests
@@ -143,7 +145,11 @@ export class Island {
       throw error
     }
     const names = this.current.priests.map((priest) => priest.name)
-    this.stopped = new StoppedPriests(this.dir, names, (name) => this.argumentsOf(name))
+    this.stopped = new StoppedPriests(
+      this.dir,
+      () => this.priests.map(({ name }) => name),
+      (name) => this.argumentsOf(name),
+    )
     this.priests = names.map((name) => this.processOf(name))
     this.token = options.randomHex(16)
     this.god = new God({
@@ -163,9 +169,13 @@ export class Island {
         },
         onLost: (name) => this.priest(name)?.disconnected(),
         onFounded: (founding) => {
+          // Another parliament in the same folder counts its decrees anew.
+          const { rollAt, ...rest } = this.current
+          if (rollAt !== undefined && rest.parliament !== founding.parliament) this.current = rest
           this.write({ parliament: founding.parliament })
           this.settle(founding)
         },
+        onRoll: () => this.followRoll(),
         onStopped: (why) => this.settle(new ParliamentError('USAGE', why)),
         onDown: () => this.leave(),
       },
@@ -206,6 +216,8 @@ export class Island {
       if (this.entered) this.save()
       await this.requireSameSecrets()
       for (const priest of this.priests) priest.start(this.entry(priest.name).pid)
+      this.following = Promise.resolve()
+      this.followRoll()
     } catch (error) {
       await this.giveUp()
       throw error
@@ -259,6 +271,57 @@ export class Island {
       priest.stopRestarting()
       priest.signal('SIGKILL')
     }
+  }
+
+  private followRoll(): void {
+    const failed = (error: unknown) => this.options.logger.error({ event: 'roll not followed' }, String(error))
+    this.following &&= this.following.then(() => this.matchRoll()).catch(failed)
+  }
+
+  /** Starts a process for each wanted name, and ends those that the roll does not need. Their folders stay. */
+  private async matchRoll(): Promise<void> {
+    const { roll } = this.god
+    // The first priest that connects may have been away during the last changes.
+    if (roll === null || roll.changedAt === 0 || roll.changedAt < (this.current.rollAt ?? 0)) return
+    const needed = new Set([...roll.seats.map(({ name }) => name), ...roll.wanted])
+    for (const name of needed) {
+      // Somebody has started it by hand, over another folder.
+      const runsElsewhere = this.god.connected.includes(name) && !this.runs(name)
+      if (this.priest(name) === undefined && !runsElsewhere) await this.addPriest(name)
+    }
+    if (this.ending === null) this.write({ rollAt: roll.changedAt })
+    if (roll.isSettled) await this.removePriests(this.priests.filter(({ name }) => !needed.has(name)))
+  }
+
+  /** It gets the first port after god's that no priest of the island has, or any if another program has that one. */
+  private async addPriest(name: Name): Promise<void> {
+    const { network, clock } = this.options
+    const taken = this.current.priests.map(({ url }) => portOf(url ?? ''))
+    let port = portOf(this.current.god) + 1
+    while (taken.includes(port)) port += 1
+    const isFree = (await portError({ network, host: ISLAND_HOST, port }, clock)) === null
+    if (this.ending !== null) return
+    this.write({
+      priests: [...this.current.priests, { name, url: isFree ? `ws://${ISLAND_HOST}:${port}` : null, pid: null }],
+    })
+    const priest = this.processOf(name)
+    this.priests = [...this.priests, priest]
+    priest.start()
+  }
+
+  private async removePriests(priests: readonly PriestProcess[]): Promise<void> {
+    if (priests.length === 0 || this.ending !== null) return
+    for (const priest of priests) {
+      const text = `has no seat and is ended; ${join(this.dir, priest.name)} is not needed any more`
+      this.options.logger.info({ event: 'priest removed', priest: priest.name }, text)
+      priest.stopRestarting()
+      priest.signal('SIGTERM')
+      this.stopped.remove(priest.name)
+    }
+    await this.awaitEnd(priests)
+    if (this.ending !== null) return
+    this.priests = this.priests.filter((priest) => !priests.includes(priest))
+    this.write({ priests: this.current.priests.filter(({ name }) => this.priest(name) !== undefined) })
   }
 
   /** Opens god's port, unless the island was told to leave before. */
@@ -539,7 +602,7 @@ class StoppedPriests {
   /** Resolves once the others are no majority, so that there can be no parliament. */
   readonly tooMany: Promise<ParliamentError>
   private readonly dir: string
-  private readonly names: readonly Name[]
+  private readonly names: () => readonly Name[]
   private readonly argumentsOf: (name: Name) => readonly string[]
   private readonly stopped = new Set<Name>()
   private settle: (why: ParliamentError) => void = () => {}
@@ -548,7 +611,7 @@ class StoppedPriests {
    * @param names all priests of the island
    * @param argumentsOf what follows `parliament` on a command line that starts a priest by hand
    */
-  constructor(dir: string, names: readonly Name[], argumentsOf: (name: Name) => readonly string[]) {
+  constructor(dir: string, names: () => readonly Name[], argumentsOf: (name: Name) => readonly string[]) {
     this.dir = dir
     this.names = names
     this.argumentsOf = argumentsOf
@@ -559,9 +622,9 @@ class StoppedPriests {
 
   add(name: Name): void {
     this.stopped.add(name)
-    if (2 * this.stopped.size < this.names.length) return
+    if (2 * this.stopped.size < this.names().length) return
     // Also those that were started at the same time and are about to end because of their STOPPED.json.
-    const all = this.names.filter((each) => this.stopped.has(each) || hasStoppedFile(join(this.dir, each)))
+    const all = this.names().filter((each) => this.stopped.has(each) || hasStoppedFile(join(this.dir, each)))
     const start = ['parliament', ...this.argumentsOf(name), '--resume'].map(shellWord).join(' ')
     this.settle(
       new ParliamentError(

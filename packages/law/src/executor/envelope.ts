@@ -16,6 +16,9 @@ export type Envelope =
   | SaveEnvelope
   | PresidesEnvelope
   | ExpireEnvelope
+  | WantEnvelope
+  | EnrolEnvelope
+  | SettleEnvelope
 
 /** A petition of a citizen. */
 export interface DecreeEnvelope {
@@ -114,6 +117,33 @@ export interface ExpireEnvelope {
   readonly leases: readonly number[]
 }
 
+/**
+ * The first step of a change of the roll, at feature level 4: a citizen says which names shall have seats. Like the
+ * other two steps it has no time.
+ */
+export interface WantEnvelope {
+  readonly kind: 'want'
+  /** The last decree that changed the wanted names or the names on the roll. After another one this has no effect. */
+  readonly after: number
+  readonly names: readonly string[]
+}
+
+/** The second step: the president makes the roll equal to the wanted names. */
+export interface EnrolEnvelope {
+  readonly kind: 'enrol'
+  /** The decree that wanted them. */
+  readonly after: number
+  /** The ledgers of the wanted names that have no seat yet. */
+  readonly newcomers: readonly { readonly name: string; readonly birth: string }[]
+}
+
+/** The third step: the president has seen that the new roll needs the old one no more. */
+export interface SettleEnvelope {
+  readonly kind: 'settle'
+  /** The decree that changed the roll. */
+  readonly after: number
+}
+
 /** The most leases that a president lets end with one decree. */
 export const EXPIRED_MAX = 1_000
 
@@ -131,6 +161,9 @@ const RAISE = 6
 const SAVE = 7
 const PRESIDES = 8
 const EXPIRE = 9
+const WANT = 10
+const ENROL = 11
+const SETTLE = 12
 const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   decree: DECREE,
   session: SESSION,
@@ -140,6 +173,9 @@ const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   save: SAVE,
   presides: PRESIDES,
   expire: EXPIRE,
+  want: WANT,
+  enrol: ENROL,
+  settle: SETTLE,
 }
 
 // The order is: version, kind, time (of petitions, sessions and inquiries), the other numbers of the kind, and the
@@ -155,9 +191,15 @@ export const DECREE_HEAD_BYTES = ACKED_AT + INTEGER_BYTES
 /** The offsets of session, seq, acked and time in the envelope of a petition. */
 export const INTEGERS_AT = [SESSION_AT, SEQ_AT, ACKED_AT, TIME_AT] as const
 
-/** A readmission has `BIRTH NAME` in ASCII after its version and kind. */
-const READMIT_AT = 2
-const READMISSION = /^([0-9a-f]{16}) ([a-z][a-z0-9-]{0,30})$/
+/** Decrees about the roll have words in ASCII after their version and kind. */
+type RollEnvelope = ReadmitEnvelope | WantEnvelope | EnrolEnvelope | SettleEnvelope
+const WORDS_AT = 2
+const WORDS: Readonly<Record<RollEnvelope['kind'], RegExp>> = {
+  readmit: /^[0-9a-f]{16} [a-z][a-z0-9-]{0,30}$/,
+  want: /^(?:0|[1-9]\d{0,15})(?: [a-z][a-z0-9-]{0,30}){1,31}$/,
+  enrol: /^[1-9]\d{0,15}(?: [0-9a-f]{16}:[a-z][a-z0-9-]{0,30}){0,31}$/,
+  settle: /^[1-9]\d{0,15}$/,
+}
 
 /** A raise has its level after its version and kind. */
 const LEVEL_AT = 2
@@ -209,7 +251,10 @@ function lengthOf(envelope: Envelope): number {
     case 'inquire':
       return inquireHeadBytes(envelope) + envelope.body.length
     case 'readmit':
-      return READMIT_AT + textOf(envelope).length
+    case 'want':
+    case 'enrol':
+    case 'settle':
+      return WORDS_AT + textOf(envelope).length
     case 'raise':
       return RAISE_BYTES
     case 'save':
@@ -225,20 +270,35 @@ const inquireHeadBytes = ({ uniqueId }: InquireEnvelope): number =>
   uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES
 
 /** @throws RangeError */
-function textOf({ birth, name }: ReadmitEnvelope): string {
-  const text = `${birth} ${name}`
-  if (!READMISSION.test(text)) throw new RangeError(`"${text}" is no birth and name`)
+function textOf(envelope: RollEnvelope): string {
+  const words = wordsOf(envelope)
+  const text = words.join(' ')
+  if (!WORDS[envelope.kind].test(text) || words.some((word) => `${word}`.includes(' ')))
+    throw new RangeError(`"${text}" is not what a decree "${envelope.kind}" says`)
   return text
+}
+
+function wordsOf(envelope: RollEnvelope): (string | number)[] {
+  switch (envelope.kind) {
+    case 'readmit':
+      return [envelope.birth, envelope.name]
+    case 'want':
+      return [envelope.after, ...envelope.names]
+    case 'enrol':
+      return [envelope.after, ...envelope.newcomers.map(({ name, birth }) => `${birth}:${name}`)]
+    case 'settle':
+      return [envelope.after]
+  }
 }
 
 /** @returns the offset after the envelope */
 function write(bytes: Uint8Array, at: number, envelope: Envelope): number {
   bytes[at] = VERSION
   bytes[at + 1] = KIND_BYTES[envelope.kind]
-  if (envelope.kind === 'readmit') {
+  if (envelope.kind === 'readmit' || 'after' in envelope) {
     const text = encodeUtf8(textOf(envelope))
-    bytes.set(text, at + READMIT_AT)
-    return at + READMIT_AT + text.length
+    bytes.set(text, at + WORDS_AT)
+    return at + WORDS_AT + text.length
   }
   if (envelope.kind === 'raise') {
     writeInteger(bytes, at + LEVEL_AT, envelope.level)
@@ -293,8 +353,11 @@ function writeBallot(bytes: Uint8Array, at: number, [round, name, incarnation]: 
  * keeps the whole buffer in memory.
  */
 export function decodeEnvelope(bytes: Uint8Array): Envelope | null {
-  if (bytes[0] === VERSION && bytes[1] === READMIT) return readReadmission(bytes)
   if (bytes[0] === VERSION && bytes[1] === DECREE) return readPetition(bytes)
+  if (bytes[0] === VERSION && bytes[1] === READMIT) return readWords('readmit', bytes)
+  if (bytes[0] === VERSION && bytes[1] === WANT) return readWords('want', bytes)
+  if (bytes[0] === VERSION && bytes[1] === ENROL) return readWords('enrol', bytes)
+  if (bytes[0] === VERSION && bytes[1] === SETTLE) return readWords('settle', bytes)
   if (bytes[0] === VERSION && bytes[1] === RAISE) return readRaise(bytes)
   if (bytes[0] === VERSION && bytes[1] === SAVE) return bytes.length === SAVE_BYTES ? { kind: 'save' } : null
   if (bytes[0] === VERSION && (bytes[1] === PRESIDES || bytes[1] === EXPIRE)) return readPresidents(bytes)
@@ -329,9 +392,17 @@ function readPetition(bytes: Uint8Array): DecreeEnvelope | null {
   return { kind: 'decree', session, seq, acked, time, body: bytes.subarray(DECREE_HEAD_BYTES) }
 }
 
-function readReadmission(bytes: Uint8Array): ReadmitEnvelope | null {
-  const [, birth, name] = READMISSION.exec(decodeUtf8(bytes.subarray(READMIT_AT)) ?? '') ?? []
-  return birth === undefined || name === undefined ? null : { kind: 'readmit', name, birth }
+function readWords(kind: RollEnvelope['kind'], bytes: Uint8Array): RollEnvelope | null {
+  const text = decodeUtf8(bytes.subarray(WORDS_AT)) ?? ''
+  if (!WORDS[kind].test(text)) return null
+  const [first = '', ...rest] = text.split(' ')
+  if (kind === 'readmit') return { kind, name: rest.join(), birth: first }
+  const after = Number(first)
+  if (!Number.isSafeInteger(after)) return null
+  if (kind === 'settle') return { kind, after }
+  if (kind === 'want') return { kind, after, names: rest }
+  const newcomers = rest.map((word) => word.split(':')).map(([birth = '', name = '']) => ({ name, birth }))
+  return { kind, after, newcomers }
 }
 
 function readRaise(bytes: Uint8Array): RaiseEnvelope | null {

@@ -1,19 +1,29 @@
 import { ByteReader, ByteWriter, joined } from '../encoding.js'
-import { FIRST_LEVEL, LATEST_LEVEL, SNAPSHOTS_LEVEL } from '../feature-level.js'
+import { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, SNAPSHOTS_LEVEL } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law } from '../law.js'
 import { Digest } from './digest.js'
 import {
   type DecreeEnvelope,
   decodeEnvelope,
+  type EnrolEnvelope,
   type ExpireEnvelope,
   type PresidesEnvelope,
   type RaiseEnvelope,
   type ReadmitEnvelope,
   SESSION_ID_MIN,
   type SessionEnvelope,
+  type SettleEnvelope,
+  type WantEnvelope,
 } from './envelope.js'
-import { type FirstRoll, type ReadmissionRefusal, RollHistory, type RollInForce, type RollSeat } from './roll.js'
+import {
+  type FirstRoll,
+  type Membership,
+  type ReadmissionRefusal,
+  RollHistory,
+  type RollInForce,
+  type RollSeat,
+} from './roll.js'
 import { type Answered, Sessions } from './sessions.js'
 
 /** The law threw at a question, or returned no bytes. Nothing has changed. */
@@ -48,6 +58,14 @@ export type DecreeOutcome =
   | ({ readonly kind: 'readmitted' } & RollInForce)
   /** The roll was not changed. */
   | { readonly kind: 'not readmitted'; readonly why: ReadmissionRefusal }
+  /** These names shall have seats. */
+  | { readonly kind: 'wanted'; readonly names: readonly string[] }
+  /** The roll was made equal to the wanted names. It is in force from decree `from` on. */
+  | ({ readonly kind: 'enrolled' } & RollInForce)
+  /** The priests that the last change of the roll removed are not needed any more. */
+  | { readonly kind: 'settled' }
+  /** A step of a change of the roll does not follow the step before it. Nothing has changed. */
+  | { readonly kind: 'out of turn' }
   /** From the next decree on the parliament has this feature level. */
   | { readonly kind: 'raised'; readonly level: number }
   /** The state as of this decree is to be saved as a snapshot. Nothing has changed. */
@@ -110,6 +128,10 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   save: 10,
   presides: 11,
   expired: 12,
+  wanted: 13,
+  enrolled: 14,
+  settled: 15,
+  'out of turn': 16,
 }
 
 const OLIVE_DAY: DecreeOutcome = { kind: 'olive-day' }
@@ -118,6 +140,7 @@ const FULL: DecreeOutcome = { kind: 'full' }
 const ACKNOWLEDGED: DecreeOutcome = { kind: 'acknowledged' }
 const UNREADABLE: DecreeOutcome = { kind: 'unreadable' }
 const SAVE: DecreeOutcome = { kind: 'save' }
+const OUT_OF_TURN: DecreeOutcome = { kind: 'out of turn' }
 
 /**
  * Carries out the passed decrees in the order of their numbers, and each petition only once however often it was
@@ -178,6 +201,11 @@ export class LawExecutor {
   /** The roll for the next decree, then the later ones (the paper, section 3.3.6). */
   get rolls(): readonly RollInForce[] {
     return this.rollHistory.inForce
+  }
+
+  /** Which names have seats and which are wanted, as of decree `number`. */
+  get membership(): Membership {
+    return this.rollHistory.membership
   }
 
   /** Whether the ledger with this birth ever had a seat. It may have lost it since. */
@@ -339,6 +367,10 @@ export class LawExecutor {
       case 'presides':
       case 'expire':
         return this.carryOutOfPresident(number, envelope)
+      case 'want':
+      case 'enrol':
+      case 'settle':
+        return this.featureLevel < MEMBERSHIP_LEVEL ? UNREADABLE : this.changeRoll(number, envelope)
     }
   }
 
@@ -349,6 +381,15 @@ export class LawExecutor {
   private readmit(number: number, { name, birth }: ReadmitEnvelope): DecreeOutcome {
     const roll = this.rollHistory.readmit(number, name, birth)
     return typeof roll === 'string' ? { kind: 'not readmitted', why: roll } : { kind: 'readmitted', ...roll }
+  }
+
+  private changeRoll(number: number, envelope: WantEnvelope | EnrolEnvelope | SettleEnvelope): DecreeOutcome {
+    const { rollHistory } = this
+    if (envelope.kind === 'want')
+      return rollHistory.want(number, envelope) ? { kind: 'wanted', names: this.membership.wanted } : OUT_OF_TURN
+    if (envelope.kind === 'settle') return rollHistory.settle(envelope) ? { kind: 'settled' } : OUT_OF_TURN
+    const roll = rollHistory.enrol(number, envelope)
+    return roll === null ? OUT_OF_TURN : { kind: 'enrolled', ...roll }
   }
 
   private raise({ level }: RaiseEnvelope): DecreeOutcome {
@@ -447,6 +488,7 @@ export class LawExecutor {
         this.outcomeDigest.addBytes(outcome.bytes)
         break
       case 'readmitted':
+      case 'enrolled':
         this.outcomeDigest.addNumber(outcome.from)
         break
       case 'expired':

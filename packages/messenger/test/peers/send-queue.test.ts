@@ -31,6 +31,8 @@ const message = messagesOf({
   wholeOrNull: fc.option(number),
   perMille: fc.constantFrom(0, 1_000),
   flag: fc.boolean(),
+  optionalWhole: number,
+  optionalFlag: fc.boolean(),
   ballot,
   ballotOrNull: fc.option(ballot),
   quorum: fc.array(legislator, { maxLength: 31 }),

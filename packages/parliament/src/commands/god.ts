@@ -17,7 +17,7 @@ const settings = {
     default: { host: '127.0.0.1', port: ISLAND_PORT },
   }),
   found: list<readonly Name[] | null>(
-    'the priests of the new parliament: alpha,beta,…; all of them must take part in the founding',
+    'the priests of the new parliament: alpha,beta,…; all of them must take part in the founding. Without it god only passes addresses on',
     names,
     {
       default: null,
@@ -77,12 +77,11 @@ export const god = command({
   settings,
   examples: [
     ['god --found alpha,beta,gamma', 'for priests of this machine'],
+    ['god', 'for a parliament that exists; it never founds one'],
     ['god --listen 0.0.0.0:4700 --found alpha,beta,gamma --secret-file FILE', 'for priests that know the secret'],
   ],
   run: async ({ values, json }) => {
     const { listen, found } = values
-    if (found === null)
-      throw new ParliamentError('USAGE', 'no priests are named: name all of them, such as --found alpha,beta,gamma')
     refuseExposure(values)
     const secret = secretFrom(values['secret-file'])
     const log = await openStderrLog(values['log-level'])
@@ -94,7 +93,8 @@ export const god = command({
         ...listen,
         ...secret,
         ...pagesOf(values, () => god, secret.secret !== undefined),
-        names: found,
+        names: found ?? [],
+        isCautious: true,
         logger: log,
         listener: {
           onMet: () => {},

@@ -1,10 +1,10 @@
 import { hasGod, readIsland, setPresence } from '@paxon/god'
-import { hideCredentials, ParliamentError, shellWord } from '@paxon/wire'
+import { ParliamentError, shellWord } from '@paxon/wire'
 import { command } from '../command.js'
 import { EXIT, print } from '../output/print.js'
 import { secretFrom } from '../settings/flags.js'
 import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'
-import { name as nameFrom } from '../settings/readers.js'
+import { priestArgument } from '../settings/readers.js'
 
 const presence = (what: 'absent' | 'present', describe: string) =>
   command({
@@ -15,7 +15,7 @@ const presence = (what: 'absent' | 'present', describe: string) =>
     examples: [[`${what} beta`, `make beta ${what}`]],
     run: async ({ values, origins, args: { name = '' }, json }) => {
       const secret = secretFrom(values['secret-file'])
-      const priest = priestOf(name)
+      const priest = priestArgument(name)
       const gods = givenGods({ values, origins }) ?? [godOf(values.dir)]
       await tryGodsInTurn(gods, values.deadline, (god, deadlines) =>
         setPresence({ ...secret, ...deadlines, god, name: priest, present: what === 'present' }),
@@ -53,14 +53,5 @@ function isGodGone(dir: string): boolean {
   } catch {
     // Without write access to the folder this cannot be seen. God may live, so it is asked.
     return false
-  }
-}
-
-function priestOf(text: string) {
-  try {
-    return nameFrom(text)
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error
-    throw new ParliamentError('USAGE', `"${hideCredentials(text)}" is not the name of a priest: ${error.message}`)
   }
 }

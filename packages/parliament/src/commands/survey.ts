@@ -105,6 +105,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   held: null,
   seats: null,
   diskFreeBytes: null,
+  roll: null,
   ledgerBytes: null,
   rss: null,
   pid: null,

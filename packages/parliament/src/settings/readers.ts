@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline'
 import { addressesFrom } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { isName, type Name, nameOf, SEATS_MAX } from '@paxon/synod'
-import { cleanText, encodingOf, LEVELS, type Level, ParliamentError } from '@paxon/wire'
+import { cleanText, encodingOf, hideCredentials, LEVELS, type Level, ParliamentError } from '@paxon/wire'
 import type { Reader } from './settings.js'
 
 // Readers of settings come first. Each takes a text as the user gave it, and throws a RangeError that says what to
@@ -231,3 +231,13 @@ export function fileBytes(path: string, bytesMax: number): Uint8Array {
 }
 
 export const stdinLines = (): AsyncIterable<string> => createInterface({ input: process.stdin })
+
+/** The name of a priest, given as an argument. @throws ParliamentError USAGE */
+export function priestArgument(text: string): Name {
+  try {
+    return name(text)
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    throw new ParliamentError('USAGE', `"${hideCredentials(text)}" is not the name of a priest: ${error.message}`)
+  }
+}

@@ -4,10 +4,15 @@ import { isAddress } from '@paxon/wire'
 /** The most names in the address book; a roll has at most 31. */
 const ADDRESSES_MAX = 64
 
+/** The address of a priest that is neither needed nor connected is forgotten after this time, ms. */
+export const FORGET_MS = 600_000
+
 /** Where peers and citizens find each priest, this one included. */
 export class AddressBook {
   private readonly me: Name
   private readonly addresses: Map<Name, Address>
+  /** Since when the address of a name has been of no use, monotonic ms. */
+  private readonly unusedSince = new Map<Name, number>()
 
   /** @param known from the ledger; an earlier version may have written addresses there that are invalid */
   constructor(me: Name, own: Address, known: ReadonlyMap<Name, Address>) {
@@ -30,6 +35,24 @@ export class AddressBook {
 
   has(name: Name): boolean {
     return this.addresses.has(name)
+  }
+
+  /**
+   * Called now and then. A full book forgets at once, so that a newcomer finds room.
+   * @returns the names that it has forgotten
+   */
+  forgetUnused(isUsed: (name: Name) => boolean, now: number): Name[] {
+    const isFull = this.addresses.size >= ADDRESSES_MAX
+    const forgotten: Name[] = []
+    for (const name of this.addresses.keys()) {
+      const since = this.unusedSince.get(name) ?? now
+      this.unusedSince.delete(name)
+      if (name === this.me || isUsed(name)) continue
+      if (isFull || now - since >= FORGET_MS) forgotten.push(name)
+      else this.unusedSince.set(name, since)
+    }
+    for (const name of forgotten) this.addresses.delete(name)
+    return forgotten
   }
 
   /**

@@ -1,3 +1,4 @@
+import { MEMBERSHIP_LEVEL } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import {
   type Address,
@@ -10,7 +11,7 @@ import {
   type Name,
   RangeMap,
 } from '@paxon/synod'
-import { CLOSE, type GodHello, type GodMessage, type PeerHello } from '@paxon/wire'
+import { CLOSE, type GodHello, type GodMessage, type PeerHello, type RollState } from '@paxon/wire'
 import type { Environment } from '../environment.js'
 import type { Log } from '../logging/log.js'
 import { logUnfounded, logWrongSecret } from '../logging/member-log.js'
@@ -30,6 +31,8 @@ export interface GodClientOptions {
   /** Writes records to the ledger. @returns the position of the last one */
   readonly write: (records: readonly LedgerRecord[]) => number
   readonly onAddresses: (book: AddressBook) => void
+  /** The address of this priest is forgotten, so it is not dialled any more. */
+  readonly onForgotten: (name: Name) => void
   /**
    * The ledger holds the founding, synced.
    * @param doubted why this birth must not vote: the founding counted a vote of it that its ledger has lost; null when
@@ -49,6 +52,9 @@ export interface GodClientOptions {
 /** If the priest has no parliament after this time, the log says what may be wrong, and says it again and again, ms. */
 const UNFOUNDED_MS = 10_000
 const UNFOUNDED_AGAIN_MS = 30_000
+
+/** How often it looks for addresses that it can forget, ms. */
+const TIDY_MS = 5_000
 
 /**
  * What a priest has to do with its gods: the founding of the parliament (decree 0), the addresses of the others, and
@@ -70,6 +76,14 @@ export class GodClient {
   private position = 0
   private synced = 0
   private hasEntered = false
+  /** The roll when this priest last knew the present one; null before. */
+  private roll: RollState | null = null
+  /** It hears a president and lacks no decrees, so it can tell which addresses are of no use. */
+  private isUpToDate = false
+  private tidiedAt = Number.NEGATIVE_INFINITY
+  /** What the last hello over each link said of the roll, and the links whose gods can be told when that changes. */
+  private readonly toldRolls = new WeakMap<GodLink, GodHello['roll']>()
+  private readonly hearingAgain = new WeakSet<GodLink>()
   private cancelReminder: () => void = () => {}
 
   constructor(options: GodClientOptions) {
@@ -90,10 +104,11 @@ export class GodClient {
       clock: environment.clock,
       chance: environment.chance,
       urls: [url],
-      hello: () => this.hello(),
-      onMessage: (message) => (message.type === 'god' ? this.metGod(link, message.id) : this.received(message)),
+      hello: () => this.hello(link),
+      onMessage: (message) => (message.type === 'god' ? this.metGod(link, message) : this.received(message)),
       onUp: () => this.presenceChanged(isPresent()),
       onDown: ({ code }) => {
+        this.hearingAgain.delete(link)
         // REPLACED: this god is alive, and has met this priest over another of its addresses.
         if (code !== CLOSE.REPLACED) this.links.set(link, null)
       },
@@ -106,7 +121,8 @@ export class GodClient {
    * If a god has two addresses, one link must try both in turn. A god accepts one connection of each priest, so two
    * links would close each other's connections for ever.
    */
-  private metGod(link: GodLink, id: string): void {
+  private metGod(link: GodLink, { id, hearsAgain }: Extract<GodMessage, { type: 'god' }>): void {
+    if (hearsAgain === true) this.hearingAgain.add(link)
     for (const [other, met] of this.links) {
       if (other === link || met !== id) continue
       this.links.delete(other)
@@ -114,6 +130,43 @@ export class GodClient {
       link.setUrls([...link.urls, ...other.urls])
     }
     this.links.set(link, id)
+    this.helloAgain()
+  }
+
+  /**
+   * Called with each tick of a member.
+   * @param roll null while its law may have an old one
+   */
+  tick(now: number, roll: RollState | null, hearsPresident: boolean): void {
+    this.roll = roll ?? this.roll
+    this.isUpToDate = roll !== null && hearsPresident
+    this.helloAgain()
+    if (!this.isUpToDate || now - this.tidiedAt < TIDY_MS) return
+    this.tidiedAt = now
+    const forgotten = this.addresses.forgetUnused((name) => this.mayNeed(name) || this.options.isMet(name), now)
+    if (forgotten.length > 0) this.addressesChanged()
+    for (const name of forgotten) this.options.onForgotten(name)
+  }
+
+  /** Whether this priest may have to dial a name. Others that want to learn dial it themselves. */
+  private mayNeed(name: Name): boolean {
+    const { roll } = this
+    if (roll === null || !this.isUpToDate || !roll.isSettled) return true
+    return roll.wanted.includes(name) || roll.seats.some((seat) => seat.name === name)
+  }
+
+  private get rollForGod(): GodHello['roll'] {
+    const { founding } = this.durableState
+    const level = Math.max(founding?.format ?? 0, this.options.ledger.opened.format)
+    const mayHaveChanged = level >= MEMBERSHIP_LEVEL || (this.roll?.changedAt ?? 0) > 0
+    return founding !== null && mayHaveChanged ? this.roll : undefined
+  }
+
+  private helloAgain(): void {
+    const roll = this.rollForGod
+    if (roll === null || roll === undefined) return
+    for (const link of this.links.keys())
+      if (this.hearingAgain.has(link) && this.toldRolls.get(link) !== roll) link.send(this.hello(link))
   }
 
   /** Whether the ledger has a founding, synced or not. This priest then belongs to that parliament, or soon will. */
@@ -158,6 +211,7 @@ export class GodClient {
   /**
    * A peer has connected. Its hello may tell of a founding that has passed, and of addresses that are new here. Where
    * the peer itself is, it knows best if it is of the same parliament: it may have moved while no god was running.
+   * So may others, and a peer that reaches one of them knows better than this priest, if that does not.
    */
   metPeer(hello: PeerHello): void {
     if (hello.founding !== null && this.durableState.founding === null) {
@@ -169,7 +223,11 @@ export class GodClient {
     }
     const { founding } = this.durableState
     const isOurs = founding !== null && hello.founding?.parliament === founding.parliament
-    this.learnAddresses(hello.addresses, (name) => !this.addresses.has(name) || (isOurs && name === hello.name))
+    const isReached = (name: Name) => hello.reaches?.includes(name) === true && !this.options.isMet(name)
+    this.learnAddresses(hello.addresses, (name) => {
+      if (!this.addresses.has(name)) return name === hello.name || this.mayNeed(name)
+      return isOurs && (name === hello.name || isReached(name))
+    })
   }
 
   presenceChanged(present: boolean): void {
@@ -193,7 +251,7 @@ export class GodClient {
     switch (message.type) {
       case 'addresses':
         // A peer that is connected knows better where it is: god may have missed that it has moved.
-        return this.learnAddresses(message.addresses, (name) => !this.options.isMet(name))
+        return this.learnAddresses(message.addresses, (name) => !this.options.isMet(name) && this.mayNeed(name))
       case 'leave':
         return this.options.onLeave(message.all)
       case 'absent':
@@ -230,7 +288,10 @@ export class GodClient {
   }
 
   private learnAddresses(addresses: Readonly<Record<string, Address>>, isTrusted: (name: Name) => boolean): void {
-    if (!this.addresses.learn(addresses, isTrusted)) return
+    if (this.addresses.learn(addresses, isTrusted)) this.addressesChanged()
+  }
+
+  private addressesChanged(): void {
     this.write([{ type: 'Addresses', addresses: new Map(this.addresses.all) }])
     this.options.onAddresses(this.addresses)
   }
@@ -244,7 +305,9 @@ export class GodClient {
     else this.waitingForSync.push({ position: this.position, act })
   }
 
-  private hello(): GodHello {
+  private hello(link: GodLink): GodHello {
+    const roll = this.rollForGod
+    this.toldRolls.set(link, roll)
     const { ledger, law, address, versions, environment, isSeated } = this.options
     const { name, incarnation, birth } = ledger.opened.me
     const { founding, foundingVote } = this.durableState
@@ -261,6 +324,7 @@ export class GodClient {
       empty: isEmpty(this.durableState),
       founding: founding === null ? null : { ...founding, roll: [...founding.roll] },
       voted: foundingVote === null ? null : { ...foundingVote.founding, roll: [...foundingVote.founding.roll] },
+      ...(roll === undefined ? {} : { roll }),
       law,
       address,
       pid: environment.pid,

@@ -1,6 +1,7 @@
-import { type DecreeOutcome, encodeEnvelope, type RollInForce } from '@paxon/law'
+import type { DecreeOutcome } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { type Birth, birthOf, type Decree, type Effects, type Name, nameOf, type RollChange } from '@paxon/synod'
+import type { Decree, Effects, RollChange } from '@paxon/synod'
+import { rollChangeBy } from './roll.js'
 
 export interface ApplyQueueOptions {
   /** Returns null where the outcome is not known yet, as while the law is rebuilt. */
@@ -92,7 +93,8 @@ export class ApplyQueue {
       done += 1
       const outcome = law.apply(number, decree)
       if (outcome === null) continue
-      if (outcome.kind === 'readmitted') rolls.push(rollChangeOf(outcome))
+      const change = rollChangeBy(outcome)
+      if (change !== null) rolls.push(change)
       onApplied(number, outcome)
     }
     this.wasCutShort = done < waiting.length
@@ -100,17 +102,3 @@ export class ApplyQueue {
     return rolls
   }
 }
-
-/** A change of the roll that the law has applied, in the types of the core. */
-export const rollChangeOf = ({ from, seats }: RollInForce): RollChange => ({
-  from,
-  seats: seats.map(({ name, incarnation, birth, weight }) => ({
-    name: nameOf(name),
-    incarnation,
-    birth: birthOf(birth),
-    weight,
-  })),
-})
-
-/** The decree by which a president gives the seat of a name to a new ledger. */
-export const encodeReadmission = (name: Name, birth: Birth): Decree => encodeEnvelope({ kind: 'readmit', name, birth })

@@ -1,12 +1,20 @@
-import { type Answered, type DecreeOutcome, type LawExecutor, readTime, type Unanswered } from '@paxon/law'
+import {
+  type Answered,
+  type DecreeOutcome,
+  type LawExecutor,
+  type Membership,
+  readTime,
+  type Unanswered,
+} from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Birth, Decree, Seat } from '@paxon/synod'
-import type { LawState, PriestStatus } from '@paxon/wire'
+import type { Birth, Decree, RollPlan, Seat } from '@paxon/synod'
+import type { LawState, PriestStatus, RollState } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 import { type Digest, Digests, digestText } from './digests.js'
 import { LawRebuild } from './replay.js'
 import { restoreLaw } from './restore-law.js'
+import { rollPlanOf, rollStateOf } from './roll.js'
 
 export interface LawKeeperOptions {
   readonly me: Birth
@@ -75,6 +83,8 @@ export class LawKeeper {
   private requestedTo: number
   /** The last decree whose outcome was returned or passed to `onApplied`. */
   private reportedTo: number
+  /** As of that decree. The executor has an earlier one while the law is rebuilt. */
+  private membership: Membership
   private lastRecorded = 0
   /** When digests were last compared for a new second of parliament time, by this priest's clock. */
   private secondComparedAt = Number.NEGATIVE_INFINITY
@@ -86,6 +96,7 @@ export class LawKeeper {
     this.options = options
     this.digests = new Digests(options)
     this.requestedTo = this.reportedTo = options.executor.number
+    this.membership = options.executor.membership
   }
 
   /** Whether answers of the law may be given to citizens, and if not, why. */
@@ -108,6 +119,16 @@ export class LawKeeper {
   get level(): number {
     this.highestLevel = Math.max(this.highestLevel, this.options.executor.level)
     return this.highestLevel
+  }
+
+  /** Who has a seat and who shall have one, as of decree `number`. It is the same object until a decree changes it. */
+  get roll(): RollState {
+    return rollStateOf(this.membership)
+  }
+
+  /** The same for the core; null while the feature level allows no changes. */
+  get plan(): RollPlan | null {
+    return rollPlanOf(this.membership, this.level)
   }
 
   /** This priest's own digests at the last few numbers. */
@@ -134,8 +155,13 @@ export class LawKeeper {
     if (number % COMPARE_EVERY === 0 || this.isSecondDue(before)) this.recordDigest()
     // The comparison may have shown that this outcome is wrong, and begun a rebuild.
     if (this.rebuild !== null) return null
-    this.reportedTo = number
+    this.report(number)
     return outcome
+  }
+
+  private report(number: number): void {
+    this.reportedTo = number
+    this.membership = this.options.executor.membership
   }
 
   /**
@@ -284,7 +310,7 @@ export class LawKeeper {
       if (digest.answers !== theirs.answers) this.notDeterministic(differsAfterRebuild(number))
     }
     if (number <= this.reportedTo) return
-    this.reportedTo = number
+    this.report(number)
     this.options.onApplied(number, outcome)
   }
 

@@ -24,6 +24,8 @@ export class Counts {
     status: 0,
     save: 0,
     saved: 0,
+    roll: 0,
+    want: 0,
   }
   /** The errors that these citizens were sent. */
   readonly refused = Object.fromEntries(Object.keys(ERROR_CODES).map((code) => [code, 0])) as Record<ErrorCode, number>

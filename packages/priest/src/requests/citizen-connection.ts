@@ -33,6 +33,8 @@ export class CitizenConnection implements Requester, Watcher {
   openRequests = 0
   /** The parliament that had answered this citizen when it said hello; null for none. */
   parliament: string | null = null
+  /** The version of the messages that both sides speak; 0 until it is welcome. */
+  version = 0
   /** Cancels the time limit for the hello. */
   cancelHelloTimeout: () => void = () => {}
   private readonly connection: Connection

@@ -9,6 +9,7 @@ import {
   commonVersion,
   ParliamentError,
   type PriestStatus,
+  ROLL_VERSION,
 } from '@paxon/wire'
 import type { Counts } from '../metrics/counts.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
@@ -197,20 +198,37 @@ export class CitizensDoor implements Door {
   }
 
   private receiveHello(citizen: CitizenConnection, hello: Extract<CitizenRequest, { type: 'hello' }>) {
-    const { me, parliament, president, citizensUrls } = this.options
     const version = commonVersion(hello.versions, CITIZEN_VERSIONS)
     if (version === null) return { code: CLOSE.VERSION, reason: `speaks versions ${hello.versions.join('-')}` }
     const wrong = this.wrongParliament(citizen)
     if (wrong !== null) return wrong
+    citizen.version = version
+    this.welcome(citizen)
+    return null
+  }
+
+  /** Addresses or seats have changed. A citizen that stays here while all priests are replaced must learn the new ones. */
+  welcomeAgain(): void {
+    for (const citizen of this.citizens) if (citizen.version >= ROLL_VERSION) this.welcome(citizen)
+  }
+
+  /** This priest has lost its seat and may be stopped soon. Older citizens learn addresses only when they connect. */
+  closeOlder(): void {
+    for (const citizen of [...this.citizens])
+      if (citizen.version > 0 && citizen.version < ROLL_VERSION)
+        citizen.close(CLOSE.GOING, `${this.options.me} was removed from the roll`)
+  }
+
+  private welcome(citizen: CitizenConnection): void {
+    const { me, parliament, president, citizensUrls } = this.options
     citizen.reply({
       type: 'welcome',
-      version,
+      version: citizen.version,
       parliament: parliament(),
       name: me,
       president: president(),
       priests: Object.fromEntries(citizensUrls()),
     })
-    return null
   }
 
   private receiveRequest(citizen: CitizenConnection, asked: Exclude<CitizenRequest, { type: 'hello' }>): void {

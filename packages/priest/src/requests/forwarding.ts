@@ -75,7 +75,14 @@ export function decodeForwarded(bytes: Uint8Array): Forwarded {
   const requests: RequestMessage[] = []
   for (const request of decodeRequests(frame)) {
     const { type } = request
-    if (type !== 'petition' && type !== 'inquiry' && type !== 'session' && type !== 'save')
+    if (
+      type !== 'petition' &&
+      type !== 'inquiry' &&
+      type !== 'session' &&
+      type !== 'save' &&
+      type !== 'roll' &&
+      type !== 'want'
+    )
       throw new BadFrame(`a request of type ${request.type} cannot be forwarded`)
     requests.push(request)
   }

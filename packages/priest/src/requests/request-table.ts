@@ -7,12 +7,13 @@ import {
   LATEST_LEVEL,
   levelOfOperation,
   levelOfQuestion,
+  MEMBERSHIP_LEVEL,
   SNAPSHOTS_LEVEL,
   type Unanswered,
 } from '@paxon/law'
 import { type Clock, SharedTimer } from '@paxon/messenger'
 import { type LegislatorCore, type Name, NumberMap, type Tag } from '@paxon/synod'
-import { type CitizenReply, encodeSessionId, ParliamentError } from '@paxon/wire'
+import { type CitizenReply, encodeRollAnswer, encodeSessionId, ParliamentError, type RollAnswer } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
 import type { PriestLoop } from '../loop.js'
@@ -75,6 +76,8 @@ export interface RequestTableOptions {
   readonly lawName: string
   /** Where states are kept for the later pages of lists; null for a law of the user's own. */
   readonly copies?: KeptCopies | null
+  /** The roll as of the last decree of the law, and what a change waits for. */
+  readonly roll: () => RollAnswer
   /** The law threw at an inquiry, and the citizen got an error. */
   readonly onLawThrew: (error: Error) => void
   readonly limits: RequestLimits
@@ -93,6 +96,9 @@ const STEP_BYTES_MAX = 1024 * 1024
  * is left), so that its answer arrives in time. Otherwise nobody would know whether it has proposed them.
  */
 const REPLY_MARGIN_MS = 100
+
+/** Requests whose decrees are small and rare. A change of the roll may be what brings disks with room. */
+const NEEDED_ON_FULL_DISKS: ReadonlySet<RequestMessage['type']> = new Set(['inquiry', 'want'])
 
 const NO_BYTES = new Uint8Array(0)
 
@@ -228,6 +234,7 @@ export class RequestTable {
 
   private levelOf({ type, body }: Pick<RequestMessage, 'type'> & { readonly body?: Uint8Array }): number {
     if (type === 'save') return SNAPSHOTS_LEVEL
+    if (type === 'roll' || type === 'want') return MEMBERSHIP_LEVEL
     if (body === undefined || this.options.lawName !== KeyValueLaw.NAME) return FIRST_LEVEL
     return type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)
   }
@@ -275,7 +282,8 @@ export class RequestTable {
     // Only the president refuses petitions for full disks. A decree costs every disk the same, whichever priest
     // forwarded it.
     if (this.petitions.length > 0 && core.refusesForDiskSpace)
-      for (const request of this.petitions) if (request.message.type !== 'inquiry') this.fail(request, diskFull(me))
+      for (const request of this.petitions)
+        if (!NEEDED_ON_FULL_DISKS.has(request.message.type)) this.fail(request, diskFull(me))
     let left = Math.min(core.petitionRoom, this.petitions.length)
     if (left === 0 || this.batching.mustWait(this.byNumber.size > 0 || isSyncing())) return
     const now = clock.now()
@@ -584,17 +592,21 @@ export class RequestTable {
 
   /** Answers from the law, at once or when it has applied decree `atLeast` and all that the citizen has seen. */
   private answerInquiry(request: PendingRequest, atLeast: number): void {
-    if (request.done || request.message.type !== 'inquiry') return
+    const { message: asked } = request
+    if (request.done || (asked.type !== 'inquiry' && asked.type !== 'roll')) return
     const { law, me, lawName } = this.options
+    const seen = Math.max(atLeast, asked.type === 'inquiry' ? asked.seen : 0)
     if (law.state === 'in doubt') return this.fail(request, this.behind(request))
     if (law.state === 'not deterministic') return this.fail(request, lawNotDeterministic(me, lawName, 'none'))
-    if (law.state === 'rebuilding' || law.number < Math.max(atLeast, request.message.seen)) {
-      this.waitingForLaw.push({ request, atLeast: Math.max(atLeast, request.message.seen) })
+    if (law.state === 'rebuilding' || law.number < seen) {
+      this.waitingForLaw.push({ request, atLeast: seen })
       this.waitingBytes += request.bytes
       return
     }
     if (request.requester.isCongested) return this.fail(request, repliesUnread(me))
-    this.replyWithOutcome(request, law.number, this.inquire(request.message))
+    if (asked.type === 'inquiry') return this.replyWithOutcome(request, law.number, this.inquire(asked))
+    if (asked.preside !== undefined) this.loop?.post({ type: 'Preside', name: asked.preside })
+    this.answer(request, law.number, encodeRollAnswer(this.options.roll()))
   }
 
   private inquire({ body, keep }: Inquiry): Answered | Unanswered {
@@ -629,6 +641,10 @@ export class RequestTable {
         return this.fail(request, lawThrew(lawName, outcome.why))
       case 'save':
         if (request.message.type === 'save') return this.answer(request, number, NO_BYTES)
+        return this.fail(request, notExecuted(outcome.kind, number))
+      case 'wanted':
+      case 'out of turn':
+        if (request.message.type === 'want') return this.answer(request, number, encodeRollAnswer(this.options.roll()))
         return this.fail(request, notExecuted(outcome.kind, number))
       default:
         return this.fail(request, notExecuted(outcome.kind, number))

@@ -11,7 +11,10 @@ import {
 import type { LawKeeper } from '../law/law-keeper.js'
 
 /** What the request table takes: everything that needs the president or the law. */
-export type RequestMessage = Extract<CitizenRequest, { type: 'petition' | 'session' | 'inquiry' | 'save' }>
+export type RequestMessage = Extract<
+  CitizenRequest,
+  { type: 'petition' | 'session' | 'inquiry' | 'save' | 'roll' | 'want' }
+>
 
 /**
  * Who waits for the reply: a citizen that is connected to this priest, or another priest that forwards its citizens'
@@ -74,7 +77,8 @@ export const isLocalInquiry = (asked: RequestMessage): boolean =>
   asked.type === 'inquiry' && (asked.level === 'local' || asked.level === 'at-least')
 
 /** It is proposed as a decree; a linearizable inquiry is confirmed by a round of heartbeats instead. */
-export const becomesDecree = (asked: RequestMessage): boolean => asked.type !== 'inquiry' || asked.level === 'decree'
+export const becomesDecree = (asked: RequestMessage): boolean =>
+  asked.type === 'inquiry' ? asked.level === 'decree' : asked.type !== 'roll'
 
 /**
  * The decree that a request becomes.
@@ -96,6 +100,10 @@ export function envelopeOf(asked: RequestMessage, time: number, level: number, n
       return { kind: 'inquire', time, uniqueId: nextUnique(), body: asked.body }
     case 'save':
       return { kind: 'save' }
+    case 'want':
+      return { kind: 'want', after: asked.after, names: asked.names }
+    case 'roll':
+      throw new RangeError('a question about the roll becomes no decree')
   }
 }
 
@@ -232,7 +240,10 @@ export function needsLevel(level: number, now: number, older: readonly Name[]): 
  * @param unmet the priests that have not said yet which level they support
  */
 export function levelNotRaisedYet(level: number, unmet: readonly Name[]): ParliamentError {
-  const missing = unmet.length === 0 ? '' : `; nothing was heard of ${unmet.join(', ')}`
+  const missing =
+    unmet.length === 0
+      ? ''
+      : `; nothing was heard of ${unmet.join(', ')}: if one is gone for good, start that name with an empty folder first`
   return new ParliamentError(
     'BEHIND',
     `this needs feature level ${level}, which the parliament reaches once all priests are upgraded and present${missing}`,
@@ -280,6 +291,10 @@ export function notExecuted(
     case 'unreadable':
     case 'readmitted':
     case 'not readmitted':
+    case 'wanted':
+    case 'enrolled':
+    case 'settled':
+    case 'out of turn':
     case 'raised':
     case 'save':
     case 'presides':

@@ -40,7 +40,7 @@ export interface SnapshotsOptions {
   readonly ledger: Ledger
   readonly clock: Clock
   readonly log: Log
-  readonly messenger: Carrier & { isConnected(name: Name): boolean }
+  readonly messenger: Carrier & { isConnected(name: Name): boolean; connectedNames(): Name[] }
   /** Something was given to the messenger, which has to be flushed. */
   readonly onSent: () => void
   readonly intervals: SnapshotIntervals
@@ -241,9 +241,10 @@ export class Snapshots {
 
   /** This priest's snapshots have changed, or the first decree that it keeps. */
   private changed(): void {
-    const { ledger, member } = this.options
+    const { ledger, member, messenger } = this.options
     this.told = { keptFrom: ledger.keptFrom, snapshots: ledger.snapshots.all }
-    for (const { name } of member()?.roll ?? []) this.sendHeld(name)
+    // Priests without a seat judge nothing, but they cut their ledgers too once a majority shares a snapshot.
+    if (member() !== null) for (const name of messenger.connectedNames()) this.sendHeld(name)
     this.compare()
   }
 

@@ -149,10 +149,11 @@ async function toldBy(island: Island): Promise<PeerHello['addresses']> {
 }
 
 test('a priest keeps 64 addresses, whoever tells them', async () => {
-  const island = new Island('alpha')
+  // Without a parliament it cannot tell which names it needs.
+  const island = new Island('alpha', 'beta')
   const god = island.god()
   void island.host('alpha').start()
-  await island.until(() => island.host('alpha').status.president === 'alpha')
+  await island.until(() => god.greeted === 1)
   const address = { peer: 'ws://x:1', citizens: 'ws://x:1' }
   for (let n = 0; n < 10; n++) {
     const names = Array.from({ length: 20 }, (_, i) => [`name-${n}-${i}`, address])

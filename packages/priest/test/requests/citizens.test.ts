@@ -54,7 +54,7 @@ test('welcome says who is there; another parliament, or no version in common, cl
   const stranger = island.citizen('beta')
   stranger.hello('f'.repeat(32))
   const later = island.citizen('beta')
-  later.say({ type: 'hello', versions: [3, 4], parliament: null, seen: 0 })
+  later.say({ type: 'hello', versions: [90, 91], parliament: null, seen: 0 })
   await island.pass(5)
   expect(stranger.closed).toMatchObject({ code: CLOSE.WRONG_PARLIAMENT })
   expect(later.closed).toMatchObject({ code: CLOSE.VERSION })

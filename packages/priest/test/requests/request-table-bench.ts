@@ -69,6 +69,9 @@ export class Bench {
       life: lifeOf(life),
       core: this.core as unknown as LegislatorCore,
       law: new GoodLaw(this.executor),
+      roll: () => {
+        throw new Error('this bench has no roll')
+      },
       leases: { renewedBy: () => null, mayRenew: () => true, renew: () => true },
       lawName: 'key-value',
       copies: this.copies,

@@ -29,7 +29,7 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     ledger: { snapshots: store, keptFrom: 1, heldTo: 200, opened: { format: 3 } } as unknown as Ledger,
     clock: new ManualClock(),
     log: silentLog,
-    messenger: { isConnected: () => false, forward: () => undefined, bufferedBytes: () => 0 },
+    messenger: { isConnected: () => false, connectedNames: () => [], forward: () => undefined, bufferedBytes: () => 0 },
     onSent: () => undefined,
     intervals: SNAPSHOT_INTERVALS,
     history: 'all',

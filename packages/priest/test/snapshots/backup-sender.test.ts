@@ -1,4 +1,4 @@
-import type { Law } from '@paxon/law'
+import { LATEST_LEVEL, type Law } from '@paxon/law'
 import { BackupCheck, DISK_RESERVE_BYTES } from '@paxon/ledger'
 import { Island } from '../island.js'
 import type { TestCitizen } from '../test-citizen.js'
@@ -39,7 +39,7 @@ test('any priest has the state saved, and any other one goes on sending it', asy
   const check = new BackupCheck()
   check.add(Buffer.concat(pieces))
   const backup = check.finish()
-  expect(backup).toMatchObject({ decree, level: 3, law: { name: 'key-value', version: 1 }, priests: NAMES })
+  expect(backup).toMatchObject({ decree, level: LATEST_LEVEL, law: { name: 'key-value', version: 1 }, priests: NAMES })
 })
 
 test('a parliament of a lower feature level saves nothing, and says why', async () => {

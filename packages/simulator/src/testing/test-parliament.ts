@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { Citizen, type CitizenOptions } from '@paxon/citizen'
+import { Citizen, type CitizenOptions, type RollWish } from '@paxon/citizen'
 import { God, ISLAND_NAMES } from '@paxon/god'
 import type { Law } from '@paxon/law'
 import { type OptionNames, systemClock, WebSocketNetwork, warnOfIgnored } from '@paxon/messenger'
@@ -7,7 +7,7 @@ import { type Log, silentLog } from '@paxon/priest'
 import { isName, type Name } from '@paxon/synod'
 import { badRequest, checkOptions, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { Cuts } from './cuts.js'
-import { TestPriest } from './test-priest.js'
+import { TestPriest, type TestPriestOptions } from './test-priest.js'
 
 export interface TestParliamentOptions {
   /** How many priests there are, 1 to 7, or their names. Default: 3. */
@@ -35,15 +35,15 @@ const READY_MS = 20_000
  * console.log((await citizen.get('colour')).value) // → green
  */
 export class TestParliament {
-  private readonly priests: ReadonlyMap<string, TestPriest>
+  private readonly priests = new Map<string, TestPriest>()
+  private readonly options: Pick<TestPriestOptions, 'law' | 'log'>
   private readonly god: God
-  private readonly cuts: Cuts
+  private readonly cuts = new Cuts()
   private readonly citizens = new Set<Citizen>()
 
-  private constructor(god: God, cuts: Cuts, priests: ReadonlyMap<string, TestPriest>) {
+  private constructor(god: God, options: TestParliament['options']) {
     this.god = god
-    this.cuts = cuts
-    this.priests = priests
+    this.options = options
   }
 
   /**
@@ -58,14 +58,12 @@ export class TestParliament {
     if (law !== undefined && typeof law !== 'function')
       throw badRequest(`law is ${nameValue(law)}: it must be a function that makes a law.`)
     const { god, founded } = await foundingGod(names)
-    const cuts = new Cuts()
-    const url = `ws://127.0.0.1:${god.port}`
-    const priests = new Map(names.map((name) => [String(name), new TestPriest({ name, god: url, cuts, law, log })]))
-    const parliament = new TestParliament(god, cuts, priests)
+    const parliament = new TestParliament(god, { law, log })
+    const priests = names.map((name) => parliament.newPriest(name))
     try {
-      await Promise.all([...priests.values()].map((priest) => priest.start()))
+      await Promise.all(priests.map((priest) => priest.start()))
       await founded
-      await Promise.all([...priests.values()].map((priest) => priest.ready(READY_MS)))
+      await Promise.all(priests.map((priest) => priest.ready(READY_MS)))
       return parliament
     } catch (error) {
       await parliament.stop()
@@ -101,6 +99,33 @@ export class TestParliament {
     const citizen = await Citizen.connect({ ...options, at: this.at })
     this.citizens.add(citizen)
     return citizen
+  }
+
+  /** Starts new priests, and waits until they have seats. @example await parliament.add('delta', 'epsilon') */
+  async add(...names: string[]): Promise<void> {
+    const priests = namesFrom(names).map((name) => this.priests.get(name) ?? this.newPriest(name))
+    await Promise.all(priests.map((priest) => priest.start()))
+    await this.changeRoll({ add: names })
+    await Promise.all(priests.map((priest) => priest.ready(READY_MS)))
+  }
+
+  /** Takes the seats of these priests away, and ends them once they are not needed any more. */
+  async remove(...names: string[]): Promise<void> {
+    const priests = names.map((name) => this.priest(name))
+    await this.changeRoll({ remove: names })
+    await Promise.all(priests.map((priest) => priest.kill()))
+    for (const name of names) this.priests.delete(name)
+  }
+
+  private async changeRoll(wish: RollWish): Promise<void> {
+    const citizen = await this.connect()
+    await citizen.changeRoll(wish, { deadlineMs: READY_MS }).finally(() => citizen.close())
+  }
+
+  private newPriest(name: Name): TestPriest {
+    const priest = new TestPriest({ ...this.options, name, god: `ws://127.0.0.1:${this.god.port}`, cuts: this.cuts })
+    this.priests.set(name, priest)
+    return priest
   }
 
   /** Ends a priest as `kill -9` does. What its ledger holds stays. */

@@ -55,13 +55,15 @@ export class Election {
 
   /**
    * Asks the others when no president has been heard for this priest's election time, and stands when it is its turn.
+   * @param isRemoved it never stands, and asks all the same. Its question tells how far it is, and those who have taken
+   * over the seats may not know of them yet.
    */
-  askOrStand(): void {
+  askOrStand(isRemoved: boolean): void {
     const { now, timing, rolls, me, canServeCitizens } = this.context
     const roll = rolls.current
     if (
       this.president.ballot !== null ||
-      !roll.has(me) ||
+      !(roll.has(me) || isRemoved) ||
       this.presidentWatch.awaitedBallot() !== null ||
       now - this.presidentWatch.waitingSince < timing.electionMs * (1 + this.chance / 2)
     ) {
@@ -71,6 +73,7 @@ export class Election {
     if (this.asking === null && this.presidentWatch.findsPromiseInVain()) this.context.electionTime.ballotFailed(now)
     this.asking ??= { lastAskedAt: Number.NEGATIVE_INFINITY, majoritySince: null }
     if (now - this.asking.lastAskedAt >= timing.beatMs) this.ask(this.asking)
+    if (isRemoved) return
     let withoutPresident = roll.seatOf(me)
     let gone = withoutPresident
     for (const seat of roll.seats) {

@@ -64,7 +64,7 @@ export class Participation {
     for (const peer of this.met.values()) set |= roll.seatOf(peer)
     this.hasEntered =
       roll.isMajority(set) ||
-      this.context.others().every((name) => this.answered.has(name)) ||
+      this.context.otherLegislators().every((name) => this.answered.has(name)) ||
       now - this.startedAt >= timing.enterMs
     return this.hasEntered
   }

@@ -2,8 +2,11 @@ import { type Identity, type Name, type Seat, sameIdentity } from '../names.js'
 import { compareFoundingBallots, type Founding, type FoundingBallot, type FoundingMessage } from './founding.js'
 
 export interface FounderOptions {
-  /** The priests to found a parliament of, each name once. All of them together are the only quorum. */
+  /** The priests to found a parliament of, each name once. All of them together are the only quorum. Without any, it
+   * founds nothing and joins the parliament that it meets. */
   readonly names: readonly Name[]
+  /** Whether a founding may begin yet; default: always. */
+  readonly mayFound?: () => boolean
   /** A random id of this start of god, so that no two starts begin the same ballot. */
   readonly god: string
   /** The id for the parliament if no founding was voted for before: 16 random bytes as 32 hex digits. */
@@ -33,6 +36,9 @@ export type FoundingStatus =
 
 /** What a priest says of its parliament, and whether this birth has ever had a seat there. */
 type SeatedHello = Pick<FoundingHello, 'name' | 'founding'> & { readonly seated: boolean }
+
+/** Of a god without names: how many priests count when it decides to which parliament it belongs. */
+const SEATED_MAX = 64
 
 type LastVote = { readonly ballot: FoundingBallot; readonly founding: Founding } | null
 
@@ -65,6 +71,8 @@ export class Founder {
   private readonly ledgers = new Map<Name, string>()
   /** The parliament in which each named priest says that it has a seat. Priests that were turned away count too. */
   private readonly seated = new Map<Name, string>()
+  /** Connected priests with a parliament whose present roll they do not know yet. It may have one of the names. */
+  private readonly undecided = new Set<Name>()
   private phase: Phase = { state: 'waiting' }
   /** The highest round begun, or heard of in a refusal. */
   private round = 0
@@ -91,9 +99,10 @@ export class Founder {
   toldParliament({ name, founding, seated }: SeatedHello): void {
     const { names } = this.options
     // A learner has only joined what a god told it, which proves nothing.
-    if (founding === null || !seated || !names.includes(name)) return
+    const counts = names.length === 0 ? this.seated.size < SEATED_MAX : names.includes(name)
+    if (founding === null || !seated || !counts) return
     this.seated.set(name, founding.parliament)
-    if (this.phase.state !== 'founded' || objectionToJoining(name, founding, names) !== null) return
+    if (this.phase.state !== 'founded') return
     if (this.seatedIn(founding.parliament) > this.seatedIn(this.phase.founding.parliament))
       this.phase = { state: 'founded', founding }
   }
@@ -113,18 +122,20 @@ export class Founder {
   }
 
   /**
-   * A priest has connected. One that is not named has no part in a founding, but may belong to a parliament already.
+   * A priest has connected, or says hello again. One that is not named has no part in a founding, but may belong to a parliament already.
    */
   priestConnected(hello: FoundingHello): FounderMessage[] {
     if (hello.founding === null) this.ledgers.delete(hello.name)
     else this.ledgers.set(hello.name, hello.founding.parliament)
+    if (hello.roll === null) this.undecided.add(hello.name)
+    else this.undecided.delete(hello.name)
     if (!this.options.names.includes(hello.name)) return this.metUnnamed(hello)
     const before = this.hellos.get(hello.name)
     this.hellos.set(hello.name, hello)
     this.connectedNames.add(hello.name)
     if (this.phase.state === 'founded') return this.toSilent([hello.name])
     if (this.phase.state === 'stopped') return []
-    if (hello.founding !== null) return this.join(hello.founding, hello.name)
+    if (hello.founding !== null) return this.join(hello.founding, hello)
     const objection = objectionToLaw(hello, this.connected())
     if (objection !== null) return this.stop(objection)
     if (this.phase.state === 'waiting') return this.begin()
@@ -134,18 +145,20 @@ export class Founder {
   }
 
   /**
-   * If all named priests have seats in the parliament of this one, that parliament is joined: a named one may have lost
-   * its ledger, and must not be founded again.
+   * If a named priest has or had a seat in the parliament of this one, that parliament is joined: the named one may have
+   * lost its ledger, and must not be founded again.
    */
-  private metUnnamed({ name, founding }: FoundingHello): FounderMessage[] {
+  private metUnnamed(hello: FoundingHello): FounderMessage[] {
+    const { founding } = hello
     if (this.phase.state !== 'waiting' || founding === null) return []
-    return objectionToJoining(name, founding, this.options.names) === null ? this.join(founding, name) : []
+    return objectionToJoining(hello, founding, this.options.names) === null ? this.join(founding, hello) : []
   }
 
   /** The connection has ended. The promises and votes of the priest still count. */
   priestDisconnected(name: Name): void {
     this.connectedNames.delete(name)
     this.ledgers.delete(name)
+    this.undecided.delete(name)
   }
 
   /** A message from the priest that is connected under this name. */
@@ -155,7 +168,9 @@ export class Founder {
     switch (message.type) {
       case 'FoundingSuccess':
         this.ledgers.set(from, message.founding.parliament)
-        return phase.state === 'founded' ? [] : this.join(message.founding, from)
+        if (phase.state === 'founded') return []
+        // A priest that has just learnt of a parliament knows only its first roll. Others may be about to tell more.
+        return this.join(message.founding, { name: from, roll: this.undecided.size > 0 ? null : undefined })
       case 'LastFoundingVote':
         if (phase.state !== 'trying' || compareFoundingBallots(message.ballot, phase.ballot) !== 0) return []
         phase.heard.set(from, message.vote)
@@ -189,7 +204,8 @@ export class Founder {
     const { names, god } = this.options
     this.phase = { state: 'waiting' }
     // A priest that has not connected yet may belong to a parliament already.
-    if (names.some((name) => !this.connectedNames.has(name))) return []
+    if (names.length === 0 || names.some((name) => !this.connectedNames.has(name))) return []
+    if (this.undecided.size > 0 || this.options.mayFound?.() === false) return []
     for (const hello of this.connected()) {
       const objection = objectionToFounding(hello, this.connected(), names)
       if (objection !== null) return this.stop(objection)
@@ -221,12 +237,17 @@ export class Founder {
   }
 
   /**
-   * A priest belongs to a parliament already. That one is joined if it has a seat for each name,
-   * and otherwise god stops.
+   * A priest belongs to a parliament already. That one is joined if one of the names has or had a seat there, and
+   * otherwise god stops. If the priest cannot tell yet, god waits until it says hello again.
    */
-  private join(founding: Founding, told: Name): FounderMessage[] {
+  private join(founding: Founding, told: Teller): FounderMessage[] {
     const { names } = this.options
     const objection = objectionToJoining(told, founding, names)
+    if (objection !== null && told.roll === null) {
+      this.undecided.add(told.name)
+      this.phase = { state: 'waiting' }
+      return []
+    }
     if (objection !== null) return this.stop(objection)
     this.phase = { state: 'founded', founding }
     return this.toSilent(names)
@@ -312,7 +333,14 @@ export interface FoundingHello extends Identity {
   readonly law: Founding['law']
   /** The lowest and the highest feature level that it supports; default 1. */
   readonly versions?: readonly [number, number]
+  /** The names that have seats, and that had. Null while it does not know them; left out where they cannot change. */
+  readonly roll?: { readonly seats: readonly Named[]; readonly former: readonly Named[] } | null | undefined
 }
+
+type Named = Pick<Seat, 'name'>
+
+/** A priest that tells of its parliament. */
+type Teller = Pick<FoundingHello, 'name' | 'roll'>
 
 /** Why a priest cannot be in one parliament with those that are connected, because of their laws; null when it can. */
 function objectionToLaw(hello: FoundingHello, connected: readonly FoundingHello[]): string | null {
@@ -371,15 +399,16 @@ function objectionToVote(
 }
 
 /**
- * Why god cannot join an existing parliament; null when it can. The parliament must have a seat for each name, whose
- * ledger may have changed since.
+ * Why god cannot join an existing parliament; null when it can. One of the names must have or have had a seat
+ * there, whose ledger may have changed since.
  */
-function objectionToJoining(by: Name, founding: Founding, names: readonly Name[]): string | null {
-  const without = names.filter((name) => !founding.roll.some((seat) => seat.name === name))
-  if (without.length === 0) return null
+function objectionToJoining({ name: by, roll }: Teller, founding: Founding, names: readonly Name[]): string | null {
+  const seats = roll?.seats ?? founding.roll
+  const ever = [...founding.roll, ...seats, ...(roll?.former ?? [])]
+  if (names.length === 0 || ever.some(({ name }) => names.includes(name))) return null
   return (
-    `${by} belongs to parliament ${founding.parliament} of ${founding.roll.map((seat) => seat.name).join(', ')}, which ` +
-    `has no seat for ${without.join(', ')}: name only priests of that parliament, and leave their folders as they are`
+    `${by} belongs to parliament ${founding.parliament} of ${seats.map((seat) => seat.name).join(', ')}, which ` +
+    `has no seat for ${names.join(', ')}: name only priests of that parliament, and leave their folders as they are`
   )
 }
 

@@ -91,7 +91,11 @@ export class CatchingUp {
   }
 
   private nextInTurn(): Name | null {
-    const others = this.context.others().filter((name) => !this.lost.has(name))
+    const { context } = this
+    const possible = context.others().filter((name) => !this.lost.has(name))
+    // The rolls that a priest knows while it catches up may have only names that are long gone.
+    const connected = possible.filter((name) => context.isConnected(name))
+    const others = connected.length > 0 ? connected : possible
     const name = others[this.nextIndex % Math.max(1, others.length)]
     this.nextIndex += 1
     return name ?? null

@@ -42,7 +42,10 @@ export class DecreeLog {
   private announced: { ballot: Ballot; to: number } | null = null
   /** The number in the last PassedTo record. */
   private passedToWritten: number
-  /** Since when that record has lagged behind `passedTo`, monotonic ms; null while it does not. */
+  /** The same for the records that are not synced yet, with their positions, and for the last one that is. */
+  private readonly passedToUnsynced: { readonly number: number; readonly position: number }[] = []
+  private passedToSynced: number
+  /** Since when the last record has lagged behind `passedTo`, monotonic ms; null while it does not. */
   private unwrittenSince: number | null = null
   /** The `passedTo` of the ledger when it was opened. Up to there damage may have taken decrees away. */
   private readonly openedPassedTo: number
@@ -53,6 +56,7 @@ export class DecreeLog {
     this.context = context
     this.passedTo = durableState.passedTo
     this.passedToWritten = durableState.passedTo
+    this.passedToSynced = durableState.passedTo
     this.openedPassedTo = durableState.passedTo
     this.pages = { writtenTo: durableState.writtenTo, holes: durableState.holes }
     this.heldTo = heldToOf(durableState)
@@ -107,6 +111,11 @@ export class DecreeLog {
     let highest = this.passedTo
     for (const { to, value } of this.entries.within(highest + 1)) if (value.passed) highest = to
     return highest
+  }
+
+  /** What `heldTo` would be after a crash at this moment. The record of what has passed is written up to 50 ms late. */
+  get durableTo(): number {
+    return Math.min(this.heldTo, this.passedToSynced)
   }
 
   /** How full the buffer of entries above heldTo is, per mille. */
@@ -232,6 +241,16 @@ export class DecreeLog {
     return number <= this.pages.writtenTo ? number : this.entries.sameTo(number)
   }
 
+  /** More records are durable. */
+  synced(): void {
+    const unsynced = this.passedToUnsynced
+    while (unsynced[0] !== undefined && unsynced[0].position <= this.context.synced) {
+      this.passedToSynced = unsynced[0].number
+      unsynced.shift()
+    }
+    this.advance()
+  }
+
   /** Moves `passedTo` over what has passed and `heldTo` over what is synced too, and gives the law what is now held. */
   advance(): void {
     while (this.entries.get(this.passedTo + 1)?.passed === true) this.passedTo = this.entries.sameTo(this.passedTo + 1)
@@ -266,7 +285,8 @@ export class DecreeLog {
     const { now, timing, effects } = this.context
     this.unwrittenSince ??= now
     if (!atOnce && effects.writes.length === 0 && now - this.unwrittenSince < timing.passedToMs) return
-    this.context.write({ type: 'PassedTo', number: this.passedTo })
+    const position = this.context.write({ type: 'PassedTo', number: this.passedTo })
+    this.passedToUnsynced.push({ number: this.passedTo, position })
     this.passedToWritten = this.passedTo
     this.unwrittenSince = null
   }

@@ -50,7 +50,10 @@ export class FeatureLevel {
 
   /** A peer has dialled this priest, and sends all its messages over this connection. */
   peerMet({ name, birth }: Identity, level: number): void {
-    if (this.context.rolls.knows(name)) this.supporters.set(name, { birth, level, hasAnswered: false })
+    const { context, supporters } = this
+    // A learner keeps its connection when it gets a seat.
+    for (const other of supporters.keys()) if (!context.others().includes(other)) supporters.delete(other)
+    supporters.set(name, { birth, level, hasAnswered: false })
   }
 
   beatAnswered({ name, birth }: Identity): void {

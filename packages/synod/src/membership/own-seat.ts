@@ -7,6 +7,9 @@ export type SeatState = 'legislator' | 'learner' | 'catching up' | 'readmitted'
 
 export const NOT_ON_ROLL = 'its birth is not on the roll'
 const IS_REPLACED = 'another ledger has its seat'
+const IS_REMOVED = 'it was removed from the roll'
+const NAME_HAS_NO_SEAT = 'its name is not on the roll'
+const IS_WANTED_AGAIN = 'it was removed from the roll, and its name is wanted again'
 const LAW_IS_BEHIND = 'its law is behind the decree that gave it its seat'
 
 /**
@@ -45,18 +48,34 @@ export class OwnSeat {
   get learnerReason(): string | null {
     if (this.doubted !== null) return this.doubted
     if (this.context.rolls.seatOf(this.context.me) !== undefined) return null
-    if (this.isReplaced) return IS_REPLACED
+    if (this.hasLostSeat) return this.isRemoved ? IS_REMOVED : IS_REPLACED
     if (this.hadSeat) return LAW_IS_BEHIND
-    return this.lostReason ?? NOT_ON_ROLL
+    return this.context.rolls.knows(this.context.me.name) ? (this.lostReason ?? NOT_ON_ROLL) : NAME_HAS_NO_SEAT
   }
 
   /** This birth has no seat, and may be given one. */
   get isWanted(): boolean {
-    return this.learnerReason !== null && this.doubted === null && !this.hadSeat && !this.isReplaced
+    return this.learnerReason !== null && this.doubted === null && !this.hadSeat && !this.hasLostSeat
   }
 
-  /** The law has given the seat of this birth to a later ledger, so that this one never votes again. */
-  get isReplaced(): boolean {
+  /** This birth had a seat, and its name is on no roll any more. */
+  get isRemoved(): boolean {
+    return this.hasLostSeat && !this.context.rolls.knows(this.context.me.name)
+  }
+
+  /**
+   * Why this priest has to begin anew with another birth; null while it need not. A removed priest keeps its ledger,
+   * since it may be the only one that knows of its removal. Its name can be wanted again only after the change is
+   * settled, and then nobody needs that ledger.
+   */
+  get beginsAnewReason(): string | null {
+    if (!this.hasLostSeat) return null
+    if (!this.isRemoved) return IS_REPLACED
+    return this.context.plan?.wanted.includes(this.context.me.name) === true ? IS_WANTED_AGAIN : null
+  }
+
+  /** The law has taken the seat of this birth away, so that it never votes again. */
+  private get hasLostSeat(): boolean {
     return this.wasSeatedByLaw && this.context.rolls.seatOf(this.context.me) === undefined
   }
 
@@ -85,7 +104,7 @@ export class OwnSeat {
     this.context.me = { name, incarnation, birth }
     this.context.write({ type: 'Seated', incarnation })
     const from = rolls.seatedFrom(seat)
-    if (isNew && from !== null) this.context.notice({ event: 'readmitted', incarnation, from })
+    if (isNew && from !== null && incarnation > 1) this.context.notice({ event: 'readmitted', incarnation, from })
   }
 
   /** This birth must never vote again. @returns false when that was known already */

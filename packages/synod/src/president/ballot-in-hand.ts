@@ -3,8 +3,9 @@ import { type Decree, sameDecree } from '../decree.js'
 import type { Tag } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { DecreeLog } from '../log/decree-log.js'
-import type { Rolls } from '../membership/rolls.js'
-import type { Birth, Legislator } from '../names.js'
+import { RollChanger } from '../membership/roll-change.js'
+import type { Roll, Rolls } from '../membership/rolls.js'
+import type { Birth, Legislator, Name } from '../names.js'
 import { LastVotes } from './b3-and-gaps.js'
 import { CongestionWindow } from './flow-control.js'
 import { ReplicaProgress } from './replica-progress.js'
@@ -51,32 +52,45 @@ export interface BallotInHand {
   readonly inheritedPetitions: InheritedPetitions
   /** Births that this ballot has proposed to give a seat. Each is proposed once. */
   readonly readmittedBirths: Set<Birth>
+  readonly rollChanger: RollChanger
+  /** The roll in force, and when its names last changed while this ballot presided, monotonic ms. */
+  roll: Roll
+  rollChangedAt: number
+  /** The priest to which a citizen has asked this president to hand over, and when, monotonic ms. */
+  askedSuccessor: { readonly name: Name; readonly at: number } | null
 }
 
 /** New slips for a ballot that is to be tried. Beat numbers go on rising from those of the ballot before. */
-export const newBallotInHand = (
+export function newBallotInHand(
   context: LegislatorContext,
   ballot: Ballot,
   before: { readonly lastBeat: number; readonly inheritedPetitions: InheritedPetitions },
-): BallotInHand => ({
-  ballot,
-  status: 'trying',
-  phaseStartedAt: context.now,
-  lastVotes: new LastVotes(),
-  progress: new ReplicaProgress(context),
-  window: new CongestionWindow(context),
-  nextNumber: 0,
-  boundTo: 0,
-  hasPassedDecree: false,
-  lastProgressAt: context.now,
-  quorum: [],
-  announcedTo: 0,
-  lastBeat: before.lastBeat,
-  lastBeatAt: context.now,
-  nextBallotSentAt: context.now,
-  inheritedPetitions: before.inheritedPetitions,
-  readmittedBirths: new Set(),
-})
+): BallotInHand {
+  const progress = new ReplicaProgress(context)
+  return {
+    ballot,
+    status: 'trying',
+    phaseStartedAt: context.now,
+    lastVotes: new LastVotes(),
+    progress,
+    window: new CongestionWindow(context),
+    nextNumber: 0,
+    boundTo: 0,
+    hasPassedDecree: false,
+    lastProgressAt: context.now,
+    quorum: [],
+    announcedTo: 0,
+    lastBeat: before.lastBeat,
+    lastBeatAt: context.now,
+    nextBallotSentAt: context.now,
+    inheritedPetitions: before.inheritedPetitions,
+    readmittedBirths: new Set(),
+    rollChanger: new RollChanger(context, progress),
+    roll: context.rolls.current,
+    rollChangedAt: Number.NEGATIVE_INFINITY,
+    askedSuccessor: null,
+  }
+}
 
 /**
  * Step 5's Success for many decrees at once: "passed up to n", which is sent with the next message (section 3.1). It is

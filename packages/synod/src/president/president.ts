@@ -6,6 +6,7 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { DecreeLog } from '../log/decree-log.js'
 import type { FeatureLevel } from '../membership/feature-level.js'
 import { type EncodeReadmission, Readmission } from '../membership/readmission.js'
+import type { EncodeRollStep } from '../membership/roll-change.js'
 import type { Roll } from '../membership/rolls.js'
 import type { BeatAnswer, LastVote, Refused, SeatWanted, Voted } from '../messages.js'
 import type { Identity, Name } from '../names.js'
@@ -22,7 +23,7 @@ import {
   newBallotInHand,
 } from './ballot-in-hand.js'
 import { oliveDays, Proposer } from './proposals.js'
-import type { Fitness } from './replica-progress.js'
+import type { Fitness, Readiness } from './replica-progress.js'
 
 /**
  * While this priest tries a ballot, learning passed decrees counts as progress only if it lacks at most this many, and
@@ -44,6 +45,7 @@ export class President {
   private readonly proposer: Proposer
   private readonly readmission: Readmission
   private readonly featureLevel: FeatureLevel
+  private readonly encodeRollStep: EncodeRollStep | null
   private inHand: BallotInHand | null = null
   /** Called when the ballot in hand was given up. */
   onResigned: () => void = () => {}
@@ -56,12 +58,14 @@ export class President {
     voter: Voter,
     encodeReadmission: EncodeReadmission,
     featureLevel: FeatureLevel,
+    encodeRollStep: EncodeRollStep | null,
   ) {
     this.context = context
     this.log = log
     this.proposer = new Proposer(context, log, voter)
     this.readmission = new Readmission(context, log, encodeReadmission)
     this.featureLevel = featureLevel
+    this.encodeRollStep = encodeRollStep
     log.onLearnt = (decree, from, to) => this.learntFromOthers(decree, from, to)
   }
 
@@ -148,8 +152,19 @@ export class President {
   advance(): void {
     const { inHand } = this
     if (inHand === null) return
+    this.followRoll(inHand)
     if (inHand.status === 'trying') this.tryToPreside(inHand)
     else this.advancePresiding(inHand)
+  }
+
+  /** When a roll with other names comes into force, its newcomers learn of it from a beat, and can answer only then. */
+  private followRoll(inHand: BallotInHand): void {
+    const { rolls, plan, now } = this.context
+    if (inHand.roll === rolls.current) return
+    inHand.roll = rolls.current
+    if (plan?.isSettled !== false || inHand.status !== 'presiding') return
+    inHand.rollChangedAt = now
+    this.sendBeat()
   }
 
   /**
@@ -195,7 +210,8 @@ export class President {
 
   /**
    * Does what a change of the roll asks of a president: it proposes what the LastVotes of the later roll bind it to,
-   * fills the numbers up to that roll with olive-days, and then readmits the next learner or raises the feature level.
+   * and fills the numbers up to that roll with olive-days. Then it raises the feature level, readmits the next learner,
+   * or takes the next step towards the wanted roll.
    */
   private advancePresiding(inHand: BallotInHand): void {
     const { rolls } = this.context
@@ -210,20 +226,47 @@ export class President {
     const untilNextRoll = rolls.latest.from - inHand.nextNumber
     if (untilNextRoll > 0) return this.proposer.proposeOliveDays(inHand, untilNextRoll)
     if (this.isRaising(inHand)) return this.raise(inHand)
-    if (!this.isReadmitting(inHand) || freeNumbers(inHand, rolls) < rolls.alpha) return
-    const decree = this.readmission.nextDecree(inHand)
-    // The new seat counts alpha decrees later, and until then the lost one does. So the decrees between
+    this.settleRoll(inHand)
+    if (!this.isChangingRoll(inHand) || freeNumbers(inHand, rolls) < rolls.alpha) return
+    const decree =
+      this.readmission.nextLearner(inHand) !== null ? this.readmission.nextDecree(inHand) : this.enrol(inHand)
+    // The new roll counts alpha decrees later, and until then the old one does. So the decrees between
     // are proposed at once.
     if (decree !== null) this.proposer.proposeFree(inHand, [{ decree, tag: null }, oliveDays(rolls.alpha - 1)])
   }
 
   /**
-   * A learner waits for its seat, no other change of the roll is under way, and this ballot has passed a decree.
-   * Without the last condition a president could begin a change while one that it has not heard of is still undecided.
+   * A learner waits for its seat or all are ready for the wanted roll, no other change of the roll is under way, and
+   * this ballot has passed a decree. Without the last condition a president could begin a change while one that it has
+   * not heard of is still undecided.
    */
-  private isReadmitting(inHand: BallotInHand): boolean {
-    const { latest } = this.context.rolls
-    return inHand.hasPassedDecree && latest.from <= inHand.nextNumber && this.readmission.nextLearner(inHand) !== null
+  private isChangingRoll(inHand: BallotInHand): boolean {
+    if (!inHand.hasPassedDecree || this.context.rolls.latest.from > inHand.nextNumber || this.isBeingRemoved)
+      return false
+    return this.readmission.nextLearner(inHand) !== null || inHand.rollChanger.isDue(this.log.passedTo)
+  }
+
+  private enrol(inHand: BallotInHand): Decree | null {
+    return this.encodeRollStep?.(inHand.rollChanger.enrol()) ?? null
+  }
+
+  private settleRoll(inHand: BallotInHand): void {
+    const { plan, rolls } = this.context
+    if (plan?.isSettled !== false || this.isBeingRemoved || freeNumbers(inHand, rolls) === 0) return
+    const step = inHand.rollChanger.settle(this.log)
+    const decree = step === null ? undefined : this.encodeRollStep?.(step)
+    if (decree !== undefined) this.proposer.proposeFree(inHand, [{ decree, tag: null }])
+  }
+
+  /** This priest's name is not on the latest roll. It finishes the decrees of the old one, and chooses no others. */
+  private get isBeingRemoved(): boolean {
+    const { rolls, me } = this.context
+    return rolls.latest.roll.named(me.name) === undefined
+  }
+
+  /** Whether a priest could do its part on the wanted roll, or preside. Only a president knows. */
+  readinessOf(name: Name): Readiness | null {
+    return this.inHand?.status === 'presiding' ? this.inHand.rollChanger.readinessOf(name, this.log.passedTo) : null
   }
 
   /**
@@ -255,7 +298,10 @@ export class President {
 
   /** A learner has answered a beat. */
   seatWanted(from: Identity, message: SeatWanted): void {
-    if (this.inHand?.status === 'presiding') this.readmission.seatWanted(from, message, this.inHand.progress)
+    const { inHand } = this
+    if (inHand?.status !== 'presiding') return
+    this.readmission.seatWanted(from, message, inHand.progress)
+    inHand.rollChanger.seatWanted(from, message, this.log.passedTo)
   }
 
   // Petitions.
@@ -270,15 +316,15 @@ export class President {
   }
 
   /**
-   * How many more petitions may be proposed now. There are none while a learner is about to be readmitted, while
+   * How many more petitions may be proposed now. There are none while the roll is about to change, while
    * another priest should preside, and while replicas or laws that a majority needs are too far behind.
    */
   get room(): number {
     const { inHand } = this
     if (inHand === null || this.roomBytes === 0) return 0
-    if (inHand.progress.throttle.isBlocking || this.fitterPresident() !== null) return 0
+    if (inHand.progress.throttle.isBlocking || this.isBeingRemoved || this.fitterPresident() !== null) return 0
     if (!inHand.progress.lawsKeepUp(this.context.rolls.current)) return 0
-    return this.isReadmitting(inHand) || this.isRaising(inHand) ? 0 : freeNumbers(inHand, this.context.rolls)
+    return this.isChangingRoll(inHand) || this.isRaising(inHand) ? 0 : freeNumbers(inHand, this.context.rolls)
   }
 
   /** How many bytes these petitions may have together. The last of them may exceed it. */
@@ -344,6 +390,7 @@ export class President {
       if (!stoodStill) this.context.electionTime.ballotFailed(this.context.now)
       return this.resign(reason)
     }
+    if (this.handOverIfRemoved(inHand)) return
     if (inHand.status === 'trying') return this.tickTrying(inHand)
     this.context.electionTime.presidentHeard(this.context.now)
     if (this.handOverIfUnfit()) return
@@ -380,6 +427,7 @@ export class President {
     inHand.progress.updateLagging(this.log.passedTo)
     inHand.lastBeat += 1
     inHand.lastBeatAt = this.context.now
+    inHand.rollChanger.beforeBeat(inHand.lastBeat, this.log.passedTo)
     this.context.sendToAll({
       type: 'Beat',
       ballot: inHand.ballot,
@@ -397,9 +445,14 @@ export class President {
     if (!message.stalled) inHand.progress.onAnswer(from, message, this.log.passedTo)
   }
 
-  /** A majority of the roll, this priest included, has answered this ballot within an election time. */
+  /**
+   * A majority of the roll, this priest included, has answered this ballot within an election time. A new roll has a
+   * whole election time for that, since its newcomers gave no such answers as learners.
+   */
   hasMajority(): boolean {
-    return this.inHand?.progress.isMajority(this.context.rolls.current) ?? false
+    const { inHand } = this
+    if (inHand === null) return false
+    return inHand.progress.isMajority(this.context.rolls.current) || !this.hasLastedElectionTime(inHand.rollChangedAt)
   }
 
   /** The number of the last beat sent. */
@@ -536,13 +589,43 @@ export class President {
     const successor = this.inFlight === 0 ? this.fitterPresident() : null
     if (successor === null) return false
     const isLawSilent = this.hasLastedElectionTime(this.context.lawUnavailableSince)
-    this.handOver(successor, isLawSilent ? 'its law answers nothing' : 'its disk is nearly full')
+    const unfit = isLawSilent ? 'its law answers nothing' : 'its disk is nearly full'
+    this.handOver(successor, successor === this.askedSuccessor() ? 'it was asked to hand over' : unfit)
     return true
+  }
+
+  /**
+   * A removed president goes on sending beats until somebody of the new roll is ready to succeed it, for an election
+   * time at most. The beats tell the newcomers that they have seats.
+   * @returns whether it has given its ballot up
+   */
+  private handOverIfRemoved(inHand: BallotInHand): boolean {
+    if (this.context.rolls.knows(this.context.me.name)) return false
+    const isReady = this.inFlight === 0 && this.bestSuccessor('has room') !== null
+    if (!isReady && !this.hasLastedElectionTime(inHand.rollChangedAt)) return false
+    this.handOver(this.successor(), 'it was removed from the roll')
+    return true
+  }
+
+  /** A citizen asks for another president. The wish lapses after an election time, so that it holds up nothing. */
+  askToHandOver(name: Name): void {
+    const { me, now } = this.context
+    if (this.inHand?.status === 'presiding') this.inHand.askedSuccessor = name === me.name ? null : { name, at: now }
+  }
+
+  /** The priest that was asked for, while it has a seat in force and is ready. */
+  private askedSuccessor(): Name | null {
+    const asked = this.inHand?.askedSuccessor ?? null
+    if (asked === null || this.hasLastedElectionTime(asked.at)) return null
+    const hasSeat = this.context.rolls.current.named(asked.name) !== undefined
+    return hasSeat && this.readinessOf(asked.name)?.state === 'ready' ? asked.name : null
   }
 
   /** The priest that should preside instead of this one; null when this one is fit, or when nobody is fitter. */
   private fitterPresident(): Name | null {
     const { lawUnavailableSince, diskFullSince } = this.context
+    const asked = this.askedSuccessor()
+    if (asked !== null) return asked
     if (this.hasLastedElectionTime(lawUnavailableSince))
       return this.bestSuccessor('has room') ?? this.bestSuccessor('answers')
     return this.hasLastedElectionTime(diskFullSince) && !this.lacksDiskSpace ? this.bestSuccessor('has room') : null

@@ -28,11 +28,23 @@ interface Replica {
   readonly lawBacklog: number
   /** The smallest backlog of its law since a majority has needed it. */
   readonly leastLawBacklog: number
+  /** The heldTo that it would have after a crash; 0 while it has not said. */
+  readonly durableTo: number
+}
+
+/** Whether a priest could do its part on a new roll, or preside. */
+export interface Readiness {
+  /** `no law`: its law answers nothing. */
+  readonly state: 'ready' | 'absent' | 'behind' | 'no law' | 'disk full'
+  /** How many passed decrees its law lacks. */
+  readonly lag: number
+  /** The latest beat that it has answered. */
+  readonly beat: number
 }
 
 /** What a priest says of itself in a BeatAnswer, or in a LastVote, which says nothing of its law. */
 type Answer = Pick<BeatAnswer, 'beat' | 'heldTo'> &
-  Partial<Pick<BeatAnswer, 'answers' | 'hasRoom' | 'lawBehind'>> &
+  Partial<Pick<BeatAnswer, 'answers' | 'hasRoom' | 'lawBehind' | 'durableTo'>> &
   Pick<LaggingReplica, 'full'>
 
 /**
@@ -69,7 +81,8 @@ export class ReplicaProgress {
   }
 
   /** A priest has answered a beat, or sent a LastVote. @param passedTo this priest's own */
-  onAnswer(who: Identity, { beat, heldTo, full, answers, hasRoom, lawBehind = 0 }: Answer, passedTo: number): void {
+  onAnswer(who: Identity, answer: Answer, passedTo: number): void {
+    const { beat, heldTo, full, answers, hasRoom, lawBehind = 0, durableTo = 0 } = answer
     if (!this.context.rolls.knows(who.name)) return
     const before = this.replicas.get(who.name)
     const latest = before?.who.birth === who.birth ? before : null
@@ -89,6 +102,7 @@ export class ReplicaProgress {
       hasRoom: hasRoom ?? latest?.hasRoom ?? true,
       lawBehind,
       lawBacklog,
+      durableTo,
       leastLawBacklog: this.isLawNotNeeded(who, lawBehind, lawBacklog) ? lawBacklog : Math.min(lawBacklog, leastBefore),
     })
   }
@@ -115,6 +129,28 @@ export class ReplicaProgress {
   isPresent(who: Identity): boolean {
     const replica = this.replicas.get(who.name)
     return replica?.who.birth === who.birth && this.isRecent(replica)
+  }
+
+  /** @param passedTo this priest's own */
+  readinessOf(who: Identity, passedTo: number): Readiness {
+    const { me, rolls, lawUnavailableSince, diskFullSince } = this.context
+    if (who.birth === me.birth) {
+      const state = lawUnavailableSince !== null ? 'no law' : diskFullSince !== null ? 'disk full' : 'ready'
+      return { state, lag: passedTo - rolls.lawAt, beat: Number.POSITIVE_INFINITY }
+    }
+    const replica = this.replicas.get(who.name)
+    if (replica === undefined || !this.isPresent(who)) return { state: 'absent', lag: 0, beat: 0 }
+    const { keepsUp, lawBehind, answers, hasRoom, heldTo, beat } = replica
+    const isBehind = !keepsUp || lawBehind >= rolls.alpha
+    const state = isBehind ? 'behind' : !answers ? 'no law' : !hasRoom ? 'disk full' : 'ready'
+    return { state, lag: lawBehind + Math.max(0, passedTo - heldTo), beat }
+  }
+
+  /** A majority of the roll would hold this decree and all before it after a crash. @param own this priest's durableTo */
+  isDurableAtMajority(number: number, roll: Roll, own: number): boolean {
+    let set = own >= number ? roll.seatOf(this.context.me) : 0
+    for (const { who, durableTo } of this.replicas.values()) if (durableTo >= number) set |= roll.seatOf(who)
+    return roll.isMajority(set)
   }
 
   /** The seats of this priest, and of the others present for which the condition holds. */
@@ -144,12 +180,12 @@ export class ReplicaProgress {
     this.laggingLearners.set(name, this.context.now)
   }
 
-  /** Those to whom new decrees are sent: all others but those that lag. */
+  /** Those to whom new decrees are sent: all other legislators but those that lag. Learners ask for pages. */
   keepingUp(): Name[] {
     const { now, timing } = this.context
     const since = now - timing.electionMs / 2
     const lags = (name: Name) => this.lagging.has(name) || (this.laggingLearners.get(name) ?? since) > since
-    return this.context.others().filter((name) => !lags(name))
+    return this.context.otherLegislators().filter((name) => !lags(name))
   }
 
   /**
@@ -162,7 +198,8 @@ export class ReplicaProgress {
     const behind: (LaggingReplica & { readonly seat: SeatSet })[] = []
     let set = roll.seatOf(me)
     for (const { who, at, heldTo, full } of this.replicas.values()) {
-      if (who.birth === me.birth) continue
+      if (!rolls.knows(who.name)) this.replicas.delete(who.name)
+      if (who.birth === me.birth || !rolls.knows(who.name)) continue
       const seat = now - at < RECENT_ANSWER_BEATS * timing.beatMs ? roll.seatOf(who) : 0
       if (this.throttle.isCatchingUp(who.name) || this.lagging.isBehind(who.name, heldTo))
         behind.push({ name: who.name, heldTo, full, seat })

@@ -223,18 +223,23 @@ god-h receives from gamma: Success, parliament g of alpha, beta, gamma
   expect(world.founding('gamma')?.roll[2]?.birth).not.toBe(world.priest(gamma).me.birth)
 })
 
-test('A god stops at a priest whose parliament has no seat for some of the named priests', () => {
+test('A god stops at a priest whose parliament has no seat for any of the named priests', () => {
   const world = new FoundingWorld(['alpha', 'beta'])
   world.startGod('g', ['alpha'])
   world.settle()
   world.killGod('g')
-  world.startGod('h', ['alpha', 'beta'])
-  expect(world.god('h').status).toEqual({
+  const founding = world.founding('alpha')
+  const hello = { ...world.priest(beta).me, empty: false, founding, voted: null, law: { name: 'kv', version: 1 } }
+  const god = new Founder({ names: [hello.name], god: 'h', parliament: '0'.repeat(32), alpha: 3 })
+  god.priestConnected(hello)
+  expect(god.status).toEqual({
     state: 'stopped',
     why: harmlessAdviceAfter(
-      `alpha belongs to parliament ${'g'.padStart(32, '0')} of alpha, which has no seat for beta`,
+      `beta belongs to parliament ${'g'.padStart(32, '0')} of alpha, which has no seat for beta`,
     ),
   })
+  world.startGod('i', ['alpha', 'beta'])
+  expect(world.god('i').status).toEqual({ state: 'founded', founding })
 })
 
 test('A god stops at a priest whose folder is not empty and holds no parliament', () => {

@@ -1,0 +1,240 @@
+import type { Clock, OptionNames } from '@paxon/messenger'
+import { isName, type Name, SEATS_MAX } from '@paxon/synod'
+import { badRequest, decodeRollAnswer, nameValue, ParliamentError, type RollAnswer, type RollState } from '@paxon/wire'
+import type { Answer, RollRequest } from './call.js'
+import { type CallOptions, OF_EVERY_CALL } from './options.js'
+
+/** Who has a seat, and what a change waits for. */
+export interface RollStatus {
+  /** The last decree that this includes. */
+  readonly decree: number
+  readonly president: string
+  /** `since`: the first decree on which the name decided. */
+  readonly seats: readonly { readonly name: string; readonly since: number }[]
+  /** The names that shall have seats. They differ from those of `seats` while a change waits. */
+  readonly wanted: readonly string[]
+  /** Priests that have lost their seats and must not be stopped yet. */
+  readonly leaving: readonly string[]
+  /** Priests that are connected and have no seat. */
+  readonly learners: readonly string[]
+  /** Priests with a seat, or wanted ones, that could not do their part now. `lag`: how many decrees one lacks. */
+  readonly unready: readonly { readonly name: string; readonly why: string; readonly lag: number }[]
+  /** What a change waits for, in words; null when none is under way. */
+  readonly waitsFor: string | null
+}
+
+/** The names that shall get seats and those that shall lose them, in one change. */
+export interface RollWish {
+  readonly add?: readonly string[] | undefined
+  readonly remove?: readonly string[] | undefined
+}
+
+/** Options of `changeRoll`. Its default deadline is 10 minutes, since a newcomer has to copy the whole state. */
+export interface ChangeRollOptions extends CallOptions {
+  /** Called about ten times a second while the change waits. */
+  readonly onWait?: ((roll: RollStatus) => void) | undefined
+}
+
+export const OF_ROLL_CHANGE: OptionNames<ChangeRollOptions> = { ...OF_EVERY_CALL, onWait: true }
+export const ROLL_CHANGE_MS = 600_000
+/** How often a call that waits asks again, ms. */
+const POLL_MS = 100
+
+type Answered = RollAnswer & Pick<Answer, 'decree' | 'by'>
+
+/** Sends one request. @param wholeMs the deadline of the whole call, which an error names */
+type Ask = (request: RollRequest, leftMs: number, wholeMs: number) => Promise<Answer>
+
+/** One call about the roll. It may ask the president many times before its deadline. */
+export class RollCall {
+  readonly #ask: Ask
+  readonly #clock: Clock
+  readonly #deadlineMs: number
+  readonly #deadlineAt: number
+
+  constructor(ask: Ask, clock: Clock, deadlineMs: number) {
+    this.#ask = ask
+    this.#clock = clock
+    this.#deadlineMs = deadlineMs
+    this.#deadlineAt = clock.now() + deadlineMs
+  }
+
+  async read(): Promise<RollStatus> {
+    return statusOf(await this.#call({ type: 'roll' }))
+  }
+
+  /** @param firstMs how long the first question may take: a wrong address must not take the whole deadline */
+  async change(wish: RollWish, firstMs: number, onWait: ChangeRollOptions['onWait']): Promise<RollStatus> {
+    const { add, remove } = namesIn(wish)
+    const first = await this.#call({ type: 'roll' }, firstMs)
+    let roll = await this.#want(first, (now) => wantedAfter(now, add, remove), onWait)
+    const wantedAt = roll.decree
+    for (;;) {
+      const { seats, former, wanted, isSettled } = roll
+      // Another change may follow this one between two questions, and undo it.
+      const toAdd = add.filter(
+        (name) => !hasSeat(roll, name) && !former.some((one) => one.name === name && one.until > wantedAt),
+      )
+      const toRemove = remove.filter((name) => seats.some((seat) => seat.name === name && seat.since <= wantedAt))
+      if (toAdd.length + toRemove.length === 0 && isSettled) return statusOf(roll)
+      if (toAdd.some((name) => !wanted.includes(name)) || toRemove.some((name) => wanted.includes(name)))
+        throw new ParliamentError(
+          'ABORTED',
+          `Somebody else has taken the change back. The roll is ${namesOf(roll)}.`,
+          'none',
+        )
+      const status = statusOf(roll)
+      onWait?.(status)
+      roll = await this.#askAgain({ type: 'roll' }).catch((error) => {
+        throw staysWanted(status, error)
+      })
+    }
+  }
+
+  /** It decrees the present names also if no change waits, so that none passes later whose outcome was unknown. */
+  async cancel(): Promise<RollStatus & { readonly cancelled: boolean }> {
+    let waitingRoll: string | null = null
+    const roll = await this.#want(await this.#call({ type: 'roll' }), (now) => {
+      if (isWaiting(now)) waitingRoll = namesOf(now)
+      return now.seats.map(({ name }) => name)
+    })
+    // The change may have been made before it could be taken back.
+    const cancelled = waitingRoll === namesOf(roll)
+    return { ...statusOf(roll), cancelled }
+  }
+
+  async preside(given: string): Promise<RollStatus> {
+    const request = { type: 'roll', preside: checkedName(given) } as const
+    let roll = await this.#call(request)
+    while (roll.by !== given) {
+      if (!hasSeat(roll, request.preside)) throw badRequest(`${given} has no seat. The roll is ${namesOf(roll)}.`)
+      const { by, unready } = roll
+      const why = unready.find(({ name }) => name === given)?.why
+      roll = await this.#askAgain(request).catch((error) => {
+        if (!(error instanceof Overdue)) throw error
+        if (why !== undefined) throw new ParliamentError('UNREACHABLE', `${given} ${why}, so ${by} goes on presiding.`)
+        throw new ParliamentError('OUTCOME_UNKNOWN', `${error.message} ${by} was asked to hand over to ${given}.`)
+      })
+    }
+    return statusOf(roll)
+  }
+
+  /** Decrees which names are wanted, once the change before is settled. They are chosen anew if others were faster. */
+  async #want(
+    first: Answered,
+    choose: (roll: Answered) => Name[],
+    onWait?: ChangeRollOptions['onWait'],
+  ): Promise<Answered> {
+    for (let roll = first; ; ) {
+      if (roll.isSettled) {
+        const names = choose(roll)
+        roll = await this.#call({ type: 'want', after: roll.changedAt, names })
+        if (roll.changedAt === roll.decree) return roll
+        continue
+      }
+      const status = statusOf(roll)
+      onWait?.(status)
+      roll = await this.#askAgain({ type: 'roll' }).catch((error) => {
+        if (!(error instanceof Overdue)) throw error
+        throw new ParliamentError('NO_MAJORITY', `${error.message} The change before waits: ${status.waitsFor}.`)
+      })
+    }
+  }
+
+  async #askAgain(request: RollRequest): Promise<Answered> {
+    const isLast = this.#deadlineAt - this.#clock.now() < 2 * POLL_MS
+    await new Promise<void>((resolve) => this.#clock.after(isLast ? this.#leftMs : POLL_MS, resolve))
+    if (isLast) throw new Overdue(`It was not done in ${this.#deadlineMs} ms.`)
+    return await this.#call(request)
+  }
+
+  async #call(request: RollRequest, mostMs = this.#deadlineMs): Promise<Answered> {
+    const { decree, by, body } = await this.#ask(
+      request,
+      Math.min(mostMs, this.#leftMs),
+      Math.min(mostMs, this.#deadlineMs),
+    )
+    return { ...decodeRollAnswer(body), decree, by }
+  }
+
+  get #leftMs(): number {
+    return Math.max(1, this.#deadlineAt - this.#clock.now())
+  }
+}
+
+/** The deadline has passed between two questions. */
+class Overdue extends Error {}
+
+function staysWanted({ waitsFor }: RollStatus, error: unknown): unknown {
+  if (!(error instanceof ParliamentError || error instanceof Overdue)) return error
+  const code = error instanceof ParliamentError && ['ABORTED', 'CLOSED'].includes(error.code) ? error.code : null
+  const message = `${error.message} The change stays wanted until it is made or cancelled, and waits: ${waitsFor}.`
+  return new ParliamentError(code ?? 'OUTCOME_UNKNOWN', message, 'unknown', { cause: error })
+}
+
+function namesIn(wish: RollWish): { readonly add: Name[]; readonly remove: Name[] } {
+  const isObject = typeof wish === 'object' && wish !== null && !Array.isArray(wish)
+  if (!isObject || Object.keys(wish).some((field) => field !== 'add' && field !== 'remove'))
+    throw badRequest('A change of the roll is an object with the lists "add" and "remove", and nothing else.')
+  const [add = [], remove = []] = [wish.add, wish.remove].map((names = []) => {
+    if (!Array.isArray(names)) throw badRequest(`"add" and "remove" are lists of names, and not ${nameValue(names)}.`)
+    return [...new Set(names.map(checkedName))]
+  })
+  if (add.length + remove.length === 0) throw badRequest('A change of the roll needs a name to add or to remove.')
+  const both = add.find((name) => remove.includes(name))
+  if (both !== undefined)
+    throw badRequest(`${both} is both added and removed. To replace its disk, start it with an empty folder.`)
+  return { add, remove }
+}
+
+function checkedName(name: unknown): Name {
+  if (typeof name === 'string' && isName(name)) return name
+  throw badRequest(
+    `${nameValue(name)} is no name of a priest: a small letter, then up to 30 of them, digits and dashes.`,
+  )
+}
+
+function wantedAfter(roll: Answered, add: readonly Name[], remove: readonly Name[]): Name[] {
+  const { wanted, former, learners } = roll
+  // After a misspelt name somebody would destroy the disk of a priest that still has its seat.
+  const known = [...wanted, ...learners, ...[...roll.seats, ...former].map(({ name }) => name)]
+  const unknown = remove.find((name) => !known.includes(name))
+  if (unknown !== undefined) throw badRequest(`${unknown} has never had a seat. The roll is ${namesOf(roll)}.`)
+  const names = [...new Set([...wanted, ...add])].filter((name) => !remove.includes(name))
+  if (names.length === 0 || names.length > SEATS_MAX)
+    throw badRequest(`A roll has 1 to ${SEATS_MAX} priests, and this one would have ${names.length}.`)
+  return names
+}
+
+const hasSeat = ({ seats }: RollState, name: Name): boolean => seats.some((seat) => seat.name === name)
+
+const namesOf = ({ seats }: RollState): string => seats.map(({ name }) => name).join(', ')
+
+const isWaiting = (roll: RollState): boolean =>
+  roll.wanted.length !== roll.seats.length || !roll.wanted.every((name) => hasSeat(roll, name))
+
+function statusOf(roll: Answered): RollStatus {
+  const { decree, by, seats, wanted, former, isSettled, changedAt, learners, unready } = roll
+  const leaving = isSettled ? [] : former.filter(({ until }) => until >= changedAt).map(({ name }) => name)
+  return {
+    decree,
+    president: by,
+    seats: seats.map(({ name, since }) => ({ name, since })),
+    wanted,
+    leaving,
+    learners: learners.filter((name) => !leaving.includes(name)),
+    unready,
+    waitsFor: waitsFor(roll),
+  }
+}
+
+function waitsFor(roll: Answered): string | null {
+  if (roll.isSettled && !isWaiting(roll)) return null
+  const unready = roll.unready.filter(({ name }) => roll.wanted.includes(name))
+  const textOf = (some: typeof unready) => some.map(({ name, why }) => `${name} ${why}`)
+  if (!roll.isSettled) return ['the new roll has yet to get all decrees of the old one', ...textOf(unready)].join('; ')
+  if (2 * unready.length >= roll.wanted.length && unready.some(({ name }) => hasSeat(roll, name)))
+    return ['the new roll would have no majority', ...textOf(unready)].join('; ')
+  const newcomers = textOf(unready.filter(({ name }) => !hasSeat(roll, name)))
+  return newcomers.length > 0 ? newcomers.join('; ') : 'the president is about to make it'
+}

@@ -1,0 +1,144 @@
+import type { RollStatus, RollWish } from '@paxon/citizen'
+import { withoutControls } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
+import { type Call, type Command, command } from '../command.js'
+import { EXIT, print } from '../output/print.js'
+import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { duration, priestArgument } from '../settings/readers.js'
+import { type Settings, value } from '../settings/settings.js'
+
+const changeSettings = {
+  ...citizenSettings,
+  deadline: value('how long to wait; the change stays wanted after that', duration, {
+    defaultText: '10m',
+    default: 600_000,
+  }),
+} satisfies Settings
+
+const show = command({
+  usage: 'show',
+  describe: 'show who has a seat since which decree, who only learns, and what a change waits for; the default',
+  settings: citizenSettings,
+  examples: [['roll', 'the roll of ./island']],
+  run: async ({ values, json }) => {
+    const roll = await asCitizen(values, (citizen, signal) => citizen.roll({ signal }))
+    print(json, roll, rollLines(roll).join('\n'))
+    return EXIT.DONE
+  },
+})
+
+const add = command({
+  usage: 'add <name...>',
+  describe: 'give priests seats; start them like any other priest, before or after this command',
+  settings: changeSettings,
+  args: { name: 'the newcomers' },
+  examples: [['roll add delta epsilon', 'from three priests to five']],
+  run: (call) => change(call, { add: call.all.map(priestArgument) }),
+})
+
+const remove = command({
+  usage: 'remove <name...>',
+  describe: 'take seats away; it ends when these priests may be stopped and their disks destroyed',
+  settings: changeSettings,
+  args: { name: 'the priests that go' },
+  examples: [['roll remove delta epsilon', 'from five priests to three']],
+  run: (call) => change(call, { remove: call.all.map(priestArgument) }),
+})
+
+const replace = command({
+  usage: 'replace <old> <new>',
+  describe: 'remove one priest and add another in one change, so that the number of seats stays',
+  settings: changeSettings,
+  args: { old: 'the priest that goes', new: 'the newcomer' },
+  examples: [['roll replace beta delta', 'delta takes the place of beta']],
+  run: (call) =>
+    change(call, { remove: [priestArgument(call.args.old ?? '')], add: [priestArgument(call.args.new ?? '')] }),
+})
+
+const cancel = command({
+  usage: 'cancel',
+  describe: 'take back a change that still waits',
+  settings: citizenSettings,
+  examples: [['roll cancel', 'after a newcomer has not come']],
+  run: async ({ values, json }) => {
+    const roll = await asCitizen(values, (citizen, signal) => citizen.cancelRollChange({ signal }))
+    print(json, roll, `${roll.cancelled ? 'the change is cancelled' : 'no change waits'}: the roll is ${namesOf(roll)}`)
+    return EXIT.DONE
+  },
+})
+
+export const rollCommands: readonly Command[] = [show, add, remove, replace, cancel]
+
+export const preside = command({
+  usage: 'preside <name>',
+  describe: 'make a priest the president, as before the present one is upgraded',
+  settings: citizenSettings,
+  args: { name: 'a priest with a seat' },
+  examples: [['preside gamma', 'the president hands over to gamma']],
+  run: async ({ values, args, json }) => {
+    const name = priestArgument(args.name ?? '')
+    const roll = await asCitizen(values, (citizen, signal) => citizen.preside(name, { signal }))
+    print(json, roll, `${name} presides`)
+    return EXIT.DONE
+  },
+})
+
+async function change({ values, json }: Call<typeof changeSettings>, wish: RollWish): Promise<number> {
+  const tell = waitingTeller()
+  const reaching = { ...values, deadline: Math.min(values.deadline, REACH_MS) }
+  const roll = await asCitizen(reaching, (citizen, signal) =>
+    citizen.changeRoll(wish, { signal, deadlineMs: values.deadline, onWait: tell }),
+  ).catch(withAdvice)
+  const notes = [
+    `the roll is ${namesOf(roll)}`,
+    ...(wish.remove === undefined ? [] : [`${wish.remove.join(', ')} may be stopped now, and the data destroyed`]),
+    ...(roll.seats.length % 2 === 0
+      ? [`${roll.seats.length} priests survive no more failures than ${roll.seats.length - 1}`]
+      : []),
+    ...(wish.add === undefined ? [] : [DROP_FOUND]),
+  ]
+  print(json, roll, notes.join('\n'))
+  return EXIT.DONE
+}
+
+/** How long a change looks for a priest that answers, ms. */
+const REACH_MS = 10_000
+
+/** After a lost disk and with the network cut, a god that knows only the old names would found a second parliament. */
+const DROP_FOUND = 'if you run "parliament god" yourself, start it without --found from now on'
+
+function withAdvice(error: unknown): never {
+  if (!(error instanceof ParliamentError) || error.outcome !== 'unknown') throw error
+  const advice = '"parliament roll" shows how it stands, and "parliament roll cancel" takes it back.'
+  throw new ParliamentError(error.code, `${error.message} ${advice}`, error.outcome, { cause: error })
+}
+
+/** A change that takes less needs no explanation, and progress is told no more often, ms. */
+const TELL_MS = 1_000
+
+/** Says on stderr what a change waits for, whenever that is something else. */
+function waitingTeller(): (roll: RollStatus) => void {
+  let told: { readonly text: string | null; readonly at: number } = { text: null, at: performance.now() }
+  return ({ waitsFor }) => {
+    const now = performance.now()
+    if (waitsFor === null || waitsFor === told.text || now - told.at < TELL_MS) return
+    told = { text: waitsFor, at: now }
+    process.stderr.write(`parliament: the change waits: ${withoutControls(waitsFor)}\n`)
+  }
+}
+
+const namesOf = ({ seats }: RollStatus): string => seats.map(({ name }) => name).join(', ')
+
+function rollLines({ president, seats, wanted, leaving, learners, unready, waitsFor }: RollStatus): string[] {
+  const roles = new Map<string, string[]>()
+  for (const name of learners) roles.set(name, ['learns, without a seat'])
+  for (const name of leaving) roles.set(name, ['removed, and still needed'])
+  for (const name of wanted) roles.set(name, ['to be added'])
+  for (const { name, since } of seats)
+    roles.set(name, [`seat since decree ${since}`, ...(wanted.includes(name) ? [] : ['to be removed'])])
+  roles.get(president)?.push('presides')
+  for (const { name, why } of unready) roles.get(name)?.push(why)
+  const width = Math.max(...[...roles.keys()].map(({ length }) => length))
+  const lines = [...roles].map(([name, notes]) => `${name.padEnd(width)}  ${notes.join('; ')}`).sort()
+  return waitsFor === null ? lines : [...lines, `a change waits: ${waitsFor}`]
+}

@@ -1,0 +1,83 @@
+import { type DecreeOutcome, encodeEnvelope, MEMBERSHIP_LEVEL, type Membership, type RollInForce } from '@paxon/law'
+import type { DialFailure, Messenger } from '@paxon/messenger'
+import {
+  type Birth,
+  birthOf,
+  type Decree,
+  type LegislatorCore,
+  type Name,
+  nameOf,
+  type Readiness,
+  type RollChange,
+  type RollPlan,
+} from '@paxon/synod'
+import { FORMER_MAX, type RollAnswer, type RollState } from '@paxon/wire'
+
+/** The roll as the law has it, in the terms of the core and of citizens. */
+
+export const rollChangeOf = ({ from, seats }: RollInForce): RollChange => ({
+  from,
+  seats: seats.map(({ name, incarnation, birth, weight }) => ({
+    name: nameOf(name),
+    incarnation,
+    birth: birthOf(birth),
+    weight,
+  })),
+})
+
+/** The change of the roll that a decree has made; null for none. */
+export const rollChangeBy = (outcome: DecreeOutcome): RollChange | null =>
+  outcome.kind === 'readmitted' || outcome.kind === 'enrolled' ? rollChangeOf(outcome) : null
+
+/** The decree by which a president gives the seat of a name to a new ledger. */
+export const encodeReadmission = (name: Name, birth: Birth): Decree => encodeEnvelope({ kind: 'readmit', name, birth })
+
+const states = new WeakMap<Membership, RollState>()
+
+/** It is the same object for the same membership, so callers can tell cheaply whether anything has changed. */
+export function rollStateOf(membership: Membership): RollState {
+  const known = states.get(membership)
+  if (known !== undefined) return known
+  const { seats, wanted, changedAt, isSettled, former } = membership
+  const state = {
+    seats: seats.map((seat) => ({ ...seat, name: nameOf(seat.name) })),
+    wanted: wanted.map(nameOf),
+    changedAt,
+    isSettled,
+    former: former.slice(-FORMER_MAX).map(({ name, until }) => ({ name: nameOf(name), until })),
+  }
+  states.set(membership, state)
+  return state
+}
+
+/** Null while the feature level allows no changes. */
+export const rollPlanOf = (membership: Membership, level: number): RollPlan | null =>
+  level < MEMBERSHIP_LEVEL ? null : rollStateOf(membership)
+
+/** What a president tells citizens of the roll. */
+export function rollAnswerOf(
+  state: RollState,
+  core: Pick<LegislatorCore, 'learners' | 'readinessOf'>,
+  messenger: Pick<Messenger, 'isConnected' | 'whyUnconnected'>,
+): RollAnswer {
+  const names = new Set([...state.seats.map(({ name }) => name), ...state.wanted])
+  const unready = [...names].flatMap((name) => {
+    const readiness = core.readinessOf(name)
+    if (readiness === null || readiness.state === 'ready') return []
+    const absence = messenger.isConnected(name) ? 'does not answer' : unconnectedText(messenger.whyUnconnected(name))
+    return [{ name, why: unreadyText(readiness, absence), lag: readiness.lag }]
+  })
+  return { ...state, learners: core.learners.filter((name) => messenger.isConnected(name)), unready }
+}
+
+function unreadyText({ state, lag }: Readiness, absence: string): string {
+  if (state === 'behind') return `is catching up, and lacks ${lag} decrees`
+  if (state === 'no law') return 'has a law that gives no answers'
+  return state === 'disk full' ? 'has no room on its disk' : absence
+}
+
+function unconnectedText(failure: DialFailure | null): string {
+  if (failure === null) return 'has not come: start it with the secret and a god of this parliament'
+  if (failure.kind === 'unproved') return 'has another secret'
+  return `${failure.kind === 'rejected' ? 'is not accepted' : 'cannot be reached'} (${failure.message})`
+}

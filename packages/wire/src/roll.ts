@@ -1,0 +1,48 @@
+import { SEATS_MAX } from '@paxon/synod'
+import * as z from 'zod'
+import { textOf, utf8 } from './bytes.js'
+import { BadFrame } from './frame.js'
+import { nameSchema, numberSchema, parseHeadAs } from './schemas.js'
+import { object } from './without-eval.js'
+
+/** How many of the names that had a seat once are told; those that were removed last. */
+export const FORMER_MAX = 64
+
+export const wantedSchema = z.array(nameSchema).min(1).max(SEATS_MAX)
+
+/** Who has a seat and who shall have one, as the law of one priest says. `Membership` in `law` explains the fields. */
+export const rollStateSchema = object({
+  seats: z
+    .array(object({ name: nameSchema, incarnation: z.number().int().min(1), since: numberSchema }))
+    .max(SEATS_MAX),
+  wanted: wantedSchema,
+  changedAt: numberSchema,
+  isSettled: z.boolean(),
+  former: z.array(object({ name: nameSchema, until: numberSchema })).max(FORMER_MAX),
+})
+export type RollState = z.infer<typeof rollStateSchema>
+
+/** What a president answers to requests about the roll. */
+const rollAnswerSchema = rollStateSchema.extend({
+  /** The priests that are connected and have no seat. */
+  learners: z.array(nameSchema),
+  /**
+   * The priests that have a seat or are wanted, and could not do their part now. `why` follows the name in a sentence,
+   * and `lag` is how many decrees its law lacks.
+   */
+  unready: z.array(object({ name: nameSchema, why: z.string(), lag: numberSchema })),
+})
+export type RollAnswer = z.infer<typeof rollAnswerSchema>
+
+export const encodeRollAnswer = (answer: RollAnswer): Uint8Array => utf8(JSON.stringify(answer))
+
+/** @throws BadFrame */
+export function decodeRollAnswer(body: Uint8Array): RollAnswer {
+  let json: unknown
+  try {
+    json = JSON.parse(textOf(body))
+  } catch {
+    throw new BadFrame('the answer about the roll is no JSON')
+  }
+  return parseHeadAs(rollAnswerSchema, json, 'answer about the roll')
+}
