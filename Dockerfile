@@ -1,12 +1,13 @@
 # One image for god, the priests and the command line. docker-compose.yml shows how to run them.
 FROM node:24-bookworm-slim AS build
 WORKDIR /app
+ENV NPM_CONFIG_AUDIT=false NPM_CONFIG_FUND=false NPM_CONFIG_LOGLEVEL=error
 COPY package.json package-lock.json .npmrc tsconfig.json ./
 COPY scripts/build-chamber.js scripts/
 COPY packages packages
-RUN --mount=type=cache,target=/npm-cache npm ci --ignore-scripts --cache /npm-cache --no-audit --no-fund --loglevel=error \
+RUN --mount=type=cache,target=/npm-cache npm ci --ignore-scripts --cache /npm-cache \
   && npm run --silent build \
-  && npm prune --omit=dev --no-audit --no-fund --loglevel=error
+  && npm prune --omit=dev
 # Remove what only compilers and debuggers read, and binaries for other platforms.
 RUN find . \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' -o -name '*.map' -o -name '*.tsbuildinfo' -o -name '*.md' \) -type f -delete \
   && rm -rf packages/*/src packages/*/test packages/*/tsconfig.json node_modules/zod/src \

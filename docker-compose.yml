@@ -3,6 +3,8 @@ name: parliament
 
 x-process: &process
   image: paxon-parliament
+  # No registry has this image: the service `secret` builds it.
+  pull_policy: never
   init: true
   read_only: true
   cap_drop: [ALL]
@@ -15,6 +17,10 @@ x-process: &process
   logging:
     driver: json-file
     options: { max-size: 10m, max-file: "3" }
+
+x-priest: &priest
+  <<: *process
+  command: ["priest"]
   healthcheck: &live
     # A priest that answers is healthy, even if it is absent, not founded yet or cut off from the others. A restart would
     # not help then.
@@ -32,20 +38,29 @@ x-process: &process
     # On a busy machine a process needs more than three checks to start. `up --wait` would give it up.
     start_period: 60s
 
-x-priest: &priest
-  <<: *process
-  command: ["priest"]
+x-logs: &logs
+  PARLIAMENT_LOG_LEVEL: ${PARLIAMENT_LOG_LEVEL:-info}
+  # `PARLIAMENT_LOG_FORMAT=pretty docker compose up` makes the logs readable for people.
+  PARLIAMENT_LOG_FORMAT: ${PARLIAMENT_LOG_FORMAT:-json}
 
-x-settings: &settings
+x-client-settings: &client-settings
+  <<: *logs
   PARLIAMENT_SECRET_FILE: /secret/secret
+  PARLIAMENT_GOD: ws://god:4700
+  PARLIAMENT_AT: ws://alpha:4701,ws://beta:4701,ws://gamma:4701,ws://delta:4701,ws://epsilon:4701
+
+x-client: &client
+  <<: *process
+  environment: *client-settings
+  volumes: ["secret:/secret:ro"]
+
+# Commands work inside a priest's container too: docker compose exec alpha parliament status
+x-settings: &settings
+  <<: *client-settings
   PARLIAMENT_DIR: /data
   PARLIAMENT_LISTEN: 0.0.0.0:4701
-  PARLIAMENT_GOD: ws://god:4700
   # The chamber page, which god serves.
   PARLIAMENT_ALLOW_ORIGIN: http://127.0.0.1:4700
-  # For commands inside the containers: docker compose exec alpha parliament status
-  PARLIAMENT_AT: ws://alpha:4701,ws://beta:4701,ws://gamma:4701,ws://delta:4701,ws://epsilon:4701
-  PARLIAMENT_LOG_LEVEL: ${PARLIAMENT_LOG_LEVEL:-info}
   # `PARLIAMENT_MESSAGEBOOK=1 docker compose up` keeps messagebooks, which `audit --trace` needs. By default there are
   # none.
   PARLIAMENT_MESSAGEBOOK: ${PARLIAMENT_MESSAGEBOOK:-}
@@ -57,6 +72,7 @@ services:
   # Creates a random secret at the first start, in a volume that only these containers share.
   secret:
     image: paxon-parliament
+    pull_policy: never
     build:
       context: .
       network: ${BUILD_NETWORK:-default}
@@ -77,10 +93,10 @@ services:
     command: ["god", "--found", "alpha,beta,gamma,delta,epsilon"]
     volumes: ["secret:/secret:ro"]
     environment: {
+        <<: *logs,
         PARLIAMENT_SECRET_FILE: /secret/secret,
         PARLIAMENT_LISTEN: "0.0.0.0:4700",
         PARLIAMENT_GOD: "ws://127.0.0.1:4700",
-        PARLIAMENT_LOG_LEVEL: "${PARLIAMENT_LOG_LEVEL:-info}",
         # The chamber page. Whoever opens it with #token=… may make priests absent, if a token is set.
         PARLIAMENT_CHAMBER: "http://127.0.0.1:4700",
         PARLIAMENT_CHAMBER_TOKEN: "${PARLIAMENT_CHAMBER_TOKEN:-}",
@@ -153,6 +169,31 @@ services:
     ports: ["127.0.0.1:4705:4701"]
     volumes: ["epsilon:/data", "secret:/secret:ro"]
 
+  # Two clients that write every few seconds and compete for a lock: docker compose --profile citizens up
+  ada:
+    <<: *client
+    profiles: [citizens]
+    command: ["citizen", "--name", "ada", "--deadline", "2s"]
+    depends_on: &all-priests
+      alpha: { condition: service_healthy }
+      beta: { condition: service_healthy }
+      gamma: { condition: service_healthy }
+      delta: { condition: service_healthy }
+      epsilon: { condition: service_healthy }
+  bob:
+    <<: *client
+    profiles: [citizens]
+    command: ["citizen", "--name", "bob", "--deadline", "2s"]
+    depends_on: *all-priests
+
+  # The command line, in a container of its own, which needs no particular priest and starts none:
+  # docker compose run --rm parliament status
+  parliament:
+    <<: *client
+    profiles: [parliament]
+    depends_on: {}
+    restart: "no"
+
   # Checks that all ledgers agree and satisfy the paper's conditions, whether the priests run or not:
   # docker compose run --rm audit [--trace] [--decree N] [--json]
   audit:
@@ -161,7 +202,6 @@ services:
     network_mode: none
     depends_on: {}
     restart: "no"
-    healthcheck: { disable: true }
     # Each volume has the folder of one priest. `audit` expects all of them in one folder.
     entrypoint: ["sh", "-c", 'ln -s /volumes/*/* /tmp && exec parliament audit /tmp "$$@"', "audit"]
     tmpfs: ["/tmp"]

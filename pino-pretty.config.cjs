@@ -18,7 +18,7 @@ module.exports = {
 
 function builtFormat() {
   const path = join(__dirname, 'packages/parliament/dist/output/log-format.js')
-  return existsSync(path) ? require(path).logFormat() : {}
+  return existsSync(path) ? require(path).prettyOptions() : {}
 }
 
 /**

@@ -8,7 +8,8 @@ import { testChamber } from './containers/chamber-test.js'
 import { testAudit, testOnePort, testResume, testSignals } from './containers/compose-tests.js'
 import { testCutLedgers } from './containers/cut-ledgers-test.js'
 import { testKubernetes, testThreeHosts } from './containers/deploy-tests.js'
-import { ComposeParliament, ROOT } from './containers/docker.js'
+import { ComposeParliament, compose, ROOT } from './containers/docker.js'
+import { testFirstStart, testStory, WITH_CITIZENS } from './containers/story-test.js'
 import { patternOf, Shell, stepsOf } from './containers/walkthrough.js'
 import { HistoryFile, readHistory } from './history.js'
 import { Load } from './load.js'
@@ -19,7 +20,8 @@ import { Random } from './random.js'
 /**
  * Runs every command of docs/CONTAINERS.md with a real container engine, and waits for all output that the page
  * promises, while citizens read and write. Decrees must keep passing whenever a majority is up, priests that come back
- * must catch up, and every acknowledged decree must be in every ledger. Afterwards it runs the tests in containers/.
+ * must catch up, and every acknowledged decree must be in every ledger. Before and after that it runs the tests in
+ * containers/.
  */
 const READY_MS_MAX = 15_000
 const SEEN_MS_MAX = 15_000
@@ -31,9 +33,17 @@ const SHOWN_ERRORS = 10
 const SHOWN_OUTPUT = 40
 const STEPS_MIN = 8
 
-const composeNow = (...words) => execFileSync('docker', ['compose', ...words], { cwd: ROOT, stdio: 'inherit' })
-const shell = new Shell(ROOT)
+const PARTS = ['story', 'page']
+const parts = process.argv.length > 2 ? process.argv.slice(2) : PARTS
+if (!parts.every((part) => PARTS.includes(part))) throw new Error(`The parts of this test are ${PARTS.join(' and ')}.`)
+
+const removeAll = () =>
+  execFileSync('docker', ['compose', ...WITH_CITIZENS, 'down', '--volumes', '--remove-orphans'], {
+    cwd: ROOT,
+    stdio: 'inherit',
+  })
 const folder = mkdtempSync(join(tmpdir(), 'parliament-containers-'))
+const shell = new Shell(ROOT, join(folder, 'bin'))
 /** @type {HistoryFile | null} */
 let file = null
 /** @type {ComposeParliament | null} */
@@ -62,7 +72,7 @@ async function runStep({ title, blocks }) {
 
 async function runCommand(line) {
   console.log(`  $ ${line}`)
-  if (/ logs -f /.test(line)) return void endBackground.push(shell.runInBackground(line))
+  if (/ logs -f\b/.test(line)) return void endBackground.push(shell.runInBackground(line))
   const beganAt = performance.now()
   const code = await shell.run(line)
   // The page uses --deadline to show a command that gives up, so that one must fail.
@@ -84,7 +94,7 @@ async function waitForOutput(line, from) {
   console.log(`    ${found()}`)
 }
 
-async function run() {
+async function testPage() {
   const [first, ...steps] = stepsOf(readFileSync(join(ROOT, 'docs/CONTAINERS.md'), 'utf8'))
   if (steps.length < STEPS_MIN)
     throw new Error(`docs/CONTAINERS.md has ${steps.length} steps after the start; at least ${STEPS_MIN} are expected.`)
@@ -97,6 +107,8 @@ async function run() {
   load = new Load(parliament.urls, file, new Random(seed), { pauseMs: LOAD_PAUSE_MS, secret })
   for (const step of steps) await runStep(step)
   await load.stop()
+  // The ledgers must come to rest.
+  await compose(...WITH_CITIZENS, 'rm', '--stop', '--force', 'ada', 'bob')
   await parliament.allCaughtUp(load.highest, BACK_MS_MAX)
   await load.readStates()
   const ledgers = await parliament.settledLedgers(load.highest, SETTLE_MS)
@@ -104,6 +116,9 @@ async function run() {
   check(readHistory(file.path), ledgers)
 
   console.log('\nTests that are not on the page')
+  // The page has started the containers with logs for people. These tests read JSON.
+  await compose('up', '--wait')
+  await parliament.allCaughtUp(load.highest, BACK_MS_MAX)
   await testSignals()
   await testAudit(load.highest)
   await testResume(parliament, load.highest, BACK_MS_MAX)
@@ -134,17 +149,18 @@ function cleanUp() {
   shell.end()
   parliament?.close()
   rmSync(folder, { recursive: true, force: true })
-  composeNow('down', '--volumes', '--remove-orphans')
+  removeAll()
 }
 
-composeNow('down', '--volumes', '--remove-orphans')
-composeNow('build')
+removeAll()
 process.once('SIGINT', () => {
   cleanUp()
   process.exit(130)
 })
 try {
-  await run()
+  await testFirstStart()
+  if (parts.includes('story')) await testStory().then(removeAll)
+  if (parts.includes('page')) await testPage()
   cleanUp()
 } catch (failure) {
   console.error(`\n${failure instanceof Error ? failure.message : failure}`)

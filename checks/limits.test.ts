@@ -75,7 +75,7 @@ test.each(['docker-compose.yml', 'deploy/compose/compose.yml'])(
     ])
     expect(each.length).toBeGreaterThan(1)
     // The container that creates the secret logs nothing and ends.
-    const unlimited = each.filter(([, settings = '']) => !/^ {4}<<: \*(?:process|priest)$/m.test(settings))
+    const unlimited = each.filter(([, settings = '']) => !/^ {4}<<: \*(?:process|priest|client)$/m.test(settings))
     expect(unlimited.map(([name]) => name).filter((name) => name !== 'secret')).toEqual([])
   },
 )

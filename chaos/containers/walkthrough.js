@@ -1,4 +1,6 @@
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { mkdirSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 
 /**
@@ -42,20 +44,32 @@ const LINE_MS_MAX = 60_000
 /** Commands are sent through file descriptor 3, so that programs which read from stdin find it empty. */
 const LOOP = 'while IFS= read -r line <&3; do eval "$line"; echo "#end $?"; done'
 
+/** The only programs that the page may need. Node is not among them. */
+const PROGRAMS = ['bash', 'docker', 'head', 'sed']
+
 /** One bash for all lines, so that variables and functions of a line are there in the next. */
 export class Shell {
   /** All lines of output so far, stdout and stderr. @type {string[]} */
   output = []
   #folder
+  #env
   #bash
   /** @type {(code: number | null) => void} */
   #onEnd = () => {}
 
-  /** @param {string} folder */
-  constructor(folder) {
+  /** @param {string} folder where it runs @param {string} bin a new folder, which becomes its whole PATH */
+  constructor(folder, bin) {
+    mkdirSync(bin)
+    for (const program of PROGRAMS)
+      symlinkSync(
+        execFileSync('bash', ['-c', `command -v ${program}`], { encoding: 'utf8' }).trim(),
+        join(bin, program),
+      )
     this.#folder = folder
+    this.#env = { ...process.env, PATH: bin }
     this.#bash = spawn('bash', ['--noprofile', '--norc', '-c', LOOP], {
       cwd: folder,
+      env: this.#env,
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     })
     createInterface({ input: this.#bash.stdout }).on('line', (line) => this.#read(line))
@@ -79,6 +93,7 @@ export class Shell {
   runInBackground(line) {
     const bash = spawn('bash', ['-c', line], {
       cwd: this.#folder,
+      env: this.#env,
       detached: true,
       stdio: ['ignore', 'pipe', 'ignore'],
     })

@@ -151,6 +151,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/refound.js')).refound,
   },
   {
+    usage: 'citizen',
+    describe: 'play a client that writes and takes a lock again and again, and log what it is told',
+    load: async () => (await import('./commands/citizen.js')).citizen,
+  },
+  {
     usage: 'simulate',
     describe: 'run whole parliaments over a simulated network, clock and disk, each from one seed',
     load: async () => (await import('./commands/simulate.js')).simulate,

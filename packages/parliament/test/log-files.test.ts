@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { keptLines, newLines, Tail } from '../src/output/log-reader.js'
 import { LogWriter, plainOutlet, RollingFile, rolledPath, rolledPaths } from '../src/output/log-writer.js'
-import { openPriestLog } from '../src/output/logger.js'
+import { openLog } from '../src/output/logger.js'
 import { eventually } from './processes/eventually.js'
 
 let folder: string
@@ -61,9 +61,9 @@ describe('a log writer', () => {
     full.flushSync()
   })
 
-  test('works in a worker thread too, where stdout and stderr have no file descriptor', () => {
+  test('works in a worker thread too, where stdout and stderr have no file descriptor', async () => {
     for (const stream of [process.stdout, process.stderr]) jest.replaceProperty(stream, 'fd', undefined as unknown as 1)
-    const { log, flush } = openPriestLog('info', 'alpha', path)
+    const { log, flush } = await openLog({ 'log-level': 'info', 'log-format': 'json' }, { priest: 'alpha' }, path)
     log.info({ event: 'here' }, 'is here')
     flush()
     expect(readFileSync(path, 'utf8')).toMatch(/"event":"here"/)

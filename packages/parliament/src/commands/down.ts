@@ -14,7 +14,7 @@ export const down = command({
     ['down --god ws://10.0.0.1:4700', 'end a god elsewhere, and all priests that are connected to it'],
   ],
   run: async ({ values, origins, json }) => {
-    const log = await openStderrLog('warn')
+    const log = await openStderrLog({ 'log-level': 'warn', 'log-format': null })
     const environment = { ...godEnvironment(), ...secretFrom(values['secret-file']) }
     const gods = givenGods({ values, origins })
     if (gods !== null) {

@@ -2,7 +2,7 @@ import { chamberPages, God, ISLAND_PORT, type Pages } from '@paxon/god'
 import type { Name } from '@paxon/synod'
 import { cleanText, ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
-import { logLevel, openStderrLog } from '../output/logger.js'
+import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
 import { listenerSettings, originFrom, refuseExposure, secretFrom } from '../settings/flags.js'
 import { chamberSite, godEnvironment } from '../settings/god.js'
@@ -35,6 +35,7 @@ const settings = {
   ),
   ...listenerSettings,
   'log-level': logLevel,
+  'log-format': stderrLogFormat,
 } satisfies Settings
 
 function tokenFrom(given: string): string {
@@ -84,7 +85,7 @@ export const god = command({
     const { listen, found } = values
     refuseExposure(values)
     const secret = secretFrom(values['secret-file'])
-    const log = await openStderrLog(values['log-level'])
+    const log = await openStderrLog(values)
     ignoreStdoutErrors()
     let ignoreSignals = () => {}
     const done = new Promise<number>((resolve, reject) => {

@@ -6,7 +6,7 @@ import type { Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../command.js'
 import { forCommandLine } from '../output/advice.js'
-import { logLevel, openPriestLog } from '../output/logger.js'
+import { logFormat, logLevel, openLog } from '../output/logger.js'
 import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
 import {
   allowOrigin,
@@ -59,6 +59,7 @@ const settings = {
   resume: flag('start although it stopped because of an error (STOPPED.json)'),
   'print-config': flag('show each setting and where it came from, and exit'),
   'log-level': logLevel,
+  'log-format': logFormat,
   'log-file': value<string | null>('a file for its log, rolled at 16 MiB', path, {
     defaultText: 'stdout',
     default: null,
@@ -98,7 +99,7 @@ async function runPriest(
   values: Values<typeof settings> & { readonly name: Name },
   secret: string | undefined,
 ): Promise<number> {
-  const { log, flush } = openPriestLog(values['log-level'], values.name, values['log-file'])
+  const { log, flush } = await openLog(values, { priest: values.name }, values['log-file'])
   // The priest does not depend on stdout. Only a law may print there.
   ignoreStdoutErrors()
   const stop = (code: number): never => {

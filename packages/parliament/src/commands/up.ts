@@ -5,7 +5,7 @@ import { ISLAND_NAMES, ISLAND_PORT, ISLAND_SIZE, Island } from '@paxon/god'
 import { type ErrorCode, ParliamentError, shellWord } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../command.js'
-import { logLevel, openStderrLog } from '../output/logger.js'
+import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
 import { allowOrigin, historyFlag, messagebookFlag, secretFile, secretFrom, snapshotEvery } from '../settings/flags.js'
 import { chamberSite, godEnvironment } from '../settings/god.js'
@@ -37,6 +37,7 @@ const settings = {
   'allow-origin': allowOrigin,
   'no-restart': flag('do not restart priests that have ended'),
   'log-level': logLevel,
+  'log-format': stderrLogFormat,
 } satisfies Settings
 
 export const up = command({
@@ -51,7 +52,7 @@ export const up = command({
   ],
   run: async ({ values, json }) => {
     const secret = secretFrom(values['secret-file'])
-    const log = await openStderrLog(values['log-level'])
+    const log = await openStderrLog(values)
     if (values.law !== null) await checkLaw(values.law, log)
     ignoreStdoutErrors()
     const island = new Island({

@@ -9,13 +9,14 @@ import { colouredNames } from './coloured-names.js'
  * too.
  * @param priests the names that are known. Any other name gets its colour with the first line of its priest
  */
-export function logFormat(priests: readonly string[] = ISLAND_NAMES): PrettyOptions {
+export function prettyOptions(priests: readonly string[] = ISLAND_NAMES): PrettyOptions {
   const names = new Set(priests)
   let colour = colouredNames(priests)
   return {
     translateTime: 'SYS:HH:MM:ss.l',
-    messageFormat: ({ priest, msg = '' }, _key, _label, { colors }) => {
-      const text = withoutControls(priest ? `${priest} ${msg}` : `${msg}`, '\t\n')
+    messageFormat: ({ priest, citizen, msg = '', err }, _key, _label, { colors }) => {
+      const who = priest || citizen
+      const text = withoutControls(`${who ? `${who} ` : ''}${msg}${stackOf(err)}`, '\t\n')
       // Without colours, pino-pretty's functions for them return the text as it is.
       if (colors.bold(text) === text) return text
       if (typeof priest === 'string' && isName(priest) && !names.has(priest))
@@ -29,3 +30,7 @@ export function logFormat(priests: readonly string[] = ISLAND_NAMES): PrettyOpti
     ignore: 'pid,hostname',
   }
 }
+
+/** No other field is shown, but a report of an unexpected error needs this one. */
+const stackOf = (error: unknown): string =>
+  typeof error === 'object' && error !== null && 'stack' in error ? `\n${error.stack}` : ''

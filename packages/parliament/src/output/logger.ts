@@ -2,7 +2,7 @@ import { fstatSync } from 'node:fs'
 import { type DestinationStream, destination, type Logger, pino } from 'pino'
 import { oneOf } from '../settings/readers.js'
 import { value } from '../settings/settings.js'
-import { logFormat } from './log-format.js'
+import { prettyOptions } from './log-format.js'
 import { LogWriter, plainOutlet, RollingFile } from './log-writer.js'
 import { wantsColours } from './print.js'
 
@@ -18,21 +18,49 @@ export const logLevel = value<LogLevel>(LEVELS.join(', '), oneOf(LEVELS), {
   default: 'info',
 })
 
-export interface PriestLog {
+const FORMATS = ['json', 'pretty'] as const
+type LogFormat = (typeof FORMATS)[number]
+const FORMAT_HELP = 'json, or pretty: lines for people, without the fields'
+
+export const logFormat = value<LogFormat>(FORMAT_HELP, oneOf(FORMATS), {
+  env: 'PARLIAMENT_LOG_FORMAT',
+  defaultText: 'json',
+  default: 'json',
+})
+
+/** `--log-format` of a log on stderr. */
+export const stderrLogFormat = value<LogFormat | null>(FORMAT_HELP, oneOf(FORMATS), {
+  env: 'PARLIAMENT_LOG_FORMAT',
+  defaultText: 'pretty on a terminal, else json',
+  default: null,
+})
+
+interface LogValues<Format> {
+  readonly 'log-level': LogLevel
+  readonly 'log-format': Format
+}
+
+interface OpenLog {
   readonly log: Logger
   /** Writes what is still buffered. To be called before the process ends. */
   readonly flush: () => void
 }
 
 /**
- * Opens a priest's log, which is pino's JSON. Logging never blocks the priest.
+ * Opens the log of a priest or a citizen. Logging never blocks it.
+ * @param base the field that each line has
  * @param file null: stdout
  */
-export function openPriestLog(level: LogLevel, priest: string, file: string | null): PriestLog {
+export async function openLog(
+  { 'log-level': level, 'log-format': format }: LogValues<LogFormat>,
+  base: { readonly priest: string } | { readonly citizen: string },
+  file: string | null,
+): Promise<OpenLog> {
   const outlet = file === null ? plainOutlet(STDOUT) : new RollingFile(file)
   const writer = new LogWriter(outlet)
   if (file !== null) redirectOutput(writer, outlet.fd)
-  return { log: pino({ level, base: { priest } }, writer), flush: () => writer.flushSync() }
+  const stream = format === 'json' ? writer : await prettyInto(writer, file === null && wantsColours(process.stdout))
+  return { log: pino({ level, base }, stream), flush: () => writer.flushSync() }
 }
 
 /**
@@ -53,9 +81,13 @@ function redirectOutput(writer: LogWriter, logFd: number): void {
   }
 }
 
-/** Opens the log of god, and of commands, on stderr: for people on a terminal, else as pino's JSON. */
-export async function openStderrLog(level: LogLevel): Promise<Logger> {
-  return pino({ level, base: null }, process.stderr.isTTY ? await prettyStderr() : plainStderr())
+/** Opens the log of god, and of commands, on stderr. */
+export async function openStderrLog(values: LogValues<LogFormat | null>): Promise<Logger> {
+  const { stderr } = process
+  const format = values['log-format'] ?? (stderr.isTTY ? 'pretty' : 'json')
+  const plain = stderr.isTTY ? stderr : plainStderr()
+  const stream = format === 'json' ? plain : await prettyInto(plain, wantsColours(stderr))
+  return pino({ level: values['log-level'], base: null }, stream)
 }
 
 function plainStderr() {
@@ -65,17 +97,17 @@ function plainStderr() {
   return stream
 }
 
-async function prettyStderr(): Promise<DestinationStream> {
-  const pretty = await prettyLines(wantsColours(process.stderr))
-  return { write: (line) => void process.stderr.write(pretty(line)) }
+async function prettyInto(stream: DestinationStream, colorize: boolean): Promise<DestinationStream> {
+  const pretty = await prettyLines(colorize)
+  return { write: (line) => stream.write(pretty(line)) }
 }
 
 /**
- * Log lines for people, as {@link logFormat} says.
+ * Log lines for people, as {@link prettyOptions} says.
  * @param priests the names that are known
  * @returns formats one line of pino's JSON, line end included; a line that is not JSON stays as it is
  */
 export async function prettyLines(colorize: boolean, priests?: readonly string[]): Promise<(line: string) => string> {
   const { prettyFactory } = (await import('pino-pretty')).default
-  return prettyFactory({ ...logFormat(priests), colorize })
+  return prettyFactory({ ...prettyOptions(priests), colorize })
 }

@@ -125,6 +125,29 @@ test('the log has each step of a decree at level debug, and no keys or values at
   ])
 })
 
+test('two citizens log their writes and take the lock in turn, and say so when the parliament is gone', async () => {
+  await island.raise('--no-restart')
+  const terminal = new Terminal()
+  try {
+    const flags = ['citizen', '--dir', island.dir, '--every', '50ms', '--deadline', '1s']
+    const both = ['ada', 'bob'].map((name) => terminal.start([...flags, '--name', name]))
+    const told = (event: string) =>
+      Promise.all(both.map(async (citizen) => JSON.parse(await citizen.line(`"event":"${event}"`))))
+    const decree = expect.any(Number)
+    expect(await told('written')).toMatchObject([
+      { citizen: 'ada', decree },
+      { citizen: 'bob', decree },
+    ])
+    expect(new Set((await told('lock released')).map(({ token }) => token)).size).toBe(2)
+    for (const { name } of island.ready.priests) await island.signal(name, 'SIGKILL')
+    for (const line of await told('write failed')) expect(['none', 'unknown']).toContain(line.outcome)
+    for (const { child } of both) child.kill('SIGTERM')
+    for (const { ended } of both) expect((await soon('its end', ended)).code).toBe(0)
+  } finally {
+    await terminal.clear()
+  }
+})
+
 describe('a priest alone', () => {
   let terminal: Terminal
   beforeEach(() => {
@@ -134,6 +157,19 @@ describe('a priest alone', () => {
   const PRIEST = ['priest', '--name', 'alpha', '--listen', '127.0.0.1:0']
   const LAW = `export default class { name = 'x'; version = 1
     apply() { return new Uint8Array() } query() { return new Uint8Array() } snapshot() { return new Uint8Array() } restore() {} }`
+
+  test('and its god print lines for people with the format pretty, up to their last one', async () => {
+    const env = { PARLIAMENT_LOG_FORMAT: 'pretty' }
+    const god = terminal.start(['god', '--found', 'alpha', '--listen', '127.0.0.1:0'], { env })
+    const url = (await god.line('listens at')).split(' ').at(-1) ?? ''
+    const priest = terminal.start([...PRIEST, '--god', url, '--log-format', 'pretty'])
+    await priest.line('olive-day')
+    for (const { child } of [priest, god]) child.kill('SIGTERM')
+    const [{ stdout }, { stderr }] = await soon('their ends', Promise.all([priest.ended, god.ended]))
+    for (const line of (stdout + stderr).trimEnd().split('\n')) expect(line).toMatch(/^\[[\d:.]{12}\] (INFO|WARN): \w/)
+    expect(stdout).toMatch(/INFO: alpha has ended in order\n$/)
+    expect(stderr).toContain('INFO: alpha ')
+  })
 
   test.each(['stdout', 'file'])(
     'a priest ends in time and with its exit code even if there is no room for its log in %s',

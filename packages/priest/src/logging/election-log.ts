@@ -32,7 +32,7 @@ interface TakenOver {
  */
 export class ElectionLog {
   private readonly log: Log
-  private readonly core: Pick<LegislatorCore, 'presides' | 'rollOf'>
+  private readonly core: Pick<LegislatorCore, 'me' | 'presides' | 'rollOf'>
   private promised: Ballot | null = null
   /** The last ballot of each author that was refused because of the present promise. */
   private readonly refused = new Map<Name, Ballot>()
@@ -78,7 +78,8 @@ export class ElectionLog {
 
   private refuses({ ballot, promised, of }: Refused): void {
     const peer = ballot.by.name
-    if (sameBallot(ballot, this.refused.get(peer) ?? null)) return
+    // Its own NextBallot may reach it after it has resigned.
+    if (peer === this.core.me.name || sameBallot(ballot, this.refused.get(peer) ?? null)) return
     this.refused.set(peer, ballot)
     const fields = { event: 'refuses', ballot: ballotText(ballot), promised: ballotText(promised), peer, of }
     this.log.info(fields, `refuses ballot ${fields.ballot}: it has promised the higher ballot ${fields.promised}`)

@@ -1,0 +1,107 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Citizen } from '@paxon/citizen'
+import type { Name } from '@paxon/synod'
+import { type ErrorCode, ParliamentError } from '@paxon/wire'
+import type { Logger } from 'pino'
+import { command } from '../command.js'
+import { logFormat, logLevel, openLog } from '../output/logger.js'
+import { EXIT, ignoreStdoutErrors } from '../output/print.js'
+import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { duration, name } from '../settings/readers.js'
+import { type Settings, value } from '../settings/settings.js'
+
+/** It writes the key of this prefix and its name, and competes for this lock. */
+const KEY_PREFIX = 'citizens/'
+const LOCK = 'citizens/floor'
+/** For how many pauses between two writes it holds the lock. */
+const HOLDS_PAUSES = 3
+
+const settings = {
+  ...citizenSettings,
+  name: value<Name | null>('its name', name, { default: null }),
+  every: value('the pause between two writes', duration, { defaultText: '3s', default: 3_000 }),
+  'log-level': logLevel,
+  'log-format': logFormat,
+} satisfies Settings
+
+export const citizen = command({
+  usage: 'citizen',
+  describe: `play a client until Ctrl-C: it writes ${KEY_PREFIX}NAME again and again, competes for the lock ${LOCK}, and logs on stdout what it is told`,
+  settings,
+  examples: [['citizen --name ada --deadline 2s --log-format pretty', 'to watch while you kill priests']],
+  run: async ({ values }) => {
+    const { name, every: pauseMs } = values
+    if (name === null) throw new ParliamentError('USAGE', 'this citizen has no name: give it one, such as --name ada')
+    const { log, flush } = await openLog(values, { citizen: name }, null)
+    ignoreStdoutErrors()
+    try {
+      await asCitizen(values, async (citizen, signal, onServed) => {
+        // The log says why there is no answer.
+        onServed()
+        const failed = new AbortController()
+        const part = { citizen, name, log, pauseMs, signal: AbortSignal.any([signal, failed.signal]) }
+        const both = Promise.all([repeat(write, 'write failed', part), repeat(holdLock, 'lock failed', part)])
+        await both.finally(() => failed.abort())
+      })
+    } finally {
+      flush()
+    }
+    return EXIT.DONE
+  },
+})
+
+interface Part {
+  readonly citizen: Citizen
+  readonly name: Name
+  readonly log: Logger
+  readonly pauseMs: number
+  readonly signal: AbortSignal
+}
+
+async function write({ citizen, name, log, signal }: Part): Promise<void> {
+  const { decree } = await citizen.put(KEY_PREFIX + name, new Date().toISOString(), { signal })
+  log.info({ event: 'written', decree }, `is told that its write has passed as decree ${decree}`)
+}
+
+async function holdLock({ citizen, name, log, pauseMs, signal }: Part): Promise<void> {
+  const token = await citizen.lock(
+    LOCK,
+    async ({ token, signal: lost }) => {
+      log.info({ event: 'lock taken', token }, `is told that it has the lock, with token ${token}`)
+      await pause(HOLDS_PAUSES * pauseMs, lost, signal)
+      return token
+    },
+    { value: name, signal },
+  )
+  log.info({ event: 'lock released', token }, 'is done with the lock')
+}
+
+/** Trying again does not help with these, so they end the command. */
+const FINAL: readonly ErrorCode[] = ['USAGE', 'WRONG_SECRET', 'WRONG_PARLIAMENT', 'BAD_REQUEST']
+
+const FAILURES = {
+  'write failed': ({ outcome }: ParliamentError) =>
+    outcome === 'none' ? 'that its write has not passed' : 'that its write may or may not pass',
+  'lock failed': ({ code }: ParliamentError) =>
+    code === 'LEASE_ENDED' ? 'that it has lost the lock' : 'that it cannot have the lock',
+}
+
+async function repeat(act: (part: Part) => Promise<void>, event: keyof typeof FAILURES, part: Part): Promise<void> {
+  const { log, pauseMs, signal } = part
+  while (!signal.aborted) {
+    try {
+      await act(part)
+    } catch (error) {
+      if (signal.aborted) return
+      if (!(error instanceof ParliamentError) || FINAL.includes(error.code)) throw error
+      const { code, outcome, message } = error
+      log.warn({ event, code, outcome, why: message }, `is told ${FAILURES[event](error)}: ${code}`)
+    }
+    await pause(pauseMs, signal)
+  }
+}
+
+/** Ends early, and without an error, when a signal aborts. */
+async function pause(ms: number, ...signals: AbortSignal[]): Promise<void> {
+  await sleep(ms, undefined, { signal: AbortSignal.any(signals) }).catch(() => {})
+}
