@@ -86,7 +86,9 @@ async function whileUp(dir, use) {
 
 try {
   await run('restore - --dir first', { input: backup(), mibMax: STREAMING_MIB_MAX })
-  await whileUp('first', () => run('backup --to large.backup --dir first --deadline 5m', { mibMax: STREAMING_MIB_MAX }))
+  await whileUp('first', () =>
+    run('backup --to large.backup --dir first --deadline 60m', { mibMax: STREAMING_MIB_MAX }),
+  )
   await run('refound first/alpha --dir refounded')
   rmSync(join(cwd, 'first'), { recursive: true })
   await run('restore large.backup --dir second', { mibMax: STREAMING_MIB_MAX })

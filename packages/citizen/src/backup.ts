@@ -5,8 +5,8 @@ import type { Answer, Operation } from './call.js'
 /** What `backup` needs of a citizen. */
 export interface BackupCalls {
   status(): Promise<PriestStatus>
-  /** @param deadlineMs for this call, unless the user gave one for all */
-  call(build: (done: (answer: Answer) => void) => Operation, deadlineMs?: number): Promise<Answer>
+  /** @param leastMs this call may take so long, unless the user gave a deadline for the backup */
+  call(build: (done: (answer: Answer) => void) => Operation, leastMs?: number): Promise<Answer>
 }
 
 /** A large state takes long to be written to the disks of a majority. */

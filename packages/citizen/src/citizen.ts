@@ -544,8 +544,8 @@ export class Citizen {
   /**
    * Saves the state of the whole parliament as of this moment, and gives it in pieces. Written one after another they
    * are a file for `parliament restore`. Decrees go on meanwhile. If a piece fails, the file is not complete.
-   * @param options `deadlineMs` is the time for each piece; by default the first one may take 10 minutes, since a
-   * majority has to write the state to its disks
+   * @param options `deadlineMs` is the time for each piece; by default the first one may take at least 10 minutes,
+   * since a majority has to write the state to its disks
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release are in the parliament; others as {@link
    * get}
    * @example const { writeFile } = await import('node:fs/promises')
@@ -557,9 +557,10 @@ export class Citizen {
         checkOptionsOf('backup', options)
         return this.status({ signal: options?.signal, deadlineMs: options?.deadlineMs })
       },
-      call: (build, deadlineMs) =>
+      call: (build, leastMs = 0) =>
         new Promise((done, fail) => {
-          const limits = this.#limits({ ...options, deadlineMs: options?.deadlineMs ?? deadlineMs })
+          const deadlineMs = options?.deadlineMs ?? Math.max(leastMs, this.#defaultLimits.deadlineMs)
+          const limits = this.#limits({ ...options, deadlineMs })
           this.#calls.add(build(done), limits, fail)
         }),
     })

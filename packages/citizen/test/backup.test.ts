@@ -120,4 +120,16 @@ describe('a backup', () => {
     const deadline = { deadline: 5 } as object
     expect(await failure(world, whole(citizen.backup(deadline)))).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
   })
+
+  test('waits for a large state as long as the deadline of the citizen, if that is longer than 10 minutes', async () => {
+    const { world, alpha } = saving(3)
+    const { script } = alpha
+    alpha.script = (request, ...rest) => (request.type === 'saved' ? null : script(request, ...rest))
+    const ended = jest.fn()
+    world.citizen({ at: alpha.url, deadlineMs: 620_000 }).backup().next().then(ended, ended)
+    await world.pass(610_000)
+    expect(ended).not.toHaveBeenCalled()
+    await world.pass(20_000)
+    expect(ended).toHaveBeenCalledWith(expect.objectContaining({ outcome: 'none' }))
+  })
 })
