@@ -32,7 +32,7 @@ CONSTANTS
   Alpha,       \* roll(n) is set by the decrees up to n - Alpha  (3.3.6)
   MaxWipe,     \* how often a ledger may be lost
   MaxCrash,    \* how often a priest may stop and start again
-  Ops,         \* which decrees about the roll: subset of {"r", "x", "a"} = readmit, remove, add
+  Ops,         \* which decrees about the roll: subset of {"r", "x", "a", "s"} = readmit, remove, add, set all seats
   ReAnswer,    \* TRUE: a NextBallot is answered again and again while nextBal = b
   PageRule,    \* "single", "number" or "range": when a LastVote in pages counts
   OwnPromise,  \* TRUE: a president that promises a higher ballot stops presiding
@@ -81,6 +81,7 @@ Apply(R, d) ==
                      THEN {l \in R : l[1] # d[2]} \cup {<<d[2], d[3]>>} ELSE R
     [] d[1] = "a" -> IF \E l \in R : l[1] = d[2] THEN R ELSE R \cup {<<d[2], d[3]>>}
     [] d[1] = "x" -> IF Cardinality(R) > 1 THEN {l \in R : l[1] # d[2]} ELSE R
+    [] d[1] = "s" -> d[3]   \* any number of seats at once; the two rolls need have nobody in common
     [] OTHER      -> R
 
 After(p, k) == LET r[i \in 0..MaxN] == IF i = 0 THEN Roll0 ELSE Apply(r[i-1], p[i])
@@ -204,6 +205,7 @@ Free(x, n, b) ==
        (IF "r" \in Ops THEN {<<"r", y, inc[y]>> : y \in {z \in Names : inc[z] > 1 /\ Leg(z) \notin now}} ELSE {})
     \cup (IF "x" \in Ops THEN {<<"x", y, 0>> : y \in {z \in Names : Leg(z) \in now}} ELSE {})
     \cup (IF "a" \in Ops THEN {<<"a", y, inc[y]>> : y \in {z \in Names : \A l \in now : l[1] # z}} ELSE {})
+    \cup (IF "s" \in Ops THEN {<<"s", NoName, S>> : S \in (SUBSET {Leg(y) : y \in Names}) \ {{}, now}} ELSE {})
 
 QuorumRoll(x, n, b) == IF Is("m2") THEN Roll(passed[x], owner[b][3] + 1)  \* m2: the old roll only
                        ELSE Roll(passed[x], n)
@@ -381,6 +383,7 @@ NotOver == \A n \in Numbers, b \in Ballots, c \in Ballots : c < b =>
 \* Whoever promised or voted had a seat: founder, or readmitted or added by a passed decree.
 SeatedOnly ==
   LET seats == Roll0 \cup {<<t[2][2], t[2][3]>> : t \in {u \in learned : u[2][1] \in {"r", "a"}}}
+                     \cup UNION {t[2][3] : t \in {u \in learned : u[2][1] = "s"}}
   IN \A b \in Ballots : /\ \A p \in lv[b] : p[1] \in seats
                         /\ \A n \in Numbers : \A w \in voted[b][n] : w[1] \in seats
 
@@ -419,8 +422,14 @@ NarrowRoll == /\ NarrowOrder /\ prop[2][1] = {}
               /\ owner[2] # NoOwner => owner[1][1] # owner[2][1]
               /\ \A b \in Ballots : owner[b] # NoOwner => inc[owner[b][1]] = 1
 
+\* Ballot 1 replaces all seats with its first decree.
+NarrowSwap == /\ NarrowOrder
+              /\ \A d \in prop[1][1] : d[1] = "s" /\ d[3] = (Names \ Founders) \X {1}
+              /\ prop[2][1] \subseteq prop[1][1]
+
 \* Reached at all?  Each is checked as an invariant that must FAIL (a witness that a model is not empty).
 NeverReadmittedVote == \A b \in Ballots, n \in Numbers : \A w \in voted[b][n] : w[1][2] = 1
+NeverDecidedWithoutFounders == \A t \in learned : TrueRoll(t[1]) \cap Roll0 # {}
 NeverAllPassed == ~(\A n \in Numbers : \E t \in learned : t[1] = n)
 NeverDecidedByNew == \A t \in learned : \A b \in Ballots :
     ~(Chosen(b, t[1], t[2]) /\ ~Majority({l \in VotersOf(b, t[1], t[2]) : l[2] = 1}, TrueRoll(t[1])))
