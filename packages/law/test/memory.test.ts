@@ -92,7 +92,7 @@ test.each([
   const answer = answerTo(executor, decree)
   expect(answer.buffer.byteLength).toBe(answer.length)
   expect([...answer]).toEqual([...new ViewLaw(view).apply(body)])
-  expect(answerTo(executor, decree)).toBe(answer)
+  expect(answerTo(executor, decree)).toEqual(answer)
 })
 
 test('a law may answer in one buffer again and again: what is kept for retries stays as it was', () => {

@@ -1,4 +1,7 @@
 import { type ByteReader, ByteWriter, PIECE_BYTES } from '../encoding.js'
+import { type Answered, KeptAnswers } from './kept-answers.js'
+
+export type { Answered }
 
 /**
  * Sessions: how a retry is recognised. A citizen numbers its petitions, and repeats one with the same number if it got
@@ -8,6 +11,8 @@ import { type ByteReader, ByteWriter, PIECE_BYTES } from '../encoding.js'
 
 /** The most open sessions. When one more is opened, the one that was unused for longest ends. */
 export const SESSIONS_MAX = 10_000
+/** The most unacknowledged answers of a session. One more petition is refused with SESSION_FULL. */
+export const UNACKED_ANSWERS_MAX = 1_024
 /**
  * A session is full once its kept answers have this many bytes. The last answer may exceed it, since the answer of a
  * law has no limit.
@@ -20,8 +25,8 @@ export const ANSWERS_BYTES_MAX = 256 * 1024 * 1024
 export class Session {
   /** Its own id, or the number of the decree that opened it (see SESSION_ID_MIN). */
   readonly id: number
-  /** Only {@link Sessions} changes them, since a snapshot that is being written may need them as they are. */
-  answers = new KeptAnswers()
+  /** Only {@link Sessions} changes them, since it counts their bytes. */
+  readonly answers = new KeptAnswers()
   /** The neighbours in the order of last use. */
   older: Session | null = null
   newer: Session | null = null
@@ -90,7 +95,7 @@ export class Sessions {
   }
 
   acknowledge(session: Session, upTo: number): void {
-    const answers = ownAnswersOf(session)
+    const { answers } = session
     const before = answers.bytes
     answers.acknowledge(upTo)
     this.bytes -= before - answers.bytes
@@ -101,22 +106,19 @@ export class Sessions {
    * longest first.
    */
   keep(session: Session, seq: number, answer: Answered): void {
-    const answers = ownAnswersOf(session)
+    const { answers } = session
     const before = answers.bytes
     answers.set(seq, answer)
     this.bytes += answers.bytes - before
     while (this.bytes > ANSWERS_BYTES_MAX && this.oldest !== null && this.oldest !== session) this.end(this.oldest)
   }
 
-  /**
-   * All sessions as of this call as bytes, which are written while they are drawn. The answers of a session are copied
-   * when it is used next, so that this call stays short with many sessions too.
-   */
+  /** All sessions as of this call as bytes, which are written while they are drawn. */
   inPieces(): Iterable<Uint8Array> {
     const sessions: SavedSession[] = []
     for (let session = this.oldest; session !== null; session = session.newer) {
-      session.answers.isShared = true
-      sessions.push({ id: session.id, answers: session.answers })
+      const { acked, size, records } = session.answers
+      sessions.push({ id: session.id, acked, size, records })
     }
     return piecesOf(sessions)
   }
@@ -136,8 +138,7 @@ export class Sessions {
           throw new RangeError(`seq ${seq} stands twice, acknowledged, or out of order, in session ${id}`)
         last = seq
         const answered = from.integer()
-        // A copy, since a view would keep the whole snapshot in memory.
-        const bytes = from.bytes(from.integer()).slice()
+        const bytes = from.bytes(from.integer())
         session.answers.set(seq, { kind: 'answered', number: answered, bytes })
       }
       sessions.bytes += session.answers.bytes
@@ -169,165 +170,24 @@ export class Sessions {
 
 interface SavedSession {
   readonly id: number
-  readonly answers: KeptAnswers
+  readonly acked: number
+  readonly size: number
+  readonly records: Uint8Array
 }
 
 function* piecesOf(sessions: readonly SavedSession[]): Generator<Uint8Array, undefined> {
   let writer = new ByteWriter()
   writer.integer(sessions.length)
-  for (const { id, answers } of sessions) {
+  for (const { id, acked, size, records } of sessions) {
     writer.integer(id)
-    writer.integer(answers.acked)
-    writer.integer(answers.size)
-    for (const [seq, answer] of answers.entries()) {
-      writer.integer(seq)
-      writer.integer(answer.number)
-      writer.integer(answer.bytes.length)
-      writer.bytes(answer.bytes)
+    writer.integer(acked)
+    writer.integer(size)
+    for (let at = 0; at < records.length; at += PIECE_BYTES) {
+      writer.bytes(records.subarray(at, at + PIECE_BYTES))
       if (writer.size < PIECE_BYTES) continue
       yield writer.done()
       writer = new ByteWriter()
     }
   }
   yield writer.done()
-}
-
-/** The answers of a session, to be changed. */
-function ownAnswersOf(session: Session): KeptAnswers {
-  if (session.answers.isShared) session.answers = session.answers.copy()
-  return session.answers
-}
-
-/** The most unacknowledged answers of a session. One more petition is refused with SESSION_FULL. */
-export const UNACKED_ANSWERS_MAX = 1_024
-
-/**
- * The law's answer to a petition, and the number of the decree that was carried out. For a retry that is the number of
- * the first attempt.
- */
-export interface Answered {
-  readonly kind: 'answered'
-  readonly number: number
-  /** Must not be changed, since they are kept for retries. */
-  readonly bytes: Uint8Array
-}
-
-/** The memory that an answer takes beside its bytes, at least. */
-const ANSWER_OVERHEAD_BYTES = 256
-const PLACES_MIN = 8
-
-const sizeOf = (answer: Answered): number => answer.bytes.length + ANSWER_OVERHEAD_BYTES
-
-/**
- * The unacknowledged answers of a session, by seq.
- *
- * They are in a ring of places, where a seq has the place `seq % places.length`. An answer whose seq is too far ahead
- * for the ring goes into a Map. A Map alone would be slower: each petition would add one key and delete another, for
- * which V8 makes a new table again and again.
- */
-export class KeptAnswers {
-  /** Whether a snapshot that is being written may need them: then a {@link copy} is changed instead. */
-  isShared = false
-  private places: (Answered | undefined)[] = new Array<Answered | undefined>(PLACES_MIN).fill(undefined)
-  private ahead = new Map<number, Answered>()
-  private placed = 0
-  private keptBytes = 0
-  private ackedTo = 0
-
-  copy(): KeptAnswers {
-    const copy = new KeptAnswers()
-    copy.places = this.places.slice()
-    copy.ahead = new Map(this.ahead)
-    copy.placed = this.placed
-    copy.keptBytes = this.keptBytes
-    copy.ackedTo = this.ackedTo
-    return copy
-  }
-
-  /** The citizen has acknowledged all petitions up to this seq. Never falls. */
-  get acked(): number {
-    return this.ackedTo
-  }
-
-  get size(): number {
-    return this.placed + this.ahead.size
-  }
-
-  /** The memory that the answers take. */
-  get bytes(): number {
-    return this.keptBytes
-  }
-
-  /** @param seq above `acked` */
-  get(seq: number): Answered | undefined {
-    const places = this.places
-    const answer = seq - this.ackedTo <= places.length ? places[seq % places.length] : undefined
-    return answer ?? (this.ahead.size === 0 ? undefined : this.ahead.get(seq))
-  }
-
-  /** @param seq above `acked`, and without an answer */
-  set(seq: number, answer: Answered): void {
-    this.keptBytes += sizeOf(answer)
-    while (seq - this.ackedTo > this.places.length && this.places.length < UNACKED_ANSWERS_MAX) this.grow()
-    if (seq - this.ackedTo > this.places.length) {
-      this.ahead.set(seq, answer)
-      return
-    }
-    this.places[seq % this.places.length] = answer
-    this.placed += 1
-  }
-
-  /**
-   * Forgets the answers up to this seq. Does nothing for a lower one than before, which late and repeated petitions
-   * still carry.
-   */
-  acknowledge(upTo: number): void {
-    if (upTo <= this.ackedTo) return
-    const { places } = this
-    const last = Math.min(upTo, this.ackedTo + places.length)
-    for (let seq = this.ackedTo + 1; seq <= last; seq++) {
-      const answer = places[seq % places.length]
-      if (answer === undefined) continue
-      this.keptBytes -= sizeOf(answer)
-      places[seq % places.length] = undefined
-      this.placed -= 1
-    }
-    if (this.ahead.size > 0) this.forgetAhead(upTo)
-    this.ackedTo = upTo
-  }
-
-  private forgetAhead(upTo: number): void {
-    for (const [seq, answer] of this.ahead) {
-      if (seq > upTo) continue
-      this.keptBytes -= sizeOf(answer)
-      this.ahead.delete(seq)
-    }
-  }
-
-  /** In the order of seq. */
-  entries(): [seq: number, answer: Answered][] {
-    const entries: [number, Answered][] = [...this.ahead]
-    // A citizen may have acknowledged the largest safe integer. Above it, adding one may not change a number.
-    const last = Math.min(this.places.length, Number.MAX_SAFE_INTEGER - this.ackedTo)
-    for (let ahead = 1; ahead <= last; ahead++) {
-      const seq = this.ackedTo + ahead
-      const there = this.places[seq % this.places.length]
-      if (there !== undefined) entries.push([seq, there])
-    }
-    return entries.sort(([a], [b]) => a - b)
-  }
-
-  private grow(): void {
-    const entries = this.entries()
-    this.places = new Array<Answered | undefined>(2 * this.places.length).fill(undefined)
-    this.placed = 0
-    this.ahead.clear()
-    for (const [seq, answer] of entries) {
-      if (seq - this.ackedTo > this.places.length) this.ahead.set(seq, answer)
-      else {
-        this.places[seq % this.places.length] = answer
-        this.placed += 1
-      }
-    }
-  }
 }

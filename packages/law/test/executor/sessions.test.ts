@@ -1,9 +1,22 @@
 import fc from 'fast-check'
-import { type Answered, KeptAnswers } from '../../src/executor/sessions.js'
+import { ByteReader } from '../../src/encoding.js'
+import { type Answered, KeptAnswers } from '../../src/executor/kept-answers.js'
 import { ANSWERS_BYTES_MAX, LawExecutor, SESSION_BYTES_MAX } from '../../src/index.js'
 import { CountingLaw, opening, petition, textOf } from '../helpers.js'
 
-const answer = (number: number): Answered => ({ kind: 'answered', number, bytes: new Uint8Array(0) })
+const answer = (number: number): Answered => ({
+  kind: 'answered',
+  number,
+  bytes: new Uint8Array(number % 50).fill(number),
+})
+
+function entriesOf(records: Uint8Array): [seq: number, answer: Answered][] {
+  const entries: [number, Answered][] = []
+  for (const from = new ByteReader(records); from.left > 0; )
+    entries.push([from.integer(), { kind: 'answered', number: from.integer(), bytes: from.bytes(from.integer()) }])
+  return entries
+}
+
 const step = fc.oneof(
   fc.record({ do: fc.constant('answer' as const), ahead: fc.oneof(fc.integer({ min: 1, max: 40 }), fc.nat(5000)) }),
   fc.record({ do: fc.constant('acknowledge' as const), ahead: fc.oneof(fc.nat(20), fc.nat(3000)) }),
@@ -17,6 +30,8 @@ test('keeps the answers that a Map would keep, near and far ahead of the acknowl
       let acked = 0
       for (const [i, { do: what, ahead }] of steps.entries()) {
         const seq = acked + ahead
+        const { records } = answers
+        const recordsBefore = Buffer.from(records)
         if (what === 'acknowledge') {
           acked = seq
           answers.acknowledge(seq)
@@ -25,14 +40,22 @@ test('keeps the answers that a Map would keep, near and far ahead of the acknowl
           model.set(seq, answer(i))
           answers.set(seq, answer(i))
         }
+        expect(recordsBefore.equals(records)).toBe(true)
         expect(answers.acked).toBe(acked)
         expect(answers.size).toBe(model.size)
-        expect(answers.bytes).toBe(256 * model.size)
-        expect(answers.entries()).toEqual([...model].sort(([a], [b]) => a - b))
+        expect(answers.bytes).toBe([...model.values()].reduce((sum, { bytes }) => sum + 256 + bytes.length, 0))
+        expect(entriesOf(answers.records)).toEqual([...model].sort(([a], [b]) => a - b))
         for (const near of [acked + 1, seq + 1, ...model.keys()]) expect(answers.get(near)).toEqual(model.get(near))
       }
     }),
   )
+})
+
+test('the memory of acknowledged answers is given back', () => {
+  const answers = new KeptAnswers()
+  for (let seq = 1; seq <= 1_000; seq++) answers.set(seq, answer(seq))
+  answers.acknowledge(999)
+  expect(answers.records.buffer.byteLength).toBeLessThan(1_100)
 })
 
 test('what is acknowledged late changes nothing', () => {
@@ -50,9 +73,9 @@ test('a citizen may acknowledge the largest number there is', () => {
   answers.set(5000, answer(2))
   answers.acknowledge(2 ** 53 - 2)
   answers.set(2 ** 53 - 1, answer(3))
-  expect(answers.entries()).toEqual([[2 ** 53 - 1, answer(3)]])
+  expect(entriesOf(answers.records)).toEqual([[2 ** 53 - 1, answer(3)]])
   answers.acknowledge(2 ** 53 - 1)
-  expect(answers.entries()).toEqual([])
+  expect(entriesOf(answers.records)).toEqual([])
 })
 
 test('nor does an answer stand twice where what is acknowledged is just below it', () => {
@@ -61,7 +84,7 @@ test('nor does an answer stand twice where what is acknowledged is just below it
     const seq = 2 ** 53 - below
     answers.acknowledge(seq - 1)
     answers.set(seq, answer(1))
-    expect(answers.entries()).toEqual([[seq, answer(1)]])
+    expect(entriesOf(answers.records)).toEqual([[seq, answer(1)]])
   }
 })
 

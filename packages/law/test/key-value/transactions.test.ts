@@ -164,6 +164,6 @@ test('through the executor: a transaction is answered once, and its changes are 
   })
   const decree = encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body })
   const answer = executor.apply(2, decree)
-  expect(executor.apply(3, decree)).toBe(answer)
+  expect(executor.apply(3, decree)).toEqual(answer)
   expect(told).toEqual([[2, [{ key: 'a', value: '2', version: 2 }]]])
 })
