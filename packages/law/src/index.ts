@@ -34,6 +34,7 @@ export {
 } from './executor/sessions.js'
 export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
 export { KEY_BYTES_MAX, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter, VALUE_BYTES_MAX } from './key-value/ascii-put.js'
+export { memoryOf } from './key-value/entries.js'
 export type { Reason } from './key-value/fields.js'
 export * from './key-value/key-value-law.js'
 export {

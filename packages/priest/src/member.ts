@@ -35,7 +35,7 @@ import { restoreLaw } from './law/restore-law.js'
 import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll.js'
 import { LawErrorLog, UnreadableLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
-import { logNotice, PresidentLog, StallLog, StoreLog } from './logging/member-log.js'
+import { logExtendedStore, logNotice, PresidentLog, StallLog, StoreLog } from './logging/member-log.js'
 import { logRoll } from './logging/roll-log.js'
 import { Story } from './logging/story.js'
 import { type LoopListener, type PeerSender, PriestLoop } from './loop.js'
@@ -113,7 +113,10 @@ export class Member implements LoopListener, MemberFacts {
   readonly lawKeeper: LawKeeper
   readonly backups: BackupSender
   readonly attendance: Attendance
-  /** The law if it is the key-value store, or extends it; null for any other. */
+  /**
+   * The law if it is the key-value store or extends it, so that its keys can be counted and watched; null for any other.
+   * All that needs a feature level is only for `executor.builtIn`: telling a subclass the level would change its answers.
+   */
   readonly store: KeyValueLaw | null
   private readonly leaseKeeper: LeaseKeeper
   readonly watches: Watches
@@ -242,6 +245,7 @@ export class Member implements LoopListener, MemberFacts {
       law: this.lawKeeper,
       leases: this.leaseKeeper,
       lawName: options.law.name,
+      isBuiltIn: executor.builtIn !== null,
       copies: this.watches.copies,
       roll: () => rollAnswerOf(this.lawKeeper.roll, this.core, messenger),
       onLawThrew: (error) => this.lawErrorLog.add(error),
@@ -290,6 +294,7 @@ export class Member implements LoopListener, MemberFacts {
     this.presidentLog = new PresidentLog(options.log, this.core)
     this.stallLog = new StallLog(options.log, ledger, clock.now(), timing.electionMs)
     this.storeLog = this.store && new StoreLog(options.log, this.store)
+    if (this.store !== executor.builtIn) logExtendedStore(options.log)
     this.levelReached(executor.level)
     this.lastRoll = { state: this.lawKeeper.roll, isRemoved: this.core.isRemoved }
     this.remembered = { at: clock.now(), passedTo: this.core.passedTo }
@@ -305,6 +310,10 @@ export class Member implements LoopListener, MemberFacts {
 
   get level(): number {
     return this.lawKeeper.level
+  }
+
+  get watchedBytes(): number {
+    return this.watches.bytes
   }
 
   get heldTo(): number {
@@ -424,7 +433,7 @@ export class Member implements LoopListener, MemberFacts {
     this.saveIfDue()
     this.leaseKeeper.advance()
     this.requestTable.dispatch()
-    this.watches.beginWaiting()
+    this.watches.turnEnds()
     this.options.door.flushForwarded()
   }
 

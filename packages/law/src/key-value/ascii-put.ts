@@ -95,15 +95,21 @@ function writePlain(text: string, at: number): boolean {
 export function readPlainPut(body: Uint8Array): Put | null {
   const keyLength = plainKeyLength(body)
   if (keyLength < 0) return null
+  const keyEnd = START.length + keyLength
+  if (keyLength > KEPT_KEY_CHARS_MAX) {
+    const value = decodeUtf8(body.subarray(keyEnd + MIDDLE.length, body.length - END.length))
+    return value === null ? null : { op: 'put', key: asciiAt(body, START.length, keyEnd), value }
+  }
   const text = decodeUtf8(body)
   if (text === null) return null
-  const keyEnd = START.length + keyLength
   const key = keyLength < REFERENCE_CHARS_MIN ? text.slice(START.length, keyEnd) : asciiAt(body, START.length, keyEnd)
   return { op: 'put', key, value: text.slice(keyEnd + MIDDLE.length, text.length - END.length) }
 }
 
 /** V8 makes a slice of this length or more into a reference to the whole text, and compares it more slowly. */
 const REFERENCE_CHARS_MIN = 13
+/** A value that refers to the whole text keeps its key in memory a second time, which the store does not count. */
+const KEPT_KEY_CHARS_MAX = 16
 
 function asciiAt(bytes: Uint8Array, from: number, to: number): string {
   const codes = new Array<number>(to - from)

@@ -1,16 +1,12 @@
-import sortedBtree from 'sorted-btree'
-
-/**
- * The class is the default export of a CommonJS module. Node gives the module instead of it, and the transform of the
- * tests gives the class.
- */
-export const BTree = sortedBtree.default ?? sortedBtree
+import { Tree } from './tree.js'
 
 /** How many entries or children a node of the tree has at most, chosen with bench/state-tree.js. */
 const NODE_SIZE = 64
 
 /** How many entries can be found without a search in the tree; a power of two. */
 const RECENT_COUNT = 4_096
+/** What a copy takes for itself from the start: its list of recent entries. */
+const COPY_BYTES = 8 * RECENT_COUNT
 
 export interface Entry {
   /** As the tree has it; see {@link sortKeyOf}. */
@@ -34,22 +30,27 @@ type OwnEntry = { -readonly [Field in keyof Entry]: Entry[Field] }
  * each side replaces a shared node or entry when it first changes something there.
  */
 export class Entries {
-  private readonly tree: InstanceType<typeof BTree<string, Entry>>
+  private readonly tree: Tree<string, Entry>
   /** The highest version that was written. */
   private newest = 0
   /** Entries up to this version may be shared with a copy. */
   private sharedUpTo = 0
   /** The bytes of all entries that were ever replaced or deleted here while a copy may still have had them. */
-  leftBytes = 0
+  private leftEntryBytes = 0
   /** Entries of the tree that were looked up lately, each at the place that {@link placeOf} gives for its key. */
   private readonly recent = new Array<Entry | undefined>(RECENT_COUNT).fill(undefined)
 
-  constructor(tree = new BTree<string, Entry>(undefined, compare, NODE_SIZE)) {
+  constructor(tree = new Tree<string, Entry>(compare, NODE_SIZE)) {
     this.tree = tree
   }
 
   get size(): number {
     return this.tree.size
+  }
+
+  /** The memory of all entries and nodes that were ever left to copies. */
+  get leftBytes(): number {
+    return this.leftEntryBytes + this.tree.leftBytes
   }
 
   get(key: string): Entry | undefined {
@@ -69,7 +70,7 @@ export class Entries {
   set(key: string, before: Entry | undefined, value: string, version: number, bytes: number, lease = 0): void {
     if (version > this.newest) this.newest = version
     if (before === undefined || before.version <= this.sharedUpTo) {
-      this.leftBytes += before?.bytes ?? 0
+      this.leftEntryBytes += before?.bytes ?? 0
       const sortKey = before?.sortKey ?? ownCopyOf(sortKeyOf(key))
       const entry = { sortKey, value, version, bytes, lease }
       this.tree.set(sortKey, entry)
@@ -85,17 +86,18 @@ export class Entries {
 
   /** @param before what {@link get} gives for the key */
   delete(key: string, before: Entry): boolean {
-    if (before.version <= this.sharedUpTo) this.leftBytes += before.bytes
+    if (before.version <= this.sharedUpTo) this.leftEntryBytes += before.bytes
     const sortKey = sortKeyOf(key)
     this.recent[placeOf(sortKey)] = undefined
     return this.tree.delete(sortKey)
   }
 
   copy(): Entries {
-    const copy = new Entries(this.tree.clone())
+    const copy = new Entries(this.tree.copy())
     copy.newest = this.newest
     copy.sharedUpTo = this.newest
     this.sharedUpTo = this.newest
+    this.leftEntryBytes += COPY_BYTES
     return copy
   }
 

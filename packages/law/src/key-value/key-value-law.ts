@@ -470,10 +470,13 @@ export class KeyValueLaw implements Law {
     return { keys: entries.size, usedBytes, limitBytes: bytesMax, usedPercent }
   }
 
-  /**
-   * All copies that were taken after this was lower by n keep at most n bytes of entries that are not here any more.
-   */
+  /** All copies that were taken after this was lower by n keep at most n bytes of memory for themselves, about. */
   get leftBytes(): number {
+    return this.entries.leftBytes + this.leases.leftBytes
+  }
+
+  /** The same for copies of the keys alone. */
+  get leftBytesOfKeys(): number {
     return this.entries.leftBytes
   }
 
@@ -482,13 +485,19 @@ export class KeyValueLaw implements Law {
    * later do not change the other.
    */
   copy(): KeyValueLaw {
+    const copy = this.copyOfKeys()
+    copy.leases = this.leases.copy()
+    return copy
+  }
+
+  /** A copy without leases and locks, which may only be asked for keys. */
+  copyOfKeys(): KeyValueLaw {
     const copy = new KeyValueLaw(this.keysMax ?? undefined, this.unitsMax)
     copy.entries = this.entries.copy()
     copy.units = this.units
     copy.bytes = this.bytes
     copy.level = this.level
     copy.bytesMax = this.bytesMax
-    copy.leases = this.leases.copy()
     return copy
   }
 
@@ -530,8 +539,7 @@ export class KeyValueLaw implements Law {
 
   restore(snapshot: Uint8Array): void {
     const entries = new Entries()
-    const leaseLines: unknown[][] = []
-    let leases: Leases | null = null
+    const leases = new Leases()
     let last = ''
     let count = 0
     let units = 0
@@ -544,11 +552,10 @@ export class KeyValueLaw implements Law {
     for (const line of lines) {
       const json = parseLine(line)
       const [key, value, version, lease = 0] = json
-      if (leases === null && level >= 3 && (key === null || typeof key === 'number')) {
-        leaseLines.push(json)
+      if (count === 0 && level >= 3 && (key === null || typeof key === 'number')) {
+        if (!leases.read(json)) throw notASnapshot('a lease or a lock has another form')
         continue
       }
-      leases ??= leasesIn(leaseLines)
       if (!isKey(key) || !isValue(value) || !isVersion(version) || !isWhole(lease))
         throw notASnapshot('an entry has another form')
       // The first release wrote the keys in the order of code units.
@@ -562,7 +569,7 @@ export class KeyValueLaw implements Law {
       count += 1
     }
     if (entries.size !== count) throw notASnapshot('a key stands twice')
-    this.leases = leases ?? leasesIn(leaseLines)
+    this.leases = leases
     this.entries = entries
     this.units = units
     this.bytes = allBytes
@@ -601,12 +608,6 @@ function encodePage<T>(start: string, items: Iterable<T>, limit: number, end: (n
   }
   writer.bytes(encodeUtf8(end(isCut ? last : null)))
   return writer.done()
-}
-
-function leasesIn(lines: readonly unknown[][]): Leases {
-  const leases = Leases.read(lines)
-  if (leases === null) throw notASnapshot('a lease or a lock has another form')
-  return leases
 }
 
 function matches(cas: Extract<Operation, { op: 'cas' }>, entry: Entry | undefined): boolean {

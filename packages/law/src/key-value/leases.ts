@@ -1,4 +1,4 @@
-import { BTree, compare, keyOf, memoryOf } from './entries.js'
+import { compare, keyOf, memoryOf } from './entries.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from './fields.js'
 import {
   type LockAnswer,
@@ -19,6 +19,7 @@ import {
   requested,
   type Waiter,
 } from './locks.js'
+import { Tree } from './tree.js'
 
 /** The most locks that a lease may hold or wait for: the answer to its renewal names those that it holds. */
 export const LOCKS_OF_LEASE_MAX = 1_000
@@ -31,6 +32,8 @@ export const LEASE_BYTES = 100
  * waits counts as much, and takes less.
  */
 export const PLACE_BYTES = 650
+/** What a list needs for each item. */
+const REFERENCE_BYTES = 8
 
 interface Lease {
   readonly ttl: number
@@ -53,14 +56,16 @@ const byLease = (a: Owned, b: Owned): number => a.lease - b.lease || compare(a.s
  * Everything is in trees of values that never change. So a copy takes the same short time whatever there is.
  */
 export class Leases {
-  private living = new BTree<number, Lease>(undefined, byNumber)
+  private living = new Tree<number, Lease>(byNumber)
   /** The leases that have ended and still have keys. */
-  private ended = new BTree<number, undefined>(undefined, byNumber)
-  private owned = new BTree<Owned, undefined>(undefined, byLease)
-  private locks = new BTree<string, Lock>(undefined, compare)
+  private ended = new Tree<number, undefined>(byNumber)
+  private owned = new Tree<Owned, undefined>(byLease)
+  private locks = new Tree<string, Lock>(compare)
   /** Locks that the first in the queue could have; see {@link granted}. */
-  private free = new BTree<string, undefined>(undefined, compare)
+  private free = new Tree<string, undefined>(compare)
   private usedBytes = 0
+  /** The memory of all leases, places and lists that were ever replaced or removed, whether or not a copy had them. */
+  private replacedBytes = 0
   /** Locks whose holders have changed since {@link takeChanged}. */
   private changed = new Set<string>()
 
@@ -72,6 +77,12 @@ export class Leases {
   /** How many leases have not ended. */
   get size(): number {
     return this.living.size
+  }
+
+  /** No less than the memory that was ever left to copies. */
+  get leftBytes(): number {
+    const { living, ended, owned, locks, free } = this
+    return this.replacedBytes + living.leftBytes + ended.leftBytes + owned.leftBytes + locks.leftBytes + free.leftBytes
   }
 
   /** Whether ended leases still have keys, or locks could be granted: {@link KeyValueLaw.expire} goes on with both. */
@@ -90,7 +101,7 @@ export class Leases {
 
   /** @param lease higher than all before */
   grant(lease: number, ttl: number): void {
-    this.living.set(lease, { ttl, locks: [] })
+    this.living.set(lease, { ttl, locks: NO_LOCKS })
     this.usedBytes += LEASE_BYTES
   }
 
@@ -99,6 +110,7 @@ export class Leases {
     for (const name of this.living.get(lease)?.locks ?? []) this.leave(name, lease, now)
     if (!this.living.delete(lease)) return
     this.usedBytes -= LEASE_BYTES
+    this.replacedBytes += LEASE_BYTES
     if (this.hasKeys(lease)) this.ended.set(lease, undefined)
   }
 
@@ -178,7 +190,7 @@ export class Leases {
     const after = requested(before, { lease, value, permits }, now)
     this.setLock(name, before, after)
     const place = of.locks.findIndex((other) => other > name)
-    this.living.set(lease, { ttl: of.ttl, locks: of.locks.toSpliced(place < 0 ? of.locks.length : place, 0, name) })
+    this.setLocksOf(lease, of, of.locks.toSpliced(place < 0 ? of.locks.length : place, 0, name))
     this.usedBytes += placeBytes(name, value)
     const isHolder = after.holders.at(-1)?.lease === lease
     return isHolder ? { token: now.number } : { token: null, waiting: after.waiting.length }
@@ -189,7 +201,7 @@ export class Leases {
     const of = this.living.get(lease)
     if (of === undefined || !of.locks.includes(name)) return false
     this.leave(name, lease, now)
-    this.living.set(lease, { ttl: of.ttl, locks: of.locks.filter((other) => other !== name) })
+    this.setLocksOf(lease, of, of.locks.toSpliced(of.locks.indexOf(name), 1))
     return true
   }
 
@@ -198,7 +210,9 @@ export class Leases {
     const isOf = (place: Waiter) => place.lease === lease
     const place = before.holders.find(isOf) ?? before.waiting.find(isOf)
     if (place === undefined) return
-    this.usedBytes -= placeBytes(name, place.value)
+    const bytes = placeBytes(name, place.value)
+    this.usedBytes -= bytes
+    this.replacedBytes += bytes
     this.setLock(name, before, released(before, lease, now))
   }
 
@@ -213,7 +227,13 @@ export class Leases {
     return left
   }
 
+  private setLocksOf(lease: number, before: Lease, locks: readonly string[]): void {
+    this.replacedBytes += LEASE_BYTES + REFERENCE_BYTES * before.locks.length
+    this.living.set(lease, { ttl: before.ttl, locks: locks.length === 0 ? NO_LOCKS : locks })
+  }
+
   private setLock(name: string, before: Lock, after: Lock): void {
+    this.replacedBytes += PLACE_BYTES + REFERENCE_BYTES * (before.holders.length + before.waiting.length)
     if (after.holders.length + after.waiting.length === 0) this.locks.delete(name)
     else this.locks.set(name, after)
     if (canGrant(after)) this.free.set(name, undefined)
@@ -260,11 +280,11 @@ export class Leases {
 
   copy(): Leases {
     const copy = new Leases()
-    copy.living = this.living.clone()
-    copy.ended = this.ended.clone()
-    copy.owned = this.owned.clone()
-    copy.locks = this.locks.clone()
-    copy.free = this.free.clone()
+    copy.living = this.living.copy()
+    copy.ended = this.ended.copy()
+    copy.owned = this.owned.copy()
+    copy.locks = this.locks.copy()
+    copy.free = this.free.copy()
     copy.usedBytes = this.usedBytes
     return copy
   }
@@ -283,37 +303,42 @@ export class Leases {
   }
 
   /**
-   * Reads back what {@link lines} gave. The keys follow with {@link own}.
-   * @returns null if the lines are malformed
+   * Reads back one of the {@link lines}, in their order. The keys follow with {@link own}.
+   * @returns false if the line is malformed
    */
-  static read(lines: readonly (readonly unknown[])[]): Leases | null {
-    const living = new Map<number, { readonly ttl: number; readonly locks: string[] }>()
-    const locks = new Map<string, { readonly holders: LockHolder[]; readonly waiting: Waiter[] }>()
-    const leases = new Leases()
-    for (const [first, second, lease, permits, value, token, since] of lines) {
-      if (isVersion(first) && isVersion(second)) {
-        living.set(first, { ttl: second, locks: [] })
-        leases.usedBytes += LEASE_BYTES
-        continue
-      }
-      const of = isVersion(lease) ? living.get(lease) : undefined
-      if (first !== null || !isKey(second) || !isVersion(lease) || of === undefined) return null
-      if (!isVersion(permits) || !isValue(value) || second <= (of.locks.at(-1) ?? '')) return null
-      const lock = locks.get(second) ?? { holders: [], waiting: [] }
-      if (token === undefined) lock.waiting.push({ lease, value, permits })
-      else if (isVersion(token) && isWhole(since)) lock.holders.push({ lease, value, permits, token, since })
-      else return null
-      of.locks.push(second)
-      locks.set(second, lock)
-      leases.usedBytes += placeBytes(second, value)
+  read([first, name, lease, permits, value, token, since]: readonly unknown[]): boolean {
+    if (isVersion(first) && isVersion(name)) {
+      this.grant(first, name)
+      return true
     }
-    for (const [lease, of] of living) leases.living.set(lease, of)
-    for (const [name, lock] of locks) leases.setLock(name, NOBODY, lock)
-    leases.takeChanged()
-    return leases
+    const of = isVersion(lease) ? this.living.get(lease) : undefined
+    if (first !== null || !isKey(name) || !isVersion(lease) || of === undefined) return false
+    if (!isVersion(permits) || !isValue(value) || name <= (of.locks.at(-1) ?? '')) return false
+    const before = this.locks.get(name) ?? NOBODY
+    let { holders, waiting } = before
+    if (token === undefined) waiting = appended(waiting, { lease, value, permits })
+    else if (isVersion(token) && isWhole(since)) holders = appended(holders, { lease, value, permits, token, since })
+    else return false
+    this.setLock(name, before, { holders, waiting })
+    this.changed.clear()
+    this.setLocksOf(lease, of, appended(of.locks, name))
+    this.usedBytes += placeBytes(name, value)
+    return true
   }
 }
 
+/**
+ * For lists that are being read, which no copy has yet. A short one is replaced, since a list that grows in place takes
+ * room for 16 more.
+ */
+function appended<T>(list: readonly T[], item: T): readonly T[] {
+  if (list.length < 16) return list.concat([item])
+  const own = list as T[]
+  own.push(item)
+  return own
+}
+
+const NO_LOCKS: readonly string[] = []
 const NOBODY: Lock = { holders: [], waiting: [] }
 
 /** The memory that a place in a lock takes. The lease and the lock itself have the name too. */

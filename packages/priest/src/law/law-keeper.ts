@@ -290,7 +290,11 @@ export class LawKeeper {
       ledger,
       clock,
       executor,
-      restore: (done) => restoreLaw({ ledger, executor, firstState, upTo: this.reportedTo, log }, done),
+      restore: (done) => {
+        // The heap has no room for the wrong state beside the one that is read.
+        if (executor.builtIn !== null) executor.restore(firstState)
+        restoreLaw({ ledger, executor, firstState, upTo: this.reportedTo, log }, done)
+      },
       requestedTo: () => this.requestedTo,
       onApplied: (number, decree, outcome) => {
         this.options.onCarriedOut?.(number, decree, outcome)

@@ -45,6 +45,12 @@ export function logPresence(log: Log, present: boolean): void {
   else log.info({ event: 'cut off' }, 'is absent: it is cut off from the other priests and from citizens')
 }
 
+export const logExtendedStore = (log: Log): void =>
+  log.warn(
+    { event: 'law extends store' },
+    'its law extends KeyValueLaw, and counts as a law of your own: it has no transactions, lists, leases, locks or memory limit',
+  )
+
 export const logWrongSecret = (log: Log, why: string): void =>
   log.warn({ event: 'god unproved' }, `god and this priest do not have the same secret: ${why}`)
 

@@ -54,6 +54,11 @@ export class CitizenConnection implements Requester, Watcher {
     return this.bytes + this.connection.bufferedBytes
   }
 
+  /** Bytes that were sent, and that the network has not taken yet. */
+  get bufferedBytes(): number {
+    return this.connection.bufferedBytes
+  }
+
   get isCongested(): boolean {
     return this.gone || this.unreadBytes > REPLIES_BYTES_MAX
   }
@@ -72,11 +77,21 @@ export class CitizenConnection implements Requester, Watcher {
     this.handlers.onReply()
   }
 
-  flush(): void {
-    if (this.replies.length === 0 || this.gone) return
+  /** @returns by how much {@link bufferedBytes} has grown */
+  flush(): number {
+    if (this.replies.length === 0 || this.gone) return 0
+    const before = this.bufferedBytes
     for (const replies of splitIntoFrames(this.replies)) this.connection.send(encodeReplies(replies))
     this.dropReplies()
-    if (this.connection.bufferedBytes > CITIZEN_REPLIES_BYTES_MAX) this.close(CLOSE.OVERLOADED, 'replies are not read')
+    if (this.bufferedBytes > CITIZEN_REPLIES_BYTES_MAX) this.close(CLOSE.OVERLOADED, 'replies are not read')
+    return this.bufferedBytes - before
+  }
+
+  /** Ends the connection at once. A close frame would wait behind the replies, and keep them in memory meanwhile. */
+  dropUnread(): void {
+    this.dropReplies()
+    this.close(CLOSE.OVERLOADED, 'replies are not read')
+    this.connection.terminate()
   }
 
   /** Replies that have not been flushed are never sent. */

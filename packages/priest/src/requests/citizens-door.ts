@@ -75,6 +75,8 @@ export class CitizensDoor implements Door {
   private readonly citizens = new Set<CitizenConnection>()
   private readonly priests = new Map<Name, ForwardingPriest>()
   private present = true
+  /** No less than what the network has not taken yet of all replies. */
+  private unreadBytes = 0
   /** The status as it was first asked for in this turn. Everybody who asks in the same turn gets this one. */
   private status: PriestStatus | null = null
 
@@ -160,14 +162,14 @@ export class CitizensDoor implements Door {
    * disconnected.
    */
   disconnectSlowest(): void {
-    let unreadBytes = 0
-    for (const citizen of this.citizens) unreadBytes += citizen.unreadBytes
-    while (unreadBytes > ALL_REPLIES_BYTES_MAX) {
+    this.unreadBytes = 0
+    for (const citizen of this.citizens) this.unreadBytes += citizen.bufferedBytes
+    while (this.unreadBytes > ALL_REPLIES_BYTES_MAX) {
       let slowest: CitizenConnection | null = null
-      for (const citizen of this.citizens) if (citizen.unreadBytes > (slowest?.unreadBytes ?? 0)) slowest = citizen
+      for (const citizen of this.citizens) if (citizen.bufferedBytes > (slowest?.bufferedBytes ?? 0)) slowest = citizen
       if (slowest === null) return
-      unreadBytes -= slowest.unreadBytes
-      slowest.close(CLOSE.OVERLOADED, 'replies are not read')
+      this.unreadBytes -= slowest.bufferedBytes
+      slowest.dropUnread()
     }
   }
 
@@ -180,7 +182,11 @@ export class CitizensDoor implements Door {
   /** Sends the replies of this turn to the citizens connected here. */
   flush(): void {
     this.status = null
-    for (const citizen of this.citizens) citizen.flush()
+    for (const citizen of this.citizens) {
+      this.unreadBytes += citizen.flush()
+      // One large change is copied for each citizen that watches it.
+      if (this.unreadBytes > ALL_REPLIES_BYTES_MAX) this.disconnectSlowest()
+    }
   }
 
   /** Gives the replies of this turn for other priests' citizens to the messenger. */

@@ -10,6 +10,7 @@ import {
 import type { Clock } from '@paxon/messenger'
 import { type Ballot, type Decree, type LegislatorCore, sameBallot, type Tag } from '@paxon/synod'
 import type { LawKeeper } from '../law/law-keeper.js'
+import { LeaseTimes } from './lease-times.js'
 
 /** The leases in the state of the law. */
 export type LeasesOfLaw = Pick<KeyValueLaw, 'leasesFrom' | 'hasLease' | 'isUnfinished'>
@@ -31,12 +32,6 @@ export const OWN_TAG: Tag = 0
 export const EXPIRED_MAX = 1_000
 /** If the last look at the clock was longer ago than this, the process stood still for the rest of the time, ms. */
 const STEP_MS_MAX = 200
-
-interface Lease {
-  readonly ttlMs: number
-  /** By {@link RunningTime}. */
-  endsAt: number
-}
 
 /** A decree of the president's own that was not carried out yet, and which leases it ends. */
 interface UnderWay {
@@ -62,7 +57,8 @@ export class LeaseKeeper {
   /** What the decree that is being proposed ends; null at any other time. */
   private proposing: ReadonlySet<number> | null = null
   private underWay: UnderWay | null = null
-  private readonly leases = new Map<number, Lease>()
+  /** By {@link RunningTime}. */
+  private leases = new LeaseTimes()
   /** The last lease that was added to `leases`. */
   private knownTo = 0
   /** No lease ends before this time. */
@@ -100,11 +96,8 @@ export class LeaseKeeper {
   renew(leases: readonly number[]): boolean {
     if (!this.mayRenew(leases)) return false
     const now = this.time.now()
-    for (const number of leases) {
-      const lease = this.leases.get(number)
-      // One that is not known yet gets its whole TTL when it is.
-      if (lease !== undefined) lease.endsAt = now + lease.ttlMs
-    }
+    // One that is not known yet gets its whole TTL when it is.
+    for (const lease of leases) this.leases.renew(lease, now)
     return true
   }
 
@@ -163,17 +156,17 @@ export class LeaseKeeper {
 
   /** All leases of the law are added anew, each with its whole TTL. */
   private forgetLeases(): void {
-    this.leases.clear()
+    this.leases = new LeaseTimes()
     this.knownTo = 0
     this.nextEndAt = Number.POSITIVE_INFINITY
   }
 
   private addNew(leases: LeasesOfLaw): void {
     for (const { lease, ttl } of leases.leasesFrom(this.knownTo + 1)) {
-      const endsAt = this.time.now() + ttl
+      const now = this.time.now()
       this.knownTo = lease
-      this.leases.set(lease, { ttlMs: ttl, endsAt })
-      this.nextEndAt = Math.min(this.nextEndAt, endsAt)
+      this.leases.add(lease, ttl, now)
+      this.nextEndAt = Math.min(this.nextEndAt, now + ttl)
     }
   }
 
@@ -182,14 +175,12 @@ export class LeaseKeeper {
     const ended: number[] = []
     if (now < this.nextEndAt) return ended
     this.nextEndAt = Number.POSITIVE_INFINITY
-    for (const [number, { endsAt }] of this.leases) {
-      if (endsAt <= now && !leases.hasLease(number)) {
-        this.leases.delete(number)
-        continue
-      }
+    this.leases.keep((number, endsAt) => {
+      if (endsAt <= now && !leases.hasLease(number)) return false
       this.nextEndAt = Math.min(this.nextEndAt, endsAt)
       if (endsAt <= now && ended.length < EXPIRED_MAX) ended.push(number)
-    }
+      return true
+    })
     return ended
   }
 }

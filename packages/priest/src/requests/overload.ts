@@ -39,7 +39,12 @@ export const REPLIES_BYTES_MAX = 4 * 1024 * 1024
 /** With more bytes of unread replies a citizen is disconnected. */
 export const CITIZEN_REPLIES_BYTES_MAX = 8 * 1024 * 1024
 /** With more bytes of unread replies at all citizens together, those with the most are disconnected. */
-export const ALL_REPLIES_BYTES_MAX = 256 * 1024 * 1024
+export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
+/**
+ * The most memory for the answers to inquiries that one turn makes, and likewise for its states and for its events for
+ * watches. Without it a thousand citizens could ask for a page each before anything is sent.
+ */
+export const TURN_BYTES_MAX = 16 * 1024 * 1024
 
 /** Roughly what a reply takes besides its body. */
 const REPLY_HEAD_BYTES = 128

@@ -3,7 +3,6 @@ import {
   type DecreeOutcome,
   encodeEnvelopes,
   FIRST_LEVEL,
-  KeyValueLaw,
   LATEST_LEVEL,
   levelOfOperation,
   levelOfQuestion,
@@ -27,6 +26,7 @@ import {
   overloadError,
   type RequestLimits,
   repliesUnread,
+  TURN_BYTES_MAX,
   tooLate,
   tooManyBytes,
 } from './overload.js'
@@ -74,6 +74,8 @@ export interface RequestTableOptions {
   readonly carrier: Carrier & { isConnected(name: Name): boolean }
   /** As error messages call the law. */
   readonly lawName: string
+  /** Only the built-in law has operations that depend on the feature level. */
+  readonly isBuiltIn: boolean
   /** Where states are kept for the later pages of lists; null for a law of the user's own. */
   readonly copies?: KeptCopies | null
   /** The roll as of the last decree of the law, and what a change waits for. */
@@ -99,6 +101,12 @@ const REPLY_MARGIN_MS = 100
 
 /** Requests whose decrees are small and rare. A change of the roll may be what brings disks with room. */
 const NEEDED_ON_FULL_DISKS: ReadonlySet<RequestMessage['type']> = new Set(['inquiry', 'want'])
+
+/**
+ * What a renewal counts for each lease. Their list is in the heap, unlike the bodies of requests, and may only take an
+ * eighth of what these may.
+ */
+const RENEWED_BYTES = 64
 
 const NO_BYTES = new Uint8Array(0)
 
@@ -150,7 +158,11 @@ export class RequestTable {
   private readonly petitions = new RequestQueue()
   /** Linearizable inquiries that wait for a president. */
   private readonly inquiries = new RequestQueue()
-  /** Bytes of the requests in these four queues. */
+  /** Inquiries that could be answered, and wait for a turn that has made fewer answers. */
+  private postponed: PendingRequest[] = []
+  /** Bytes of the answers that this turn has made. */
+  private turnBytes = 0
+  /** Bytes of the requests in these five queues. */
   private waitingBytes = 0
   /** Bytes of the requests in `byTag`. */
   private underWayBytes = 0
@@ -181,6 +193,8 @@ export class RequestTable {
   submit(request: PendingRequest): void {
     const { message: asked } = request
     const { limits, me, law, leases, lawName } = this.options
+    if (asked.type === 'inquiry') request.renews = leases.renewedBy(asked.body)
+    request.bytes += RENEWED_BYTES * (request.renews?.length ?? 0)
     const citizen = citizenOf(request)
     const openBytes = this.openBytes.get(citizen) ?? 0
     this.openBytes.set(citizen, openBytes + request.bytes)
@@ -188,15 +202,14 @@ export class RequestTable {
     if (law.state === 'not deterministic') return this.fail(request, lawNotDeterministic(me, lawName, 'none'))
     const tooNew = this.refusalForLevel(asked)
     if (tooNew !== null) return this.fail(request, tooNew)
-    if (asked.type === 'inquiry') {
-      request.renews = leases.renewedBy(asked.body)
-      if (request.renews !== null && asked.level !== 'linearizable')
-        return this.fail(request, notRenewedAt(asked.level))
-    }
+    if (asked.type === 'inquiry' && request.renews !== null && asked.level !== 'linearizable')
+      return this.fail(request, notRenewedAt(asked.level))
     if (openBytes >= CITIZEN_BYTES_MAX) return this.fail(request, tooManyBytes(me))
-    const waiting = isLocalInquiry(asked)
-      ? this.localInquiries.length + this.waitingForLaw.length
-      : this.petitions.length + this.inquiries.length
+    const waiting =
+      (asked.type === 'inquiry' ? this.postponed.length : 0) +
+      (isLocalInquiry(asked)
+        ? this.localInquiries.length + this.waitingForLaw.length
+        : this.petitions.length + this.inquiries.length)
     const overload = overloadError(me, waiting, this.waitingBytes, limits)
     if (overload !== null) return this.fail(request, overload)
     this.deadlines.setBy(request.deadline)
@@ -209,6 +222,7 @@ export class RequestTable {
     const { me, copies, carrier } = this.options
     if (by === me) {
       if (request.requester.isCongested) return this.fail(request, repliesUnread(me))
+      if (this.postpones(request)) return
       const answer = copies?.ask(body, decree) ?? null
       return answer === null ? this.fail(request, stateGone(me, decree)) : this.answer(request, decree, answer)
     }
@@ -235,7 +249,7 @@ export class RequestTable {
   private levelOf({ type, body }: Pick<RequestMessage, 'type'> & { readonly body?: Uint8Array }): number {
     if (type === 'save') return SNAPSHOTS_LEVEL
     if (type === 'roll' || type === 'want') return MEMBERSHIP_LEVEL
-    if (body === undefined || this.options.lawName !== KeyValueLaw.NAME) return FIRST_LEVEL
+    if (body === undefined || !this.options.isBuiltIn) return FIRST_LEVEL
     return type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)
   }
 
@@ -262,14 +276,35 @@ export class RequestTable {
    */
   dispatch(): void {
     if (this.hasDeadlinePassed) this.expire(this.options.clock.now())
-    const { localInquiries } = this
+    const { localInquiries, postponed } = this
     this.localInquiries = []
+    this.postponed = []
+    for (const request of this.noLongerWaiting(postponed)) this.answerPostponed(request)
     for (const request of this.noLongerWaiting(localInquiries)) this.answerLocalInquiry(request)
+    this.turnBytes = 0
     if (this.petitions.length + this.inquiries.length === 0) return
     const { core, carrier, me } = this.options
     if (core.presides) return this.giveToCore()
     const president = core.presidentName
     if (president !== null && president !== me && carrier.isConnected(president)) this.forward(president)
+  }
+
+  /** Lets an inquiry wait for a later turn if this one has made too many answers, or if others wait before it. */
+  private postpones(request: PendingRequest): boolean {
+    if (this.postponed.length === 0 && this.turnBytes <= TURN_BYTES_MAX) return false
+    this.postponed.push(request)
+    this.waitingBytes += request.bytes
+    // By a timer, so that the replies of this turn leave first.
+    this.deadlines.setBy(this.options.clock.now())
+    return true
+  }
+
+  private answerPostponed(request: PendingRequest): void {
+    const { message: asked } = request
+    const { clock, me } = this.options
+    if (!this.isOpen(request, clock.now())) this.fail(request, tooLate(me))
+    else if (asked.type === 'inquiry' && asked.copy !== undefined) this.askCopy(request, asked, asked.copy)
+    else this.answerInquiry(request, 0)
   }
 
   private giveToCore(): void {
@@ -552,7 +587,13 @@ export class RequestTable {
     this.halt()
     const leaves = `${this.options.me} leaves`
     const waited = this.waitingForLaw.map(({ request }) => request)
-    for (const request of [...this.petitions, ...this.inquiries, ...this.localInquiries, ...waited]) {
+    for (const request of [
+      ...this.petitions,
+      ...this.inquiries,
+      ...this.localInquiries,
+      ...this.postponed,
+      ...waited,
+    ]) {
       this.fail(request, new ParliamentError('NO_PRESIDENT', `${leaves}; nothing was proposed`))
     }
     for (const request of this.byTag.values()) {
@@ -565,6 +606,7 @@ export class RequestTable {
     this.petitions.keep(() => false)
     this.inquiries.keep(() => false)
     this.localInquiries = []
+    this.postponed = []
     this.waitingBytes = 0
     this.waitingForLaw = []
     this.byTag.clear()
@@ -604,6 +646,7 @@ export class RequestTable {
       return
     }
     if (request.requester.isCongested) return this.fail(request, repliesUnread(me))
+    if (asked.type === 'inquiry' && this.postpones(request)) return
     if (asked.type === 'inquiry') return this.replyWithOutcome(request, law.number, this.inquire(asked))
     if (asked.preside !== undefined) this.loop?.post({ type: 'Preside', name: asked.preside })
     this.answer(request, law.number, encodeRollAnswer(this.options.roll()))
@@ -654,6 +697,7 @@ export class RequestTable {
   private answer(request: PendingRequest, decree: number, body: Uint8Array): void {
     if (body.length > ANSWER_BYTES_MAX) return this.fail(request, answerTooLarge(request.message, decree, body.length))
     const { parliament, me } = this.options
+    this.turnBytes += body.length
     this.reply(request, { type: 'answer', id: request.message.id, parliament, decree, by: me, body })
   }
 

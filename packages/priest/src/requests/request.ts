@@ -36,7 +36,7 @@ export interface PendingRequest {
   /** Its body is a view into the frame in which it arrived, until {@link releaseFrame} copies it. */
   message: RequestMessage
   /** What it counts against limits in bytes. */
-  readonly bytes: number
+  bytes: number
   /** By this priest's clock, ms. */
   readonly deadline: number
   /** Identifies it towards the core, or towards the priest that it was forwarded to; null while it waits. */

@@ -19,13 +19,29 @@ export interface BackupSenderOptions {
 /** After this time without a question a citizen has its backup, or has given up, ms. */
 const SILENT_MS = 60_000
 
+/** The most backups that one priest sends at once. Each keeps a snapshot on the disk. */
+export const BACKUPS_MAX = 4
+/** The most pieces that are being read for one backup. */
+const READS_MAX = 4
+
+/** A snapshot that one citizen reads. */
+interface Backup {
+  readonly citizen: Requester
+  readonly number: number
+  readonly release: () => void
+  heardAt: number
+  reads: number
+  isComplete: boolean
+}
+
 /**
  * Gives citizens the agreed snapshots, piece by piece. Any priest has the same bytes, so a citizen that loses its
- * connection goes on at the next priest. A snapshot that is being read stays.
+ * connection goes on at the next priest. A snapshot that is being read stays. It also stays for a citizen that may ask
+ * again, after its last piece or the end of its connection, until another backup needs the place.
  */
 export class BackupSender {
   private readonly options: BackupSenderOptions
-  private readonly held = new Map<number, { readonly release: () => void; heardAt: number }>()
+  private readonly backups = new Set<Backup>()
 
   constructor(options: BackupSenderOptions) {
     this.options = options
@@ -42,7 +58,10 @@ export class BackupSender {
     if (info === undefined) return citizen.reply(errorReply(id, whyNotSaved(decree) ?? notSaved(me, decree)))
     if (citizen.isCongested) return citizen.reply(errorReply(id, repliesUnread(me)))
     const { number, digest, bytes } = info
-    this.hold(number)
+    const backup = this.backupFor(citizen, number)
+    if (backup === null || backup.reads >= READS_MAX) return citizen.reply(errorReply(id, tooManyBackups(me)))
+    backup.heardAt = this.options.clock.now()
+    backup.isComplete = offset !== null && offset >= bytes
     const answer = (body: Uint8Array): CitizenReply => ({
       type: 'answer',
       id,
@@ -53,31 +72,48 @@ export class BackupSender {
     })
     if (offset === null)
       return citizen.reply(answer(backupStart({ parliament, decree: number, digest, bytes, ...others })))
-    ledger.snapshots.read(number, offset, PIECE_BYTES_MAX, (piece) =>
-      citizen.reply(piece === null ? errorReply(id, notSaved(me, decree)) : answer(piece)),
-    )
+    backup.reads += 1
+    ledger.snapshots.read(number, offset, PIECE_BYTES_MAX, (piece) => {
+      backup.reads -= 1
+      citizen.reply(piece === null ? errorReply(id, notSaved(me, decree)) : answer(piece))
+    })
   }
 
   tick(now: number): void {
-    for (const [number, { release, heardAt }] of this.held) {
-      if (now - heardAt < SILENT_MS) continue
-      release()
-      this.held.delete(number)
-    }
+    for (const backup of this.backups) if (now - backup.heardAt >= SILENT_MS) this.end(backup)
   }
 
   stop(): void {
-    for (const { release } of this.held.values()) release()
-    this.held.clear()
+    for (const backup of this.backups) this.end(backup)
   }
 
-  private hold(number: number): void {
-    const heardAt = this.options.clock.now()
-    const held = this.held.get(number)
-    if (held === undefined) this.held.set(number, { release: this.options.ledger.snapshots.hold(number), heardAt })
-    else held.heardAt = heardAt
+  /** @returns null if too many are under way */
+  private backupFor(citizen: Requester, number: number): Backup | null {
+    const all = [...this.backups]
+    const known = all.find((backup) => backup.citizen === citizen && backup.number === number)
+    if (known !== undefined) return known
+    const isFull = all.length >= BACKUPS_MAX
+    const idle = all.find((backup) => backup.reads === 0 && (backup.isComplete || backup.citizen.gone))
+    if (isFull && idle === undefined) return null
+    const release = this.options.ledger.snapshots.hold(number)
+    const backup: Backup = { citizen, number, release, heardAt: 0, reads: 0, isComplete: false }
+    this.backups.add(backup)
+    // Only now, since both may hold the same snapshot.
+    if (isFull && idle !== undefined) this.end(idle)
+    return backup
+  }
+
+  private end(backup: Backup): void {
+    backup.release()
+    this.backups.delete(backup)
   }
 }
+
+const tooManyBackups = (me: Name): ParliamentError =>
+  new ParliamentError(
+    'OVERLOADED',
+    `${me} sends at most ${BACKUPS_MAX} backups at once, and ${READS_MAX} pieces of each: try again when one has ended`,
+  )
 
 const notSaved = (me: Name, decree: number): ParliamentError =>
   new ParliamentError('BEHIND', `${me} has no intact snapshot as of decree ${decree} that a majority has agreed on`)

@@ -1,10 +1,11 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Log } from '../logging/log.js'
+import { type CopiedStore, Drawing } from './drawing.js'
 
 interface Snapshot {
   readonly number: number
-  readonly pieces: Iterator<Uint8Array>
+  readonly pieces: Drawing
 }
 
 /** A snapshot that could not be saved. */
@@ -24,7 +25,7 @@ export interface SnapshotSaverOptions {
   readonly onSaved: (info: SnapshotInfo) => void
 }
 
-/** After each piece the saver rests for this many times as long as the piece took. */
+/** After each piece the saver rests for this many times as long as the piece took, unless more wait in memory. */
 const REST = 3
 
 /**
@@ -34,7 +35,7 @@ const REST = 3
  */
 export class SnapshotSaver {
   private readonly options: SnapshotSaverOptions
-  private current: { readonly number: number; readonly writer: SnapshotWriter } | null = null
+  private current: (Snapshot & { readonly writer: SnapshotWriter }) | null = null
   /** Begun once the current one is done. Of several only the last one is worth writing. */
   private next: Snapshot | null = null
   private lastFailure: SaveFailure | null = null
@@ -51,17 +52,26 @@ export class SnapshotSaver {
     return this.lastFailure
   }
 
-  /** @param draw takes the state as of now. It is called at once */
-  save(number: number, draw: () => Iterable<Uint8Array>): void {
+  /**
+   * @param draw takes the state as of now. It is called at once
+   * @param copied the built-in law, if that is what it takes a copy of
+   */
+  save(number: number, draw: () => Iterable<Uint8Array>, copied: CopiedStore | null = null): void {
     const { store } = this.options
     const isThere = this.current?.number === number || store.all.some((info) => info.number === number)
     if (isThere) return
     try {
-      this.next = { number, pieces: draw()[Symbol.iterator]() }
+      this.next = { number, pieces: new Drawing(draw(), copied) }
     } catch (error) {
       return this.failed(number, error, true)
     }
     this.begin()
+  }
+
+  /** Called after each decree. @param roomBytes how much of the heap earlier states may take */
+  keepWithin(roomBytes: number): void {
+    this.current?.pieces.keepWithin(roomBytes)
+    this.next?.pieces.keepWithin(roomBytes)
   }
 
   /** Gives up what is being written, for example because the law was found wrong. */
@@ -78,27 +88,27 @@ export class SnapshotSaver {
     const { number, pieces } = next
     try {
       const writer = this.options.store.write(number)
-      this.current = { number, writer }
+      this.current = { number, pieces, writer }
       this.writeNext(writer, number, pieces)
     } catch (error) {
       this.failed(number, error)
     }
   }
 
-  private writeNext(writer: SnapshotWriter, number: number, pieces: Iterator<Uint8Array>): void {
+  private writeNext(writer: SnapshotWriter, number: number, pieces: Drawing): void {
     const { clock } = this.options
     const begun = clock.now()
-    let piece: IteratorResult<Uint8Array>
+    let piece: Uint8Array | null
     try {
       piece = pieces.next()
     } catch (error) {
       return this.failed(number, error, true)
     }
-    if (piece.done === true) return writer.finish((info, error) => this.finished(writer, number, info, error))
-    writer.write(piece.value, (error) => {
+    if (piece === null) return writer.finish((info, error) => this.finished(writer, number, info, error))
+    writer.write(piece, (error) => {
       if (this.current?.writer !== writer) return
       if (error !== null) return this.failed(number, error)
-      clock.after(REST * (clock.now() - begun), () => {
+      clock.after(pieces.isAhead ? 0 : REST * (clock.now() - begun), () => {
         if (this.current?.writer === writer) this.writeNext(writer, number, pieces)
       })
     })

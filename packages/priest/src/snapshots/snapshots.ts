@@ -4,6 +4,7 @@ import type { Clock } from '@paxon/messenger'
 import type { Birth, Decree, Identity, Name, Seat } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
+import { roomBeside } from '../memory-budget.js'
 import type { Carrier } from '../requests/forwarding.js'
 import { SnapshotAgreement } from './agreement.js'
 import { decodeSnapshotPart, encodeSnapshotPart, type SnapshotPart } from './parts.js'
@@ -32,6 +33,8 @@ export interface MemberFacts {
   readonly level: number
   /** All decrees up to here are in the synced ledger. */
   readonly heldTo: number
+  /** The memory that watches and their changes take. */
+  readonly watchedBytes: number
 }
 
 export interface SnapshotsOptions {
@@ -145,7 +148,7 @@ export class Snapshots {
     number: number,
     decree: Decree,
     outcome: DecreeOutcome,
-    executor: Pick<LawExecutor, 'snapshotInPieces'>,
+    executor: Pick<LawExecutor, 'snapshotInPieces' | 'builtIn'>,
   ): void {
     if (number > this.countedTo) {
       this.countedTo = number
@@ -153,7 +156,10 @@ export class Snapshots {
       this.since.bytes += decree.length + RECORD_BYTES
       if (outcome.kind === 'save') this.since = { decrees: 0, bytes: 0 }
     }
-    if (outcome.kind === 'save') this.saver.save(number, () => executor.snapshotInPieces())
+    const { builtIn } = executor
+    if (outcome.kind === 'save') this.saver.save(number, () => executor.snapshotInPieces(), builtIn)
+    if (builtIn !== null && this.saver.isSaving)
+      this.saver.keepWithin(roomBeside(builtIn) - (this.options.member()?.watchedBytes ?? 0))
   }
 
   /** Why no snapshot as of this decree will come, as far as this priest can tell; null while one may come. */

@@ -1,4 +1,4 @@
-import type { KeyValueLaw } from '@paxon/law'
+import { type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { utf8 } from '@paxon/wire'
 
@@ -6,15 +6,10 @@ import { utf8 } from '@paxon/wire'
 export const COPY_MS = 60_000
 /** The most states that are kept. */
 export const COPIES_MAX = 64
-/**
- * The most bytes of keys and values that are kept only for copies, since they were replaced or deleted in the present
- * state.
- */
-export const COPIES_BYTES_MAX = 32 * 1024 * 1024
 
 interface Copy {
   readonly law: KeyValueLaw
-  /** What `leftBytes` of the law was when it was copied. */
+  /** What `leftBytesOfKeys` of the law was when it was copied. */
   readonly leftBefore: number
   usedAt: number
   /** Somebody has asked for its second page. */
@@ -31,17 +26,27 @@ const isAt = (bytes: Uint8Array, at: number, part: Uint8Array): boolean =>
 const hasMore = (answer: Uint8Array): boolean =>
   isAt(answer, 0, LIST_BEGINS) && !isAt(answer, answer.length - LIST_ENDS.length, LIST_ENDS)
 
+function isAboutLeases(question: Uint8Array): boolean {
+  const read = readQuestion(question)
+  return typeof read === 'object' && ('lock' in read || 'renew' in read)
+}
+
 /**
  * States of the law as of earlier decrees, for the later pages of lists. All priests have the same state as of one
- * decree, so its number identifies a copy. A copy costs nothing at first. It keeps what is replaced later, so there is
- * a limit for their bytes: the oldest copies go first, and those before others of which nobody has read a second page.
+ * decree, so its number identifies a copy. A copy costs nothing at first. It keeps the entries and the nodes of the
+ * tree that are replaced later. If these take too much memory, the oldest copies go. If there are too many copies,
+ * those go first of which nobody has read a second page.
  */
 export class KeptCopies {
   private readonly law: KeyValueLaw
   private readonly clock: Clock
+  private readonly bytesMax: () => number
+  /** The oldest first. */
   private readonly byNumber = new Map<number, Copy>()
 
-  constructor(law: KeyValueLaw, clock: Clock) {
+  /** @param bytesMax how much memory all copies together may keep for themselves now */
+  constructor(law: KeyValueLaw, clock: Clock, bytesMax: () => number) {
+    this.bytesMax = bytesMax
     this.law = law
     this.clock = clock
   }
@@ -54,16 +59,16 @@ export class KeptCopies {
     if (copy !== undefined) copy.usedAt = usedAt
     else {
       if (this.byNumber.size >= COPIES_MAX) this.dropOne()
-      const { leftBytes: leftBefore } = this.law
-      this.byNumber.set(number, { law: this.law.copy(), leftBefore, usedAt, isReadOn: false })
+      const leftBefore = this.law.leftBytesOfKeys
+      this.byNumber.set(number, { law: this.law.copyOfKeys(), leftBefore, usedAt, isReadOn: false })
     }
   }
 
-  /** Asks the state as of a decree. @returns null if it is not kept any more */
+  /** Asks the state as of a decree. @returns null if it is not kept any more; leases and locks never are */
   ask(question: Uint8Array, number: number): Uint8Array | null {
     this.dropOld()
     const copy = this.byNumber.get(number)
-    if (copy === undefined) return null
+    if (copy === undefined || isAboutLeases(question)) return null
     copy.usedAt = this.clock.now()
     copy.isReadOn = true
     return copy.law.query(question)
@@ -72,8 +77,17 @@ export class KeptCopies {
   /** Called regularly. */
   dropOld(): void {
     const now = this.clock.now()
-    for (const [number, { usedAt, leftBefore }] of this.byNumber) {
-      if (now - usedAt >= COPY_MS || this.law.leftBytes - leftBefore > COPIES_BYTES_MAX) this.byNumber.delete(number)
+    for (const [number, { usedAt }] of this.byNumber) if (now - usedAt >= COPY_MS) this.byNumber.delete(number)
+    this.dropCostly()
+  }
+
+  /** Called after each decree. */
+  dropCostly(): void {
+    if (this.byNumber.size === 0) return
+    const oldestAllowed = this.law.leftBytesOfKeys - this.bytesMax()
+    for (const [number, { leftBefore }] of this.byNumber) {
+      if (leftBefore >= oldestAllowed) return
+      this.byNumber.delete(number)
     }
   }
 

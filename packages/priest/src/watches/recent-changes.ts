@@ -1,4 +1,4 @@
-import type { Change } from '@paxon/law'
+import { type Change, memoryOf } from '@paxon/law'
 
 /** What one decree has changed. */
 export interface Changes {
@@ -13,34 +13,46 @@ export interface Changes {
 export const CHANGES_BYTES_MAX = 16 * 1024 * 1024
 /** What V8 needs for a change beside the characters of its key and value, about. */
 const CHANGE_BYTES = 160
+/** What it needs for the changes of a decree beside these. */
+const DECREE_BYTES = 100
 /** What it needs for each holder of a lock, about: every change of a lock lists all of them. */
 const HOLDER_BYTES = 100
 
 const bytesOf = ({ changes }: Changes): number => {
-  let bytes = CHANGE_BYTES * changes.length
+  let bytes = DECREE_BYTES + CHANGE_BYTES * changes.length
   for (let i = 0; i < changes.length; i++) {
     const change = changes[i]
     if (change === undefined) continue
-    if ('key' in change) bytes += change.key.length + (change.value?.length ?? 0)
-    // Only the last holder can be new. The texts of the others are those of earlier changes.
-    else bytes += HOLDER_BYTES * change.holders.length + (change.holders.at(-1)?.value.length ?? 0)
+    if ('key' in change) bytes += memoryOf(change.key) + memoryOf(change.value ?? '')
+    else {
+      // Only the last holder can be new. The texts of the others are those of earlier changes.
+      const { lock, holders } = change
+      bytes += memoryOf(lock) + HOLDER_BYTES * holders.length + memoryOf(holders.at(-1)?.value ?? '')
+    }
   }
   return bytes
 }
 
+const DROPPED: Changes = { number: 0, changes: [] }
+
 /** The last changes that the law has made, in their order, so that a watch can go on where it was interrupted. */
 export class RecentChanges {
-  private readonly bytesMax: number
+  /** The last changes are kept even if they take more, since they have yet to be sent. */
+  bytesMax: number
   private kept: Changes[] = []
-  /** The first one in `kept` that counts; the ones before it are removed together, from time to time. */
+  /** The first one in `kept` that counts; the empty places before it are removed together, from time to time. */
   private first = 0
-  private bytes = 0
+  private keptBytes = 0
   /** All changes after this decree are kept; null before the first is known. */
   private droppedTo: number | null = null
   private addedBytes = 0
 
   constructor(bytesMax = CHANGES_BYTES_MAX) {
     this.bytesMax = bytesMax
+  }
+
+  get bytes(): number {
+    return this.keptBytes
   }
 
   /** Bytes that were ever added. */
@@ -58,9 +70,9 @@ export class RecentChanges {
     this.droppedTo ??= changes.number - 1
     this.kept.push(changes)
     const bytes = bytesOf(changes)
-    this.bytes += bytes
+    this.keptBytes += bytes
     this.addedBytes += bytes
-    while (this.bytes > this.bytesMax) this.dropFirst()
+    while (this.keptBytes > this.bytesMax && this.first < this.kept.length - 1) this.dropFirst()
   }
 
   /** The law is at this decree; if nothing was added so far, nothing is known from before. */
@@ -72,7 +84,7 @@ export class RecentChanges {
   clear(): void {
     this.kept = []
     this.first = 0
-    this.bytes = 0
+    this.keptBytes = 0
     this.droppedTo = null
   }
 
@@ -95,7 +107,8 @@ export class RecentChanges {
     const first = this.kept[this.first]
     if (first === undefined) return
     this.droppedTo = first.number
-    this.bytes -= bytesOf(first)
+    this.keptBytes -= bytesOf(first)
+    this.kept[this.first] = DROPPED
     this.first += 1
     if (this.first < 1_024 || 2 * this.first < this.kept.length) return
     this.kept = this.kept.slice(this.first)

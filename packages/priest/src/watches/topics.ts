@@ -7,6 +7,9 @@ export function questionFor(topic: Topic): Uint8Array {
   return 'prefix' in topic ? listQuestion({ prefix: topic.prefix }) : lockQuestion(topic.lock)
 }
 
+export const nameIn = (topic: Topic): string =>
+  'key' in topic ? topic.key : 'prefix' in topic ? topic.prefix : topic.lock
+
 /** The body of an event: `[key, value, version]` for each key, or the holders of the lock. */
 export function encodeChanges(changes: readonly Change[]): Uint8Array {
   const [first] = changes
@@ -17,12 +20,8 @@ export function encodeChanges(changes: readonly Change[]): Uint8Array {
   return utf8(JSON.stringify((changes as readonly KeyChange[]).map(({ key, value, version }) => [key, value, version])))
 }
 
-/** Those who are interested in one topic. */
-interface Group<T> {
-  readonly members: Set<T>
-  /** The changes of the present decree that concern them. */
-  changes: Change[]
-}
+/** Those who are interested in one topic. Most topics have one, and a set would take more memory than its watch. */
+type Group<T> = T | Set<T>
 
 /**
  * Finds those who are interested in a change by its key, and by each length that a watched prefix has. So a decree that
@@ -37,19 +36,20 @@ export class TopicIndex<T> {
 
   add(topic: Topic, member: T): void {
     const [groups, name] = this.placeOf(topic)
-    let group = groups.get(name)
-    if (group === undefined) {
-      group = { members: new Set(), changes: [] }
-      groups.set(name, group)
+    const group = groups.get(name)
+    if (group instanceof Set) group.add(member)
+    else if (group !== undefined) groups.set(name, new Set([group, member]))
+    else {
+      groups.set(name, member)
       if (groups === this.prefixes) this.lengths.set(name.length, (this.lengths.get(name.length) ?? 0) + 1)
     }
-    group.members.add(member)
   }
 
   remove(topic: Topic, member: T): void {
     const [groups, name] = this.placeOf(topic)
     const group = groups.get(name)
-    if (group?.members.delete(member) !== true || group.members.size > 0) return
+    const wasLast = group instanceof Set ? group.delete(member) && group.size === 0 : group === member
+    if (!wasLast) return
     groups.delete(name)
     if (groups !== this.prefixes) return
     const count = (this.lengths.get(name.length) ?? 0) - 1
@@ -59,7 +59,7 @@ export class TopicIndex<T> {
 
   /** Gives each member the changes that concern it, as the body of an event, once. */
   distribute(changes: readonly Change[], give: (member: T, body: Uint8Array) => void): void {
-    const concerned: Group<T>[] = []
+    const concerned = new Map<Group<T>, Change[]>()
     for (const change of changes) {
       if ('lock' in change) collect(this.locks.get(change.lock), change, concerned)
       else {
@@ -69,11 +69,11 @@ export class TopicIndex<T> {
       }
     }
     // Nearly all decrees have one change, which is the same for all.
-    const only = changes.length === 1 && concerned.length > 0 ? encodeChanges(changes) : null
-    for (const group of concerned) {
-      const body = only ?? encodeChanges(group.changes)
-      group.changes = []
-      for (const member of group.members) give(member, body)
+    const only = changes.length === 1 && concerned.size > 0 ? encodeChanges(changes) : null
+    for (const [group, own] of concerned) {
+      const body = only ?? encodeChanges(own)
+      if (group instanceof Set) for (const member of group) give(member, body)
+      else give(group, body)
     }
   }
 
@@ -83,8 +83,9 @@ export class TopicIndex<T> {
   }
 }
 
-function collect<T>(group: Group<T> | undefined, change: Change, concerned: Group<T>[]): void {
+function collect<G>(group: G | undefined, change: Change, concerned: Map<G, Change[]>): void {
   if (group === undefined) return
-  if (group.changes.length === 0) concerned.push(group)
-  group.changes.push(change)
+  const own = concerned.get(group)
+  if (own === undefined) concerned.set(group, [change])
+  else own.push(change)
 }

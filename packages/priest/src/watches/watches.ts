@@ -1,11 +1,13 @@
-import type { KeyValueLaw } from '@paxon/law'
+import { type KeyValueLaw, memoryOf } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { type CitizenReply, type CitizenRequest, type LawState, ParliamentError } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
+import { roomBeside, shareOf } from '../memory-budget.js'
+import { TURN_BYTES_MAX } from '../requests/overload.js'
 import { errorReply } from '../requests/request.js'
 import { KeptCopies } from './kept-copies.js'
-import { RecentChanges } from './recent-changes.js'
-import { questionFor, TopicIndex } from './topics.js'
+import { CHANGES_BYTES_MAX, RecentChanges } from './recent-changes.js'
+import { nameIn, questionFor, TopicIndex } from './topics.js'
 
 /** The connection of a citizen that watches. */
 export interface Watcher {
@@ -31,10 +33,7 @@ export interface WatchesOptions {
 
 type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
 
-interface Watch {
-  /** For the state of its topic. */
-  readonly question: Uint8Array
-  readonly request: WatchRequest
+interface Watch extends Readonly<Omit<WatchRequest, 'type'>> {
   readonly watcher: Watcher
   /**
    * `waiting`: for the law to come as far as the citizen has seen. `lost`: some changes were not sent, and the state is
@@ -47,6 +46,11 @@ interface Watch {
 export const WATCHES_OF_CITIZEN_MAX = 10_000
 /** The most watches of all citizens of a priest. */
 export const WATCHES_MAX = 100_000
+/** What V8 needs for a watch beside the characters of its topic, about. */
+const WATCH_BYTES = 280
+/** What it needs for an event until it is sent, and for a body beside its bytes. */
+const EVENT_BYTES = 64
+const BODY_BYTES = 200
 /** With more unread bytes a citizen gets no more changes, and a fresh state when it has read half of them. */
 export const LAG_BYTES_MAX = 4 * 1024 * 1024
 /** How often citizens are told how far they have seen everything, ms. */
@@ -56,6 +60,10 @@ const SEEN_MS_MIN = 1_000
 const SEEN_BYTES = 4 * 1024 * 1024
 /** After the last watch has ended, changes are noted for so long, ms, since its citizen may come back. */
 const UNWATCHED_MS = 60_000
+
+const NO_BYTES: Uint8Array = new Uint8Array(0)
+
+const bytesOf = ({ topic }: Pick<Watch, 'topic'>): number => WATCH_BYTES + memoryOf(nameIn(topic))
 
 /**
  * What citizens follow at this priest. Changes come from its own law, so any priest can serve a watch, and each change
@@ -69,6 +77,9 @@ export class Watches {
   private readonly index = new TopicIndex<Watch>()
   private readonly byWatcher = new Map<Watcher, Map<number, Watch>>()
   private count = 0
+  private watchBytes = 0
+  /** The memory of the states and of the events that this turn has made. Many events may share a body. */
+  private readonly turn = { stateBytes: 0, eventBytes: 0, lastBody: NO_BYTES }
   private readonly waiting = new Set<Watch>()
   private readonly lost = new Set<Watch>()
   private seenAt = 0
@@ -79,7 +90,7 @@ export class Watches {
   constructor(options: WatchesOptions) {
     this.options = options
     const { law, clock } = options
-    this.copies = law === null ? null : new KeptCopies(law, clock)
+    this.copies = law && new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
     this.forgetChanges()
   }
 
@@ -88,9 +99,14 @@ export class Watches {
     return this.count
   }
 
+  /** The memory that watches and their changes take. */
+  get bytes(): number {
+    return this.watchBytes + this.recent.bytes
+  }
+
   watch(watcher: Watcher, request: WatchRequest): void {
     const { law, me } = this.options
-    const { id, topic } = request
+    const { id, topic, after, seen } = request
     const refuse = (error: ParliamentError) => watcher.push(errorReply(id, error))
     if (law === null)
       return refuse(
@@ -110,17 +126,16 @@ export class Watches {
       return refuse(
         new ParliamentError('BAD_REQUEST', `a citizen may have ${WATCHES_OF_CITIZEN_MAX} watches: end some`),
       )
-    if (this.count >= WATCHES_MAX)
-      return refuse(
-        new ParliamentError('OVERLOADED', `${me} serves ${WATCHES_MAX} watches already: ask another priest`),
-      )
+    if (this.count >= WATCHES_MAX || this.watchBytes + bytesOf(request) > shareOf(law))
+      return refuse(new ParliamentError('OVERLOADED', `${me} serves ${this.count} watches already: ask another priest`))
     // An id that is used twice replaces the first watch.
     this.unwatch(watcher, id)
     this.noteChanges(law)
-    const watch: Watch = { question, request, watcher, phase: 'waiting' }
+    const watch: Watch = { id, topic, after, seen, watcher, phase: 'waiting' }
     this.byWatcher.set(watcher, own)
     own.set(id, watch)
     this.count += 1
+    this.watchBytes += bytesOf(watch)
     this.index.add(topic, watch)
     this.waiting.add(watch)
   }
@@ -142,23 +157,32 @@ export class Watches {
 
   /** The law has applied this decree, and its outcome may be told to citizens. */
   applied(number: number): void {
+    this.copies?.dropCostly()
     if (this.count === 0) return
     const { last } = this.recent
     if (last?.number === number) this.index.distribute(last.changes, (watch, body) => this.send(watch, number, body))
   }
 
+  /** Called at the end of each turn, before its replies leave. */
+  turnEnds(): void {
+    this.beginWaiting()
+    const { turn } = this
+    turn.stateBytes = turn.eventBytes = 0
+    turn.lastBody = NO_BYTES
+  }
+
   /**
-   * Called at the end of each turn. Begins the watches that are new, and those whose decree the law has reached: each
+   * Begins the watches that are new, and those whose decree the law has reached: each
    * after the decree that its citizen has named, or with the state. When a priest has failed, thousands may come at
    * once, so those of a turn go through the changes together.
    */
-  beginWaiting(): void {
+  private beginWaiting(): void {
     if (this.waiting.size === 0 || this.options.keeper.state !== 'good') return
     const index = new TopicIndex<Watch>()
     let from = Number.POSITIVE_INFINITY
     for (const watch of this.waiting) {
       if (!this.hasCaughtUpWith(watch)) continue
-      const { id, topic, after } = watch.request
+      const { id, topic, after } = watch
       this.waiting.delete(watch)
       watch.phase = 'live'
       if (after === null || !this.recent.hasAllAfter(after)) {
@@ -172,7 +196,7 @@ export class Watches {
     if (from === Number.POSITIVE_INFINITY) return
     for (const { number, changes } of this.recent.after(from))
       index.distribute(changes, (watch, body) => {
-        if (number > (watch.request.after ?? 0)) this.send(watch, number, body)
+        if (number > (watch.after ?? 0)) this.send(watch, number, body)
       })
   }
 
@@ -202,7 +226,8 @@ export class Watches {
     else if (now - this.watchedAt >= UNWATCHED_MS) this.forgetChanges()
     if (this.count === 0) return
     this.resumeLost()
-    const { hearsPresident, keeper } = this.options
+    const { hearsPresident, keeper, law } = this.options
+    if (law !== null) this.recent.bytesMax = Math.min(CHANGES_BYTES_MAX, (roomBeside(law) - this.watchBytes) / 2)
     const addedBytes = this.recent.added - this.addedWhenSeen
     if (now - this.seenAt < (addedBytes > SEEN_BYTES ? SEEN_MS_MIN : SEEN_MS)) return
     if (keeper.state !== 'good' || !hearsPresident()) return
@@ -219,7 +244,7 @@ export class Watches {
   }
 
   private endAll(why: ParliamentError): void {
-    for (const { watcher, request } of this.all()) watcher.push(errorReply(request.id, why))
+    for (const { watcher, id } of this.all()) watcher.push(errorReply(id, why))
     for (const watcher of [...this.byWatcher.keys()]) this.watcherGone(watcher)
     this.copies?.clear()
   }
@@ -252,36 +277,38 @@ export class Watches {
 
   private forget(watch: Watch): void {
     this.count -= 1
-    this.index.remove(watch.request.topic, watch)
+    this.watchBytes -= bytesOf(watch)
+    this.index.remove(watch.topic, watch)
     this.waiting.delete(watch)
     this.lost.delete(watch)
   }
 
-  private hasCaughtUpWith({ request: { after, seen } }: Watch): boolean {
+  private hasCaughtUpWith({ after, seen }: Watch): boolean {
     return this.options.keeper.number >= Math.max(after ?? 0, seen)
   }
 
-  /** A citizen that has too much to read gets it later. */
+  /** A citizen gets it later if it has too much to read, or if this turn has made too many states. */
   private sendState(watch: Watch): void {
-    if (watch.watcher.unreadBytes > LAG_BYTES_MAX) return this.lose(watch)
+    if (watch.watcher.unreadBytes > LAG_BYTES_MAX || this.turn.stateBytes > TURN_BYTES_MAX) return this.lose(watch)
     const { keeper } = this.options
-    const {
-      question,
-      request: { id },
-    } = watch
+    const { id, topic } = watch
     this.lost.delete(watch)
     watch.phase = 'live'
     const { number } = keeper
-    const answer = keeper.inquire(question)
+    const answer = keeper.inquire(questionFor(topic))
     if (answer.kind === 'unanswered') return
+    this.turn.stateBytes += EVENT_BYTES + BODY_BYTES + answer.bytes.length
     this.copies?.keepFor(answer.bytes, number)
     watch.watcher.push({ type: 'state', id, decree: number, body: answer.bytes })
   }
 
   private send(watch: Watch, decree: number, body: Uint8Array): void {
     if (watch.phase !== 'live') return
-    if (watch.watcher.unreadBytes > LAG_BYTES_MAX) this.lose(watch)
-    else watch.watcher.push({ type: 'event', id: watch.request.id, decree, body })
+    const { turn } = this
+    if (watch.watcher.unreadBytes > LAG_BYTES_MAX || turn.eventBytes > TURN_BYTES_MAX) return this.lose(watch)
+    turn.eventBytes += EVENT_BYTES + (body === turn.lastBody ? 0 : BODY_BYTES + body.length)
+    turn.lastBody = body
+    watch.watcher.push({ type: 'event', id: watch.id, decree, body })
   }
 
   private lose(watch: Watch): void {

@@ -43,3 +43,12 @@ test.each([
   law.apply(putBody('key', 'value'), 1)
   expect(law.use).toEqual({ keys: 1, usedBytes: ENTRY_BYTES + 8, limitBytes: null, usedPercent })
 })
+
+test('a priest whose law extends the store warns that it can do less, and shows that it has no memory limit', async () => {
+  const warned = async (law: KeyValueLaw) => {
+    const { log, status } = (await Island.foundedWith({ law }, 'alpha')).host('alpha')
+    return [log.filter((line) => line.startsWith('law extends store')).length, status.store?.limitBytes]
+  }
+  expect(await warned(new KeyValueLaw())).toEqual([0, 128 * 2 ** 20])
+  expect(await warned(new (class extends KeyValueLaw {})())).toEqual([1, null])
+})

@@ -191,13 +191,36 @@ describe('requests that priests forward to each other', () => {
   })
 })
 
-test('when all citizens together have 256 MiB of unread replies, those with the most are disconnected', () => {
+test('when all citizens together have 128 MiB of unread replies, those with the most are disconnected', () => {
   const { door } = openDoor()
   const citizens = Array.from({ length: 60 }, () => new SlowCitizen())
   for (const citizen of citizens) door.onConnection(citizen)
-  for (const [i, citizen] of citizens.entries()) citizen.bufferedBytes = i < 50 ? 4 * MIB : 7 * MIB
+  for (const [i, citizen] of citizens.entries()) citizen.bufferedBytes = i < 50 ? 1.4 * MIB : 7 * MIB
   door.disconnectSlowest()
   expect(citizens.filter(({ closed }) => closed === CLOSE.OVERLOADED)).toEqual(citizens.slice(50, 52))
+})
+
+test('they are disconnected while replies are sent, so that these never take more', () => {
+  const { door } = openDoor()
+  const citizens = Array.from({ length: 60 }, () => new SlowCitizen())
+  let mostBytes = 0
+  for (const citizen of citizens) {
+    citizen.terminate = () => {
+      citizen.bufferedBytes = 0
+    }
+    citizen.send = () => {
+      citizen.bufferedBytes += 4 * MIB
+      mostBytes = Math.max(
+        mostBytes,
+        citizens.reduce((sum, { bufferedBytes }) => sum + bufferedBytes, 0),
+      )
+      return false
+    }
+    door.onConnection(citizen)
+    citizen.onFrame(HELLO)
+  }
+  door.flush()
+  expect(mostBytes).toBe((128 + 4) * MIB)
 })
 
 test('a priest checks regularly how much its citizens have not read, and disconnects those with the most', async () => {
@@ -215,7 +238,7 @@ test('a priest checks regularly how much its citizens have not read, and disconn
   expect(citizens.every(({ closed }) => closed === null)).toBe(true)
   for (const citizen of citizens) citizen.bufferedBytes = 6 * MIB
   await island.pass(500)
-  expect(citizens.filter(({ closed }) => closed === CLOSE.OVERLOADED)).toHaveLength(60 - Math.floor(256 / 6))
+  expect(citizens.filter(({ closed }) => closed === CLOSE.OVERLOADED)).toHaveLength(60 - Math.floor(128 / 6))
 })
 
 test('however many ask for the status in a turn, it is made once', () => {

@@ -43,7 +43,7 @@ export class Bench {
   readonly clock = new ManualClock()
   private readonly law = new KeyValueLaw()
   readonly executor = new LawExecutor(this.law)
-  readonly copies = new KeptCopies(this.law, this.clock)
+  readonly copies = new KeptCopies(this.law, this.clock, () => Number.POSITIVE_INFINITY)
   readonly core = {
     presides: false,
     presidentName: null as Name | null,
@@ -74,6 +74,7 @@ export class Bench {
       },
       leases: { renewedBy: () => null, mayRenew: () => true, renew: () => true },
       lawName: 'key-value',
+      isBuiltIn: true,
       copies: this.copies,
       onLawThrew: () => {},
       clock: this.clock,

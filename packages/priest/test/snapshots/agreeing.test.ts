@@ -33,7 +33,7 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     onSent: () => undefined,
     intervals: SNAPSHOT_INTERVALS,
     history: 'all',
-    member: () => ({ roll: seats, alpha: 16, level: 3, heldTo: 200 }),
+    member: () => ({ roll: seats, alpha: 16, level: 3, heldTo: 200, watchedBytes: 0 }),
     onDiffers: () => false,
     onAgreed: () => undefined,
     onReceived: () => undefined,

@@ -42,6 +42,44 @@ test('any priest has the state saved, and any other one goes on sending it', asy
   expect(backup).toMatchObject({ decree, level: LATEST_LEVEL, law: { name: 'key-value', version: 1 }, priests: NAMES })
 })
 
+test('a priest sends four backups at once; the next begins when one is complete, gone or silent', async () => {
+  const island = await Island.founded('alpha')
+  const first = island.citizen('alpha')
+  const decree = await save(first)
+  await part(island, first, decree, null)
+  const begin = async () => {
+    const citizen = island.citizen('alpha')
+    citizen.hello()
+    const reply = await citizen.reply(citizen.ask({ type: 'saved', left: 1_000, decree, offset: null }))
+    return { citizen, told: reply.type === 'error' ? reply.code : reply.type }
+  }
+  const next = async (count: number) => {
+    const told: string[] = []
+    while (told.length < count) told.push((await begin()).told)
+    return told
+  }
+  const second = await begin()
+  expect(await next(3)).toEqual(['answer', 'answer', 'OVERLOADED'])
+  await part(island, first, decree, (await part(island, first, decree, 0)).length)
+  expect(await next(2)).toEqual(['answer', 'OVERLOADED'])
+  second.citizen.connection?.terminate()
+  await island.pass(10)
+  expect(await next(2)).toEqual(['answer', 'OVERLOADED'])
+  await island.pass(61_000)
+  expect(await next(5)).toEqual(['answer', 'answer', 'answer', 'answer', 'OVERLOADED'])
+})
+
+test('it reads four pieces of a backup at a time', async () => {
+  const island = await Island.founded('alpha')
+  const citizen = island.citizen('alpha')
+  const decree = await save(citizen)
+  await part(island, citizen, decree, null)
+  const ids = [101, 102, 103, 104, 105, 106]
+  citizen.say(...ids.map((id) => ({ type: 'saved', id, left: 1_000, decree, offset: 0 }) as const))
+  await island.until(() => ids.every((id) => citizen.repliesTo(id).length > 0))
+  expect(ids.filter((id) => citizen.repliesTo(id)[0]?.type === 'answer')).toEqual(ids.slice(0, 4))
+})
+
 test('a parliament of a lower feature level saves nothing, and says why', async () => {
   const island = await Island.foundedWith({ latestLevel: 2 }, ...NAMES)
   const citizen = island.citizen(island.follower.name)

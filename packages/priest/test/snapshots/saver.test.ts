@@ -46,3 +46,24 @@ test('a law that cannot give a later state does not end the snapshot that is bei
   expect(saved).toEqual([info])
   expect(saver.failure).toMatchObject({ number: 8, isOfLaw: true })
 })
+
+test('where decrees replace the state faster than it is written, pieces are drawn ahead, and written without rest', () => {
+  const { clock, info, saver, saved } = slowSaver()
+  const store = { leftBytes: 7, use: { keys: 1, usedBytes: 1_000, limitBytes: null, usedPercent: 0 } }
+  let drawn = 0
+  function* pieces() {
+    while (drawn < 200) {
+      drawn += 1
+      yield new Uint8Array(10)
+    }
+  }
+  saver.save(7, pieces, store)
+  const drawnWhenLeft = (bytes: number) => {
+    store.leftBytes = 7 + bytes
+    saver.keepWithin(400)
+    return drawn
+  }
+  expect([200, 300, 399, 400].map(drawnWhenLeft)).toEqual([1, 50, 100, 200])
+  clock.advance(210 * WRITE_MS)
+  expect(saved).toEqual([info])
+})

@@ -1,7 +1,8 @@
-import { KeyValueLaw, LATEST_LEVEL, listQuestion, putBody } from '@paxon/law'
+import { KeyValueLaw, LATEST_LEVEL, listQuestion, lockQuestion, putBody } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
-import { COPIES_BYTES_MAX, COPIES_MAX, COPY_MS, KeptCopies } from '../../src/watches/kept-copies.js'
+import { COPIES_MAX, COPY_MS, KeptCopies } from '../../src/watches/kept-copies.js'
 
+const COPIES_BYTES_MAX = 32 * 1024 * 1024
 const PAGE = listQuestion({ limit: 1 })
 
 function setUp() {
@@ -14,7 +15,7 @@ function setUp() {
     law.apply(putBody(key, value), number)
   }
   for (const key of ['a', 'b', 'c']) put(key)
-  const copies = new KeptCopies(law, clock)
+  const copies = new KeptCopies(law, clock, () => COPIES_BYTES_MAX)
   const keep = () => {
     copies.keepFor(law.query(PAGE), number)
     return number
@@ -64,4 +65,9 @@ test('a state is not kept any more when 32 MiB of it were replaced or deleted', 
   expect(copies.ask(PAGE, number)).not.toBeNull()
   for (const key of keys) put(key)
   expect(copies.ask(PAGE, number)).toBeNull()
+})
+
+test('a kept state does not say that a lock is free: it has none', () => {
+  const { copies, keep } = setUp()
+  expect(copies.ask(lockQuestion('l'), keep())).toBeNull()
 })

@@ -45,3 +45,9 @@ test('after the law got another state nothing is known from before its next chan
   expect(numbers(recent, 1)).toBeNull()
   expect(numbers(recent, 2)).toEqual([3])
 })
+
+test('the last changes stay however large they are, and count with two bytes for wide characters', () => {
+  const recent = new RecentChanges(1_000)
+  for (const number of [1, 2]) recent.add(put(number, 'ж'.repeat(10_000)))
+  expect([recent.last?.number, numbers(recent, 0), Math.round(recent.bytes / 1_000)]).toEqual([2, null, 20])
+})

@@ -1,0 +1,70 @@
+import sortedBtree from 'sorted-btree'
+
+/**
+ * The class is the default export of a CommonJS module. Node gives the module instead of it, and the transform of the
+ * tests gives the class.
+ */
+const BTree = sortedBtree.default ?? sortedBtree
+
+/** A node of sorted-btree, which does not export its type. The tests compare what is counted with the real heap. */
+interface Node<K> {
+  readonly keys: readonly K[]
+  readonly children?: readonly Node<K>[]
+  /** A copy may have this node, and with it all below. */
+  readonly isShared?: boolean
+  /** With `failXor` 0: where the key is, or would be. */
+  indexOf(key: K, failXor: number, compare: (a: K, b: K) => number): number
+}
+
+/** What V8 needs for a node with its two lists, which have room to grow, and for each key in it. */
+const NODE_BYTES = 400
+const SLOT_BYTES = 16
+
+const bytesOf = <K>({ keys }: Node<K>): number => NODE_BYTES + SLOT_BYTES * keys.length
+
+/**
+ * A sorted map that is copied in constant time, and counts what that costs later. A copy shares all nodes. A write
+ * replaces the shared nodes on the way to its key, and the copy keeps the old ones: about 1 KiB for a write of a few
+ * bytes.
+ */
+export class Tree<K, V> extends BTree<K, V> {
+  /** The bytes of all nodes that were ever replaced here while a copy may still have had them. */
+  leftBytes = 0
+  private wasCopied = false
+
+  constructor(compare: (a: K, b: K) => number, nodeSize?: number) {
+    super(undefined, compare, nodeSize)
+  }
+
+  copy(): Tree<K, V> {
+    this.wasCopied = true
+    return Object.assign(new Tree<K, V>(this._compare, this.maxNodeSize), this.clone())
+  }
+
+  override set(key: K, value: V): boolean {
+    if (this.wasCopied) this.countWayTo(key)
+    return super.set(key, value)
+  }
+
+  override delete(key: K): boolean {
+    if (this.wasCopied) this.countWayTo(key)
+    return super.delete(key)
+  }
+
+  private countWayTo(key: K): void {
+    let node: Node<K> | undefined = Reflect.get(this, '_root')
+    let isShared = false
+    while (node !== undefined) {
+      isShared ||= node.isShared === true
+      if (isShared) this.leftBytes += bytesOf(node)
+      const children: Node<K>['children'] = node.children
+      if (children === undefined) return
+      const at = Math.min(node.indexOf(key, 0, this._compare), children.length - 1)
+      node = children[at]
+      if (node?.keys.length !== this.maxNodeSize) continue
+      // A full node passes a key on to a neighbour that has room, which is then replaced too.
+      const neighbour = [children[at - 1], children[at + 1]].find((one) => one && one.keys.length < this.maxNodeSize)
+      if (neighbour !== undefined && (isShared || neighbour.isShared)) this.leftBytes += bytesOf(neighbour)
+    }
+  }
+}

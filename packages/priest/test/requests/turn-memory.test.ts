@@ -1,0 +1,38 @@
+import { encodeEnvelope, getQuestion, putBody } from '@paxon/law'
+import { Bench, inquiry } from './request-table-bench.js'
+
+/** Asks for a value of a MB 40 times in one turn. */
+function askedMuch(): Bench {
+  const bench = new Bench()
+  const body = putBody('k', 'x'.repeat(1_000_000))
+  bench.executor.apply(1, encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 }))
+  bench.executor.apply(2, encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body }))
+  for (let id = 1; id <= 40; id++) bench.ask({ ...inquiry(id, 'local'), body: getQuestion('k') })
+  bench.requestTable.dispatch()
+  return bench
+}
+
+test('a turn makes 16 MiB of answers; the other inquiries are answered in the next turns, in their order', () => {
+  const bench = askedMuch()
+  const counts = [bench.citizen.replies.length]
+  bench.ask({ ...inquiry(41, 'local'), body: getQuestion('other') })
+  for (let turn = 0; turn < 2; turn++) {
+    bench.turnsAskedFor = 0
+    bench.clock.advance(0)
+    expect(bench.turnsAskedFor).toBe(1)
+    bench.requestTable.dispatch()
+    counts.push(bench.citizen.replies.length)
+  }
+  expect(counts).toEqual([17, 34, 41])
+  expect(bench.citizen.told).toEqual(Array.from({ length: 41 }, (_, i) => `${i + 1} answer as of 2`))
+})
+
+test.each<[string, string, (bench: Bench) => void]>([
+  ['its deadline passes', 'OVERLOADED', (bench) => bench.pass(1_000)],
+  ['the priest leaves', 'NO_PRESIDENT', (bench) => bench.requestTable.end()],
+])('an inquiry that waits for such a turn gets its one reply when %s', (_, code, act) => {
+  const bench = askedMuch()
+  act(bench)
+  bench.requestTable.dispatch()
+  expect(bench.citizen.told.slice(17)).toEqual(Array.from({ length: 23 }, (_, i) => `${i + 18} ${code} none`))
+})
