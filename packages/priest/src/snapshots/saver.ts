@@ -72,6 +72,11 @@ export class SnapshotSaver {
   keepWithin(roomBytes: number): void {
     this.current?.pieces.keepWithin(roomBytes)
     this.next?.pieces.keepWithin(roomBytes)
+    if (this.next?.pieces.isAhead !== true) return
+    // Only one may wait in memory, and the later one has all that the earlier one has.
+    this.current?.writer.abandon()
+    this.current = null
+    this.begin()
   }
 
   /** Gives up what is being written, for example because the law was found wrong. */

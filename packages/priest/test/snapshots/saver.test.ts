@@ -67,3 +67,13 @@ test('where decrees replace the state faster than it is written, pieces are draw
   clock.advance(210 * WRITE_MS)
   expect(saved).toEqual([info])
 })
+
+test('a snapshot is given up for a later one that has to be drawn ahead, so that only one waits in memory', () => {
+  const { clock, saver, saved } = slowSaver()
+  const store = { leftBytes: 0, use: { keys: 1, usedBytes: 30, limitBytes: null, usedPercent: 0 } }
+  for (const number of [7, 8]) saver.save(number, () => [1, 2, 3].map(() => new Uint8Array(10)), store)
+  store.leftBytes = 400
+  saver.keepWithin(400)
+  clock.advance(1_000)
+  expect([saved.length, saver.isSaving]).toEqual([1, false])
+})
