@@ -89,6 +89,17 @@ test('a killed president raises the changes of president by one, and takes a sea
     expect(await scrape(host)).toMatchObject({ paxon_president_changes_total: 1, paxon_seats_present: 2 })
 })
 
+test('seats are those of the roll in force, and a priest that was removed has none', async () => {
+  const island = await Island.founded(...NAMES)
+  await island.pass(1_000)
+  const { president, follower } = island
+  await settled(island, citizenOf(island, [president.name]).changeRoll({ remove: [follower.name] }))
+  await island.pass(1_000)
+  const seats = { paxon_seats: 2, paxon_seats_present: 2, paxon_president_changes_total: 0 }
+  expect(await scrape(president)).toMatchObject({ ...seats, paxon_has_seat: 1 })
+  expect(await scrape(follower)).toMatchObject({ ...seats, paxon_has_seat: 0 })
+})
+
 test('a scrape asks no disk, and shows how long a sync has hung and has taken', async () => {
   const island = await Island.founded(...NAMES)
   await island.pass(1_000)
