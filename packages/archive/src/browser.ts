@@ -10,4 +10,5 @@ export {
   type MessageLine,
   type NumberedDecree,
   parseLine,
+  type RollLine,
 } from './messagebook/read-book.js'

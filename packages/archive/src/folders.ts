@@ -1,7 +1,9 @@
 import { join, resolve } from 'node:path'
+import type { Membership } from '@paxon/law'
 import { asErrno, type Disk, isFileError, type LedgerReading, openReading, ownerIn } from '@paxon/ledger'
 import { isName, type Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
+import { decreesInLedger } from './audit/cut-ledgers.js'
 import type { UnreadFile } from './audit/report.js'
 import { readBook } from './messagebook/book-file.js'
 import type { BookReading } from './messagebook/read-book.js'
@@ -19,6 +21,20 @@ export function openArchive(disk: Disk, folder: string): LedgerReading {
     hintWithin(disk, folder, (priest) => disk.list(`${priest}/ledger`) !== null) ??
     'name the folder of a priest, such as ./island/alpha'
   throw new ParliamentError('USAGE', `there is no ledger in ${folder}: ${hint}`)
+}
+
+/** Who has a seat as of the last decree that a ledger holds as passed. */
+export interface LedgerRoll extends Membership {
+  readonly decree: number
+}
+
+/**
+ * Reads the last snapshot of a ledger and the decrees after it.
+ * @returns null where the ledger has no founding, or was cut and has no snapshot that can be read
+ */
+export function rollIn(disk: Disk, folder: string, reading: LedgerReading): LedgerRoll | null {
+  const decrees = look(folder, null, () => decreesInLedger(disk, resolve(folder), reading))
+  return decrees && { decree: decrees.last, ...decrees.membership }
 }
 
 /**

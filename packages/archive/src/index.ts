@@ -14,8 +14,9 @@ export {
   type PriestReport,
   type Violation,
 } from './audit/report.js'
+export type { RollReport } from './audit/rolls.js'
 export * from './browser.js'
-export { openArchive, openBook } from './folders.js'
+export { type LedgerRoll, openArchive, openBook, rollIn } from './folders.js'
 export { LEDGER_FORMATS, type LedgerFormat, ledgerLines } from './ledger/print-ledger.js'
 export { BOOK_FILE, readBook } from './messagebook/book-file.js'
 export { bookFirst, bookJson, bookProse } from './messagebook/print-book.js'

@@ -224,6 +224,7 @@ export class PriestLoop {
       messagebook.received(event.from, event.message)
     const now = clock.now()
     const effects = core.step(event, now)
+    if (event.type === 'Applied' && event.rolls.length > 0) messagebook?.followRoll()
     onEffects?.(effects, event, now)
     this.carryOut(effects)
     if (event.type === 'Synced') this.releaseSynced()

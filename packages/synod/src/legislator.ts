@@ -206,6 +206,11 @@ export class LegislatorCore {
     return this.context.rolls.of(number)
   }
 
+  /** The known rolls that come into force after this number. */
+  rollsAfter(number: number): RollChange[] {
+    return this.context.rolls.after(number)
+  }
+
   /** This birth had a seat, and its name is on no roll any more. */
   get isRemoved(): boolean {
     return this.seat.isRemoved

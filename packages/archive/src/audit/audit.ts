@@ -1,4 +1,4 @@
-import { decreeText, type RollSeat } from '@paxon/law'
+import { decreeText } from '@paxon/law'
 import {
   type Disk,
   type HeldDecree,
@@ -18,12 +18,15 @@ import {
   forgottenPromises,
   hasLost,
   isKnownHeld,
+  isKnownVoted,
   type NumberOnRecord,
 } from './conditions.js'
 import { type AuditStart, compareSnapshots, damagedSnapshots, startOf } from './cut-ledgers.js'
 import { type BelievedPriest, BookRecord, believedPriests, checkInvariant, numbersToCheck } from './invariant.js'
 import { AuditedLedgers, type AuditedPriest, type LedgerExtent } from './ledgers.js'
+import type { PassedDecrees } from './passed-decrees.js'
 import { type AuditReport, Findings, type PriestReport } from './report.js'
+import { RollTally, seatOf } from './rolls.js'
 import { decreeKey } from './votes.js'
 
 export interface AuditOptions {
@@ -77,7 +80,7 @@ export function audit(disk: Disk, dir: string, { trace = false }: AuditOptions =
   }
   if (priests.length === 0 || founding === null || start === null) {
     const [first] = unread
-    if (findings.count > 0) return reportOf(null, { from: 1, passedTo: 0, seats: [], unknownHolders: 0 })
+    if (findings.count > 0) return reportOf(null, { from: 1, passedTo: 0, tally: new RollTally(), unknownHolders: 0 })
     if (first === undefined) return null
     throw new ParliamentError('USAGE', `no ledger in ${dir} can be read: ${first.file}: ${first.why}`)
   }
@@ -86,11 +89,15 @@ export function audit(disk: Disk, dir: string, { trace = false }: AuditOptions =
     checkAll({ disk, dir, ledgers, founding, start, knownTo, findings, numbers, believed, books: record }),
   )
 
-  function reportOf(founded: Founding | null, { from, passedTo, seats, unknownHolders }: Checked): AuditReport {
+  function reportOf(founded: Founding | null, { from, passedTo, tally, unknownHolders }: Checked): AuditReport {
+    const decrees = start?.decrees ?? null
+    const rolls = tally.reports(decrees?.rolls ?? [], priests)
     return {
-      priests: priests.map((priest) => priestReport(priest, damage.get(priest.name) ?? [])),
+      priests: priests.map((priest) => priestReport(priest, damage.get(priest.name) ?? [], decrees)),
       copies: copiesIn(disk, dir),
-      missing: missingFrom(priests, seats),
+      missing: rolls.at(-1)?.missing ?? [],
+      rolls,
+      membership: decrees?.membership ?? null,
       unread,
       unreadLines: replayed?.unread ?? [],
       founding: founded,
@@ -119,14 +126,16 @@ export function audit(disk: Disk, dir: string, { trace = false }: AuditOptions =
 const extentOf = (reading: LedgerReading | null): LedgerExtent =>
   reading === null ? { batch: 0, passedTo: 0 } : { batch: reading.batch, passedTo: reading.durableState.passedTo }
 
-/** A ledger that is too damaged to tell its birth is taken for the one with the seat. */
-const missingFrom = (priests: readonly AuditedPriest[], seats: readonly RollSeat[]): RollSeat[] =>
-  seats.filter((seat) => !priests.some(({ name, birth }) => name === seat.name && (birth ?? seat.birth) === seat.birth))
-
-function priestReport({ name, birth, reading, isWhole }: AuditedPriest, ofSnapshots: readonly string[]): PriestReport {
+function priestReport(
+  priest: AuditedPriest,
+  ofSnapshots: readonly string[],
+  decrees: PassedDecrees | null,
+): PriestReport {
+  const { name, birth, reading, isWhole } = priest
   const { passedTo, writtenTo, holes } = reading.durableState
   const heldTo = isWhole ? writtenTo : Math.min(writtenTo, ...holes.map(({ from }) => from - 1))
-  return { name, birth, keptFrom: reading.keptFrom, passedTo, heldTo, findings: [...reading.findings, ...ofSnapshots] }
+  const findings = [...reading.findings, ...ofSnapshots]
+  return { name, birth, seat: seatOf(priest, decrees), keptFrom: reading.keptFrom, passedTo, heldTo, findings }
 }
 
 function foundingOf(priests: readonly AuditedPriest[], findings: Findings): Founding | null {
@@ -167,8 +176,7 @@ interface Checked {
   readonly from: number
   /** The passed decrees are known up to this number. */
   readonly passedTo: number
-  /** The roll after the last of them. */
-  readonly seats: readonly RollSeat[]
+  readonly tally: RollTally
   readonly unknownHolders: number
 }
 
@@ -189,34 +197,43 @@ function checkAll({
   const law = founding.law.name
   // A ballot is for many numbers, and its lost promise is reported once.
   const forgotten = new Set<string>()
+  const tally = new RollTally()
   let unknownHolders = 0
   const columns = priests.map(({ reading }) => new Column(reading.decrees()))
   const last = Math.max(contested.last, ...priests.map(({ reading }) => reading.durableState.passedTo))
+  const checkLost = (number: number, held: readonly (HeldDecree | null)[], evidence: () => string[]) => {
+    for (const [i, priest] of priests.entries()) {
+      if (held[i] === null && hasLost(priest, number))
+        findings.add('no gaps', number, `the ledger of ${priest.name} has lost it`, evidence)
+    }
+  }
   const first = Math.min(from, ...priests.map(({ reading }) => reading.keptFrom))
   for (let number = first; number <= last; number++) {
     ledgers.advanceTo(number)
     const held = columns.map((column) => column.take(number))
     const evidence = () => evidenceFor(disk, dir, priests, number, law)
-    if (number < from) {
-      // Some ledgers still have it. Nobody knows the roll that decided on it.
+    const roll = number < from ? null : (decrees?.rollFor(number) ?? null)
+    if (roll === null || decrees === null) {
+      // Nobody knows the roll that decided on it: the decrees before it were cut, or one of them is in no ledger.
       const [one, ...others] = held.filter((each) => each?.passed === true)
       if (one != null && others.some((other) => other !== null && !sameDecree(other.decree, one.decree)))
         findings.add('agreement', number, TWO_DECREES, evidence)
+      if (number >= from) {
+        checkLost(number, held, evidence)
+        if (number <= knownTo) unknownHolders += 1
+      }
       // A restored parliament begins with a number so high that nobody can count up to it.
-      number = Math.min(from, ...columns.map((column) => column.nextAfter(number))) - 1
+      else number = Math.min(from, ...columns.map((column) => column.nextAfter(number))) - 1
       continue
     }
-    const of: NumberOnRecord = { number, roll: decrees.rollFor(number), priests, ballots: votes.ballotsFor(number) }
+    const of: NumberOnRecord = { number, roll: roll.seats, priests, ballots: votes.ballotsFor(number) }
     const before = findings.count
     for (const { check, text } of checkBallots(of)) findings.add(check, number, text, evidence)
     for (const text of forgottenPromises(of)) {
       if (!forgotten.has(text)) findings.add('never back', number, text, evidence)
       forgotten.add(text)
     }
-    for (const [i, priest] of priests.entries()) {
-      if (held[i] === null && hasLost(priest, number))
-        findings.add('no gaps', number, `the ledger of ${priest.name} has lost it`, evidence)
-    }
+    checkLost(number, held, evidence)
     const checkMore = () => {
       if (!numbers.has(number)) return
       const hadPassedBefore = number <= knownTo
@@ -246,12 +263,13 @@ function checkAll({
       const problems = problemsOf(chosen)
       for (const { check, text } of problems) findings.add(check, number, text, evidence)
       if (problems.length === 0 && !isKnownHeld(chosen.decree, held, of)) unknownHolders += 1
+      tally.add(roll, isKnownVoted(decreeKey(chosen.decree), of))
     }
     checkMore()
     if (decrees.last === number - 1) decrees.add(number, chosen.decree)
   }
-  if (from === Number.POSITIVE_INFINITY) return { from: knownTo + 1, passedTo: knownTo, seats: [], unknownHolders }
-  return { from, passedTo: decrees.last, seats: decrees.rollFor(Number.POSITIVE_INFINITY), unknownHolders }
+  if (decrees === null) return { from: knownTo + 1, passedTo: knownTo, tally, unknownHolders }
+  return { from, passedTo: decrees.last, tally, unknownHolders }
 }
 
 const TWO_DECREES = 'two decrees have passed under one number'

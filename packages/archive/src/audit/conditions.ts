@@ -143,10 +143,13 @@ function onRecord({ ballot, decree, quorum, voters }: VotedBallot, of: NumberOnR
   }
 }
 
-/** The seats of the roll that voted. @param voters a bit for each priest */
-export const votersOf = (voters: number, { roll, priests }: Pick<NumberOnRecord, 'roll' | 'priests'>): RollSeat[] =>
+/** The seats of the roll that voted. @param voters their places among the priests */
+export const votersOf = (
+  voters: readonly number[],
+  { roll, priests }: Pick<NumberOnRecord, 'roll' | 'priests'>,
+): RollSeat[] =>
   roll.filter((seat) =>
-    priests.some(({ name, birth }, i) => name === seat.name && birth === seat.birth && (voters & (1 << i)) !== 0),
+    priests.some(({ name, birth }, i) => name === seat.name && birth === seat.birth && voters.includes(i)),
   )
 
 export const seatText = ({ name, incarnation }: RollSeat): string =>
@@ -178,6 +181,10 @@ export function checkHolders(decree: string, held: readonly (HeldDecree | null)[
     problems.push({ check: 'held by a majority', text: 'it passed, and no ballot has the votes of a majority for it' })
   return problems
 }
+
+/** Whether the ledgers that are here show the votes of a majority of the roll in one ballot. @param decree its key */
+export const isKnownVoted = (decree: string, of: NumberOnRecord): boolean =>
+  of.ballots.some((ballot) => ballot.decree === decree && 2 * votersOf(ballot.voters, of).length > of.roll.length)
 
 /** Whether the ledgers that are here show that a majority of the roll holds a passed decree. */
 export function isKnownHeld(

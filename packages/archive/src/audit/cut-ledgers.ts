@@ -1,14 +1,15 @@
-import { checkSnapshots, type Disk, readSnapshot, type SnapshotInfo } from '@paxon/ledger'
+import { checkSnapshots, type Disk, type LedgerReading, readSnapshot, type SnapshotInfo } from '@paxon/ledger'
 import type { Founding } from '@paxon/synod'
 import type { AuditedPriest } from './ledgers.js'
 import { PassedDecrees } from './passed-decrees.js'
-import type { Findings } from './report.js'
+import { Findings } from './report.js'
 
 /** Where an audit begins. */
 export interface AuditStart {
   /** The first decree that is checked against the roll and the votes. */
   readonly from: number
-  readonly decrees: PassedDecrees
+  /** Null where no snapshot can be read, so that nobody knows the roll. */
+  readonly decrees: PassedDecrees | null
 }
 
 interface FoundSnapshot extends SnapshotInfo {
@@ -41,7 +42,45 @@ export function startOf(
     if (decrees?.last === info.number) return { from: info.number + 1, decrees }
   }
   // Without a snapshot nobody knows the roll. What the ledgers hold as passed is still compared.
-  return { from: Number.POSITIVE_INFINITY, decrees: new PassedDecrees(founding, findings) }
+  return { from: Number.POSITIVE_INFINITY, decrees: null }
+}
+
+/**
+ * The decrees that one ledger holds as passed up to a number, which say who is on the roll. It begins with the last
+ * snapshot before that number, or else with the first after it.
+ * @returns null where the ledger has no founding, or was cut and has no snapshot that can be read
+ */
+export function decreesInLedger(
+  disk: Disk,
+  folder: string,
+  reading: LedgerReading,
+  upTo = Number.POSITIVE_INFINITY,
+): PassedDecrees | null {
+  const decrees = startInLedger(disk, folder, reading, upTo)
+  if (decrees === null) return null
+  for (const { number, passed, decree } of reading.decrees()) {
+    if (number <= decrees.last) continue
+    if (number > upTo || number > decrees.last + 1 || !passed) break
+    decrees.add(number, decree)
+  }
+  return decrees
+}
+
+function startInLedger(disk: Disk, folder: string, reading: LedgerReading, upTo: number): PassedDecrees | null {
+  const { founding } = reading.durableState
+  if (founding === null) return null
+  const isCut = reading.keptFrom > 1
+  const usable = reading.snapshots
+    .filter(({ agreed, number }) => agreed && number + 1 >= reading.keptFrom)
+    .sort((a, b) => a.number - b.number)
+  const earlier = usable.filter(({ number }) => number <= upTo).reverse()
+  const later = isCut ? usable.filter(({ number }) => number > upTo) : []
+  for (const info of [...earlier, ...later]) {
+    const bytes = readSnapshot(disk, folder, info)
+    const decrees = bytes && decreesAfter(bytes, founding, new Findings())
+    if (decrees?.last === info.number) return decrees
+  }
+  return isCut ? null : new PassedDecrees(founding, new Findings())
 }
 
 function decreesAfter(snapshot: Uint8Array, founding: Founding, findings: Findings): PassedDecrees | null {
@@ -78,8 +117,12 @@ export function damagedSnapshots(
   findings: Findings,
 ): ReadonlyMap<string, readonly string[]> {
   const cutTo = firstHeldByAny(priests, knownTo) - 1
-  // Without a snapshot no later roll is known.
-  const areAllHere = founding?.roll.every((seat) => priests.some(({ name }) => name === seat.name)) !== false
+  // Without a snapshot no later roll is known. Any priest that a ledger remembers may have a seat.
+  const founders = founding?.roll ?? []
+  const births = new Set([...founders, ...priests].map(({ birth }) => birth))
+  const areAllHere =
+    founders.every((seat) => priests.some(({ name }) => name === seat.name)) &&
+    priests.every(({ reading }) => reading.durableState.peerLedgers.every(({ birth }) => births.has(birth)))
   let mayBeLost = cutTo > 0 && areAllHere
   const damage = priests.map(({ name, reading }): [string, string[]] => {
     const check = checkSnapshots(disk, `${dir}/${name}`, reading.me)

@@ -1,4 +1,4 @@
-import { decreeText, type RollSeat } from '@paxon/law'
+import { decreeText, type RollInForce, type RollSeat } from '@paxon/law'
 import { type Disk, type RecordReader, readLedger, type WrittenRecord } from '@paxon/ledger'
 import {
   type Ballot,
@@ -16,8 +16,7 @@ import { ParliamentError } from '@paxon/wire'
 import { ledgersIn } from '../folders.js'
 import { onOneLine } from '../text.js'
 import { seatText } from './conditions.js'
-import { PassedDecrees } from './passed-decrees.js'
-import { Findings } from './report.js'
+import { decreesInLedger } from './cut-ledgers.js'
 
 interface Row {
   readonly ballot: Ballot
@@ -42,22 +41,21 @@ export function figure(disk: Disk, dir: string, number: number): string[] {
   const names = ledgersIn(disk, dir)
   let law = ''
   const passed: Passed[] = []
-  let roll: readonly RollSeat[] = []
+  let known: RollInForce | null = null
   for (const name of names) {
     const reading = readLedger(disk, `${dir}/${name}`, new BallotReader(name, number, rows))
     if (reading === null || reading.durableState.founding === null) continue
     const { founding } = reading.durableState
     law = founding.law.name
-    const decrees = new PassedDecrees(founding, new Findings())
     for (const held of reading.decrees()) {
       if (held.number > number || !held.passed) break
       if (held.number === number) addHolder(passed, held.decree, name)
-      else if (decrees.last === held.number - 1) decrees.add(held.number, held.decree)
     }
-    if (decrees.last + founding.alpha >= number || roll.length === 0) roll = decrees.rollFor(number)
+    known ??= decreesInLedger(disk, `${dir}/${name}`, reading, number - 1)?.rollFor(number) ?? null
   }
   if (rows.length === 0) throw new ParliamentError('USAGE', `no ledger in ${dir} has a ballot for decree ${number}`)
   rows.sort((a, b) => compareBallots(a.ballot, b.ballot))
+  const roll = known?.seats ?? []
   const seats = roll.map(seatText)
   const ballots = rows.map((row) => onRecord(row, roll))
   const lines = figureOf(ballots, {
@@ -65,7 +63,9 @@ export function figure(disk: Disk, dir: string, number: number): string[] {
     hasSucceeded: ({ voters }) => 2 * seats.filter((seat) => voters.has(seat)).length > seats.length,
     priests: seats,
   })
-  return [...headingOf(number, passed, law), ...lines, ...notesOn(ballots)]
+  const unknown =
+    known === null ? ['No ledger tells the roll for this decree, so no ballot is marked as succeeded.'] : []
+  return [...headingOf(number, passed, law), ...lines, ...notesOn(ballots), ...unknown]
 }
 
 function addHolder(passed: Passed[], decree: Decree, holder: Name): void {

@@ -182,7 +182,7 @@ const mayBeSameQuorum = (a: ReadonlySet<string> | null, b: ReadonlySet<string> |
 
 /** The seats of the roll that voted, and other ledgers with a vote, which count for no majority. */
 function votersIn({ voters }: VotedBallot, of: InvariantOnRecord): Set<string> {
-  const others = of.priests.filter((_, place) => (voters & (1 << place)) !== 0).map(keyOf)
+  const others = of.priests.filter((_, place) => voters.includes(place)).map(keyOf)
   return new Set([...votersOf(voters, of).map(seatText), ...others])
 }
 
@@ -262,7 +262,7 @@ export class BookRecord {
       return this.chronicle.stopped(priest.key)
     }
     const priest = this.current.get(name)
-    if (priest === undefined || (line.type === 'Success' && line.dir === 'received')) return
+    if (priest === undefined || line.type === 'Roll' || (line.type === 'Success' && line.dir === 'received')) return
     const isToItself = line.from.name === line.to.name
     if (line.type === 'Success' && isToItself) return this.addPassed(priest.key, line.decrees)
     for (const message of this.messagesOf(line)) {

@@ -4,8 +4,8 @@ import {
   KeyValueLaw,
   type Law,
   LawExecutor,
+  type Membership,
   type RollInForce,
-  type RollSeat,
   SESSIONS_MAX,
 } from '@paxon/law'
 import type { Founding } from '@paxon/synod'
@@ -52,7 +52,8 @@ interface Petition {
 export class PassedDecrees {
   private readonly law = new RecordingLaw()
   private readonly executor: LawExecutor
-  private readonly rolls: RollInForce[]
+  private readonly alpha: number
+  private readonly known: RollInForce[]
   /** By their last use. */
   private readonly sessions = new RecentMap<number, Session>()
   private readonly findings: Findings
@@ -67,7 +68,8 @@ export class PassedDecrees {
     this.executor = new LawExecutor(this.law, { seats: roll, alpha, level: format })
     if (snapshot !== null) this.executor.restore(snapshot)
     this.mayKnowSessions = snapshot !== null
-    this.rolls = [...this.executor.rolls]
+    this.alpha = alpha
+    this.known = [...this.executor.rolls]
     this.findings = findings
   }
 
@@ -76,16 +78,33 @@ export class PassedDecrees {
     return this.executor.number
   }
 
-  /** Those who decide on this number, as far as is known. */
-  rollFor(number: number): readonly RollSeat[] {
-    return this.rolls.findLast(({ from }) => from <= number)?.seats ?? []
+  /** All rolls that are known, in order. The last may not be in force yet. */
+  get rolls(): readonly RollInForce[] {
+    return this.known
+  }
+
+  get membership(): Membership {
+    return this.executor.membership
+  }
+
+  /** Whether the ledger with this birth has a seat, or ever had one. */
+  hadSeat(birth: string): boolean {
+    return this.executor.hadSeat(birth)
+  }
+
+  /**
+   * The roll that decides on this number. Null where it was replaced before the snapshot, or where a decree that is not
+   * here may have changed it.
+   */
+  rollFor(number: number): RollInForce | null {
+    return number > this.last + this.alpha ? null : (this.known.findLast(({ from }) => from <= number) ?? null)
   }
 
   /** Adds the decree that passed as the next number. */
   add(number: number, decree: Uint8Array): void {
     const ruling = this.executor.apply(number, decree)
     if (ruling.kind === 'readmitted' || ruling.kind === 'enrolled')
-      this.rolls.push({ from: ruling.from, seats: ruling.seats })
+      this.known.push({ from: ruling.from, seats: ruling.seats })
     if (ruling.kind === 'session') this.useSession(ruling.id ?? number, { acked: 0, petitions: new Map() })
     const envelope = decodeEnvelope(decree)
     if (envelope?.kind === 'decree') this.checkPetition(number, envelope, ruling.kind === 'ended')

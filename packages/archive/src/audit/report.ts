@@ -1,6 +1,8 @@
-import type { RollSeat } from '@paxon/law'
+import type { Membership, RollSeat } from '@paxon/law'
 import type { Founding } from '@paxon/synod'
 import type { LedgerCopy } from '../folders.js'
+import { seatText } from './conditions.js'
+import { changeProse, type RollReport, rollProse } from './rolls.js'
 
 /** What an audit looks for. The names stand in its report. */
 export const CHECKS = [
@@ -69,8 +71,12 @@ export interface AuditReport {
   readonly priests: readonly PriestReport[]
   /** Copies of ledgers, which were left out. */
   readonly copies: readonly LedgerCopy[]
-  /** The seats whose ledger is not here. Another ledger of the same name may be. */
+  /** The seats of the latest roll whose ledger is not here. Another ledger of the same name may be. */
   readonly missing: readonly RollSeat[]
+  /** The roll for the first decree that was checked, and all later ones. Empty where no roll is known. */
+  readonly rolls: readonly RollReport[]
+  /** As of the last decree that was checked; null where no roll is known. */
+  readonly membership: Membership | null
   /** The pages, ledgers and messagebooks that could not be read, and so were not checked. */
   readonly unread: readonly UnreadFile[]
   /** The lines of messagebooks that could not be read. Empty where none were replayed. */
@@ -111,6 +117,8 @@ export interface AuditReport {
 export interface PriestReport {
   readonly name: string
   readonly birth: string | null
+  /** Whether this ledger has a seat on the latest roll, had one before, or never had one; null where no roll is known. */
+  readonly seat: 'present' | 'former' | 'none' | null
   /** The first decree that its ledger still has: 1 if none was cut. */
   readonly keptFrom: number
   readonly passedTo: number
@@ -128,12 +136,14 @@ export const heldDecreesText = (keptFrom: number, heldTo: number): string => {
 export function* auditProse(report: AuditReport): Generator<string> {
   const { priests, copies, missing, founding, from, checked, unknownQuorums, violations, violationCount } = report
   if (founding !== null) {
-    const roll = founding.roll.map(({ name }) => name).join(', ')
+    const roll = (report.rolls.at(-1)?.seats ?? founding.roll).map(({ name }) => name).join(', ')
     yield `Parliament ${founding.parliament} of ${roll}, with the law ${founding.law.name} ${founding.law.version}.`
   }
-  for (const { name, birth, keptFrom, passedTo: knownTo, heldTo, findings } of priests) {
+  for (const { name, birth, seat, keptFrom, passedTo: knownTo, heldTo, findings } of priests) {
     const holds = heldDecreesText(keptFrom, heldTo)
     yield `  ${name} (birth ${birth ?? 'unknown'}) knows decrees up to ${knownTo} as passed, and holds ${holds}.`
+    if (seat === 'former') yield '    It has no seat any more.'
+    if (seat === 'none') yield '    It never had a seat, and only learns.'
     for (const sentence of findings) yield `    ${sentence}`
   }
   for (const { folder, of } of copies) yield `  ${folder} has a copy of the ledger of ${of}, and is left out.`
@@ -143,8 +153,12 @@ export function* auditProse(report: AuditReport): Generator<string> {
       ? `  The seat of ${name} belongs to the ledger of birth ${birth}, which is not here.`
       : `  ${name} has a seat, and its ledger is not here.`
   }
+  yield* rollsProse(report)
   yield* unreadProse(report)
-  if (from > 1)
+  const isRollKnown = report.rolls.length > 0
+  if (!isRollKnown && founding !== null)
+    yield 'Ledgers were cut, and no snapshot here tells the roll. What several ledgers hold was only compared.'
+  else if (from > 1)
     yield `Ledgers were cut, so the checks begin at decree ${from}, after a snapshot. What several ledgers hold of the decrees before it was only compared.`
   yield `Checked: ${checked.priests} priests, ${checked.decrees} passed decrees, ${checked.ballots} ballots, ${checked.votes} votes, ${checked.promises} promises.`
   if (unknownQuorums > 0)
@@ -154,13 +168,29 @@ export function* auditProse(report: AuditReport): Generator<string> {
     if (check === 'trace' && !hasLines(report)) {
       if (report.replayed !== null) yield `  – trace: ${nothingReplayed(report.replayed.books)}`
       else if (report.books > 0) yield '  – trace: not checked; there are messagebooks, which `--trace` replays'
-    } else if (check === 'held by a majority' && report.unknownHolders > 0 && !broken.has(check))
-      yield `  – held by a majority: unknown for ${report.unknownHolders} of ${checked.decrees} decrees, since some ledgers are missing, damaged or cut, and those that hold them are no majority`
+    } else if (!isRollKnown && NEED_ROLL.includes(check) && !broken.has(check))
+      yield `  – ${check}: not checked, since the roll is not known`
+    else if (check === 'held by a majority' && report.unknownHolders > 0 && !broken.has(check))
+      yield `  – held by a majority: unknown for ${report.unknownHolders} of ${Math.max(checked.decrees, report.unknownHolders)} decrees, since some ledgers are missing, damaged or cut, and those that hold them are no majority`
     else if (!broken.has(check)) yield `  ✓ ${check}: ${MEANINGS[check](rangeOf(report), report)}`
   }
   for (const violation of violations) yield* violationProse(violation)
   if (violationCount > violations.length) yield `… and ${violationCount - violations.length} more.`
 }
+
+const NEED_ROLL: readonly Check[] = ['no gaps', 'B1', 'B2', 'B3', 'held by a majority', 'exactly once', 'invariant']
+
+function* rollsProse({ rolls, membership }: AuditReport): Generator<string> {
+  if (rolls.some(({ from }) => from > 1)) {
+    yield 'The roll has changed, and each decree is checked against its own:'
+    for (const roll of rolls) yield `  ${rollProse(roll)}`
+  }
+  if (membership !== null) yield* changeProse(membership)
+}
+
+/** The checked decrees for which the ledgers here do not have the votes of a majority. */
+const unknownVotersOf = (rolls: readonly RollReport[]): number =>
+  rolls.reduce((sum, { decrees, withMajority }) => sum + decrees - withMajority, 0)
 
 function* unreadProse({ unread, unreadLines }: AuditReport): Generator<string> {
   const lines = unreadLines.reduce((sum, { count }) => sum + count, 0)
@@ -197,7 +227,10 @@ const MEANINGS: Readonly<Record<Check, (range: string, report: AuditReport) => s
   B2: () => 'the quorums of any two ballots have a priest in common',
   B3: () => 'every ballot has the decree of the latest ballot that its quorum had voted in',
   'never back': () => 'no priest took back a promise, a vote or a ballot of its own',
-  'held by a majority': () => 'a majority voted for each decree that passed, and holds it',
+  'held by a majority': (_, { rolls }) =>
+    unknownVotersOf(rolls) === 0
+      ? 'a majority voted for each decree that passed, and holds it'
+      : `a majority holds each decree that passed; whether one voted for it is unknown for ${unknownVotersOf(rolls)}, since some ledgers are missing, damaged or cut`,
   'exactly once': () => 'no petition was carried out twice',
   invariant: (_, report) =>
     `${report.isInvariantByBooks ? 'I1 to I5 and I7' : 'I1, I2 and I3'} of the appendix hold for ${report.invariantNumbers} decree numbers`,
@@ -212,6 +245,7 @@ export const auditJson = ({
   priests,
   copies,
   missing,
+  rolls,
   unread,
   unreadLines,
   unknownQuorums,
@@ -227,6 +261,8 @@ export const auditJson = ({
   violationCount,
   unknownQuorums,
   unknownHolders,
+  unknownVoters: unknownVotersOf(rolls),
+  rolls: rolls.map((roll) => ({ ...roll, seats: roll.seats.map(seatText), missing: roll.missing.map(seatText) })),
   priests,
   copies,
   missing: missing.map(({ name }) => name),

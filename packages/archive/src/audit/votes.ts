@@ -9,8 +9,8 @@ export interface VotedBallot {
   readonly decree: string
   /** The priests whose LastVotes it rests on, as its author noted them; null where no ledger tells. */
   quorum: readonly Legislator[] | null
-  /** The ledgers that hold a vote for it, as one bit each, by their place in the audit. */
-  voters: number
+  /** The ledgers that hold a vote for it, by their place in the audit. With removed priests there may be any number. */
+  readonly voters: number[]
   /** Its author had noted the quorum before the audit began, so that the promises it rests on were there to be read. */
   wasBegunBefore: boolean
   /**
@@ -53,11 +53,11 @@ export class VoteTable {
     const shared = this.shared(ballot)
     let entry = ballots.find((one) => one.ballot === shared && one.decree === decree)
     if (entry === undefined) {
-      entry = { ballot: shared, decree, quorum: null, voters: 0, wasBegunBefore: false, wasVotedBefore: false }
+      entry = { ballot: shared, decree, quorum: null, voters: [], wasBegunBefore: false, wasVotedBefore: false }
       ballots.push(entry)
       this.ballots += 1
     }
-    entry.voters |= 1 << ledger
+    if (!entry.voters.includes(ledger)) entry.voters.push(ledger)
     return entry
   }
 

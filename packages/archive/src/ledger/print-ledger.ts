@@ -8,27 +8,36 @@ import {
   ownBytesText,
 } from '@paxon/law'
 import type { HeldDecree, LedgerReading } from '@paxon/ledger'
-import { type Ballot, ballotJson, ballotText, heldToOf, legislatorText } from '@paxon/synod'
+import { type Ballot, ballotJson, ballotText, type Founding, heldToOf, legislatorText } from '@paxon/synod'
 import { heldDecreesText } from '../audit/report.js'
+import { changeProse } from '../audit/rolls.js'
+import type { LedgerRoll } from '../folders.js'
 import { csvField, onOneLine } from '../text.js'
 
 /** `first` is the CSV that the first program wrote. */
 export const LEDGER_FORMATS = ['prose', 'json', 'first'] as const
 export type LedgerFormat = (typeof LEDGER_FORMATS)[number]
 
-/** The lines of a printed ledger, without newlines. The ledger is read as they are taken, and never held as a whole. */
-export function ledgerLines(reading: LedgerReading, format: LedgerFormat): Generator<string> {
+/**
+ * The lines of a printed ledger, without newlines. The ledger is read as they are taken, and never held as a whole.
+ * @param roll see `rollIn`; without it only the roll of the founding is shown
+ */
+export function ledgerLines(
+  reading: LedgerReading,
+  format: LedgerFormat,
+  roll: LedgerRoll | null = null,
+): Generator<string> {
   switch (format) {
     case 'prose':
-      return prose(reading)
+      return prose(reading, roll)
     case 'json':
-      return json(reading)
+      return json(reading, roll)
     case 'first':
       return first(reading)
   }
 }
 
-function* prose(reading: LedgerReading): Generator<string> {
+function* prose(reading: LedgerReading, roll: LedgerRoll | null): Generator<string> {
   const { me, durableState, start } = reading
   const { founding, lastTried, nextBal, passedTo, doubted } = durableState
   yield me === null
@@ -36,8 +45,10 @@ function* prose(reading: LedgerReading): Generator<string> {
     : `The ledger of ${legislatorText({ ...me, incarnation: durableState.incarnation ?? me.incarnation })} (birth ${me.birth}, start ${start}).`
   if (founding === null) yield 'It belongs to no parliament yet.'
   else {
-    yield `Parliament ${founding.parliament} of ${founding.roll.map((seat) => seat.name).join(', ')}, ` +
+    const names = (roll?.seats ?? founding.roll).map(({ name }) => name).join(', ')
+    yield `Parliament ${founding.parliament} ${roll === null && reading.keptFrom > 1 ? 'founded by' : 'of'} ${names}, ` +
       `with the law ${founding.law.name} ${founding.law.version} and up to ${founding.alpha} decrees under way.`
+    if (roll !== null && roll.changedAt > 0) yield* rollProse(roll, founding)
   }
   yield `${lastTried === null ? 'It has begun no ballot' : `Its own last ballot is ${ballotText(lastTried)}`}, ` +
     `and it ${nextBal === null ? 'has promised none' : `takes part in none below ${ballotText(nextBal)}`}.`
@@ -52,7 +63,15 @@ function* prose(reading: LedgerReading): Generator<string> {
   }
 }
 
-function* json(reading: LedgerReading): Generator<string> {
+function* rollProse(roll: LedgerRoll, founding: Founding): Generator<string> {
+  const seats = roll.seats.map(({ name, since }) => `${name} (from decree ${since})`).join(', ')
+  yield `It was founded by ${founding.roll.map(({ name }) => name).join(', ')}. As of decree ${roll.decree} the roll is ${seats}.`
+  if (roll.former.length > 0)
+    yield `Removed: ${roll.former.map(({ name, until }) => `${name} (after decree ${until})`).join(', ')}.`
+  yield* changeProse(roll)
+}
+
+function* json(reading: LedgerReading, roll: LedgerRoll | null): Generator<string> {
   const { me, parliament, durableState, start } = reading
   const { founding, lastTried, nextBal, passedTo, doubted } = durableState
   yield JSON.stringify({
@@ -70,6 +89,7 @@ function* json(reading: LedgerReading): Generator<string> {
     doubted,
     keptFrom: reading.keptFrom,
     snapshots: reading.snapshots,
+    roll,
   })
   for (const held of reading.decrees()) {
     const value = readableJson(reading, held)

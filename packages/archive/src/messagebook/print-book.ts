@@ -1,5 +1,5 @@
 import { decreeJsonText, decreeText } from '@paxon/law'
-import { type Ballot, ballotText, type Legislator, legislatorText } from '@paxon/synod'
+import { type Ballot, ballotText, legislatorText } from '@paxon/synod'
 import { RecentMap } from '../recent-map.js'
 import { csvField, onOneLine } from '../text.js'
 import {
@@ -31,7 +31,11 @@ export function* bookJson(book: BookReading, onUnread: OnUnread = () => {}): Gen
 }
 
 /** One line as prose: its `seq`, the other priest, and the message. */
-export const lineProse = (line: BookLine): string => (line.type === 'Entered' ? enteredProse(line) : messageProse(line))
+export function lineProse(line: BookLine): string {
+  if (line.type === 'Entered') return enteredProse(line)
+  if (line.type !== 'Roll') return messageProse(line)
+  return `${line.seq}  the roll is ${line.roll.map(legislatorText).join(', ')} from decree ${line.since} on`
+}
 
 function enteredProse(line: EnteredLine): string {
   const roll = line.roll.map(legislatorText).join(', ')
@@ -96,13 +100,12 @@ function successProse(
  */
 export function* bookFirst(book: BookReading, onUnread?: OnUnread): Generator<string> {
   yield 'from,code,ballot,decree'
-  const ranks = new Ranks()
+  const ranks = new Ranks(book)
   const begun = new BegunDecrees()
   for (const line of book.lines(onUnread)) {
-    if (line.type === 'Entered') {
-      ranks.setRoll(line.roll)
-      begun.setWindow(line.alpha)
-    } else if (line.dir === 'sent' && line.type === 'BeginBallot') {
+    if (line.type === 'Roll') continue
+    if (line.type === 'Entered') begun.setWindow(line.alpha)
+    else if (line.dir === 'sent' && line.type === 'BeginBallot') {
       for (const [number, decree] of line.decrees)
         begun.add(ballotText(line.ballot), number, () => bookDecreeText(decree))
     } else if (line.dir === 'received') {
@@ -146,14 +149,19 @@ function firstRows(line: MessageLine, begun: BegunDecrees): FirstRow[] {
 }
 
 /**
- * Ballots as whole numbers, in the same order: round × N + the rank of the author among the N names of the founding.
+ * Ballots as whole numbers, in the same order: round × N + the rank of the author among the N names on the book's rolls.
  */
 class Ranks {
-  private names: string[] = []
+  private readonly names: readonly string[]
 
-  /** The names never change, so that any roll has those of the founding. */
-  setRoll(roll: readonly Legislator[]): void {
-    if (this.names.length === 0) this.names = roll.map(({ name }) => name).sort()
+  /** Goes through the whole book, since N must be the same before and after a change of the roll. */
+  constructor(book: BookReading) {
+    const names = new Set<string>()
+    for (const text of book.texts()) {
+      const line = text.includes('"roll"') ? parseLine(text) : null
+      if (line !== null && 'roll' in line) for (const { name } of line.roll) names.add(name)
+    }
+    this.names = [...names].sort()
   }
 
   number({ round, by }: Ballot): number {

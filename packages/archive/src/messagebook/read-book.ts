@@ -65,6 +65,13 @@ export interface EnteredLine extends Head {
   readonly passedTo: number
 }
 
+/** The priest has learnt that other names decide from decree `since` on. */
+export interface RollLine extends Head {
+  readonly type: 'Roll'
+  readonly since: number
+  readonly roll: readonly Legislator[]
+}
+
 interface MessageFields extends Head {
   readonly dir: 'sent' | 'received'
   readonly from: Legislator
@@ -106,7 +113,7 @@ export type MessageLine =
   | (BallotFields & { readonly type: 'Failed' })
   | (MessageFields & { readonly type: 'Page' | 'Law'; readonly decrees: readonly NumberedDecree[] })
 
-export type BookLine = EnteredLine | MessageLine
+export type BookLine = EnteredLine | RollLine | MessageLine
 
 /**
  * @returns null for a text that is no line of a messagebook, such as an incomplete one, and for a line whose type only
@@ -145,6 +152,8 @@ function lineOf(json: Fields): BookLine {
       nextBal: ballotOrNone(json.nextBal),
       passedTo: whole(json.passedTo),
     }
+  if (json.type === 'Roll')
+    return { ...head, type: 'Roll', since: whole(json.since), roll: list(json.roll).map(legislator) }
   if (json.dir !== 'sent' && json.dir !== 'received') throw new InvalidLine()
   const fields: MessageFields = { ...head, dir: json.dir, from: legislator(json.from), to: legislator(json.to) }
   switch (json.type) {

@@ -5,6 +5,18 @@ import { isBelow } from './sent-messages.js'
 
 type LastVote = MessageLine & { readonly type: 'LastVote' }
 
+/** The names that count towards a majority. */
+type Roll = ReadonlySet<string>
+
+/** A decree that a ballot has begun. */
+interface Begun {
+  readonly decree: number
+  readonly quorum: string
+  readonly roll: Roll
+  /** Those of the roll that have voted for it. */
+  readonly voters: Set<string>
+}
+
 /** A president has no number under way, and begins none again, that is further behind its last one. */
 const KEPT = 16_384
 
@@ -19,7 +31,7 @@ export class PresidentSteps {
   /** The LastVotes received for this ballot, by the name of their author. */
   private pages = new Map<string, LastVote[]>()
   /** The last numbers that this ballot has begun. */
-  private begun = new Map<number, { readonly decree: number; readonly quorum: string; readonly voters: Set<string> }>()
+  private begun = new Map<number, Begun>()
   /**
    * Decrees with the votes of a majority in a ballot that was given up, since decrees before them lacked votes. The
    * ledger holds them as passed only later.
@@ -27,13 +39,21 @@ export class PresidentSteps {
   private readonly passedEarlier = new Map<number, { readonly ballot: Ballot; readonly decree: number }>()
   private begunTo = 0
   private sentPassedTo = 0
-  /** Only these priests count towards a majority. */
-  private readonly roll: ReadonlySet<string>
+  /** The roll at this start and the later ones, each with the first decree that it decides on. */
+  private readonly rolls: { readonly since: number; readonly roll: Roll }[] = []
 
   /** @param lastTried as the ledger had it at this start; the president continues no ballot from before */
   constructor(lastTried: Ballot | null, roll: readonly Legislator[]) {
     this.lastBallot = lastTried
-    this.roll = new Set(roll.map(({ name }) => name))
+    this.rollChanged(0, roll)
+  }
+
+  rollChanged(since: number, roll: readonly Legislator[]): void {
+    this.rolls.push({ since, roll: new Set(roll.map(({ name }) => name)) })
+  }
+
+  private rollOf(number: number): Roll {
+    return this.rolls.findLast(({ since }) => since <= number)?.roll ?? new Set()
   }
 
   get last(): Ballot | null {
@@ -58,8 +78,8 @@ export class PresidentSteps {
   private keepPassed(): void {
     const { ballot } = this
     if (ballot === null) return
-    for (const [number, { decree, voters }] of this.begun)
-      if (2 * voters.size > this.roll.size) this.passedEarlier.set(number, { ballot, decree })
+    for (const [number, begun] of this.begun)
+      if (hasMajority(begun)) this.passedEarlier.set(number, { ballot, decree: begun.decree })
   }
 
   failed(ballot: Ballot): void {
@@ -90,7 +110,7 @@ export class PresidentSteps {
       if (number <= this.sentPassedTo) return `step 5: it had sent that ${number} has passed before it began it`
       const wrongChoice = this.checkChoice(number, decree, quorum)
       if (wrongChoice !== null) return wrongChoice
-      this.begun.set(number, { decree, quorum: names, voters: new Set() })
+      this.begun.set(number, { decree, quorum: names, roll: this.rollOf(number), voters: new Set() })
       this.begun.delete(number - KEPT)
       this.begunTo = Math.max(this.begunTo, number)
     }
@@ -99,8 +119,9 @@ export class PresidentSteps {
 
   /** A ballot rests on the LastVotes of a majority, and has the decree of the latest vote among them (B3). */
   private checkChoice(number: number, decree: number, quorum: readonly Legislator[]): string | null {
-    const names = new Set(quorum.map(({ name }) => name).filter((name) => this.roll.has(name)))
-    if (2 * names.size <= this.roll.size) return `B2: ${names.size} of ${this.roll.size} are no majority`
+    const roll = this.rollOf(number)
+    const names = new Set(quorum.map(({ name }) => name).filter((name) => roll.has(name)))
+    if (2 * names.size <= roll.size) return `B2: ${names.size} of ${roll.size} are no majority`
     let latest: { readonly ballot: Ballot; readonly decree: number; readonly by: string } | null = null
     for (const one of quorum) {
       const covering = (this.pages.get(one.name) ?? []).filter((page) => covers(page, number))
@@ -115,8 +136,11 @@ export class PresidentSteps {
   }
 
   voted(from: string, ballot: Ballot, [first, last]: readonly [number, number]): void {
-    if (!this.isCurrent(ballot) || !this.roll.has(from)) return
-    for (let number = first; number <= last; number++) this.begun.get(number)?.voters.add(from)
+    if (!this.isCurrent(ballot)) return
+    for (let number = first; number <= last; number++) {
+      const begun = this.begun.get(number)
+      if (begun?.roll.has(from) === true) begun.voters.add(from)
+    }
   }
 
   /** Whether a majority has voted for this decree in this ballot. */
@@ -124,7 +148,7 @@ export class PresidentSteps {
     const earlier = this.passedEarlier.get(number)
     if (earlier?.decree === decree && sameBallot(earlier.ballot, ballot)) return true
     const begun = this.isCurrent(ballot) ? this.begun.get(number) : undefined
-    return begun !== undefined && begun.decree === decree && 2 * begun.voters.size > this.roll.size
+    return begun !== undefined && begun.decree === decree && hasMajority(begun)
   }
 
   /** Step 5. @param isKnown whether another priest has told this one that a decree passed */
@@ -134,8 +158,8 @@ export class PresidentSteps {
     for (let number = this.sentPassedTo + 1; number <= upTo && this.begun.size > 0; number++) {
       const begun = this.begun.get(number)
       if (begun === undefined) continue
-      if (2 * begun.voters.size <= this.roll.size && !isKnown(number, begun.decree))
-        return `step 5: of ${this.roll.size} only ${[...begun.voters].join(', ') || 'none'} had voted for decree ${number}`
+      if (!hasMajority(begun) && !isKnown(number, begun.decree))
+        return `step 5: of ${begun.roll.size} only ${[...begun.voters].join(', ') || 'none'} had voted for decree ${number}`
     }
     if (upTo > this.sentPassedTo) this.sentPassedTo = upTo
     return null
@@ -150,6 +174,8 @@ export class PresidentSteps {
     return this.givenUp.has(ballotText(ballot)) ? 'it had given up this ballot' : null
   }
 }
+
+const hasMajority = ({ roll, voters }: Begun): boolean => 2 * voters.size > roll.size
 
 /** Whether a page of a LastVote is about this number. */
 const covers = ({ range: [from, to], passedTo }: LastVote, number: number): boolean =>

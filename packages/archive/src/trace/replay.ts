@@ -126,7 +126,7 @@ export function replay(
 
 /** @returns null, or what is wrong with a message that was received */
 function checkSent(line: BookLine, sent: ReadonlyMap<string, SentMessages>): string | null {
-  if (line.type === 'Entered' || line.dir !== 'received') return null
+  if (!('dir' in line) || line.dir !== 'received') return null
   return sent.get(legislatorText(line.from))?.denies(line) ? `${line.from.name} has not sent this` : null
 }
 

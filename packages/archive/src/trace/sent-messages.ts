@@ -99,20 +99,23 @@ export function sentMessagesIn(
   for (const written of book.lines(() => gaps.skip())) {
     const line = comparable(written)
     const mayLackLines = gaps.isBefore(line)
-    bySender.set(legislatorText(line.me), sent)
     if (line.type === 'Entered') {
-      if (line.learner || (entered !== null && entered.birth !== line.birth)) return new Map()
+      if (hasLostLedger(line) || (entered !== null && entered.birth !== line.birth)) return new Map()
       entered = line
       sent.enter(line, mayLackLines)
-    } else {
-      if (mayLackLines) sent.cut()
-      if (line.dir === 'sent') sent.add(line)
-    }
+    } else if (mayLackLines) sent.cut()
+    const isSent = 'dir' in line && line.dir === 'sent'
+    if (isSent) sent.add(line)
+    // A newcomer does not know its incarnation before it has its seat. Another ledger may have had the one it names.
+    if (entered?.learner !== true || (isSent && isSynced(line))) bySender.set(legislatorText(line.me), sent)
   }
   const isOfOtherBoot = boot !== null && typeof entered?.boot === 'string' && entered.boot !== boot
   if (isOfOtherBoot || gaps.hasSkipped || book.isTorn()) sent.cut()
   return isLastStart(entered) ? bySender : new Map()
 }
+
+const hasLostLedger = ({ learner, roll, me }: EnteredLine): boolean =>
+  learner && roll.some(({ name }) => name === me.name)
 
 /** Finds the places of a messagebook where lines may be missing. */
 export class GapFinder {

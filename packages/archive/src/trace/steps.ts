@@ -65,7 +65,9 @@ export class PriestSteps {
     if (mayLackLines) this.isUnknown = true
     if (this.isUnknown) return null
     if (this.entered === null) return 'the priest has not started'
-    return line.dir === 'received' ? this.receive(line) : this.send(line)
+    if (line.type !== 'Roll') return line.dir === 'received' ? this.receive(line) : this.send(line)
+    this.president.rollChanged(line.since, line.roll)
+    return null
   }
 
   /** The next line of the book cannot be read. */

@@ -58,7 +58,7 @@ test('the votes for the next numbers alone are kept, however long the ledgers ar
   const numbers = Array.from({ length: count }, (_, i) => i + 1)
   const kept = numbers.map((number) => {
     ledgers.advanceTo(number)
-    expect(ledgers.votes.ballotsFor(number)).toMatchObject([{ voters: 0b111 }])
+    expect(ledgers.votes.ballotsFor(number)).toMatchObject([{ voters: [0, 1, 2] }])
     return numbers.filter((other) => ledgers.votes.ballotsFor(other).length > 0).length
   })
   expect(Math.max(...kept)).toBeLessThan(count / 2)

@@ -31,7 +31,7 @@ class Replay {
 
   constructor(lines: readonly BookLine[]) {
     const names = lines.flatMap((line) => [
-      ...(line.type === 'Entered' ? line.roll : [line.from, line.to]).map(legislatorText),
+      ...('roll' in line ? line.roll : [line.from, line.to]).map(legislatorText),
       legislatorText(line.me),
     ])
     this.recording = new Recording([...new Set(names)].sort(), false)
@@ -39,7 +39,8 @@ class Replay {
       // Nothing is said about the others. They are taken to be there.
       const others =
         index > 0 ? [] : this.recording.priests.map((priest) => ({ type: 'entered', priest, passedTo: 0 }) as const)
-      const events = [...others, ...(line.type === 'Entered' ? entered(line) : this.message(line))]
+      const own = line.type === 'Entered' ? entered(line) : line.type === 'Roll' ? [] : this.message(line)
+      const events = [...others, ...own]
       this.recording.add({ events, lines: [lineProse(line)], caption: null, broken: null })
     }
   }

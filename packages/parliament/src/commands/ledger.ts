@@ -1,4 +1,4 @@
-import { ledgerLines, openArchive } from '@paxon/archive'
+import { ledgerLines, openArchive, rollIn } from '@paxon/archive'
 import { NodeDisk } from '@paxon/ledger'
 import { command } from '../command.js'
 import { EXIT, printLines } from '../output/print.js'
@@ -23,9 +23,11 @@ export const ledger = command({
     ['ledger ./island/alpha --format first', 'the passed decrees as comma-separated values'],
   ],
   run: async ({ values, args: { folder = '' }, json }) => {
-    const reading = openArchive(new NodeDisk(), folder)
-    await printLines(ledgerLines(reading, json ? 'json' : values.format))
-    for (const finding of reading.findings) process.stderr.write(`${finding}\n`)
+    const disk = new NodeDisk()
+    const reading = openArchive(disk, folder)
+    const format = json ? 'json' : values.format
+    await printLines(ledgerLines(reading, format, format === 'first' ? null : rollIn(disk, folder, reading)))
+    for (const finding of new Set(reading.findings)) process.stderr.write(`${finding}\n`)
     return EXIT.DONE
   },
 })

@@ -14,6 +14,7 @@ import {
   legislatorText,
   type Message,
   type Name,
+  type RollChange,
   type Run,
   sameBallot,
   type VoteRun,
@@ -78,7 +79,10 @@ export interface MessagebookOptions {
   readonly start: number
   /** The boot of the machine; null where that cannot be read. If it changes, the last lines of a book may be lost. */
   readonly boot: string | null
-  readonly core: Pick<LegislatorCore, 'me' | 'nextBal' | 'lastTried' | 'passedTo' | 'roll' | 'seatOf' | 'learnerReason'>
+  readonly core: Pick<
+    LegislatorCore,
+    'me' | 'nextBal' | 'lastTried' | 'passedTo' | 'roll' | 'rollsAfter' | 'seatOf' | 'learnerReason'
+  >
   /** The file takes no more, and the book ends here. */
   readonly onFailed: (error: Error) => void
 }
@@ -116,6 +120,8 @@ export class Messagebook {
   private lastPassed: PassedDecrees | null = null
   /** The quorum whose LastVotes the current ballot rests on. */
   private quorum: readonly Legislator[] = []
+  /** The last roll that the book was told of. */
+  private roll: RollChange
   private seq: number
   private pending: PendingLine[] = []
   /** The time of this turn's lines; null before the first one. */
@@ -133,7 +139,20 @@ export class Messagebook {
     this.headers = new LineHeaders(options.core)
     this.votes = new PendingVotes(durableState)
     this.seq = options.file.seq
+    this.roll = { from: 1, seats: options.core.roll }
     this.writeEntered()
+    this.followRoll()
+  }
+
+  /**
+   * To be called when the core may know of another roll, before the effects of that step. A readmission gets no line:
+   * the names stay, and older programs can read all of the book.
+   */
+  followRoll(): void {
+    for (const roll of this.options.core.rollsAfter(this.roll.from)) {
+      if (namesOf(roll.seats) !== namesOf(this.roll.seats)) this.writeRoll(roll)
+      this.roll = roll
+    }
   }
 
   /** To be called before the core has the message. */
@@ -274,6 +293,18 @@ export class Messagebook {
     this.writeLines()
   }
 
+  private writeRoll({ from, seats }: RollChange): void {
+    this.flush()
+    if (this.hasEnded) return
+    const { core, file } = this.options
+    const roll = JSON.stringify(seats.map(legislatorText))
+    this.seq += 1
+    this.lines.ascii(
+      `{"v":1,"seq":${this.seq},"at":${file.at()},"me":"${legislatorText(core.me)}","dir":"sent","type":"Roll","since":${from},"roll":${roll}}\n`,
+    )
+    this.writeLines()
+  }
+
   private noteMessage(header: Uint8Array, message: Message): void {
     if (isRecorded(message)) this.note(header, message, 'decrees' in message)
   }
@@ -290,6 +321,8 @@ export class Messagebook {
     if (hasDecrees) this.hasDecrees = true
   }
 }
+
+const namesOf = (seats: readonly Legislator[]): string => seats.map(({ name }) => name).join()
 
 /** Whether other priests are asked for the votes that this one has just given in a ballot of its own. */
 const isAskedOfOthers = ({ ballot, from, decrees }: VoteRun, now: Effects['now']): boolean =>

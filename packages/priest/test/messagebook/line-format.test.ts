@@ -27,7 +27,16 @@ function linesOf(write: (book: Messagebook) => void, seats = [ALPHA, BETA]): str
     durableState: emptyDurableState(),
     start: 1,
     boot: 'boot-1',
-    core: { me: ALPHA, nextBal: BALLOT, lastTried: null, passedTo: 4, roll, seatOf, learnerReason: null },
+    core: {
+      me: ALPHA,
+      nextBal: BALLOT,
+      lastTried: null,
+      passedTo: 4,
+      roll,
+      rollsAfter: () => [],
+      seatOf,
+      learnerReason: null,
+    },
     onFailed: (error) => {
       throw error
     },

@@ -167,6 +167,11 @@ export class Rolls {
     return last
   }
 
+  /** The known rolls that come into force after this number. */
+  after(number: number): RollChange[] {
+    return this.list.filter(({ from }) => from > number).map(({ from, roll }) => ({ from, seats: roll.seats }))
+  }
+
   /** The first number after this one that another roll decides on; infinity when none is known. */
   nextFrom(number: number): number {
     return this.list.find(({ from }) => from > number)?.from ?? Number.POSITIVE_INFINITY

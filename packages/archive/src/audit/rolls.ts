@@ -1,0 +1,66 @@
+import type { Membership, RollInForce, RollSeat } from '@paxon/law'
+import { seatText } from './conditions.js'
+import type { AuditedPriest } from './ledgers.js'
+import type { PassedDecrees } from './passed-decrees.js'
+
+/** A roll, and what the ledgers show of the decrees that it decided on. */
+export interface RollReport extends RollInForce {
+  /** The last decree that it decides on; null for the latest roll. */
+  readonly to: number | null
+  /** The seats whose ledger is not here. */
+  readonly missing: readonly RollSeat[]
+  /** How many of its passed decrees were checked. */
+  readonly decrees: number
+  /** For how many of these the ledgers that are here have the votes of a majority of this roll in one ballot. */
+  readonly withMajority: number
+}
+
+/** Counts the checked decrees by their roll. */
+export class RollTally {
+  private readonly counts = new Map<RollInForce, { decrees: number; withMajority: number }>()
+
+  add(roll: RollInForce, hasMajority: boolean): void {
+    const count = this.counts.get(roll) ?? { decrees: 0, withMajority: 0 }
+    count.decrees += 1
+    if (hasMajority) count.withMajority += 1
+    this.counts.set(roll, count)
+  }
+
+  reports(rolls: readonly RollInForce[], priests: readonly AuditedPriest[]): RollReport[] {
+    return rolls.map((roll, i) => {
+      const next = rolls[i + 1]
+      return {
+        ...roll,
+        to: next === undefined ? null : next.from - 1,
+        missing: roll.seats.filter((seat) => !priests.some((priest) => isOf(priest, seat))),
+        ...(this.counts.get(roll) ?? { decrees: 0, withMajority: 0 }),
+      }
+    })
+  }
+}
+
+/** A ledger that is too damaged to tell its birth is taken for the one with the seat. */
+const isOf = ({ name, birth }: AuditedPriest, seat: RollSeat): boolean =>
+  name === seat.name && (birth ?? seat.birth) === seat.birth
+
+/** Whether a ledger has a seat on the latest roll, had one before, or never had one; null where no roll is known. */
+export function seatOf(priest: AuditedPriest, decrees: PassedDecrees | null): 'present' | 'former' | 'none' | null {
+  if (decrees === null) return null
+  if (decrees.rolls.at(-1)?.seats.some((seat) => isOf(priest, seat)) === true) return 'present'
+  return priest.birth !== null && decrees.hadSeat(priest.birth) ? 'former' : 'none'
+}
+
+export function rollProse({ from, to, seats, missing, decrees, withMajority }: RollReport): string {
+  const roll = `${to === null ? `From decree ${from} on` : `Decrees ${from} to ${to}`}: ${seats.map(seatText).join(', ')}`
+  const absent = missing.length === 0 ? '' : ` Not here: ${missing.map(seatText).join(', ')}.`
+  if (decrees === 0) return `${roll}. No passed decree of it was checked.${absent}`
+  const shown = withMajority === decrees ? `all ${decrees}` : `${withMajority} of ${decrees}`
+  return `${roll}. The ledgers have the votes of a majority of it for ${shown} checked decrees.${absent}`
+}
+
+/** A sentence about a change of the roll that has not ended; none where there is no such change. */
+export function* changeProse({ seats, wanted, isSettled }: Membership): Generator<string> {
+  if (!isSettled) yield 'The last change of the roll is not settled: the priests that it removed may still be needed.'
+  else if (wanted.length !== seats.length || seats.some(({ name }) => !wanted.includes(name)))
+    yield `A change of the roll to ${wanted.join(', ')} waits.`
+}
