@@ -22,6 +22,9 @@ export interface Answer {
   readonly body: Uint8Array
 }
 
+/** `isRepeated`: an earlier attempt may have passed too. */
+export type RollReply = Answer & { readonly isRepeated: boolean }
+
 /** A request about the roll, without what each attempt adds. */
 export type RollRequest =
   | Omit<Extract<CitizenRequest, { type: 'roll' }>, 'id' | 'left'>
@@ -58,7 +61,7 @@ export type Operation =
       readonly offset: number | null
       readonly done: (answer: Answer) => void
     }
-  | { readonly kind: 'roll'; readonly request: RollRequest; readonly done: (answer: Answer) => void }
+  | { readonly kind: 'roll'; readonly request: RollRequest; readonly done: (answer: RollReply) => void }
   | { readonly kind: 'status'; readonly done: (status: PriestStatus) => void }
 
 /** Where a call is. Times are ms of the clock. */

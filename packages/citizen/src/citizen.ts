@@ -21,7 +21,7 @@ import {
 import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { AddressBook, addressesFrom } from './addresses.js'
 import { readBackup } from './backup.js'
-import type { Answer, Operation, RollRequest } from './call.js'
+import type { Answer, Operation, RollReply, RollRequest } from './call.js'
 import { wholeMsOf } from './deadline.js'
 import { closedError } from './errors.js'
 import { LastSeen } from './last-seen.js'
@@ -504,7 +504,8 @@ export class Citizen {
    * before or after this call. It resolves when the removed priests may be stopped and their disks destroyed. To repeat
    * it does no harm.
    * @throws ParliamentError `OUTCOME_UNKNOWN` at the deadline: the message says what the change waits for, and it stays
-   * wanted; `ABORTED` if somebody cancels it; `BAD_REQUEST` for a wrong name, or a roll of no priests or over 31
+   * wanted; also if an answer was lost while somebody else asked for another change; `ABORTED` if somebody cancels it;
+   * `BAD_REQUEST` for a wrong name, or a roll of no priests or over 31
    * @example await citizen.changeRoll({ add: ['delta'], remove: ['beta'] })
    */
   async changeRoll(wish: RollWish, options?: ChangeRollOptions): Promise<RollStatus> {
@@ -535,7 +536,7 @@ export class Citizen {
   #rollCall(options: CallOptions | undefined, defaultMs?: number): RollCall {
     const { signal, deadlineMs } = this.#limits(options)
     const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
-      new Promise<Answer>((done, fail) => {
+      new Promise<RollReply>((done, fail) => {
         this.#calls.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
       })
     return new RollCall(ask, this.#clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)

@@ -221,9 +221,11 @@ export class PendingCalls implements ConnectionManagerOwner {
       case 'petition':
       case 'save':
       case 'saved':
-      case 'roll':
         this.#settle(call)
         return callEnded(call, answer, operation.done({ decree, by, body }))
+      case 'roll':
+        this.#settle(call)
+        return callEnded(call, answer, operation.done({ decree, by, body, isRepeated: call.isDoubtful }))
       case 'inquiry':
         // Compared with what had been seen when the call was made: calls in progress at the same time may see newer
         // states.

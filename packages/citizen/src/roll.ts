@@ -1,7 +1,7 @@
 import type { Clock, OptionNames } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
 import { badRequest, decodeRollAnswer, nameValue, ParliamentError, type RollAnswer, type RollState } from '@paxon/wire'
-import type { Answer, RollRequest } from './call.js'
+import type { RollReply, RollRequest } from './call.js'
 import { type CallOptions, OF_EVERY_CALL } from './options.js'
 
 /** Who has a seat, and what a change waits for. */
@@ -40,10 +40,10 @@ export const ROLL_CHANGE_MS = 600_000
 /** How often a call that waits asks again, ms. */
 const POLL_MS = 100
 
-type Answered = RollAnswer & Pick<Answer, 'decree' | 'by'>
+type Answered = RollAnswer & Omit<RollReply, 'body'>
 
 /** Sends one request. @param wholeMs the deadline of the whole call, which an error names */
-type Ask = (request: RollRequest, leftMs: number, wholeMs: number) => Promise<Answer>
+type Ask = (request: RollRequest, leftMs: number, wholeMs: number) => Promise<RollReply>
 
 /** One call about the roll. It may ask the president many times before its deadline. */
 export class RollCall {
@@ -67,8 +67,10 @@ export class RollCall {
   async change(wish: RollWish, firstMs: number, onWait: ChangeRollOptions['onWait']): Promise<RollStatus> {
     const { add, remove } = namesIn(wish)
     const first = await this.#call({ type: 'roll' }, firstMs)
-    let roll = await this.#want(first, (now) => wantedAfter(now, add, remove), onWait)
-    const wantedAt = roll.decree
+    const isWanted = ({ wanted }: RollState) =>
+      add.every((name) => wanted.includes(name)) && !remove.some((name) => wanted.includes(name))
+    let roll = await this.#want(first, (now) => wantedAfter(now, add, remove), isWanted, onWait)
+    const [wantedAt, namesBefore] = [roll.decree, namesOf(roll)]
     for (;;) {
       const { seats, former, wanted, isSettled } = roll
       // Another change may follow this one between two questions, and undo it.
@@ -77,12 +79,11 @@ export class RollCall {
       )
       const toRemove = remove.filter((name) => seats.some((seat) => seat.name === name && seat.since <= wantedAt))
       if (toAdd.length + toRemove.length === 0 && isSettled) return statusOf(roll)
-      if (toAdd.some((name) => !wanted.includes(name)) || toRemove.some((name) => wanted.includes(name)))
-        throw new ParliamentError(
-          'ABORTED',
-          `Somebody else has taken the change back. The roll is ${namesOf(roll)}.`,
-          'none',
-        )
+      if (toAdd.some((name) => !wanted.includes(name)) || toRemove.some((name) => wanted.includes(name))) {
+        const isWhole = !isWaiting(roll) && namesOf(roll) === namesBefore
+        const text = `Somebody else has taken the change back${isWhole ? '' : ', or a part of it'}. ${rollText(roll)}`
+        throw new ParliamentError('ABORTED', text, isWhole ? 'none' : 'unknown')
+      }
       const status = statusOf(roll)
       onWait?.(status)
       roll = await this.#askAgain({ type: 'roll' }).catch((error) => {
@@ -94,10 +95,11 @@ export class RollCall {
   /** It decrees the present names also if no change waits, so that none passes later whose outcome was unknown. */
   async cancel(): Promise<RollStatus & { readonly cancelled: boolean }> {
     let waitingRoll: string | null = null
-    const roll = await this.#want(await this.#call({ type: 'roll' }), (now) => {
+    const choose = (now: Answered) => {
       if (isWaiting(now)) waitingRoll = namesOf(now)
       return now.seats.map(({ name }) => name)
-    })
+    }
+    const roll = await this.#want(await this.#call({ type: 'roll' }), choose, (now) => !isWaiting(now))
     // The change may have been made before it could be taken back.
     const cancelled = waitingRoll === namesOf(roll)
     return { ...statusOf(roll), cancelled }
@@ -119,18 +121,25 @@ export class RollCall {
     return statusOf(roll)
   }
 
-  /** Decrees which names are wanted, once the change before is settled. They are chosen anew if others were faster. */
+  /**
+   * Decrees which names are wanted, once the change before is settled. They are chosen anew if others were faster, but
+   * not if an earlier attempt may have passed: that would undo a cancel that came after it.
+   * @param isWanted whether the wanted names are as this call wishes them
+   */
   async #want(
     first: Answered,
     choose: (roll: Answered) => Name[],
+    isWanted: (roll: Answered) => boolean,
     onWait?: ChangeRollOptions['onWait'],
   ): Promise<Answered> {
     for (let roll = first; ; ) {
       if (roll.isSettled) {
         const names = choose(roll)
         roll = await this.#call({ type: 'want', after: roll.changedAt, names })
-        if (roll.changedAt === roll.decree) return roll
-        continue
+        if (roll.changedAt === roll.decree || (roll.isRepeated && isWanted(roll))) return roll
+        if (!roll.isRepeated) continue
+        const text = `An answer was lost, and somebody else has asked for a change meanwhile. ${rollText(roll)}`
+        throw new ParliamentError('OUTCOME_UNKNOWN', text)
       }
       const status = statusOf(roll)
       onWait?.(status)
@@ -149,12 +158,12 @@ export class RollCall {
   }
 
   async #call(request: RollRequest, mostMs = this.#deadlineMs): Promise<Answered> {
-    const { decree, by, body } = await this.#ask(
+    const { body, ...reply } = await this.#ask(
       request,
       Math.min(mostMs, this.#leftMs),
       Math.min(mostMs, this.#deadlineMs),
     )
-    return { ...decodeRollAnswer(body), decree, by }
+    return { ...decodeRollAnswer(body), ...reply }
   }
 
   get #leftMs(): number {
@@ -209,6 +218,9 @@ function wantedAfter(roll: Answered, add: readonly Name[], remove: readonly Name
 const hasSeat = ({ seats }: RollState, name: Name): boolean => seats.some((seat) => seat.name === name)
 
 const namesOf = ({ seats }: RollState): string => seats.map(({ name }) => name).join(', ')
+
+const rollText = (roll: RollState): string =>
+  `The roll is ${namesOf(roll)}${isWaiting(roll) ? `, and shall become ${roll.wanted.join(', ')}` : ''}.`
 
 const isWaiting = (roll: RollState): boolean =>
   roll.wanted.length !== roll.seats.length || !roll.wanted.every((name) => hasSeat(roll, name))
