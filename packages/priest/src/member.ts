@@ -228,6 +228,7 @@ export class Member implements LoopListener, MemberFacts {
       leases: executor.builtIn,
       clock,
       propose: (decree) => this.loop.step({ type: 'Petition', petitions: [{ decree, tag: OWN_TAG }] }),
+      goAbove: (ballot) => this.loop.step({ type: 'GoAbove', ballot }),
     })
     this.watches = new Watches({
       me: me.name,

@@ -1,3 +1,4 @@
+import type { Ballot } from './ballot.js'
 import type { Decree } from './decree.js'
 import type { RollPlan } from './membership/roll-change.js'
 import type { RollChange } from './membership/rolls.js'
@@ -59,6 +60,8 @@ export type Event =
     }
   /** A citizen asks the president to hand over to this priest. */
   | { readonly type: 'Preside'; readonly name: Name }
+  /** The president needs a ballot above this one, of which its roll knows nothing, since an earlier roll promised it. */
+  | { readonly type: 'GoAbove'; readonly ballot: Ballot }
   /**
    * Whether this priest's law may answer citizens from now on. It may not while it is rebuilt, nor once
    * it was found wrong.

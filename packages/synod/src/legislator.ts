@@ -329,6 +329,8 @@ export class LegislatorCore {
         return
       case 'Preside':
         return this.president.askToHandOver(event.name)
+      case 'GoAbove':
+        return this.president.presides ? this.president.tryNewBallot(event.ballot) : undefined
       case 'Law':
         this.context.lawUnavailableSince = event.answers ? null : (this.context.lawUnavailableSince ?? this.context.now)
         return

@@ -4,6 +4,7 @@ import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law } from '../law.js'
 import { Digest } from './digest.js'
 import {
+  type BallotNumber,
   type DecreeEnvelope,
   decodeEnvelope,
   type EnrolEnvelope,
@@ -206,6 +207,11 @@ export class LawExecutor {
   /** Which names have seats and which are wanted, as of decree `number`. */
   get membership(): Membership {
     return this.rollHistory.membership
+  }
+
+  /** The highest ballot that a president has named. Lower ones end no leases. */
+  get namedBallot(): BallotNumber | null {
+    return this.rollHistory.namedBallot
   }
 
   /** Whether the ledger with this birth ever had a seat. It may have lost it since. */

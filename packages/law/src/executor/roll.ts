@@ -69,6 +69,10 @@ export class RollHistory {
     return this.members
   }
 
+  get namedBallot(): BallotNumber | null {
+    return this.ballot
+  }
+
   private get latest(): readonly RollSeat[] {
     return this.rolls.at(-1)?.seats ?? []
   }

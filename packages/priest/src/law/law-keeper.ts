@@ -8,7 +8,7 @@ import {
 } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Birth, Decree, RollPlan, Seat } from '@paxon/synod'
+import { type Ballot, type Birth, type Decree, nameOf, type RollPlan, type Seat } from '@paxon/synod'
 import type { LawState, PriestStatus, RollState } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 import { type Digest, Digests, digestText } from './digests.js'
@@ -129,6 +129,12 @@ export class LawKeeper {
   /** The same for the core; null while the feature level allows no changes. */
   get plan(): RollPlan | null {
     return rollPlanOf(this.membership, this.level)
+  }
+
+  /** The highest ballot that a president has named in the law. Lower ones end no leases. */
+  get namedBallot(): Ballot | null {
+    const named = this.options.executor.namedBallot
+    return named && { round: named[0], by: { name: nameOf(named[1]), incarnation: named[2] } }
   }
 
   /** This priest's own digests at the last few numbers. */

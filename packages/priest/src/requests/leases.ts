@@ -8,7 +8,7 @@ import {
   readQuestion,
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { type Ballot, type Decree, type LegislatorCore, sameBallot, type Tag } from '@paxon/synod'
+import { type Ballot, compareBallots, type Decree, type LegislatorCore, sameBallot, type Tag } from '@paxon/synod'
 import type { LawKeeper } from '../law/law-keeper.js'
 import { LeaseTimes } from './lease-times.js'
 
@@ -17,12 +17,14 @@ export type LeasesOfLaw = Pick<KeyValueLaw, 'leasesFrom' | 'hasLease' | 'isUnfin
 
 export interface LeaseKeeperOptions {
   readonly core: Pick<LegislatorCore, 'presides' | 'presidingBallot' | 'petitionRoom'>
-  readonly law: Pick<LawKeeper, 'state' | 'number'>
+  readonly law: Pick<LawKeeper, 'state' | 'number' | 'namedBallot'>
   /** Null where the law has none. */
   readonly leases: LeasesOfLaw | null
   readonly clock: Clock
   /** Gives the core a decree of the president's own. {@link LeaseKeeper.proposed} is called meanwhile. */
   readonly propose: (decree: Decree) => void
+  /** Lets the core try a ballot above this one. */
+  readonly goAbove: (ballot: Ballot) => void
 }
 
 /** Marks the decrees of {@link LeaseKeeper}. Those of requests have tags from 1 on. */
@@ -46,6 +48,7 @@ interface UnderWay {
  * - Each ballot gives all leases their whole TTL once more.
  * - While there are leases, the first decree of a ballot names it. From there on the law ignores what lower ballots
  *   have proposed to end. So nothing is renewed before the law has carried that decree out.
+ * - If the law has named a higher ballot, which only an earlier roll had promised, the president first goes above it.
  * - While a decree that ends a lease is under way, renewals of that lease wait for its outcome.
  */
 export class LeaseKeeper {
@@ -116,7 +119,10 @@ export class LeaseKeeper {
     if (this.underWay !== null || core.petitionRoom === 0) return
     const { round, by } = ballot
     const named: BallotNumber = [round, by.name, by.incarnation]
-    if (!this.isNamed) return this.propose({ kind: 'presides', ballot: named })
+    if (!this.isNamed) {
+      const higher = this.higherBallot()
+      return higher === null ? this.propose({ kind: 'presides', ballot: named }) : this.options.goAbove(higher)
+    }
     const ended = this.ended(leases, now)
     if (ended.length > 0 || leases.isUnfinished) this.propose({ kind: 'expire', ballot: named, leases: ended })
   }
@@ -139,8 +145,14 @@ export class LeaseKeeper {
   applied(number: number): boolean {
     if (this.underWay === null || number < this.underWay.number) return false
     this.underWay = null
-    this.isNamed = true
+    this.isNamed ||= this.higherBallot() === null
     return true
+  }
+
+  /** The ballot that the law has named, if it is above this president's; otherwise null. */
+  private higherBallot(): Ballot | null {
+    const { namedBallot } = this.options.law
+    return compareBallots(namedBallot, this.ballot) > 0 ? namedBallot : null
   }
 
   /** Whatever is known of an earlier ballot counts for nothing: another president may have renewed leases since. */

@@ -30,7 +30,9 @@ class Bench {
   readonly clock = new ManualClock()
   readonly core = { presides: true, presidingBallot: ballot(1) as Ballot | null, petitionRoom: 10 }
   readonly leases = new TestLeases()
-  readonly law = { state: 'good' as LawState, number: 100 }
+  readonly law = { state: 'good' as LawState, number: 100, namedBallot: null as Ballot | null }
+  /** The ballots that the core was told to go above. */
+  readonly above: Ballot[] = []
   /** What was proposed and has not passed. */
   proposed: Envelope[] = []
   private number = 100
@@ -39,6 +41,7 @@ class Bench {
     law: this.law,
     leases: this.leases,
     clock: this.clock,
+    goAbove: (ballot) => this.above.push(ballot),
     propose: (decree) => {
       const envelope = decodeEnvelope(decree)
       if (envelope === null || this.core.petitionRoom === 0) return
@@ -269,4 +272,20 @@ describe('no lease ends early', () => {
     bench.run(TTL_MS / 2)
     expect(bench.proposed).toEqual([])
   })
+})
+
+test('a president whose ballot is below one that the law has named renews nothing, and goes above it', () => {
+  const bench = new Bench(7)
+  bench.turn()
+  // A decree of the earlier roll was still on its way to the law.
+  bench.law.namedBallot = ballot(5)
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(false)
+  bench.turn()
+  expect([bench.above, bench.proposed]).toEqual([[ballot(5)], []])
+  bench.core.presidingBallot = ballot(6)
+  bench.turn()
+  expect(bench.proposed).toEqual([{ kind: 'presides', ballot: named(6) }])
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(true)
 })
