@@ -11,8 +11,10 @@ const CITIZENS = ['ada', 'bob']
 export const WITH_CITIZENS = ['--profile', 'citizens']
 /** After a kill the priests must have logged it within this time. Citizens write only every few seconds. */
 const TOLD_MS_MAX = 3_000
-/** How long the test waits for a line. The time that counts is the one in the line. */
-const SEEN_MS_MAX = 30_000
+/** How long the test waits for a line, also of a process that has yet to start. What counts is the time in the line. */
+const SEEN_MS_MAX = 120_000
+/** Of each container, if a line does not come. */
+const SHOWN_LINES = 10
 
 const containerOf = (name) => `parliament-${name}-1`
 
@@ -105,7 +107,10 @@ async function oneLogs(names, span, fields) {
     found = (await linesOf(names, span)).find(matches)
     return found !== undefined
   }
-  await eventually(isLogged, SEEN_MS_MAX, what)
+  await eventually(isLogged, SEEN_MS_MAX, what).catch(async (failure) => {
+    console.error(await compose(...WITH_CITIZENS, 'logs', '--tail', `${SHOWN_LINES}`))
+    throw failure
+  })
   if (found.time > span.limit)
     throw new Error(`${what} until ${found.time - span.limit + TOLD_MS_MAX} ms after the kill.`)
   console.log(`    ${found.priest ?? found.citizen} ${found.msg}`)
