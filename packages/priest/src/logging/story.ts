@@ -8,6 +8,9 @@ import { logMessages } from './message-log.js'
 import { ObstacleLog } from './obstacle-log.js'
 import { PassedLog } from './passed-log.js'
 
+/** While all are present and one presides, that is checked only so often, to spare an idle priest the work, ms. */
+const CALM_CHECK_MS = 500
+
 interface StoryOptions {
   readonly log: Log
   readonly core: LegislatorCore
@@ -27,6 +30,7 @@ export class Story {
   private readonly electionLog: ElectionLog
   private readonly passedLog: PassedLog | null
   private readonly debugLog: DecreeDebugLog | null
+  private nextCheckAt = Number.NEGATIVE_INFINITY
 
   constructor(options: StoryOptions, now: number) {
     const { log, core, attendance, isKeyValue } = options
@@ -39,19 +43,22 @@ export class Story {
   }
 
   stepped(effects: Effects, event: Event, now: number): void {
-    const { log, attendance } = this.options
     if (this.debugLog !== null) {
-      logMessages(log, effects, event)
+      logMessages(this.options.log, effects, event)
       this.debugLog.add(effects)
     }
     // The loss of the president is told before the election that it causes.
-    if (event.type === 'Tick' || event.type === 'PeerLost') {
-      const { rollCall } = attendance
-      this.attendanceLog.check(rollCall, now)
-      this.obstacleLog.check(rollCall, now)
-    }
+    if (event.type === 'PeerLost' || (event.type === 'Tick' && now >= this.nextCheckAt)) this.checkAttendance(now)
     this.obstacleLog.stepped(effects, event, now)
     this.passedLog?.stepped(effects, event, now)
     this.electionLog.stepped(effects)
+  }
+
+  private checkAttendance(now: number): void {
+    const { rollCall } = this.options.attendance
+    this.attendanceLog.check(rollCall, now)
+    this.obstacleLog.check(rollCall, now)
+    const isCalm = rollCall.absent.length === 0 && this.options.core.presidentName !== null
+    this.nextCheckAt = isCalm ? now + CALM_CHECK_MS : now
   }
 }
