@@ -69,6 +69,7 @@ const crashOf = (seed: number, why: string): Outcome => ({
   virtualMs: 0,
   actions: 0,
   decrees: 0,
+  rollChanges: 0,
   calls: { answered: 0, none: 0, unknown: 0 },
   faults: {},
   recoveryMs: null,

@@ -17,6 +17,8 @@ export interface Outcome {
   readonly virtualMs: number
   readonly actions: number
   readonly decrees: number
+  /** How often the names on the roll changed. */
+  readonly rollChanges: number
   readonly calls: { readonly answered: number; readonly none: number; readonly unknown: number }
   readonly faults: Readonly<Partial<Record<Fault, number>>>
   /** The virtual time from the end of all faults until a decree passed that was proposed after it; null if none did. */
@@ -91,6 +93,7 @@ export class Tally {
   private readonly failed: Outcome[] = []
   private runs = 0
   private decrees = 0
+  private rollChanges = 0
   private answered = 0
   private actions = 0
   private undecided = 0
@@ -100,6 +103,7 @@ export class Tally {
   add(outcome: Outcome): void {
     this.runs += 1
     this.decrees += outcome.decrees
+    this.rollChanges += outcome.rollChanges
     this.answered += outcome.calls.answered
     this.actions += outcome.actions
     this.undecided += outcome.undecided
@@ -127,6 +131,7 @@ export class Tally {
       seeds: this.runs,
       failed: this.failed.map(({ seed, ending }) => ({ seed, ending, replay: replayLine(seed) })),
       decrees: this.decrees,
+      rollChanges: this.rollChanges,
       answered: this.answered,
       actions: this.actions,
       undecided: this.undecided,

@@ -7,7 +7,7 @@ import { LeaseChecker } from './checkers/leases.js'
 import { keyIsLinearizable } from './checkers/linearizability.js'
 import { Messagebooks } from './checkers/messagebooks.js'
 import { Monitor } from './checkers/monitor.js'
-import { checkIdentities } from './checkers/seats.js'
+import { checkIdentities, checkToldRolls } from './checkers/seats.js'
 import { checkWatches } from './checkers/watches.js'
 import { Faults, LastingFaults } from './faults/faults.js'
 import { type CitizenPlan, drawPlan, GOD, type Plan, RIVAL } from './faults/plan.js'
@@ -21,6 +21,7 @@ import { LargeValues, SimulatedLaw } from './world/law.js'
 import { LibraryHolder } from './world/library-holders.js'
 import { Messengers } from './world/messengers.js'
 import { Links } from './world/network.js'
+import { SimulatedOperator } from './world/operator.js'
 import { forbidRealTime, Scheduler } from './world/scheduler.js'
 import { Trace } from './world/trace.js'
 import { SimulatedWatcher } from './world/watchers.js'
@@ -44,6 +45,8 @@ const FOUNDING_MS = 10_000
 const PROGRESS_MS = 10_000
 /** The virtual time within which priests that lost their ledgers must have seats again. */
 const READMISSION_MS = 10_000
+/** The virtual time within which a change of the roll that waits, and then another one, must be settled. */
+const ROLL_CHANGES_MS = 30_000
 /** How much later than its TTL a lease may end after the end of all faults. */
 const LEASES_END_MS = 2_000
 /** How many programs watch all keys, in runs whose law is the built-in one. */
@@ -83,7 +86,11 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
 class Run {
   readonly world: World
   private readonly plan: Plan
-  private readonly hosts: readonly PriestHost[]
+  /** All machines, in service or not. */
+  private readonly machines: readonly PriestHost[]
+  /** The names on the roll: those of the founding, until the operator has concluded. */
+  private roll: readonly string[]
+  private readonly operator: SimulatedOperator | null
   private readonly faults: Faults
   private readonly citizens: readonly SimulatedCitizen[]
   private readonly holders: readonly (SimulatedHolder | LibraryHolder)[]
@@ -116,33 +123,38 @@ class Run {
       largeValues: new LargeValues(plan.largeValues, chance.split('bulk')),
       wrapDisk,
     }
-    this.hosts = plan.priests.map((priest) => new PriestHost(this.world, priest, chance.split(priest.name)))
+    const priests = [...plan.priests, ...(plan.rollChanges?.spares ?? [])]
+    this.machines = priests.map((priest) => new PriestHost(this.world, priest, chance.split(priest.name)))
+    this.world.monitor.hosts = this.machines
     const names = plan.priests.map(({ name }) => name)
+    this.roll = names
     this.god = new GodHost(this.world, { host: GOD, names, alpha: plan.alpha }, chance.split(GOD))
     this.rival = plan.rival && new GodHost(this.world, { host: RIVAL, ...plan.rival }, chance.split(RIVAL))
     const gods = this.rival === null ? [this.god] : [this.god, this.rival]
-    this.faults = new Faults(this.world, this.hosts, gods, chance.split('strikes'))
+    this.faults = new Faults(this.world, this.machines, gods, chance.split('strikes'))
+    const site = { hosts: this.machines, god: this.god, faults: this.faults }
+    this.operator = plan.rollChanges && new SimulatedOperator(this.world, plan.rollChanges, site, chance.split('roll'))
     const lastRead: LastRead = new Map()
-    const urls = new Map(this.hosts.map(({ name, url }) => [name, url]))
-    const citizen = (of: CitizenPlan) =>
-      new SimulatedCitizen(
-        this.world,
-        of,
-        of.at.flatMap((name) => urls.get(name) ?? []),
-        this.history,
-        lastRead,
-        chance.split(of.name),
+    const urls = new Map(this.machines.map(({ name, url }) => [name, url]))
+    // Where priests are destroyed, a program that cannot follow the roll needs all addresses, as from a name server.
+    const urlsOf = (at: readonly string[], follows: boolean) =>
+      [...new Set(follows || plan.rollChanges === null ? at : [...at, ...urls.keys()])].flatMap(
+        (name) => urls.get(name) ?? [],
       )
+    const citizen = (of: CitizenPlan) => {
+      const at = urlsOf(of.at, of.learn && of.reconnectMs === null)
+      return new SimulatedCitizen(this.world, of, at, this.history, lastRead, chance.split(of.name))
+    }
     this.citizens = plan.citizens.map(citizen)
     this.holders = (plan.leases?.holders ?? []).map((holder) => {
-      const at = holder.at.flatMap((name) => urls.get(name) ?? [])
+      const at = urlsOf(holder.at, holder.learn)
       const { locks = 0 } = plan.leases ?? {}
       const Holder = holder.usesLibrary ? LibraryHolder : SimulatedHolder
       return new Holder(this.world, holder, at, locks, chance.split(holder.name))
     })
     this.watchers = (plan.leases?.holders ?? []).slice(0, WATCHERS).map((like, i) => {
       const name = `w${i + 1}`
-      const at = like.at.flatMap((priest) => urls.get(priest) ?? [])
+      const at = urlsOf(like.at, false)
       return new SimulatedWatcher(this.world, { ...like, name }, at, chance.split(name))
     })
     this.lastCitizen = citizen({
@@ -156,6 +168,14 @@ class Run {
     })
   }
 
+  private get hosts(): readonly PriestHost[] {
+    return this.machines.filter(({ isInService }) => isInService)
+  }
+
+  private get legislators(): readonly PriestHost[] {
+    return this.machines.filter(({ name }) => this.roll.includes(name))
+  }
+
   async run(): Promise<void> {
     const { plan, faults } = this
     const { scheduler, verdict } = this.world
@@ -165,17 +185,21 @@ class Run {
     if (plan.faultsFrom === 'start') faults.begin()
     else if (!(await this.until(() => this.god.isFounded, FOUNDING_MS, 'no parliament was founded'))) return
     if (plan.faultsFrom === 'founding') faults.begin()
-    if (plan.godLeavesMs !== null) this.removeGodAfter(plan.godLeavesMs)
+    // Newcomers find the others through god.
+    if (plan.godLeavesMs !== null && this.operator === null) this.removeGodAfter(plan.godLeavesMs)
     for (const user of [...this.citizens, ...this.holders, ...this.watchers]) user.begin()
-    await scheduler.runUntil(() => false, plan.safetyMs)
+    this.operator?.begin()
+    await scheduler.runUntil(() => false, Math.max(plan.safetyMs, plan.rollChanges?.safetyMs ?? 0))
     if (!verdict.isClean) return
     this.rival?.leave()
     faults.end()
     this.world.messengers.becomeReliable()
-    for (const host of this.hosts) host.upgrade()
+    for (const host of this.machines) host.upgrade()
+    this.operator?.finish()
     for (const user of [...this.citizens, ...this.holders, ...this.watchers]) user.finish()
     if (plan.rival !== null && !(await this.decidesRace())) return
     if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
+    if (!(await this.concludesRollChanges())) return
     if (!(await this.toleratesLastingFaults())) return
     if (!(await this.makesProgress())) return
     this.checkAnswers()
@@ -235,6 +259,7 @@ class Run {
       virtualMs: Math.round(scheduler.now),
       actions: scheduler.actions,
       decrees: monitor.agreement.last,
+      rollChanges: monitor.rolls()?.enrolments.length ?? 0,
       calls: {
         answered: this.history.count('answered'),
         none: this.history.count('none'),
@@ -255,11 +280,25 @@ class Run {
     })
   }
 
+  /** Whether decrees pass although a change may wait for its priests, and the change is settled once they are there. */
+  private async concludesRollChanges(): Promise<boolean> {
+    const { operator } = this
+    if (operator === null) return true
+    if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return false
+    let isConcluded = false
+    void operator.conclude().then((roll) => {
+      this.roll = roll
+      isConcluded = true
+      operator.close()
+    })
+    return this.until(() => isConcluded, ROLL_CHANGES_MS, 'the change of the roll was not settled')
+  }
+
   /** Whether decrees pass while a minority of the priests has lasting faults. */
   private async toleratesLastingFaults(): Promise<boolean> {
     const { scheduler, verdict } = this.world
     const { lastingFaults: plan } = this.plan
-    const lasting = new LastingFaults(this.world, this.hosts, new Chance(`${this.plan.seed}`).split('siege'))
+    const lasting = new LastingFaults(this.world, this.legislators, new Chance(`${this.plan.seed}`).split('siege'))
     if (plan === null || !lasting.begin(plan.faults)) return true
     for (let i = 0; i < plan.puts; i++) {
       if (!(await this.until(this.putAnswered(), PROGRESS_MS, `no decree passed while ${lasting.text}`))) return false
@@ -334,7 +373,7 @@ class Run {
   /** Whether all priests have seats that are in force, including those that lost a ledger. */
   private areSeated(): boolean {
     for (const host of this.hosts) host.start()
-    return this.hosts.every(({ status, isImpaired }) => status?.state === 'legislator' && !isImpaired)
+    return this.legislators.every(({ status, isImpaired }) => status?.state === 'legislator' && !isImpaired)
   }
 
   /** Whether all priests have passed and executed the same decrees, and their ledgers hold them. */
@@ -378,9 +417,15 @@ class Run {
   private checkAnswers(): void {
     const { monitor, verdict } = this.world
     const decrees = this.passedDecrees()
-    const identities = this.hosts.flatMap(({ identity }) => identity ?? [])
-    if (monitor.founding !== null) {
-      checkIdentities(monitor.founding, decrees, identities, verdict)
+    const seated = this.hosts.filter((host) => host.isSeated || this.roll.includes(host.name))
+    const rolls = monitor.rolls()
+    if (monitor.founding !== null && rolls !== null) {
+      checkIdentities(
+        rolls,
+        seated.flatMap(({ identity }) => identity ?? []),
+        verdict,
+      )
+      checkToldRolls(rolls, this.operator?.told ?? [], verdict)
       // The wrong answer of a law counts as that of the majority where there is no other priest.
       const law = this.plan.leases === null ? new SimulatedLaw(() => {}) : new KeyValueLaw()
       if (this.plan.lawError === null || this.hosts.length > 1) monitor.snapshots.check(monitor.founding, decrees, law)

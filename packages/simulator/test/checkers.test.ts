@@ -18,7 +18,8 @@ import { AgreementChecker, checkDigests, FoundingChecker } from '../src/checkers
 import { AnswerChecker } from '../src/checkers/answers.js'
 import { DurabilityChecker, RollbackChecker } from '../src/checkers/durability.js'
 import { Messagebooks } from '../src/checkers/messagebooks.js'
-import { checkIdentities, SeatChecker } from '../src/checkers/seats.js'
+import { RollModel } from '../src/checkers/rolls.js'
+import { checkIdentities, checkToldRolls, SeatChecker } from '../src/checkers/seats.js'
 import { Verdict } from '../src/outcome.js'
 import type { Call, Ended, Wish } from '../src/world/history.js'
 import { additionBody } from '../src/world/law.js'
@@ -129,36 +130,32 @@ describe('foundings', () => {
 describe('seats', () => {
   const next = (by: Identity, round = 1): Message => ({ type: 'NextBallot', ballot: ballot(round, by), after: 0 })
   const voted = (by: Identity): Message => ({ type: 'Voted', ballot: ballot(1, by), from: 5, to: 5 })
-  const begin = (...decrees: Decree[]): Message => ({
-    type: 'BeginBallot',
-    ballot: ballot(1),
-    from: 5,
-    decrees,
-    quorum: [],
-    upTo: 4,
-  })
   const newChecker = (...roll: Seat[]) => {
     const verdict = newVerdict()
-    const seats = new SeatChecker(verdict, 3)
-    seats.founded(roll)
-    return { verdict, seats }
+    const model = new RollModel(founding('p', ...roll))
+    return { verdict, model, seats: new SeatChecker(verdict, (of) => model.hadSeat(of)) }
   }
 
-  it('are needed to vote, and are given by a decree for which a majority voted', () => {
-    const { verdict, seats } = newChecker(...ROLL)
-    seats.messageSent(alpha, begin(readmit('gamma', 9)))
-    seats.messageSent(beta, voted(alpha))
+  it('are needed to vote, and are given by a decree that has passed', () => {
+    const { verdict, model, seats } = newChecker(...ROLL)
+    model.follow(readmit('gamma', 9))
     seats.messageSent(who('gamma', 9), voted(alpha))
     expect(verdict.why).toBeNull()
     seats.messageSent(who('beta', 8), voted(alpha))
     expect(verdict.why).toMatch(new RegExp(`^beta .*${birth(8)}.*Voted.*seat`))
   })
 
-  it('are not given by a decree for which nobody voted', () => {
-    const { verdict, seats } = newChecker(...ROLL)
-    seats.messageSent(alpha, begin(readmit('gamma', 9)))
-    seats.messageSent(who('gamma', 9), voted(alpha))
-    expect(verdict.why).toMatch(/^gamma .*Voted.*seat/)
+  it.each([
+    ['nobody but the president', null, /^decree 1 .*no majority/],
+    ['a ledger after it has lost its seat', who('gamma', 3), /^decree 3 .*no majority/],
+    ['a ledger before its seat counts', who('gamma', 9), /^decree 1 .*no majority/],
+    ['a majority of each roll', beta, /^$/],
+  ])('decide whether a decree has a majority, for which voted %s', (_, voter, why) => {
+    const { verdict, model, seats } = newChecker(...ROLL)
+    for (const decree of [readmit('gamma', 9), text(''), text('')]) model.follow(decree)
+    if (voter !== null) seats.messageSent(voter, { type: 'Voted', ballot: ballot(1), from: 1, to: 3 })
+    seats.checkMajorities(model)
+    expect(verdict.why ?? '').toMatch(why)
   })
 
   it('never make one incarnation of two births', () => {
@@ -174,11 +171,52 @@ describe('seats', () => {
     const decrees = [readmit('gamma', 9), new Uint8Array(0), readmit('gamma', 8), readmit('gamma', 9)]
     const found = (...priests: Identity[]) => {
       const verdict = newVerdict()
-      checkIdentities(founding('p', ...ROLL), decrees, priests, verdict)
+      checkIdentities(new RollModel(founding('p', ...ROLL), decrees), priests, verdict)
       return verdict.why
     }
     expect(found(alpha, who('gamma', 8, 3))).toBeNull()
     expect(found(who('gamma', 9, 2))).toMatch(/gamma\.2.*gamma\.3/)
+  })
+})
+
+describe('the model of the roll', () => {
+  const want = (after: number, ...names: string[]) => encodeEnvelope({ kind: 'want', after, names })
+  const enrol = (after: number, ...newcomers: Identity[]) => encodeEnvelope({ kind: 'enrol', after, newcomers })
+  const settle = (after: number) => encodeEnvelope({ kind: 'settle', after })
+  const modelOf = (...decrees: Decree[]) => new RollModel({ ...founding('p', ...ROLL), format: 4 }, decrees)
+  const replaced = [want(0, 'alpha', 'delta'), enrol(1, who('delta', 4))]
+
+  it('changes α decrees later, and gives a name that returns its next incarnation', () => {
+    const model = modelOf(...replaced, settle(2), want(2, 'beta'), enrol(4, who('beta', 5)))
+    expect([3, 4, 6, 7].map((number) => model.of(number))).toMatchObject([
+      ROLL,
+      [alpha, who('delta', 4)],
+      [alpha, who('delta', 4)],
+      [who('beta', 5, 2)],
+    ])
+    expect([2, 3].map((of) => model.isWantedAgain(birth(of)))).toEqual([true, false])
+  })
+
+  it('ignores a step that is out of turn, and a birth that has had a seat', () => {
+    expect(modelOf(want(0, 'alpha'), want(1, 'beta'), enrol(1)).latest).toEqual(ROLL)
+    expect(modelOf(...replaced, want(2, 'alpha'), enrol(3)).latest).toHaveLength(2)
+    expect(modelOf(...replaced, settle(2), want(2, 'beta'), enrol(4, beta)).latest).toHaveLength(2)
+  })
+
+  it.each([
+    [3, ['alpha', 'delta'], /^$/],
+    [2, ['alpha', 'delta'], /not settled.*reported as done/],
+    [1, ['alpha', 'beta', 'gamma'], /reported as done/],
+    [3, ['alpha'], /was told alpha$/],
+  ])('judges a change that was reported as done at decree %i with the roll %j', (decree, names, why) => {
+    const verdict = newVerdict()
+    const seats = names.map((name) => ({ name, since: 1 }))
+    checkToldRolls(
+      modelOf(...replaced, settle(2)),
+      [{ status: { decree, seats }, wish: { remove: ['beta'] } }],
+      verdict,
+    )
+    expect(verdict.why ?? '').toMatch(why)
   })
 })
 
@@ -225,10 +263,10 @@ describe('a priest whose ledger was rolled back', () => {
   /** Alpha votes after a peer has told it what it remembers. */
   function vote5(remembers: number, atMs: number): { why: string | null; unnoticed: string[] } {
     const verdict = newVerdict()
-    const rollback = new RollbackChecker(verdict, 3)
+    const rollback = new RollbackChecker(verdict)
     const unnoticed: string[] = []
     rollback.onUnnoticed = ({ name }) => unnoticed.push(name)
-    rollback.ledgerRolledBack(alpha.birth)
+    rollback.ledgerRolledBack(alpha.birth, 2)
     rollback.ledgerOpened(alpha.birth, 0)
     rollback.helloSent(alpha.birth, 5)
     rollback.helloReceived(alpha.birth, 'beta', remembers, atMs)

@@ -19,7 +19,7 @@ jest.mock('../../wire/src/errors.js', () => {
 jest.setTimeout(60_000)
 
 /** A short run in which priests refuse some calls of citizens. */
-const SHORT = { seed: 5, changePlan: (plan: Plan): Plan => ({ ...plan, safetyMs: 1_500 }) }
+const SHORT = { seed: 5, changePlan: (plan: Plan): Plan => ({ ...plan, rollChanges: null, safetyMs: 1_500 }) }
 let short: Outcome
 beforeAll(async () => {
   short = await simulate(SHORT)
@@ -47,7 +47,7 @@ describe('a parliament from one seed', () => {
     const outcome = await simulate({
       seed: 5,
       onLine: (line) => lines.push(line),
-      changePlan: (plan) => ({ ...plan, safetyMs: 200, faults: {} }),
+      changePlan: (plan) => ({ ...plan, rollChanges: null, safetyMs: 200, faults: {} }),
     })
     expect(outcome.ending).toBe('clean')
     expect(outcome.lastLines).toEqual(lines.slice(-outcome.lastLines.length))
@@ -70,6 +70,12 @@ describe('a parliament from one seed', () => {
     expect(sizes).toContain(5)
     expect(plans.some(({ rival, godCalls }) => rival !== null && godCalls !== null)).toBe(true)
   })
+})
+
+it('about a third of the seeds change the roll', () => {
+  const changing = Array.from({ length: 300 }, (_, seed) => drawPlan(seed)).filter(({ rollChanges }) => rollChanges)
+  expect(changing.length).toBeGreaterThan(75)
+  expect(changing.length).toBeLessThan(125)
 })
 
 describe('the trace hash', () => {

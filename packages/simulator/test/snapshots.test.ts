@@ -16,7 +16,15 @@ const SNAPSHOTS = { snapshotIntervals: { decrees: 5, bytes: 2_000 }, history: 1 
 /** Ledgers are cut after a few decrees, and nothing else happens but what a test adds. */
 const cutOften = (more: Partial<Plan>) => ({
   seed: 3,
-  changePlan: (plan: Plan): Plan => ({ ...plan, alpha: 2, snapshots: SNAPSHOTS, faults: {}, safetyMs: 2_000, ...more }),
+  changePlan: (plan: Plan): Plan => ({
+    ...plan,
+    rollChanges: null,
+    alpha: 2,
+    snapshots: SNAPSHOTS,
+    faults: {},
+    safetyMs: 2_000,
+    ...more,
+  }),
 })
 
 test('many runs cut their ledgers, and many do not', () => {

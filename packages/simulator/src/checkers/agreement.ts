@@ -1,4 +1,4 @@
-import { type Decree, type Founding, legislatorText, sameDecree, sameIdentity } from '@paxon/synod'
+import { type Birth, type Decree, type Founding, legislatorText, sameDecree, sameIdentity } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import type { Verdict } from '../outcome.js'
 
@@ -27,6 +27,10 @@ export class AgreementChecker {
     for (let next = this.passed.get(1); next !== undefined; next = this.passed.get(decrees.length + 1))
       decrees.push(next.decree)
     return decrees
+  }
+
+  decree(number: number): Decree | null {
+    return this.passed.get(number)?.decree ?? null
   }
 
   /** By token, the number of the decree as which any law executed the petition. */
@@ -85,6 +89,13 @@ export class FoundingChecker {
   get first(): Founding | null {
     const [known] = this.byParliament.values()
     return known?.founding ?? null
+  }
+
+  /** Whether any founding has a seat for this ledger. Two gods may found two parliaments of different priests. */
+  hasSeated(birth: Birth): boolean {
+    for (const { founding } of this.byParliament.values())
+      if (founding.roll.some((seat) => seat.birth === birth)) return true
+    return false
   }
 
   hasPassed(founding: Founding, where: string): void {

@@ -24,7 +24,7 @@ import {
   type VoteRun,
 } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
-import { type RollFrom, rollsOf } from './seats.js'
+import { RollModel } from './rolls.js'
 
 /**
  * B1 (the paper, section 2.1) over all messages of a run: each ballot belongs to one priest, and within a ballot each
@@ -210,7 +210,7 @@ export class InvariantChecker {
   private readonly names = new Map<string, Name>()
   /** Ledgers that were rolled back. What they held before that counts, what they say or hold later does not. */
   private readonly rolledBack = new Set<Birth>()
-  private rolls: readonly RollFrom[] = []
+  private rolls: RollModel | null = null
   /** The message before this one: the same message goes to several peers and is only looked at once. */
   private last: Message | null = null
   /** By birth, the last batch that was read. Records up to it are known even if they were cut since. */
@@ -328,7 +328,7 @@ export class InvariantChecker {
 
   /** @param decrees all decrees that passed, from number 1 on; they say who is on the roll */
   check(founding: Founding, decrees: readonly Decree[]): void {
-    this.rolls = rollsOf(founding, decrees)
+    this.rolls = new RollModel(founding, decrees)
     for (const number of this.chronicle.numbers) {
       if (number > decrees.length + founding.alpha) return
       const [broken] = brokenInvariants(this.chronicle.asOf(number))
@@ -337,7 +337,7 @@ export class InvariantChecker {
   }
 
   private rollOf(number: number): readonly Identity[] {
-    return this.rolls.findLast(({ from }) => from <= number)?.seats ?? []
+    return this.rolls?.of(number) ?? []
   }
 
   private seatOf(number: number, member: Legislator): string {

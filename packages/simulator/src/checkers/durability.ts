@@ -81,6 +81,8 @@ export class DurabilityChecker {
 
 /** A ledger that was rolled back, since it was last opened. */
 interface RolledBack {
+  /** How many priests may be a majority in the eyes of its priest. */
+  readonly majority: number
   /** The largest batch number that its priest told peers; null before it told any. */
   told: number | null
   /** The largest batch number that a peer remembered before that. */
@@ -113,17 +115,15 @@ const ENTER_MS = 270
 export class RollbackChecker {
   onUnnoticed: (who: Identity) => void = () => {}
   private readonly verdict: Verdict
-  private readonly majority: number
   private readonly ledgers = new Map<Birth, RolledBack>()
 
-  /** @param priests the number of priests on the roll */
-  constructor(verdict: Verdict, priests: number) {
+  constructor(verdict: Verdict) {
     this.verdict = verdict
-    this.majority = Math.floor(priests / 2) + 1
   }
 
-  ledgerRolledBack(birth: Birth): void {
-    this.ledgers.set(birth, { told: null, remembered: 0, peers: new Set(), openedMs: null, isNoticed: false })
+  /** @param majority of the smallest roll that its priest may take for the present one */
+  ledgerRolledBack(birth: Birth, majority: number): void {
+    this.ledgers.set(birth, { majority, told: null, remembered: 0, peers: new Set(), openedMs: null, isNoticed: false })
   }
 
   /** Whether any ledger is being watched, so that every frame has to be decoded. */
@@ -157,7 +157,7 @@ export class RollbackChecker {
     const ledger = this.ledgers.get(birth)
     if (ledger === undefined || ledger.openedMs === null || nowMs - ledger.openedMs > ENTER_MS) return
     // Once the priest and the peers that it has met are a majority, it no longer waits and may have promised already.
-    if (ledger.peers.size + 1 >= this.majority) return
+    if (ledger.peers.size + 1 >= ledger.majority) return
     ledger.peers.add(peer)
     if (ledger.told === null) ledger.remembered = Math.max(ledger.remembered, remembers)
     else if (remembers > ledger.told) ledger.isNoticed = true

@@ -1,7 +1,8 @@
 import { crc32 } from 'node:zlib'
+import { decodeEnvelope } from '@paxon/law'
 import { type LedgerReading, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import type { FrameParts } from '@paxon/messenger'
-import { type Birth, type Founding, heldToOf, type Identity } from '@paxon/synod'
+import { type BeginBallot, type Birth, type Founding, heldToOf, type Identity } from '@paxon/synod'
 import { decodeHello, decodePeerFrame, type PeerFrame, type PeerHello } from '@paxon/wire'
 import type { LedgerCondition } from '../faults/ledger-faults.js'
 import type { Plan } from '../faults/plan.js'
@@ -11,11 +12,21 @@ import type { Trace } from '../world/trace.js'
 import { AgreementChecker, FoundingChecker } from './agreement.js'
 import { B1Checker, B3Checker, InvariantChecker } from './conditions.js'
 import { DurabilityChecker, RollbackChecker } from './durability.js'
+import { majorityOf, RollModel } from './rolls.js'
 import { SeatChecker } from './seats.js'
 import { SnapshotChecker } from './snapshots.js'
 
 /** The messages that checkers look at. Frames without any of them are not decoded. */
 const CHECKED = ['"NextBallot"', '"LastVote"', '"BeginBallot"', '"Voted"', '"Page"']
+
+/** A machine whose ledger the checkers may read. */
+export interface LedgerHost {
+  readonly name: string
+  readonly disk: SimulatedDisk
+  readonly folder: string
+  readonly ledger: LedgerCondition
+  readonly isImpaired: boolean
+}
 
 /** Passes what happens in a run to the checkers that judge it while it goes on. */
 export class Monitor {
@@ -34,6 +45,13 @@ export class Monitor {
    * so it may give up founding.
    */
   hasLostFounding = false
+  /** All machines. Their ledgers are read where the messages have not shown which decrees passed. */
+  hosts: readonly LedgerHost[] = []
+  /** Called when a president has proposed to change the names on the roll, or to settle that. */
+  onRollStep: () => void = () => {}
+  private model: RollModel | null = null
+  /** The last decree number of which {@link onRollStep} was told. */
+  private lastRollStep = 0
   private readonly verdict: Verdict
   private readonly trace: Trace
   private readonly senders = new WeakMap<Uint8Array, Identity>()
@@ -42,18 +60,17 @@ export class Monitor {
   /** The frame before this one: the same frame often goes to several peers and is only decoded once. */
   private last: { readonly parts: FrameParts; readonly frame: PeerFrame | null } = { parts: [], frame: null }
 
-  constructor(verdict: Verdict, trace: Trace, plan: Pick<Plan, 'seed' | 'priests'>) {
-    const priests = plan.priests.length
+  constructor(verdict: Verdict, trace: Trace, plan: Pick<Plan, 'seed'>) {
     this.verdict = verdict
     this.trace = trace
     this.agreement = new AgreementChecker(verdict)
     this.b1 = new B1Checker(verdict)
     this.b3 = new B3Checker(verdict)
     this.durability = new DurabilityChecker(verdict)
-    this.seats = new SeatChecker(verdict, priests)
+    this.seats = new SeatChecker(verdict, (birth) => this.hadSeat(birth))
     this.foundings = new FoundingChecker(verdict)
     this.invariants = InvariantChecker.judges(plan.seed) ? new InvariantChecker(verdict) : null
-    this.rollback = new RollbackChecker(verdict, priests)
+    this.rollback = new RollbackChecker(verdict)
     this.snapshots = new SnapshotChecker(verdict)
   }
 
@@ -70,10 +87,65 @@ export class Monitor {
       this.b3.messageSent(from, message)
       this.invariants?.messageSent(from, message)
       this.durability.messageSent(from.birth, message)
+      if (message.type === 'BeginBallot') this.noteRollStep(message)
       if (message.type !== 'Page') continue
       for (const [index, decree] of message.decrees.entries())
         this.agreement.hasPassed(message.from + index, decree, `a Page from ${from.name}`)
     }
+  }
+
+  private noteRollStep({ from, decrees: [first] }: BeginBallot): void {
+    if (from <= this.lastRollStep || first === undefined || first.length === 0) return
+    const kind = decodeEnvelope(first)?.kind
+    if (kind !== 'enrol' && kind !== 'settle') return
+    this.lastRollStep = from
+    this.onRollStep()
+  }
+
+  /** The rolls by all decrees that are known to have passed; null before the founding. */
+  rolls(): RollModel | null {
+    if (this.founding === null) return null
+    this.model ??= new RollModel(this.founding)
+    for (;;) {
+      const next = this.agreement.decree(this.model.number + 1)
+      if (next === null) return this.model
+      this.model.follow(next)
+    }
+  }
+
+  /** Whether a decree that has passed, or the founding, gave this ledger a seat. */
+  hadSeat(birth: Birth): boolean {
+    return this.foundings.hasSeated(birth) || this.rollsShow((model) => model.hadSeat(birth))
+  }
+
+  /** For a fact that stays true once it is. Ledgers are only read if the decrees that were seen do not show it. */
+  private rollsShow(isTrue: (model: RollModel) => boolean): boolean {
+    const isShown = () => {
+      const model = this.rolls()
+      return model !== null && isTrue(model)
+    }
+    if (isShown()) return true
+    for (const { disk, folder, name, ledger } of this.hosts) if (ledger.isUnharmed) this.checkLedger(disk, folder, name)
+    return isShown()
+  }
+
+  /**
+   * A citizen was told as of this decree that removed priests may be destroyed. So a majority of the new roll must have
+   * synced that all decrees of the old one have passed. Ledgers that were harmed since may have had that too.
+   */
+  checkSettled(decree: number): void {
+    this.rollsShow(({ number }) => number >= decree)
+    const change = this.rolls()?.enrolments.findLast(({ number }) => number <= decree)
+    if (change === undefined) return
+    const holders = this.hosts.filter(({ name, disk, folder, isImpaired }) => {
+      if (!change.seats.some((seat) => seat.name === name)) return false
+      const reading = isImpaired ? null : readLedger(disk.asSynced(), folder)
+      return isImpaired || (reading !== null && heldToOf(reading.durableState) >= change.from - 1)
+    })
+    if (holders.length >= majorityOf(change.seats.length)) return
+    this.verdict.wrong(
+      `the change of the roll by decree ${change.number} was reported as done, and only ${holders.length} of its ${change.seats.length} priests have synced that decree ${change.from - 1} has passed`,
+    )
   }
 
   /** A law has executed a petition. */
@@ -106,7 +178,6 @@ export class Monitor {
   /** God, or the ledger or hello of a priest, says that this founding has passed. */
   founded(founding: Founding, where: string): void {
     this.foundings.hasPassed(founding, where)
-    this.seats.founded(founding.roll)
   }
 
   /** A priest has opened its ledger and has not sent anything yet. */
@@ -114,7 +185,7 @@ export class Monitor {
     const reading = readLedger(disk, folder)
     if (reading === null || reading.me === null)
       return this.verdict.wrong(`${who} has opened a ledger that cannot be read`)
-    const why = condition.opened(reading)
+    const why = condition.opened(reading, (birth) => this.rollsShow((model) => model.isWantedAgain(birth)))
     if (why !== null) this.verdict.wrong(`${who} ${why}`)
     const { doubted, founding } = reading.durableState
     if (doubted !== null && founding === null) this.hasLostFounding = true
@@ -128,7 +199,8 @@ export class Monitor {
     this.durability.ledgerRolledBack(birth)
     this.b3.ledgerRolledBack(birth)
     this.invariants?.ledgerRolledBack(birth)
-    this.rollback.ledgerRolledBack(birth)
+    const sizes = this.rolls()?.rolls.map(({ seats }) => seats.length) ?? [1]
+    this.rollback.ledgerRolledBack(birth, majorityOf(Math.min(...sizes)))
   }
 
   /**
@@ -147,9 +219,11 @@ export class Monitor {
     this.invariants?.readLedger(disk.asSynced(), folder)
   }
 
-  /** Checks I1 to I7 over the whole run. All ledgers must have been recorded before. */
+  /** Checks I1 to I7 and the majorities over the whole run. All ledgers must have been recorded before. */
   checkInvariants(): void {
     if (this.founding !== null) this.invariants?.check(this.founding, this.agreement.withoutGaps)
+    const model = this.rolls()
+    if (model !== null) this.seats.checkMajorities(model)
   }
 
   /**

@@ -1,71 +1,72 @@
-import { decodeEnvelope } from '@paxon/law'
+import type { RollStatus, RollWish } from '@paxon/citizen'
 import {
   type Ballot,
   type Birth,
   ballotText,
-  type Decree,
-  type Founding,
   type Identity,
   legislatorText,
   type Message,
-  type Seat,
+  sameLegislator,
+  type Voted,
 } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
+import { majorityOf, namesText, type RollModel } from './rolls.js'
 
-/** A decree that gives a seat to a new ledger, as it was proposed in one ballot. */
-interface Readmission {
-  readonly ballot: string
-  readonly number: number
-  readonly birth: string
-  /** The births that voted for it in that ballot. The president's own vote is not seen and counts as given. */
-  readonly voters: Set<Birth>
+/** The votes that others have sent to the president of a ballot. */
+interface Poll {
+  readonly ballot: Ballot
+  /** By birth, the ranges of numbers for which it voted. */
+  readonly votes: Map<Birth, { readonly from: number; to: number }[]>
 }
 
 /**
- * Only priests with a seat begin ballots, promise or vote: their birth was on the roll of the founding, or a majority
- * voted for the decree that readmitted it. No incarnation of a name belongs to two births.
+ * Only priests with a seat begin ballots, promise or vote: their birth was on the roll of the founding, or a decree that
+ * has passed gave it a seat. No incarnation of a name belongs to two births. Each decree has a majority of its own roll.
  */
 export class SeatChecker {
   private readonly verdict: Verdict
-  private readonly majority: number
-  /** The births that have or had a seat. */
-  private readonly seated = new Set<string>()
+  private readonly hadSeat: (birth: Birth) => boolean
   /** By legislator, the birth that began ballots as this legislator. */
   private readonly authors = new Map<string, Birth>()
-  private readmissions: Readmission[] = []
+  private readonly polls = new Map<string, Poll>()
 
-  /** @param priests the number of priests on the roll */
-  constructor(verdict: Verdict, priests: number) {
+  /** @param hadSeat by the decrees that have passed until now */
+  constructor(verdict: Verdict, hadSeat: (birth: Birth) => boolean) {
     this.verdict = verdict
-    this.majority = Math.floor(priests / 2) + 1
-  }
-
-  founded(roll: readonly Seat[]): void {
-    for (const { birth } of roll) this.seated.add(birth)
+    this.hadSeat = hadSeat
   }
 
   messageSent(from: Identity, message: Message): void {
     switch (message.type) {
       case 'NextBallot':
-        this.checkSeat(from, message.type)
-        return this.checkAuthor(from, message.ballot)
       case 'BeginBallot':
         this.checkSeat(from, message.type)
-        this.checkAuthor(from, message.ballot)
-        for (const [index, decree] of message.decrees.entries())
-          this.noteProposal(message.ballot, message.from + index, decree)
-        return
+        return this.checkAuthor(from, message.ballot)
       case 'LastVote':
         return this.checkSeat(from, message.type)
       case 'Voted':
         this.checkSeat(from, message.type)
-        return this.noteVotes(from, message.ballot, message.from, message.to)
+        return this.noteVotes(from.birth, message)
       default:
     }
   }
 
+  /** A president's vote in its own ballot is not seen and counts as given, so a roll of one needs no message. */
+  checkMajorities(model: RollModel): void {
+    const polls = [...this.polls.values()]
+    let last: Poll | undefined
+    for (let number = 1; number <= model.number; number++) {
+      const roll = model.of(number)
+      if (roll.length === 1 || (last !== undefined && hasMajority(last, number, roll))) continue
+      last = polls.find((poll) => hasMajority(poll, number, roll))
+      if (last !== undefined) continue
+      const seats = roll.map(legislatorText).join(' ')
+      return this.verdict.wrong(`decree ${number} has passed, and no majority of its roll ${seats} voted in one ballot`)
+    }
+  }
+
   private checkSeat(from: Identity, type: Message['type']): void {
-    if (!this.seated.has(from.birth))
+    if (!this.hadSeat(from.birth))
       this.verdict.wrong(`${legislatorText(from)} (birth ${from.birth}) sent a ${type} without having a seat`)
   }
 
@@ -77,68 +78,57 @@ export class SeatChecker {
       this.verdict.wrong(`${author} began ballots as birth ${birth} and as birth ${from.birth}`)
   }
 
-  private noteProposal(ballot: Ballot, number: number, decree: Decree): void {
-    const envelope = decree.length === 0 ? null : decodeEnvelope(decree)
-    if (envelope === null || envelope.kind !== 'readmit' || this.seated.has(envelope.birth)) return
+  private noteVotes(birth: Birth, { ballot, from, to }: Voted): void {
     const text = ballotText(ballot)
-    const isKnown = this.readmissions.some((other) => other.ballot === text && other.number === number)
-    if (!isKnown) this.readmissions.push({ ballot: text, number, birth: envelope.birth, voters: new Set() })
-  }
-
-  private noteVotes(from: Identity, ballot: Ballot, first: number, last: number): void {
-    if (this.readmissions.length === 0) return
-    const text = ballotText(ballot)
-    for (const { ballot: of, number, birth, voters } of this.readmissions) {
-      if (of !== text || number < first || number > last) continue
-      voters.add(from.birth)
-      if (voters.size + 1 >= this.majority) this.seated.add(birth)
-    }
-    this.readmissions = this.readmissions.filter(({ birth }) => !this.seated.has(birth))
+    const poll: Poll = this.polls.get(text) ?? { ballot, votes: new Map() }
+    this.polls.set(text, poll)
+    const ranges = poll.votes.get(birth) ?? []
+    poll.votes.set(birth, ranges)
+    const last = ranges.at(-1)
+    if (last !== undefined && last.from <= from && from <= last.to + 1) last.to = Math.max(last.to, to)
+    else ranges.push({ from, to })
   }
 }
 
-/** The roll that decides on all decrees from a number on, until the next roll. */
-export interface RollFrom {
-  readonly from: number
-  readonly seats: readonly Identity[]
-}
-
-/**
- * The rolls that follow from a founding and its decrees. This repeats the product's calculation in a simpler way, so
- * that the two can be compared: each readmission gives the seat of a name to another birth, as the next incarnation,
- * and no birth gets a seat twice.
- * @param decrees all decrees from number 1 on
- */
-export function rollsOf(founding: Founding, decrees: readonly Decree[]): readonly RollFrom[] {
-  const roll = new Map<string, Seat>(founding.roll.map((seat) => [seat.name, seat]))
-  const births = new Set<string>(founding.roll.map(({ birth }) => birth))
-  const rolls: RollFrom[] = [{ from: 1, seats: [...roll.values()] }]
-  for (const [index, decree] of decrees.entries()) {
-    const envelope = decree.length === 0 ? null : decodeEnvelope(decree)
-    if (envelope === null || envelope.kind !== 'readmit' || births.has(envelope.birth)) continue
-    const before = roll.get(envelope.name)
-    if (before === undefined) continue
-    births.add(envelope.birth)
-    roll.set(before.name, { ...before, incarnation: before.incarnation + 1, birth: envelope.birth as Seat['birth'] })
-    rolls.push({ from: index + 1 + founding.alpha, seats: [...roll.values()] })
-  }
-  return rolls
+function hasMajority({ ballot, votes }: Poll, number: number, roll: readonly Identity[]): boolean {
+  const hasVoted = (seat: Identity) =>
+    sameLegislator(seat, ballot.by) || votes.get(seat.birth)?.some(({ from, to }) => from <= number && number <= to)
+  return roll.filter(hasVoted).length >= majorityOf(roll.length)
 }
 
 /** Checks that priests are who the last roll says, whether that roll is in force yet or not. */
-export function checkIdentities(
-  founding: Founding,
-  decrees: readonly Decree[],
-  priests: readonly Identity[],
-  verdict: Verdict,
-): void {
-  const roll = rollsOf(founding, decrees).at(-1)?.seats ?? []
+export function checkIdentities({ latest }: RollModel, priests: readonly Identity[], verdict: Verdict): void {
   for (const priest of priests) {
-    const seat = roll.find(({ name }) => name === priest.name)
+    const seat = latest.find(({ name }) => name === priest.name)
     if (seat?.birth === priest.birth && seat.incarnation === priest.incarnation) continue
     const expected = seat === undefined ? 'no seat for it' : `${legislatorText(seat)} of birth ${seat.birth}`
     verdict.wrong(
       `${priest.name} says that it is ${legislatorText(priest)} of birth ${priest.birth}, but the roll has ${expected}`,
     )
+  }
+}
+
+/** What a call about the roll has returned. */
+export interface ToldRoll {
+  readonly status: Pick<RollStatus, 'decree' | 'seats'>
+  /** Of a change that was reported as done. */
+  readonly wish?: RollWish
+}
+
+/** Each roll that a citizen was told is the last one as of its decree, and a change that is done is made and settled. */
+export function checkToldRolls(model: RollModel, told: readonly ToldRoll[], verdict: Verdict): void {
+  for (const { status, wish } of told) {
+    const { decree } = status
+    const change = model.enrolments.findLast(({ number }) => number <= decree)
+    const names: string[] = (change?.seats ?? model.of(1)).map(({ name }) => name)
+    const toldNames = namesText(status.seats.map(({ name }) => name))
+    const roll = `after decree ${decree} the roll is ${namesText(names)}`
+    if (toldNames !== namesText(names)) verdict.wrong(`${roll}, and a citizen was told ${toldNames}`)
+    if (wish === undefined) continue
+    const { add = [], remove = [] } = wish
+    const isMade = add.every((name) => names.includes(name)) && !remove.some((name) => names.includes(name))
+    const isSettled = change === undefined || (change.settledAt !== null && change.settledAt <= decree)
+    if (!isMade || !isSettled)
+      verdict.wrong(`${roll}${isSettled ? '' : ', not settled'}, and ${JSON.stringify(wish)} was reported as done`)
   }
 }

@@ -10,14 +10,18 @@ const OPERATIONS_MAX = 6
 const RESTART_MS = 100
 /** How often to check whether a disk has stopped in a write. */
 const CHECK_MS = 1
+/** The faults that strike right after a step of a change of the roll, and how soon. */
+const TIMELY_FAULTS = ['kill', 'kill', 'power loss', 'power loss of all', 'isolation', 'cut', 'pause'] as const
+const TIMELY_MS = [0.1, 300] as const
 
 /** Causes the faults of the plan on hosts and links until {@link Faults.end}. */
 export class Faults {
   private readonly world: World
-  private readonly hosts: readonly PriestHost[]
+  private readonly machines: readonly PriestHost[]
   private readonly gods: readonly GodHost[]
   readonly ledgerFaults: LedgerFaults
   private readonly chance: Chance
+  private readonly timelyChance: Chance
   /** How often each fault happened. */
   readonly counts: Partial<Record<Fault, number>> = {}
   private hasEnded = false
@@ -26,16 +30,34 @@ export class Faults {
 
   constructor(world: World, hosts: readonly PriestHost[], gods: readonly GodHost[], chance: Chance) {
     this.world = world
-    this.hosts = hosts
+    this.machines = hosts
     this.gods = gods
-    this.ledgerFaults = new LedgerFaults(world, hosts)
+    this.ledgerFaults = new LedgerFaults(world, hosts, gods)
     this.chance = chance
+    this.timelyChance = chance.split('timely')
+    world.monitor.onRollStep = () => this.strikeSoon()
     for (const host of hosts) host.onDown = () => this.restartLater(host)
     for (const god of gods) god.onDown = () => this.repairLater(() => god.start())
   }
 
+  private get hosts(): readonly PriestHost[] {
+    return this.machines.filter(({ isInService }) => isInService)
+  }
+
   begin(): void {
-    for (const [fault, meanMs] of Object.entries(this.world.plan.faults)) this.schedule(fault as Fault, meanMs)
+    const { faults, rollChanges } = this.world.plan
+    const rarer = rollChanges?.rarerFaults ?? 1
+    for (const [fault, meanMs] of Object.entries(faults)) this.schedule(fault as Fault, meanMs * rarer)
+  }
+
+  /** A change of the roll is at a step. Such moments are short, so faults at random times would seldom hit them. */
+  strikeSoon(): void {
+    const { plan, scheduler } = this.world
+    const chance = this.timelyChance
+    if (this.hasEnded || !chance.happens(plan.rollChanges?.strikeShare ?? 0)) return
+    scheduler.after(chance.logBetween(...TIMELY_MS), () => {
+      if (!this.hasEnded) this.strike(chance.pick(TIMELY_FAULTS), chance)
+    })
   }
 
   /** Ends all faults and starts every host that is down. */
@@ -229,7 +251,7 @@ export class LastingFaults {
     const spare = sound.length - Math.floor(this.hosts.length / 2) - 1
     // Impaired priests do not count for the majority, so they may get a fault too.
     const impaired = this.hosts.filter((host) => !sound.includes(host))
-    const struck = [...impaired, ...this.shuffled(sound).slice(0, Math.max(0, spare))]
+    const struck = [...impaired, ...this.chance.shuffled(sound).slice(0, Math.max(0, spare))]
     if (spare < 0 || struck.length === 0) return false
     this.isOn = true
     for (const [index, fault] of faults.entries()) {
@@ -281,7 +303,7 @@ export class LastingFaults {
         this.repairs.push(...others.map((other) => links.cut(name, other.name)))
         return
       case 'cut off from some priests': {
-        const some = this.shuffled(others).slice(0, this.chance.integer(1, others.length - 1))
+        const some = this.chance.shuffled(others).slice(0, this.chance.integer(1, others.length - 1))
         for (const other of some) this.repairs.push(links.cut(name, other.name), links.cut(other.name, name))
         return
       }
@@ -321,14 +343,5 @@ export class LastingFaults {
 
   private isFounded({ disk, folder }: PriestHost): boolean {
     return (readLedger(disk, folder)?.durableState.founding ?? null) !== null
-  }
-
-  private shuffled<T>(all: readonly T[]): T[] {
-    const rest = [...all]
-    return all.map(() => {
-      const one = this.chance.pick(rest)
-      rest.splice(rest.indexOf(one), 1)
-      return one
-    })
   }
 }

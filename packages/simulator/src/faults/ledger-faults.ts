@@ -1,8 +1,10 @@
+import type { RollWish } from '@paxon/citizen'
 import { type LedgerReading, readLedger, type SimulatedDisk, type WrittenRecord } from '@paxon/ledger'
 import type { Birth } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
+import { majorityOf, namesText } from '../checkers/rolls.js'
 import type { Chance } from '../world/chance.js'
-import type { PriestHost, World } from '../world/hosts.js'
+import type { GodHost, PriestHost, World } from '../world/hosts.js'
 
 /** Faults that take away a ledger or a part of it. */
 const LEDGER_FAULTS = ['damage', 'snapshot damage', 'wipe', 'wipe of two', 'put back'] as const
@@ -12,18 +14,23 @@ export const isLedgerFault = (fault: string): fault is LedgerFault =>
   (LEDGER_FAULTS as readonly string[]).includes(fault)
 
 /**
- * Damages, wipes and rolls back ledgers. Fewer than half of the priests are impaired at a time, so that the parliament
- * must make progress once all faults have ended. With `mayLoseMajority` in the plan there may be more.
+ * Damages, wipes and rolls back ledgers. Fewer than half of the priests of each roll are impaired at a time, so that the
+ * parliament must make progress once all faults have ended. With `mayLoseMajority` in the plan there may be more.
  */
 export class LedgerFaults {
   private readonly world: World
   private readonly hosts: readonly PriestHost[]
+  private readonly gods: readonly GodHost[]
+  /** The names of each roll that the parliament may still need, or may get by commands that were given. */
+  private rolls: readonly (readonly string[])[]
   private hadSeats = false
   private hasLost = false
 
-  constructor(world: World, hosts: readonly PriestHost[]) {
+  constructor(world: World, hosts: readonly PriestHost[], gods: readonly GodHost[]) {
     this.world = world
     this.hosts = hosts
+    this.gods = gods
+    this.rolls = [world.plan.priests.map(({ name }) => name)]
     world.monitor.rollback.onUnnoticed = ({ name }) => this.wipeUnnoticed(name)
   }
 
@@ -41,6 +48,40 @@ export class LedgerFaults {
    */
   get hasLostMajority(): boolean {
     return this.hasLost
+  }
+
+  /** This roll is settled, and no command that was given can change it any more. */
+  rollIs(names: readonly string[]): void {
+    this.rolls = [names]
+    this.hadSeats = true
+  }
+
+  /**
+   * Whether these commands may be given. If so, faults respect each roll that they may lead to, in either order. The
+   * president must wait by itself for a priest that is down or wiped, but it cannot know of harm that nobody has noticed.
+   */
+  rollMayChange(wishes: readonly RollWish[], seatsMin: number): boolean {
+    const rolls = new Map(this.rolls.map((names) => [namesText(names), names]))
+    for (const { add = [], remove = [] } of [...wishes, ...wishes.slice(0, -1)]) {
+      for (const before of [...rolls.values()]) {
+        const names = [...new Set([...before, ...add])].filter((name) => !remove.includes(name))
+        if (names.length > 0) rolls.set(namesText(names), names)
+      }
+    }
+    const impaired = this.hosts.filter((host) => host.isImpaired)
+    const isSafe = (names: readonly string[]) =>
+      names.length >= seatsMin &&
+      (hasMajorityWithout(impaired, names) ||
+        !impaired.some(({ name, ledger }) => names.includes(name) && ledger.isFlawed))
+    if (![...rolls.values()].every(isSafe)) return false
+    this.rolls = [...rolls.values()]
+    return true
+  }
+
+  /** Whether every roll keeps a majority if these priests lose their ledgers too. */
+  toleratesLossOf(lost: readonly PriestHost[]): boolean {
+    const impaired = this.impairedWith(lost)
+    return this.rolls.every((names) => hasMajorityWithout(impaired, names))
   }
 
   /** @returns the hosts that are down because of it; none if the parliament does not tolerate the fault now */
@@ -68,34 +109,34 @@ export class LedgerFaults {
   }
 
   private pick(count: number, chance: Chance): readonly PriestHost[] {
-    this.hadSeats ||= this.hosts.every((host) => host.isSeated)
-    if (!this.hadSeats || this.hosts.length < count) return []
-    const rest = [...this.hosts]
+    const rest = this.hosts.filter(({ isInService }) => isInService)
+    this.hadSeats ||= rest.every((host) => host.isSeated)
+    if (!this.hadSeats || rest.length < count) return []
     const picked = Array.from({ length: count }, () => {
       const host = chance.pick(rest)
       rest.splice(rest.indexOf(host), 1)
       return host
     })
-    const impaired = this.hosts.filter((host) => picked.includes(host) || host.isImpaired)
-    if (this.areAllOfSomeGod(impaired)) return []
-    if (impaired.length <= this.toleratedLosses) return picked
+    if (this.areAllOfSomeRoll(this.impairedWith(picked))) return []
+    if (this.toleratesLossOf(picked)) return picked
     if (!this.world.plan.mayLoseMajority) return []
     this.hasLost = true
     return picked
   }
 
-  /**
-   * Whether these are all priests that some god has to found. If they all lost their ledgers, that god would rightly
-   * found a second parliament (seed 10400582, where a rival god had to found a single priest).
-   */
-  private areAllOfSomeGod(impaired: readonly PriestHost[]): boolean {
-    const { priests, rival } = this.world.plan
-    const areImpaired = (names: readonly string[]) => names.every((name) => impaired.some((host) => host.name === name))
-    return areImpaired(priests.map(({ name }) => name)) || (rival !== null && areImpaired(rival.names))
+  private impairedWith(lost: readonly PriestHost[]): readonly PriestHost[] {
+    return this.hosts.filter((host) => lost.includes(host) || host.isImpaired)
   }
 
-  private get toleratedLosses(): number {
-    return this.hosts.length - Math.floor(this.hosts.length / 2) - 1
+  /**
+   * Whether these are all priests of a roll, so that no peer could notice what they have forgotten, or all that some god
+   * has to found. That god would rightly found a second parliament (seed 10400582, where a rival god had to found a
+   * single priest).
+   */
+  private areAllOfSomeRoll(impaired: readonly PriestHost[]): boolean {
+    const areImpaired = (names: readonly string[]) =>
+      names.length > 0 && names.every((name) => impaired.some((host) => host.name === name))
+    return this.rolls.some(areImpaired) || this.gods.some(({ names }) => areImpaired(names))
   }
 
   /**
@@ -114,6 +155,9 @@ export class LedgerFaults {
     this.world.trace.log(this.world.scheduler.now, '*', `${host.name}: ${what}`)
   }
 }
+
+const hasMajorityWithout = (impaired: readonly PriestHost[], names: readonly string[]): boolean =>
+  names.filter((name) => !impaired.some((host) => host.name === name)).length >= majorityOf(names.length)
 
 /**
  * What was done to a ledger while its priest was down. `return`: a wiped ledger is back, undamaged, and has lost its
@@ -150,6 +194,12 @@ export class LedgerCondition {
     return this.birth !== null && this.harm === null
   }
 
+  /** Whether the ledger may be worse than its priest knows. A wiped one is not. */
+  get isFlawed(): boolean {
+    if (this.harm !== null) return this.harm !== 'wipe'
+    return this.mayBeDoubted || this.mayLackSnapshot || this.holesTo > 0
+  }
+
   harmed(harm: Harm): void {
     this.harm = harm
     if (harm === 'rollback') this.mayBeDoubted = true
@@ -161,8 +211,12 @@ export class LedgerCondition {
     this.mayLackSnapshot = true
   }
 
-  /** The priest has opened its ledger. @returns what is wrong with the result; null if nothing is */
-  opened({ me, durableState }: LedgerReading): string | null {
+  /**
+   * The priest has opened its ledger.
+   * @param isWantedAgain whether the name of a ledger has left the roll and was wanted since. Then its priest begins anew.
+   * @returns what is wrong with the result; null if nothing is
+   */
+  opened({ me, durableState }: LedgerReading, isWantedAgain: (birth: Birth) => boolean): string | null {
     const { harm, birth, mayBeDoubted, isReturned } = this
     this.harm = null
     this.isReturned = false
@@ -182,7 +236,8 @@ export class LedgerCondition {
     // If a returned ledger was damaged as well, its priest has already begun a new one, and there is nothing left to
     // doubt.
     this.mayBeDoubted = isReturned && isOld
-    return harm !== null || mayBeDoubted ? null : `doubts its ledger, though nothing harmed it: ${durableState.doubted}`
+    if (harm !== null || mayBeDoubted || isWantedAgain(birth)) return null
+    return `doubts its ledger, though nothing harmed it: ${durableState.doubted}`
   }
 
   /**

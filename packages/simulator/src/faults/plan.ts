@@ -8,7 +8,10 @@ export interface Plan {
   readonly alpha: number
   /** The size of a ledger's pages. */
   readonly pageBytes: number
+  /** Those of the founding. */
   readonly priests: readonly PriestPlan[]
+  /** Null if the names on the roll never change. Nothing else in the plan depends on it. */
+  readonly rollChanges: RollChangesPlan | null
   readonly citizens: readonly CitizenPlan[]
   /** The secret that priests and citizens share; null for none. */
   readonly secret: string | null
@@ -66,6 +69,27 @@ export interface PriestPlan {
   readonly disk: DiskPlan
   /** The gods whose addresses it gets, in the order in which it tries them. */
   readonly gods: readonly string[]
+}
+
+/** An operator gives commands that change the roll, during the faults. */
+export interface RollChangesPlan {
+  /** Machines that are out of service at first. */
+  readonly spares: readonly PriestPlan[]
+  /** The most commands, and the mean pause before each. */
+  readonly commands: number
+  readonly pauseMs: number
+  /** The range from which the deadline of each command is drawn. */
+  readonly deadlineMs: readonly [low: number, high: number]
+  /** The fewest seats that a roll may have. */
+  readonly seatsMin: number
+  /** How likely a removed priest is destroyed at once. Otherwise it goes on as a learner. */
+  readonly destroyShare: number
+  /** By which factor faults are rarer than the plan says: with all of them few changes would get far. */
+  readonly rarerFaults: number
+  /** How likely one more fault strikes right after a step of a change. */
+  readonly strikeShare: number
+  /** The safety phase is at least this long. */
+  readonly safetyMs: number
 }
 
 /** A slow processor of which a process gets only a share, like a container with a limit. */
@@ -241,6 +265,7 @@ export type LastingFault = (typeof LASTING_FAULTS)[number]
 export const GOD = 'god'
 export const RIVAL = 'rival'
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
+const SPARE_NAMES = ['zeta', 'eta', 'theta', 'iota']
 const SAFETY_MS = [2_000, 15_000] as const
 /** The default α of the product. */
 const ALPHA = 4_096
@@ -263,6 +288,7 @@ const PURPOSES = {
   release: 'release',
   processors: 'quota',
   snapshots: 'snapshots',
+  rollChanges: 'roll',
 } as const
 const VALUE_BYTES = [64 * 1024, 1024 * 1024] as const
 const BYTES_IN_ALL = [1024 * 1024, 5 * 1024 * 1024] as const
@@ -288,13 +314,17 @@ const TTL_MS = [1_000, 5_000] as const
 const RARER_FAULTS = [2, 30] as const
 /** Long enough for many locks to change hands. */
 const LEASES_SAFETY_MS = [8_000, 25_000] as const
+/** Runs with two gods have no changes, so about a third of all have some. */
+const ROLL_CHANGES_SHARE = 3 / 8
+/** Each change fills α numbers with olive-days, and the checkers look at every one. */
+const LARGE_ALPHA_COMMANDS = 2
 
 /** The plan of a seed. */
 export function drawPlan(seed: number): Plan {
   const chance = new Chance(`${seed}`).split('plan')
   const usual = drawUsual(seed, chance)
   const plan = { ...usual, ...drawLargeValues(usual, chance) }
-  return {
+  const special = {
     ...plan,
     ...drawDistance(plan, chance),
     ...drawLimits(plan, chance),
@@ -305,6 +335,7 @@ export function drawPlan(seed: number): Plan {
     ...drawReleases(chance),
     ...drawLeases(plan, chance),
   }
+  return { ...special, ...drawRollChanges(special, chance) }
 }
 
 /** Everything but the special conditions. */
@@ -316,6 +347,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     alpha: drawAlpha(chance.split('alpha')),
     pageBytes: chance.split('pages').pick([16, 32, 64]) * 1024,
     priests,
+    rollChanges: null,
     secret: chance.split('secret').happens(1 / 3) ? 'open sesame, please' : null,
     ...drawCitizens(names, chance.split('citizens')),
     largeValues: null,
@@ -536,6 +568,31 @@ function drawSnapshots({ alpha }: Plan, of: Chance): Partial<Plan> {
 function drawReleases(of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.release)
   return chance.happens(SHARE) ? { olderReleaseShare: chance.between(0.2, 0.9) } : {}
+}
+
+function drawRollChanges({ priests, alpha, rival, lawError }: Plan, of: Chance): Partial<Plan> {
+  const chance = of.split(PURPOSES.rollChanges)
+  // A wrong answer of a law is only found where two others outvote it.
+  const seatsMin = lawError === null ? 1 : 3
+  if (!chance.happens(ROLL_CHANGES_SHARE) || rival !== null || priests.length < seatsMin) return {}
+  const spares = SPARE_NAMES.slice(0, chance.integer(2, SPARE_NAMES.length)).map((name) => {
+    const [spare, like] = [drawPriest(name, chance.split(name)), chance.pick(priests)]
+    return { ...spare, processor: like.processor, disk: { ...spare.disk, bytesPerMs: like.disk.bytesPerMs } }
+  })
+  const low = chance.logBetween(200, 3_000)
+  return {
+    rollChanges: {
+      spares,
+      commands: alpha === ALPHA ? LARGE_ALPHA_COMMANDS : chance.integer(2, 12),
+      pauseMs: chance.logBetween(20, 400),
+      deadlineMs: [low, 3 * low],
+      seatsMin,
+      destroyShare: chance.pick([0, 0.5, 1, 1]),
+      rarerFaults: chance.logBetween(1, 10),
+      strikeShare: chance.pick([0, 0.3, 0.6]),
+      safetyMs: chance.logBetween(2_000, 6_000),
+    },
+  }
 }
 
 /** The law of these runs has leases and locks, and no counters. */

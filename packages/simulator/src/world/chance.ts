@@ -53,6 +53,15 @@ export class Chance {
     return picked
   }
 
+  shuffled<T>(all: readonly T[]): T[] {
+    const rest = [...all]
+    return all.map(() => {
+      const one = this.pick(rest)
+      rest.splice(rest.indexOf(one), 1)
+      return one
+    })
+  }
+
   /** The time until the next event of a Poisson process whose events are `meanMs` apart on average. */
   waitMs(meanMs: number): number {
     return -Math.log(1 - this.next()) * meanMs

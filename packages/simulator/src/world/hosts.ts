@@ -68,6 +68,7 @@ export class PriestHost {
   /** The priest's note about why it stopped. It survives the process, as a file does. */
   private readonly stoppedNote = new MemoryNote()
   private running: RunningPriest | null = null
+  private inService: boolean
   private starts = 0
   private hasAnsweredWrongly = false
   /** The highest feature level that the priest's program supports. Earlier releases support lower ones. */
@@ -91,6 +92,7 @@ export class PriestHost {
     this.plan = plan
     this.chance = chance
     this.name = plan.name
+    this.inService = world.plan.priests.includes(plan)
     this.log = traceLog(world, plan.name)
     const diskChance = chance.split('disk')
     this.diskLatency = new DiskLatency(world.scheduler, plan.disk, diskChance)
@@ -112,6 +114,11 @@ export class PriestHost {
 
   get folder(): string {
     return `${DIR}/${this.name}`
+  }
+
+  /** False for a spare machine and for one that was destroyed. Nothing starts a priest there. */
+  get isInService(): boolean {
+    return this.inService
   }
 
   /** Whether the priest has a seat now. Then the founding is in its ledger for good. */
@@ -137,9 +144,20 @@ export class PriestHost {
     return this.running?.priest.status() ?? null
   }
 
-  /** Starts the priest unless it is running. */
+  putIntoService(): void {
+    this.inService = true
+    this.start()
+  }
+
+  /** The machine and its disk are gone. If the name comes back, it is on an empty disk. */
+  destroy(): void {
+    this.wipe()
+    this.inService = false
+  }
+
+  /** Starts the priest unless it is running or out of service. */
   start(): void {
-    if (this.running !== null) return
+    if (this.running !== null || !this.inService) return
     this.keepBackup()
     const { plan, scheduler, links } = this.world
     this.starts += 1
@@ -296,10 +314,12 @@ export class PriestHost {
   /** Kills the priest and deletes its folder. */
   wipe(): void {
     const { birth } = this.ledger
+    const { monitor } = this.world
     const mayReturn = this.hasRollbackFaults && this.ledger.isUnharmed && !this.isImpaired
     this.kill()
     this.recordLedger()
-    if (mayReturn && birth !== null) this.wiped = { birth, copy: this.disk.copyOf(this.folder) }
+    if (mayReturn && birth !== null && monitor.hadSeat(birth))
+      this.wiped = { birth, copy: this.disk.copyOf(this.folder) }
     this.ledger.harmed('wipe')
     this.disk.wipe(this.folder)
     this.stoppedNote.remove()
@@ -368,11 +388,19 @@ export class PriestHost {
     if (this.ledger.isUnharmed) this.world.monitor.recordLedger(this.disk, this.folder)
   }
 
-  /** A new page may say that earlier ones are cut. What only these hold must be known to the checkers by then. */
+  /**
+   * A new page may say that earlier ones are cut, or begin another ledger, as when a removed priest is wanted again.
+   * What only the earlier pages hold must be known to the checkers by then.
+   */
   private beforeRename(from: string, to: string): void {
     const { plan, monitor } = this.world
-    if (plan.snapshots === null || !to.startsWith(`${this.folder}/ledger/`)) return
-    const kept = readHeader(Buffer.from(this.disk.read(from, 0, BLOCK_BYTES)))?.kept ?? null
+    if ((plan.snapshots === null && plan.rollChanges === null) || !to.startsWith(`${this.folder}/ledger/`)) return
+    const header = readHeader(Buffer.from(this.disk.read(from, 0, BLOCK_BYTES)))
+    if (header !== null && header.me.birth !== this.ledger.birth) {
+      this.recordLedger()
+      this.backups = []
+    }
+    const kept = header?.kept ?? null
     if (kept === null || kept.page === this.keptPage) return
     this.keptPage = kept.page
     monitor.checkLedger(this.disk, this.folder, this.name)
@@ -489,7 +517,7 @@ export class GodHost {
   /** Called when god was killed after the number of calls that the plan says. */
   onDown: () => void = () => {}
   private readonly world: World
-  private readonly plan: GodPlan
+  private plan: GodPlan
   private readonly chance: Chance
   private running: { readonly process: SimulatedProcess; readonly network: MemoryNetwork } | null = null
   private starts = 0
@@ -503,6 +531,11 @@ export class GodHost {
     this.plan = plan
     this.chance = chance
     world.links.addHost(plan.host)
+  }
+
+  /** The priests that it has to found. */
+  get names(): readonly string[] {
+    return this.plan.names
   }
 
   /** Whether god has founded the parliament, or found it founded, since any of its starts. */
@@ -558,6 +591,15 @@ export class GodHost {
     this.running?.process.kill()
     this.running?.network.kill()
     this.running = null
+  }
+
+  /** From now on god only passes addresses on. With the names of destroyed priests it could found a second parliament. */
+  dropNames(): void {
+    if (this.names.length === 0) return
+    this.plan = { ...this.plan, names: [] }
+    if (this.running === null) return
+    this.kill()
+    this.start()
   }
 
   /** God is no longer killed after a number of calls. */

@@ -18,6 +18,7 @@ const only =
     faults,
     faultsFrom: 'founding',
     lastingFaults: null,
+    rollChanges: null,
     rival: null,
     godCalls: null,
     safetyMs: 3_000,

@@ -7,6 +7,7 @@ const withElections = (plan: Plan): Plan => ({
   ...plan,
   faults: { kill: 300, isolation: 600 },
   faultsFrom: 'founding',
+  rollChanges: null,
   rival: null,
   godCalls: null,
   safetyMs: 3_000,

@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process'
-import { failureText, type Outcome, simulate } from '../../src/index.js'
+import { failureText, type Outcome, type Plan, simulate } from '../../src/index.js'
 
 /** For a busy machine. A run takes a tenth of a second on an idle one. */
 jest.setTimeout(60_000)
 
-async function expectClean(seed: number): Promise<Outcome> {
-  const outcome = await simulate({ seed })
+async function expectClean(seed: number, changePlan?: (plan: Plan) => Plan): Promise<Outcome> {
+  const outcome = await simulate({ seed, changePlan })
   if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
   return outcome
 }
@@ -15,6 +15,8 @@ it.each(Array.from({ length: 24 }, (_, i) => i + 1))('seed %i is clean', async (
   // If two gods race to found different rolls, there need not be any parliament.
   if (plan.rival === null) expect(decrees).toBeGreaterThan(3)
 })
+
+const withFixedRoll = (plan: Plan): Plan => ({ ...plan, rollChanges: null })
 
 describe('seeds that found bugs of the product or of the simulator are clean', () => {
   it.each<[string, number]>([
@@ -37,11 +39,14 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
     ['votes that came out of order were sent one by one to a far priest that lacked them', 39_300_519],
     ['a page that took 4 s to arrive was asked for every 200 ms', 39_509_355],
   ])('%s (seed %i)', async (_, seed) => {
-    await expectClean(seed)
+    await expectClean(seed, withFixedRoll)
   })
 
   it('the linear order of a counter with 45 unknown additions is found quickly (seed 9112380)', async () => {
-    expect(await simulate({ seed: 9_112_380 })).toMatchObject({ ending: 'clean', undecided: 0 })
+    expect(await simulate({ seed: 9_112_380, changePlan: withFixedRoll })).toMatchObject({
+      ending: 'clean',
+      undecided: 0,
+    })
   })
 })
 

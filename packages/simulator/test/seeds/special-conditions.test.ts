@@ -38,7 +38,12 @@ test('priests that are far apart can answer within an election timeout even if o
 
 test('a law that gave a wrong answer is rebuilt', async () => {
   const lines: string[] = []
-  const changePlan = (plan: Plan): Plan => ({ ...plan, faults: {}, lawError: { priest: 'beta', from: 5 } })
+  const changePlan = (plan: Plan): Plan => ({
+    ...plan,
+    rollChanges: null,
+    faults: {},
+    lawError: { priest: 'beta', from: 5 },
+  })
   const outcome = await simulate({ seed: 3, changePlan, onLine: (line) => lines.push(line) })
   expect(lines.join('\n')).toMatch(/the law of beta gives a wrong answer to decree \d+/)
   // The run is clean only if all laws have the same digest at the end, which that of beta can only get by a rebuild.
@@ -54,7 +59,7 @@ test('a parliament that passes no decree during lasting faults is found: planted
         return typeof value === 'function' ? value.bind(disk) : value
       },
     })
-  const [seed = 0] = seedsOf(({ lastingFaults }) => lastingFaults !== null)
+  const [seed = 0] = seedsOf(({ lastingFaults, rollChanges }) => lastingFaults !== null && rollChanges === null)
   expect(await simulate({ seed, wrapDisk: full })).toMatchObject({
     ending: 'no progress',
     why: expect.stringMatching(/^no decree passed while \w+ is .* within 10000 ms/),

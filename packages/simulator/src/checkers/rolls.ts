@@ -1,0 +1,122 @@
+import { decodeEnvelope, MEMBERSHIP_LEVEL } from '@paxon/law'
+import { type Birth, birthOf, type Decree, type Founding, type Identity, nameOf } from '@paxon/synod'
+
+/** The roll that decides on all decrees from a number on, until the next roll. */
+export interface RollFrom {
+  readonly from: number
+  readonly seats: readonly Identity[]
+}
+
+/** A decree that changed the names on the roll. */
+export interface Enrolment extends RollFrom {
+  readonly number: number
+  /** The decree that settled it; null while none has. */
+  settledAt: number | null
+}
+
+/** The smallest majority of a roll with this many seats. */
+export const majorityOf = (seats: number): number => Math.floor(seats / 2) + 1
+
+/**
+ * The rolls that follow from a founding and its decrees. This repeats the law's calculation in another way, so that the
+ * two can be compared: each ledger that gets a seat is the next incarnation of its name, no birth gets a seat twice, and
+ * a step of a change counts only right after the step that it names.
+ */
+export class RollModel {
+  readonly rolls: RollFrom[]
+  readonly enrolments: Enrolment[] = []
+  /** The last decree that it has followed. */
+  number = 0
+  private readonly alpha: number
+  private level: number
+  /** By birth, every ledger that ever had a seat. */
+  private readonly seated = new Map<string, Identity>()
+  private readonly wantedAgain = new Set<Birth>()
+  private wanted: readonly string[] = []
+  private lastStep = 0
+
+  /** @param decrees from number 1 on */
+  constructor({ roll, alpha, format }: Founding, decrees: readonly Decree[] = []) {
+    this.alpha = alpha
+    this.level = format
+    this.rolls = [{ from: 1, seats: roll }]
+    for (const seat of roll) this.seated.set(seat.birth, seat)
+    for (const decree of decrees) this.follow(decree)
+  }
+
+  /** The last roll, whether it is in force yet or not. */
+  get latest(): readonly Identity[] {
+    return this.rolls.at(-1)?.seats ?? []
+  }
+
+  of(number: number): readonly Identity[] {
+    return this.rolls.findLast(({ from }) => from <= number)?.seats ?? []
+  }
+
+  hadSeat(birth: Birth): boolean {
+    return this.seated.has(birth)
+  }
+
+  /** Whether the name of this ledger has left the roll, and was wanted after that. */
+  isWantedAgain(birth: Birth): boolean {
+    return this.wantedAgain.has(birth)
+  }
+
+  /** Follows the next decree. */
+  follow(decree: Decree): void {
+    this.number += 1
+    const envelope = decree.length === 0 ? null : decodeEnvelope(decree)
+    if (envelope === null) return
+    if (envelope.kind === 'raise') this.level = Math.max(this.level, envelope.level)
+    if (envelope.kind === 'readmit') this.readmit(envelope)
+    if (!('after' in envelope) || envelope.after !== this.lastStep || this.level < MEMBERSHIP_LEVEL) return
+    const unsettled = this.enrolments.find(({ settledAt }) => settledAt === null)
+    if (unsettled !== undefined) {
+      if (envelope.kind === 'settle') unsettled.settledAt = this.number
+    } else if (envelope.kind === 'want') this.want(envelope.names)
+    else if (envelope.kind === 'enrol') this.enrol(envelope.newcomers)
+  }
+
+  private want(names: readonly string[]): void {
+    this.wanted = names
+    this.lastStep = this.number
+    for (const { name, birth } of this.seated.values())
+      if (names.includes(name) && !this.latest.some((seat) => seat.name === name)) this.wantedAgain.add(birth)
+  }
+
+  private readmit(ledger: Ledger): void {
+    const others = this.latest.filter(({ name }) => name !== ledger.name)
+    if (others.length < this.latest.length && !this.seated.has(ledger.birth)) this.change(others, [ledger])
+  }
+
+  private enrol(newcomers: readonly Ledger[]): void {
+    const kept = this.latest.filter(({ name }) => this.wanted.includes(name))
+    const names = namesText([...kept, ...newcomers].map(({ name }) => name))
+    if (names !== namesText(this.wanted) || newcomers.some(({ birth }) => this.seated.has(birth))) return
+    if (names === namesText(this.latest.map(({ name }) => name))) return
+    this.lastStep = this.number
+    this.enrolments.push({ ...this.change(kept, newcomers), number: this.number, settledAt: null })
+  }
+
+  private change(kept: readonly Identity[], added: readonly Ledger[]): RollFrom {
+    const seats = [...kept]
+    for (const { name, birth } of added) {
+      const before = [...this.seated.values()].filter((seat) => seat.name === name)
+      const incarnation = Math.max(0, ...before.map((seat) => seat.incarnation)) + 1
+      const seat = { name: nameOf(name), incarnation, birth: birthOf(birth) }
+      this.seated.set(birth, seat)
+      seats.push(seat)
+    }
+    const roll = { from: this.number + this.alpha, seats }
+    this.rolls.push(roll)
+    return roll
+  }
+}
+
+interface Ledger {
+  readonly name: string
+  readonly birth: string
+}
+
+/** Equal for the same names in any order. */
+export const namesText = (names: readonly string[]): string => names.toSorted().join(', ')

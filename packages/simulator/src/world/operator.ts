@@ -1,0 +1,292 @@
+import type { ChangeRollOptions, RollStatus, RollWish } from '@paxon/citizen'
+import { ParliamentError } from '@paxon/wire'
+import { namesText } from '../checkers/rolls.js'
+import type { ToldRoll } from '../checkers/seats.js'
+import type { Faults } from '../faults/faults.js'
+import type { RollChangesPlan } from '../faults/plan.js'
+import type { Chance } from './chance.js'
+import type { GodHost, PriestHost, World } from './hosts.js'
+import { type ProgramPlan, SimulatedProgram } from './programs.js'
+
+const OPERATOR = 'roll'
+
+/** How soon a call that has failed is made again. */
+const RETRY_MS = 150
+/** How long after a command a late newcomer is started. */
+const LATE_MS = [50, 3_000] as const
+/** How long after the start of a command the second one is given. */
+const SECOND_MS = [1, 1_000] as const
+const SEATS_MAX = 5
+/** The most priests that go on running without a seat, since each makes a run slower. */
+const LEARNERS_MAX = 2
+
+type Wish = { readonly add: readonly string[]; readonly remove: readonly string[] }
+
+/** What the operator acts on. */
+interface Site {
+  /** All machines, in service or not. */
+  readonly hosts: readonly PriestHost[]
+  readonly god: GodHost
+  readonly faults: Faults
+}
+
+/**
+ * The person who changes the roll, through the real client library and while the faults go on. It starts newcomers
+ * early, late or never, and destroys removed priests at the moment at which the library says that it may.
+ */
+export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
+  readonly told: ToldRoll[] = []
+  private readonly changes: RollChangesPlan
+  private readonly site: Site
+  private readonly interruption = new AbortController()
+  private commanding: Promise<void> = Promise.resolve()
+  /** A command had an unknown outcome, and no later one has passed, so it may still take effect. */
+  private isInDoubt = false
+
+  constructor(world: World, changes: RollChangesPlan, site: Site, chance: Chance) {
+    const at = site.hosts.map(({ name }) => name)
+    const plan = { name: OPERATOR, at, learn: true, clockRate: 1, freezeEveryMs: null, freezeMs: [0, 0] } as const
+    const urls = site.hosts.map(({ url }) => url)
+    super(world, plan, urls, chance)
+    this.changes = changes
+    this.site = site
+  }
+
+  override begin(): void {
+    this.commanding = this.giveCommands()
+  }
+
+  override finish(): void {
+    super.finish()
+    this.interruption.abort()
+  }
+
+  /**
+   * After the end of all faults: a change that waits is cancelled, or gets all its priests and must be settled. If the
+   * roll has never changed, it is changed now.
+   * @returns the names on the final roll, whose priests are all in service
+   */
+  async conclude(): Promise<readonly string[]> {
+    const { citizen, chance } = this
+    await this.commanding
+    if (chance.happens(0.75)) await this.completeChange()
+    if (this.isInDoubt || (await this.persist(() => citizen.roll())).waitsFor !== null)
+      await this.persist(() => citizen.cancelRollChange())
+    let roll = await this.persist(() => citizen.roll())
+    this.serve(namesOf(roll))
+    this.site.faults.ledgerFaults.rollIs(namesOf(roll))
+    const wish = this.world.monitor.rolls()?.enrolments.length === 0 ? this.drawWish(roll) : null
+    if (wish !== null && this.mayWish([wish])) {
+      this.serve(wish.add)
+      roll = await this.persist(() => this.change(wish, {}))
+    }
+    return namesOf(roll)
+  }
+
+  private async completeChange(): Promise<void> {
+    for (;;) {
+      const roll = await this.persist(() => this.citizen.roll())
+      if (roll.waitsFor === null) return
+      this.log(`waits: ${roll.waitsFor}`)
+      this.serve(roll.wanted)
+      await this.pass(RETRY_MS)
+    }
+  }
+
+  private async giveCommands(): Promise<void> {
+    const { chance, changes } = this
+    for (let given = 0; given < changes.commands && !this.isFinished; ) {
+      await this.pass(chance.between(0, 2 * changes.pauseMs))
+      const roll = await this.attempt(null, () => this.citizen.roll(this.limits()))
+      if (this.isFinished) return
+      if (roll instanceof ParliamentError) {
+        // The roll cannot change while a priest runs an older release.
+        if (roll.code === 'BAD_REQUEST') chance.pick(this.inService).upgrade()
+        continue
+      }
+      if (roll.waitsFor === null && !this.isInDoubt) this.site.faults.ledgerFaults.rollIs(namesOf(roll))
+      await this.command(roll)
+      given += 1
+    }
+  }
+
+  private async command(roll: RollStatus): Promise<void> {
+    const { chance, citizen } = this
+    if (chance.happens(roll.waitsFor === null ? 0.03 : 0.3)) return this.awaitAll([this.cancel()])
+    if (chance.happens(0.12)) {
+      const name = chance.pick(namesOf(roll))
+      return void (await this.attempt(`preside ${name}`, () => citizen.preside(name, this.limits())))
+    }
+    const isRepeated = roll.waitsFor !== null && chance.happens(0.5)
+    const wish = isRepeated ? waitingWish(roll) : this.drawWish(roll)
+    if (wish === null) return
+    // A second command is about other names, so that the priests which the first one removes may still be destroyed.
+    const add = chance.happens(0.1) ? this.pickSome(this.sparesOf(roll, wish), 1) : []
+    const second = add.length > 0 ? { add, remove: [] } : null
+    if (!this.mayWish(second === null ? [wish] : [wish, second])) return
+    this.prepare(wish)
+    const calls = [this.attemptChange(wish)]
+    if (second !== null) {
+      this.prepare(second)
+      calls.push(this.later(() => this.attemptChange(second)))
+    } else if (chance.happens(0.12)) calls.push(this.later(() => this.cancel()))
+    await this.awaitAll(calls)
+  }
+
+  /** Each of these calls decrees which names are wanted, and after that no earlier wish can pass. */
+  private async awaitAll(calls: readonly Promise<RollStatus | ParliamentError>[]): Promise<void> {
+    const results = await Promise.all(calls)
+    if (results.some((result) => result instanceof ParliamentError && result.outcome !== 'none')) this.isInDoubt = true
+    else if (results.some((result) => !(result instanceof ParliamentError))) this.isInDoubt = false
+  }
+
+  private cancel(): Promise<RollStatus | ParliamentError> {
+    return this.attempt('cancel', () => this.citizen.cancelRollChange(this.limits()))
+  }
+
+  private attemptChange(wish: Wish): Promise<RollStatus | ParliamentError> {
+    this.site.faults.strikeSoon()
+    return this.attempt(JSON.stringify(wish), () => this.change(wish, this.limits()))
+  }
+
+  private async change(wish: Wish, limits: ChangeRollOptions): Promise<RollStatus> {
+    const { hosts, faults } = this.site
+    const status = await this.citizen.changeRoll(wish, limits)
+    this.told.push({ status, wish })
+    this.world.monitor.checkSettled(status.decree)
+    for (const host of hosts) {
+      const isSpared = this.learnersOf(status).length <= LEARNERS_MAX && !this.chance.happens(this.changes.destroyShare)
+      if (wish.remove.includes(host.name) && !isSpared) this.destroy(host)
+    }
+    faults.strikeSoon()
+    return status
+  }
+
+  /** Starts the newcomers now, later or never. Sometimes the priest that is to be removed has died for good. */
+  private prepare({ add, remove }: Wish): void {
+    const { chance } = this
+    for (const name of add) {
+      const when = chance.pick(['now', 'now', 'now', 'now', 'now', 'late', 'late', 'never'] as const)
+      if (when === 'now') this.serve([name])
+      if (when === 'late') this.process.clock.after(chance.logBetween(...LATE_MS), () => this.serveLate(name))
+    }
+    if (!chance.happens(0.25)) return
+    const { hosts, faults } = this.site
+    const dead = chance.happens(0.6) ? hosts.find(({ name }) => name === remove[0]) : chance.pick(this.inService)
+    if (dead !== undefined && faults.ledgerFaults.toleratesLossOf([dead])) this.destroy(dead)
+  }
+
+  private serveLate(name: string): void {
+    if (!this.isFinished) this.serve([name])
+  }
+
+  private serve(names: readonly string[]): void {
+    for (const host of this.site.hosts) {
+      if (host.isInService || !names.includes(host.name)) continue
+      this.log(`${host.name} is put into service`)
+      host.putIntoService()
+    }
+  }
+
+  private destroy(host: PriestHost): void {
+    if (!host.isInService) return
+    this.log(`${host.name} is destroyed`)
+    this.site.god.dropNames()
+    host.destroy()
+  }
+
+  /** Adds some, removes some, or both, up to all seats at once. */
+  private drawWish(roll: RollStatus): Wish | null {
+    const { chance } = this
+    const { seatsMin } = this.changes
+    const { wanted } = roll
+    const spares = this.sparesOf(roll, { add: [], remove: [] })
+    const some = (most: number) => chance.integer(1, Math.max(1, most))
+    const [added, removed] = chance.pick([
+      [1, 0],
+      [2, 0],
+      [0, 1],
+      [0, 2],
+      [1, 1],
+      [1, 1],
+      [0, wanted.length - 1],
+      [some(3), some(wanted.length)],
+      [some(4), wanted.length],
+    ] as const)
+    const add = this.pickSome(spares, Math.min(added, SEATS_MAX - wanted.length + Math.min(removed, wanted.length)))
+    // To remove the president is the harder case.
+    const first = wanted.filter((name) => name === roll.president && chance.happens(0.4))
+    const leavers = [...new Set([...first, ...this.pickSome(wanted, wanted.length)])]
+    const remove = leavers.slice(0, Math.max(0, Math.min(removed, wanted.length + add.length - seatsMin)))
+    return add.length + remove.length === 0 ? null : { add, remove }
+  }
+
+  private mayWish(wishes: readonly RollWish[]): boolean {
+    return this.site.faults.ledgerFaults.rollMayChange(wishes, this.changes.seatsMin)
+  }
+
+  private sparesOf({ wanted }: RollStatus, { add }: Wish): string[] {
+    return this.site.hosts.map(({ name }) => name).filter((name) => !wanted.includes(name) && !add.includes(name))
+  }
+
+  private learnersOf({ wanted }: RollStatus): PriestHost[] {
+    return this.inService.filter(({ name }) => !wanted.includes(name))
+  }
+
+  private get inService(): PriestHost[] {
+    return this.site.hosts.filter(({ isInService }) => isInService)
+  }
+
+  private pickSome(names: readonly string[], count: number): string[] {
+    return this.chance.shuffled(names).slice(0, Math.max(0, count))
+  }
+
+  private limits(): { readonly deadlineMs: number; readonly signal: AbortSignal } {
+    return { deadlineMs: this.chance.logBetween(...this.changes.deadlineMs), signal: this.interruption.signal }
+  }
+
+  /** @param what for the log; null for a call that changes nothing */
+  private async attempt(what: string | null, call: () => Promise<RollStatus>): Promise<RollStatus | ParliamentError> {
+    if (what !== null) this.log(what)
+    try {
+      const status = await call()
+      this.told.push({ status })
+      if (what !== null) this.log(`${what}: done at decree ${status.decree}, the roll is ${namesText(namesOf(status))}`)
+      return status
+    } catch (error) {
+      if (!(error instanceof ParliamentError)) throw error
+      this.log(`${what ?? 'roll'}: ${error.code}: ${error.message}`)
+      return error
+    }
+  }
+
+  private async persist(call: () => Promise<RollStatus>): Promise<RollStatus> {
+    for (;;) {
+      const result = await this.attempt(null, call)
+      if (!(result instanceof ParliamentError)) return result
+      await this.pass(RETRY_MS)
+    }
+  }
+
+  private async later<T>(call: () => Promise<T>): Promise<T> {
+    await this.pass(this.chance.logBetween(...SECOND_MS))
+    return await call()
+  }
+
+  private pass(ms: number): Promise<void> {
+    return new Promise((done) => this.process.clock.after(ms, done))
+  }
+
+  private log(text: string): void {
+    this.world.trace.log(this.world.scheduler.now, OPERATOR, text)
+  }
+}
+
+const namesOf = ({ seats }: RollStatus): string[] => seats.map(({ name }) => name)
+
+/** The command that asks once more for the change that is under way. */
+function waitingWish(roll: RollStatus): Wish | null {
+  const add = roll.wanted.filter((name) => !namesOf(roll).includes(name))
+  const remove = [...namesOf(roll).filter((name) => !roll.wanted.includes(name)), ...roll.leaving]
+  return add.length + remove.length === 0 ? null : { add, remove }
+}
