@@ -20,6 +20,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   PRIEST_NAME: 'alpha',
   PRIEST_HOST: 'a.example.org',
   GOD_HOST: 'a.example.org',
+  GOD_OTHERS: 'ws://b.example.org:4700',
   GOD_FOUND: 'alpha,beta,gamma',
   FOUND: 'alpha,beta,gamma',
   PARLIAMENT_NAME: 'parliament-0',
@@ -27,7 +28,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
 }
 const filled = (text: string) =>
   text
-    .replaceAll(/\$[{(](\w+)(?::[-?][^})]*)?[})]/g, (_, name: string) => EXAMPLES[name] ?? `(no example for ${name})`)
+    .replaceAll(/\$[{(](\w+)(?::?[-?][^})]*)?[})]/g, (_, name: string) => EXAMPLES[name] ?? `(no example for ${name})`)
     .replace('metadata.name', 'parliament-0')
     .replaceAll('%S', '/var/lib')
     .replaceAll('%i', 'alpha')
@@ -39,7 +40,7 @@ function unitRun(file: string): Run {
   const text = read(file)
   const [, line = ''] = /^ExecStart=.*parliament\.js (.*)$/m.exec(text) ?? []
   const given = pairs(
-    text.replaceAll(/^Environment=(.*)$/gm, (_, all: string) => all.replaceAll(' ', '\n')),
+    text.replaceAll(/^(?:Environment|ExecStart)=(.*)$/gm, (_, all: string) => all.replaceAll(' ', '\n')),
     /^(PARLIAMENT_\w+)=(.*)$/gm,
   )
   return { file, words: filled(line).split(' '), env: { ...given, ...pairs(text, /^# {3}(PARLIAMENT_\w+)=(.*)$/gm) } }
@@ -86,6 +87,15 @@ test.each(runs)(
   },
 )
 
+test.each(runs.filter(({ words }) => words[0] === 'god'))(
+  'the god of $file founds nothing once its variable is empty',
+  ({ words, env }) => {
+    const flags = readPlainly(god.settings, words.slice(1))?.flags ?? {}
+    const { values } = resolveSettings(god.settings, { flags, env: { ...env, PARLIAMENT_FOUND: '' }, config: null })
+    expect(values.found).toBeNull()
+  },
+)
+
 test('deploy/ runs a god and a priest in each of three ways', () => {
   expect(runs.map(({ words }) => words[0]).sort()).toEqual(['god', 'god', 'god', 'priest', 'priest', 'priest'])
 })
@@ -124,8 +134,20 @@ test('the services of deploy/kubernetes give the pods the names that god and the
   expect(text).toContain('\n  serviceName: parliament\n')
   expect(text).toContain('\nmetadata: { name: parliament }\nspec:\n  clusterIP: None\n')
   expect(text).toContain('\nmetadata: { name: parliament-god }\nspec:\n  selector: { app: parliament, part: god }\n')
-  expect(text).toContain(`"--found", "${pods.join()}"`)
+  expect(text).toContain(`{ name: PARLIAMENT_FOUND, value: "${pods.join()}" }`)
   expect(text).toContain('value: "ws://$(PARLIAMENT_NAME).parliament:4701"')
+})
+
+test('a pod without a seat is not ready, yet it starts at once and the others find it', () => {
+  const text = read(KUBERNETES)
+  expect(text).toContain('readinessProbe: { httpGet: { path: /ready,')
+  expect(text).toContain('\n  podManagementPolicy: Parallel\n')
+  expect(text).toContain('\n  publishNotReadyAddresses: true\n')
+})
+
+test('Kubernetes evicts one priest at a time however many there are, and takes no seat from a pod that stops', () => {
+  expect(read(KUBERNETES)).toContain('\n  maxUnavailable: 1\n')
+  expect(read(KUBERNETES)).not.toMatch(/minAvailable|preStop/)
 })
 
 test('Kubernetes replaces no priest by itself, since it would not wait for one that is down already', () => {

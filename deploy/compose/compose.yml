@@ -2,12 +2,17 @@
 #
 #   PRIEST_NAME=alpha              the name of this priest
 #   PRIEST_HOST=a.example.org      the name under which other hosts and citizens reach this host
-#   GOD_HOST=a.example.org         the host that runs god
-#   COMPOSE_PROFILES=god           on that host only
+#   GOD_HOST=a.example.org         a host that runs god
+#   COMPOSE_PROFILES=god           on each host that runs god
 #
-# It may also have GOD_FOUND, the names of all priests (alpha,beta,gamma), PARLIAMENT_IMAGE and PARLIAMENT_SECRET, the
-# file of the secret (./secret). Variables of your shell beat those of .env, so none has a name such as HOST, which many
-# shells set.
+# It may also have:
+#
+#   GOD_FOUND=alpha,beta,gamma     the priests of the founding, by default these. Once it is over, write GOD_FOUND=
+#   GOD_OTHERS=ws://b.example.org:4700,ws://c.example.org:4700     the addresses of further gods
+#   PARLIAMENT_IMAGE=paxon-parliament
+#   PARLIAMENT_SECRET=./secret     the file of the secret
+#
+# Variables of your shell beat those of .env, so none has a name such as HOST, which many shells set.
 #
 # All hosts need the same secret: create it with `openssl rand -hex 32 > secret`, then chown 1000 and chmod 400.
 name: parliament
@@ -31,7 +36,7 @@ services:
     command: ["priest"]
     environment:
       PARLIAMENT_NAME: ${PRIEST_NAME:?put it into .env, the name of this priest}
-      PARLIAMENT_GOD: ws://${GOD_HOST:?put it into .env, the host that runs god}:4700
+      PARLIAMENT_GOD: ws://${GOD_HOST:?put it into .env, a host that runs god}:4700,${GOD_OTHERS:-}
       PARLIAMENT_DIR: /data
       PARLIAMENT_LISTEN: 0.0.0.0:4701
       PARLIAMENT_ADVERTISE: ws://${PRIEST_HOST:?put it into .env, the name of this host}:4701
@@ -55,8 +60,9 @@ services:
   god:
     <<: *process
     profiles: [god]
-    command: ["god", "--found", "${GOD_FOUND:-alpha,beta,gamma}"]
+    command: ["god"]
     environment:
+      PARLIAMENT_FOUND: ${GOD_FOUND-alpha,beta,gamma}
       PARLIAMENT_LISTEN: 0.0.0.0:4700
       PARLIAMENT_SECRET_FILE: /run/secrets/parliament
     secrets: [parliament]

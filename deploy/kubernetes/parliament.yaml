@@ -6,12 +6,14 @@
 #   kubectl create secret generic parliament --from-literal=secret="$(openssl rand -hex 32)"
 #   kubectl apply -f parliament.yaml
 #   kubectl exec parliament-0 -- parliament health
+#
+# Once that ends with 0, delete the line with PARLIAMENT_FOUND below, and apply the file again.
 apiVersion: v1
 kind: Service
 metadata: { name: parliament }
 spec:
   clusterIP: None
-  # The priests must find each other before any of them can be ready.
+  # The priests must find each other before any of them can be ready, and a newcomer is ready only once it has a seat.
   publishNotReadyAddresses: true
   selector: { app: parliament, part: priest }
   ports: [{ name: parliament, port: 4701 }]
@@ -27,6 +29,8 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: parliament }
 spec:
+  # This holds for any number of priests. A pod without a seat is not ready and uses the budget up, so no priest with a
+  # seat is evicted while the parliament grows or shrinks.
   maxUnavailable: 1
   selector: { matchLabels: { app: parliament, part: priest } }
 ---
@@ -35,8 +39,9 @@ kind: StatefulSet
 metadata: { name: parliament }
 spec:
   serviceName: parliament
+  # Raise it before `parliament roll add`, and lower it after `parliament roll remove`: see docs/DEPLOYMENT.md.
   replicas: 3
-  # The founding needs all priests, so they start together.
+  # The founding needs all priests, so they start together. Nor does a newcomer have to wait until another is ready.
   podManagementPolicy: Parallel
   # With Parallel, a rolling update replaces a pod although another one is down, and the disruption budget has no say:
   # one of three would be left. So delete the pods one by one, each after `parliament health` has ended with 0.
@@ -90,11 +95,12 @@ spec:
     - metadata: { name: data }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
 ---
-# God is needed for the founding, for the commands `absent` and `present`, and by a priest that has lost its folder.
+# God founds the parliament, and tells newcomers the addresses of the others.
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: parliament-god }
 spec:
+  # Each priest must reach every god, so another god needs a Service of its own, and its address in PARLIAMENT_GOD.
   replicas: 1
   strategy: { type: Recreate }
   selector: { matchLabels: { app: parliament, part: god } }
@@ -114,8 +120,10 @@ spec:
       containers:
         - name: god
           image: paxon-parliament
-          args: ["god", "--found", "parliament-0,parliament-1,parliament-2"]
+          args: ["god"]
           env:
+            # Delete this line once the parliament is founded.
+            - { name: PARLIAMENT_FOUND, value: "parliament-0,parliament-1,parliament-2" }
             - { name: PARLIAMENT_LISTEN, value: "[::]:4700" }
             - { name: PARLIAMENT_SECRET_FILE, value: /secret/secret }
           ports: [{ containerPort: 4700 }]

@@ -19,9 +19,7 @@ const settings = {
   found: list<readonly Name[] | null>(
     'the priests of the new parliament: alpha,beta,…; all of them must take part in the founding. Without it god only passes addresses on',
     names,
-    {
-      default: null,
-    },
+    { env: 'PARLIAMENT_FOUND', default: null },
   ),
   chamber: value<string | null>(
     'serve the chamber page to browsers that open it at this address, http://HOST:PORT. Priests need it as --allow-origin',
