@@ -1,8 +1,9 @@
+import { encodeEnvelope, MEMBERSHIP_LEVEL } from '@paxon/law'
 import type { SimulatedDisk } from '@paxon/ledger'
+import { OLIVE_DAY } from '@paxon/synod'
 import type { HostOptions } from '../../../priest/test/host.js'
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, done } from '../../../priest/test/island-citizen.js'
 import { Folders } from '../../../priest/test/island-folders.js'
+import { RollIsland } from '../../../priest/test/roll/roll-island.js'
 import {
   type AuditReport,
   audit,
@@ -16,6 +17,21 @@ import {
   openBook,
   rollIn,
 } from '../../src/index.js'
+import {
+  about,
+  ballot,
+  begun,
+  FIVE,
+  FOUNDING,
+  found,
+  founded,
+  learnt,
+  passedTo,
+  promised,
+  rollOf,
+  tried,
+  voted,
+} from './island.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)
@@ -25,25 +41,25 @@ const ALL = ['alpha', 'beta', 'gamma', ...LAST]
 
 /** Alpha grows to three, gamma is killed, and all are replaced. Eta only learns. */
 async function lifeOf(options: HostOptions, value = 'blue'): Promise<Folders> {
-  const island = new Island('alpha')
+  const island = new RollIsland('alpha')
   const folders = new Folders(island)
   const start = (...names: string[]) => {
     for (const name of names) void island.host(name).start({ ...folders.bookOf(name), ...options })
   }
   island.god()
   start('alpha')
-  const citizen = citizenOf(island, 'alpha')
+  const citizen = island.client('alpha')
   const write = async () => {
-    for (let i = 0; i < 6; i++) await done(island, citizen.put('colour', value))
+    for (let i = 0; i < 6; i++) await island.done(citizen.put('colour', value))
   }
   await write()
   start('beta', 'gamma')
-  await done(island, citizen.changeRoll({ add: ['beta', 'gamma'] }))
+  await island.done(citizen.changeRoll({ add: ['beta', 'gamma'] }))
   await write()
   island.host('gamma').kill()
   await write()
   start(...LAST, 'eta')
-  await done(island, citizen.changeRoll({ add: LAST, remove: ['alpha', 'beta', 'gamma'] }))
+  await island.done(citizen.changeRoll({ add: LAST, remove: ['alpha', 'beta', 'gamma'] }))
   await write()
   await island.pass(500)
   citizen.close()
@@ -57,6 +73,26 @@ function audited(disk: SimulatedDisk): AuditReport {
 }
 
 const heldLine = (report: AuditReport) => [...auditProse(report)].find((line) => line.includes('held by a majority'))
+
+test('a decree that only a majority of the roll before has voted for is found out', () => {
+  const first = ballot(1, 'alpha')
+  const start = founded({ ...FOUNDING, alpha: 2, format: MEMBERSHIP_LEVEL })
+  // Alpha, delta and epsilon decide from decree 4 on.
+  const decrees = [
+    encodeEnvelope({ kind: 'want', after: 0, names: ['alpha', 'delta', 'epsilon'] }),
+    encodeEnvelope({ kind: 'enrol', after: 1, newcomers: rollOf(FIVE).slice(3) }),
+    OLIVE_DAY,
+    OLIVE_DAY,
+  ]
+  const votes = [voted(first, 1, ...decrees), passedTo(4)]
+  const [voter, newcomer] = [
+    [start, promised(first), ...votes],
+    [start, learnt(1, ...decrees), passedTo(4)],
+  ]
+  const alpha = [start, tried(first), promised(first), begun(first, 1, 'alpha beta'), ...votes]
+  const findings = found({ alpha, beta: voter, gamma: voter, delta: newcomer, epsilon: newcomer })
+  expect(findings).toEqual([about('B2 4', 'alpha, beta'), about('held by a majority 4')])
+})
 
 describe('after changes of the roll', () => {
   let folders: Folders
