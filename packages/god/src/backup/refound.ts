@@ -6,6 +6,7 @@ import {
   type Law,
   LawExecutor,
   NewerLevelError,
+  type RollInForce,
   SNAPSHOTS_LEVEL,
 } from '@paxon/law'
 import {
@@ -59,8 +60,13 @@ export type Range = readonly [from: number, to: number]
 export interface Found {
   /** The last decree that was found. Nobody knows whether there were later ones, unless `isMajority`. */
   readonly decree: number
-  /** The ledgers are those of a majority. So all that was acknowledged is there, unless one of them is an old copy. */
+  /**
+   * The ledgers are those of a majority, and in the middle of a change those of a majority of each roll. So all that was
+   * acknowledged is there, unless one of them is an old copy.
+   */
   readonly isMajority: boolean
+  /** The priests with a seat on such a roll whose ledgers were not given, or are not whole. */
+  readonly lacking: readonly Name[]
   /** Only votes for these were found. What passed may be another decree, or none. */
   readonly uncertain: readonly Range[]
   /** These are in none of the ledgers. Olive-day decrees, which change nothing, have taken their place. */
@@ -92,9 +98,8 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   const remains = folders.flatMap((folder) => remainsIn(disk, resolve(folder)))
   const { founding } = oneParliament(remains)
   const law = lawOf(founding, given.law)
-  const { executor, ...found } = carryOutAll(disk, founding, law, remains)
-  const roll = rollsOf(executor).at(-1) ?? new Roll(founding.roll)
-  const running = await requireNoMajorityRunning(founding.parliament, roll, remains, options)
+  const { executor, rolls, ...found } = carryOutAll(disk, founding, law, remains)
+  const running = await requireNoMajorityRunning(founding.parliament, rolls, remains, options)
   if (executor.level < SNAPSHOTS_LEVEL)
     executor.apply(found.decree + 1, encodeEnvelope({ kind: 'raise', level: SNAPSHOTS_LEVEL }))
   let bytes = 0
@@ -107,7 +112,7 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     // The priests that are lost may have voted for so many more.
     lastNumber: executor.number + founding.alpha,
   }
-  const names = priestNames(priests ?? roll.seats.map(({ name }) => name))
+  const names = priestNames(priests ?? executor.membership.seats.map(({ name }) => name))
   const island = await writeIslandWith(old, { dir: resolve(dir), names, endLeases }, options)
   return { ...island, from: { parliament: founding.parliament, ...found }, running }
 }
@@ -183,15 +188,23 @@ function lawOf({ law: { name } }: Founding, given: Law | undefined): Law {
   throw usage(`this parliament keeps the law ${name}, not ${law.name}: give that law with the option \`law\``)
 }
 
+/** @returns also the rolls that decide on any number which is not known to have passed */
 function carryOutAll(
   disk: Disk,
   founding: Founding,
   law: Law,
   remains: readonly Remains[],
-): Found & { executor: LawExecutor } {
+): Found & { executor: LawExecutor; rolls: readonly Roll[] } {
   const executor = new LawExecutor(law, { seats: founding.roll, alpha: founding.alpha, level: founding.format })
   const uncertain: [number, number][] = []
   const missing: [number, number][] = []
+  const deciding = new Set<RollInForce>()
+  /** Only a majority of its own roll can tell what has passed as the next number, even if a later roll is known. */
+  const doubtNext = (ranges: [number, number][]) => {
+    add(ranges, executor.number + 1)
+    const [roll] = executor.rolls
+    if (roll !== undefined) deciding.add(roll)
+  }
   const cutTo = Math.max(...remains.map(({ reading }) => reading.keptFrom)) - 1
   /** Decrees that were cut have passed, and later ones rest on them: no olive-day decree can take their place. */
   const requireNoneCut = (next: number) => {
@@ -207,10 +220,10 @@ function carryOutAll(
     for (const { number, decree, hasPassed } of mergedDecrees(ledgers, executor.number)) {
       requireNoneCut(number)
       for (let gap = executor.number + 1; gap < number; gap++) {
-        add(missing, gap)
+        doubtNext(missing)
         executor.apply(gap, OLIVE_DAY)
       }
-      if (!hasPassed) add(uncertain, number)
+      if (!hasPassed) doubtNext(uncertain)
       executor.apply(number, decree)
     }
     requireNoneCut(Number.POSITIVE_INFINITY)
@@ -218,15 +231,15 @@ function carryOutAll(
     if (!(error instanceof BrokenLawError || error instanceof NewerLevelError)) throw error
     throw usage(`the decrees cannot be carried out again: ${error.message}`)
   }
-  const isMajority = rollsOf(executor).every((roll) => roll.isMajority(seatsLeft(roll, remains)))
-  return { executor, decree: executor.number, isMajority, uncertain, missing }
+  const rolls = [...new Set([...deciding, ...executor.rolls])].map(rollOf)
+  const isMajority = rolls.every((roll) => roll.isMajority(seatsLeft(roll, remains)))
+  const lacking = new Set(rolls.flatMap((roll) => roll.members(~seatsLeft(roll, remains)).map(({ name }) => name)))
+  return { executor, rolls, decree: executor.number, isMajority, lacking: [...lacking], uncertain, missing }
 }
 
 /** The law keeps names and births as plain texts. */
-const rollsOf = ({ rolls }: LawExecutor): readonly Roll[] =>
-  rolls.map(
-    ({ seats }) => new Roll(seats.map((seat) => ({ ...seat, name: nameOf(seat.name), birth: birthOf(seat.birth) }))),
-  )
+const rollOf = ({ seats }: RollInForce): Roll =>
+  new Roll(seats.map((seat) => ({ ...seat, name: nameOf(seat.name), birth: birthOf(seat.birth) })))
 
 /** The seats whose ledgers are left whole. To be called after all decrees were read, which finds what is damaged. */
 const seatsLeft = (roll: Roll, remains: readonly Remains[]): SeatSet =>
@@ -263,11 +276,11 @@ function add(ranges: [number, number][], number: number): void {
  * Looks where the priests of the old parliament were known to listen. Ledgers may know different addresses of one
  * priest, and several priests may share the address of a load balancer.
  * @returns those that run
- * @throws ParliamentError USAGE if they are a majority
+ * @throws ParliamentError USAGE if they are a majority of one of the rolls
  */
 async function requireNoMajorityRunning(
   parliament: string,
-  roll: Roll,
+  rolls: readonly Roll[],
   remains: readonly Remains[],
   options: Access,
 ): Promise<readonly Name[]> {
@@ -275,12 +288,17 @@ async function requireNoMajorityRunning(
   const names = new Map(known.map(([name, { citizens }]) => [citizens, name]))
   const asked = [...names].map(([url, name]) => priestAt(url, { name, parliament }, options))
   const running = (await Promise.all(asked)).filter((priest) => priest !== null)
-  const voters = running.reduce((set, { name, votes }) => (votes ? set | roll.seatNamed(name) : set), 0)
+  const votersOf = (roll: Roll) =>
+    running.reduce((set, { name, votes }) => (votes ? set | roll.seatNamed(name) : set), 0)
+  const withMajority = rolls.filter((roll) => roll.isMajority(votersOf(roll)))
   const runningNames = [...new Set(running.map(({ name }) => name))].sort()
-  if (!roll.isMajority(voters) && !running.some(({ hearsPresident }) => hearsPresident)) return runningNames
-  throw usage(
-    `a majority of this parliament is running (${runningNames.join(', ')} answered): start a lost priest again with an empty folder, and it learns from them`,
-  )
+  const hasPresident = running.some(({ hearsPresident }) => hearsPresident)
+  if (withMajority.length === 0 && !hasPresident) return runningNames
+  const advice =
+    hasPresident || withMajority.length === rolls.length
+      ? 'start a lost priest again with an empty folder, and it learns from them'
+      : 'the roll was being changed, so they may not be enough; if no write passes, end them and give their folders too'
+  throw usage(`a majority of this parliament is running (${runningNames.join(', ')} answered): ${advice}`)
 }
 
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)

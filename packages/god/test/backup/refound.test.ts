@@ -1,9 +1,18 @@
 import { mkdirSync, readdirSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { encodeEnvelope, KeyValueLaw, type Law, putBody, SNAPSHOTS_LEVEL } from '@paxon/law'
+import { encodeEnvelope, KeyValueLaw, type Law, MEMBERSHIP_LEVEL, putBody, SNAPSHOTS_LEVEL } from '@paxon/law'
 import { type FileLedger, NodeDisk, openLedger, readLedger, readSnapshot } from '@paxon/ledger'
 import { type Connection, MemoryHub, MemoryNetwork, systemClock } from '@paxon/messenger'
-import { type Ballot, birthOf, type Founding, type LedgerRecord, type Name } from '@paxon/synod'
+import {
+  type Ballot,
+  type Birth,
+  birthOf,
+  type Founding,
+  type LedgerRecord,
+  type Name,
+  nameOf,
+  OLIVE_DAY,
+} from '@paxon/synod'
 import { CITIZEN_FRAME_BYTES_MAX, CLOSE, decodeRequests, encodeReplies, type PriestStatus } from '@paxon/wire'
 import { type RefoundOptions, refound, restore } from '../../src/index.js'
 import { backupOf, beginningOf, DECREES, namesOf, PARLIAMENT, petition, temporaryFolder } from './kit.js'
@@ -40,9 +49,15 @@ const opened = (folder: string, name: Name, birth = birthIn(founding, name)): Pr
   })
 
 /** The folder of a priest that has written this. */
-async function ledgerOf(folder: string, name: Name, records: LedgerRecord[], of = founding): Promise<string> {
+async function ledgerOf(
+  folder: string,
+  name: Name,
+  records: LedgerRecord[],
+  of = founding,
+  birth?: Birth,
+): Promise<string> {
   const path = at(join(folder, name))
-  const ledger = await opened(path, name)
+  const ledger = await opened(path, name, birth)
   ledger.append([{ type: 'Founded', founding: of }, ...records])
   await new Promise<void>((done) => ledger.close(done))
   return path
@@ -66,7 +81,14 @@ test('one of three: takes its votes, and says that they are uncertain and that l
     decree: 1_800_000_000 * 2 ** 21,
     priests: NAMES,
     law: founding.law,
-    from: { parliament: PARLIAMENT, decree: 4, isMajority: false, uncertain: [[4, 4]], missing: [] },
+    from: {
+      parliament: PARLIAMENT,
+      decree: 4,
+      isMajority: false,
+      lacking: [ALPHA, GAMMA],
+      uncertain: [[4, 4]],
+      missing: [],
+    },
     running: [],
   })
   const { get, executor, founding: next } = beginningOf(disk, at('one-new/gamma'))
@@ -84,6 +106,7 @@ test('two of three: the vote of the highest ballot wins, and olive-day decrees f
     parliament: PARLIAMENT,
     decree: 7,
     isMajority: true,
+    lacking: [BETA],
     uncertain: [
       [4, 4],
       [7, 7],
@@ -91,6 +114,75 @@ test('two of three: the vote of the highest ballot wins, and olive-day decrees f
     missing: [[5, 6]],
   })
   expect(beginningOf(disk, at('two-new/ada')).get('colour')).toEqual({ value: 'green', version: 7 })
+})
+
+describe('while delta takes the place of alpha, beta and gamma,', () => {
+  const DELTA = nameOf('delta')
+  const birth = birthOf('d'.repeat(16))
+  const old: Founding = { ...founding, alpha: 4, format: MEMBERSHIP_LEVEL }
+  const want = (after: number, names: string[]) => encodeEnvelope({ kind: 'want', after, names })
+  /** Delta decides from decree 9 on. */
+  const CHANGE = [
+    ...DECREES,
+    want(0, [DELTA]),
+    encodeEnvelope({ kind: 'enrol', after: 4, newcomers: [{ name: DELTA, birth }] }),
+  ]
+  const WINDOW = [OLIVE_DAY, OLIVE_DAY, OLIVE_DAY]
+  const learnt = (...decrees: Uint8Array[]): LedgerRecord[] => [
+    { type: 'Learnt', from: 1, decrees },
+    passedTo(decrees.length),
+  ]
+  const deltaWith = (folder: string, records: LedgerRecord[]) => ledgerOf(folder, DELTA, records, old, birth)
+  const refoundOf = (name: string, folders: string[], more = {}) =>
+    refound({ folders, dir: at(`${name}-new`), ...quietly(more) })
+
+  test('the new roll is no majority for decrees of the old one that it lacks', async () => {
+    const delta = await deltaWith('window', [...learnt(...CHANGE), voted(1, 9, put(3, 'red'))])
+    expect(await refoundOf('window', [delta])).toMatchObject({
+      priests: [DELTA],
+      from: { isMajority: false, lacking: NAMES, missing: [[6, 8]] },
+    })
+    const others = await Promise.all(
+      [ALPHA, BETA].map((name) => ledgerOf('window', name, [voted(1, 1, ...CHANGE, ...WINDOW)], old)),
+    )
+    expect((await refoundOf('both', [delta, ...others])).from).toMatchObject({ isMajority: true, lacking: [GAMMA] })
+  })
+
+  test('the old roll is no majority, even if it only voted for the change', async () => {
+    const folders = await Promise.all(
+      NAMES.map((name) => ledgerOf('removed', name, [voted(1, 1, ...CHANGE), passedTo(4)], old)),
+    )
+    expect((await refoundOf('removed', folders)).from).toMatchObject({ isMajority: false, lacking: [DELTA] })
+  })
+
+  test('the new roll alone is enough once it has the decrees of the old one, and what is wanted is forgotten', async () => {
+    const later = [encodeEnvelope({ kind: 'settle', after: 5 }), want(5, [DELTA, 'epsilon'])]
+    const delta = await deltaWith('settled', learnt(...CHANGE, ...WINDOW, ...later))
+    const stale = await ledgerOf('settled', GAMMA, [voted(1, 1, ...DECREES), passedTo(2)], old)
+    expect(await refoundOf('settled', [stale, delta])).toMatchObject({
+      priests: [DELTA],
+      from: { isMajority: true, lacking: [] },
+    })
+    const { membership } = beginningOf(disk, at('settled-new/delta')).executor
+    expect(membership).toMatchObject({ wanted: [DELTA], former: [], changedAt: 0, isSettled: true })
+  })
+
+  test('a newcomer that has no seat yet counts for nothing', async () => {
+    const folders = [
+      await deltaWith('learner', learnt(...CHANGE.slice(0, 4))),
+      await ledgerOf('learner', BETA, [], old),
+    ]
+    expect(await refoundOf('learner', folders)).toMatchObject({ priests: NAMES, from: { isMajority: false } })
+  })
+
+  test('a running majority of the old roll is refused, since the change may never have passed', async () => {
+    const addresses = new Map(NAMES.map((name) => [name, { peer: `ws://${name}:4701`, citizens: `ws://${name}:4701` }]))
+    const folder = await ledgerOf('undecided', ALPHA, [{ type: 'Addresses', addresses }, voted(1, 1, ...CHANGE)], old)
+    const hub = newHub()
+    for (const name of [BETA, GAMMA]) run(hub, name)
+    const refounding = refoundOf('undecided', [folder], { network: new MemoryNetwork(hub, 'here') })
+    await expect(refounding).rejects.toMatchObject({ code: 'USAGE', message: expect.stringContaining('beta, gamma') })
+  })
 })
 
 test('goes on from a snapshot, also that of a restored parliament', async () => {

@@ -59,7 +59,7 @@ export const refound = command({
 })
 
 /** Says which decrees may be missing. */
-function missingText({ decree, isMajority, uncertain, missing }: Refounded['from']): string[] {
+function missingText({ decree, isMajority, lacking, uncertain, missing }: Refounded['from']): string[] {
   const numbers = (ranges: Refounded['from']['missing']) =>
     ranges.map(([from, to]) => (from === to ? String(from) : `${from} to ${to}`)).join(', ')
   if (isMajority)
@@ -69,6 +69,6 @@ function missingText({ decree, isMajority, uncertain, missing }: Refounded['from
     ...(uncertain.length === 0
       ? []
       : [`Uncertain: decrees ${numbers(uncertain)}. Votes for them were found; others may have passed instead.`]),
-    `Decrees after ${decree} may be missing: the ledgers that are lost may have had more.`,
+    `Decrees after ${decree} may be missing: the ledgers of ${lacking.join(', ')} may have had more, also a change of the roll.`,
   ]
 }
