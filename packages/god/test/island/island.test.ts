@@ -19,7 +19,7 @@ import { pino } from 'pino'
 import { Island, type IslandOptions } from '../../src/island/island.js'
 import { readIsland } from '../../src/island/island-file.js'
 import { isProcessRunning } from '../../src/island/priest-process.js'
-import { ALPHA, FakePriest, World } from '../world.js'
+import { ALPHA, FakePriest, GAMMA, World } from '../world.js'
 
 const disk = new NodeDisk()
 const network = new WebSocketNetwork()
@@ -116,6 +116,47 @@ test('an island that is given up keeps its island.json if a parliament was found
   await island.giveUp()
   expect(started.filter(isProcessRunning)).toEqual([])
   expect(readIsland(dir)).toMatchObject({ parliament, pid: null })
+})
+
+test('an island logs whom it ends for a change of the roll, and what it cannot do', async () => {
+  const lines: Record<string, unknown>[] = []
+  const write = (line: string) => {
+    lines.push(JSON.parse(line))
+    for (const call of waiting.splice(0)) setImmediate(call)
+  }
+  const own = new WebSocketNetwork()
+  island = islandOf({ logger: pino({}, { write }), network: own })
+  void island.raise()
+  await until(() => pids().length === 2)
+  const priest = new FakePriest(new World(), ALPHA)
+  const founding = {
+    parliament: 'a'.repeat(32),
+    roll: [{ ...priest.me, weight: 1 }],
+    alpha: 8,
+    law: { name: 'kv', version: 1 },
+    format: 4,
+  }
+  const address = { peer: 'ws://127.0.0.1:4701', citizens: 'ws://127.0.0.1:4701' }
+  const hello = { ...priest.hello(), address, founding, seated: true, pid: pids()[0] ?? 0 }
+  const roll = {
+    seats: [{ name: ALPHA, incarnation: 1, since: 1 }],
+    wanted: [ALPHA],
+    changedAt: 5,
+    isSettled: true,
+    former: [],
+  }
+  const dial = { url: island.record.god, door: 'god', timeoutMs: 5_000, maxFrameBytes: GOD_FRAME_BYTES_MAX } as const
+  const connection = await new Promise<Connection | null>((resolve) => void network.dial(dial, resolve))
+  const logged = (event: string) => lines.filter((line) => line.event === event)
+  connection?.send(encodeGodMessage({ ...hello, roll }))
+  await until(() => logged('priest removed').length > 0)
+  expect(logged('priest removed')).toMatchObject([{ priest: 'beta' }])
+  own.listen = () => {
+    throw new Error('no descriptor is left')
+  }
+  connection?.send(encodeGodMessage({ ...hello, roll: { ...roll, wanted: [ALPHA, GAMMA], changedAt: 20 } }))
+  await until(() => logged('roll not followed').length > 0)
+  expect(island.record.priests).toMatchObject([{ name: ALPHA }])
 })
 
 describe('an island that was there before', () => {

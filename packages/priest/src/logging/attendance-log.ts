@@ -24,7 +24,7 @@ interface Told {
 /** Logs who is in the chamber: once for each roll, and then whenever another priest becomes absent or present. */
 export class AttendanceLog {
   private readonly log: Log
-  private readonly core: Pick<LegislatorCore, 'roll' | 'me'>
+  private readonly core: Pick<LegislatorCore, 'roll' | 'me' | 'presidentName' | 'isBehind' | 'wantsSeat'>
   private roll: LegislatorCore['roll']
   /** Null once the roll has been called. */
   private gatheringSince: number | null
@@ -44,6 +44,7 @@ export class AttendanceLog {
       this.gatheringSince = now
       for (const name of this.told.keys()) if (!roll.some((seat) => seat.name === name)) this.told.delete(name)
     }
+    if (this.gatheringSince !== null && this.mayHaveOldRoll) this.gatheringSince = now
     if (this.gatheringSince !== null && call.absent.length > 0 && now - this.gatheringSince < GATHERING_MS) return
     for (const { name } of roll) if (name !== me.name) this.checkSeat(name, call, now)
     if (this.gatheringSince === null) return
@@ -53,6 +54,12 @@ export class AttendanceLog {
       { event: 'roll call', roll: names, ...countFields(call) },
       `calls the roll (${names.join(', ')}): ${countText(call)}`,
     )
+  }
+
+  /** A priest that catches up goes through the rolls of the past, whose priests may be long gone. A newcomer begins so. */
+  private get mayHaveOldRoll(): boolean {
+    const { presidentName, isBehind, wantsSeat, roll, me } = this.core
+    return presidentName === null ? wantsSeat && !roll.some(({ name }) => name === me.name) : isBehind
   }
 
   private checkSeat(peer: Name, call: RollCall, now: number): void {

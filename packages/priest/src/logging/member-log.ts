@@ -33,11 +33,13 @@ export function logNotice(log: Log, notice: Notice): void {
 }
 
 /** Logs which parliament a priest belongs to, and if it does not vote there, why. */
-export function logMember(log: Log, { parliament, roll }: Founding, core: LegislatorCore): void {
-  const names = roll.map(({ name }) => name)
+export function logMember(log: Log, { parliament }: Founding, core: LegislatorCore): void {
+  const names = core.roll.map(({ name }) => name)
   log.info({ event: 'founded', parliament, roll: names }, `belongs to parliament ${parliament}`)
   const why = core.learnerReason
-  if (why !== null) log.warn({ event: 'learner', why }, `copies decrees and does not vote: ${whyText(why)}`)
+  // A newcomer or a removed priest leaves no seat empty.
+  const level = names.includes(core.me.name) ? 'warn' : 'info'
+  if (why !== null) log[level]({ event: 'learner', why }, `copies decrees and does not vote: ${whyText(why)}`)
 }
 
 export function logPresence(log: Log, present: boolean): void {

@@ -13,7 +13,8 @@ export function logRoll(log: Log, me: Name, before: RollState, now: RollState): 
     log.info({ event: 'roll changed', seats, added, removed, from }, text)
   }
   if (now.isSettled && (isChanged || !before.isSettled)) {
-    const text = seats.includes(me) ? 'needs no removed priest any more' : 'does not need this priest'
+    const isRemoved = now.former.some(({ name }) => name === me)
+    const text = isRemoved ? 'does not need this priest' : 'needs no removed priest any more'
     log.info({ event: 'roll settled', seats }, `the change is settled: the roll ${seats.join(', ')} ${text}`)
   }
   const { wanted } = now
