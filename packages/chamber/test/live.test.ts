@@ -1,4 +1,5 @@
 import type { PriestStatus } from '@paxon/citizen'
+import { nameOf } from '@paxon/synod'
 import { changesText } from '../src/live/follower.js'
 import { type LivePriest, liveScene, presidentOf } from '../src/live/scene.js'
 
@@ -46,6 +47,16 @@ test('the middle shows the last decree that a majority has, and who has it', () 
   const { ballots } = liveScene([priest('alpha', { passed: 9 }), priest('beta'), priest('gamma', { passed: 2 })])
   expect([...ballots.keys()]).toEqual([7])
   expect([...(ballots.get(7)?.[0]?.voters ?? [])]).toEqual(['alpha', 'beta'])
+})
+
+test('priests without a seat are drawn, and count for no majority', () => {
+  const seatsOf = (...names: string[]) => names.map((name) => ({ name: nameOf(name), present: true }))
+  const removed = ['alpha', 'gamma'].map((name) =>
+    priest(name, { passed: 2, applied: 2, seats: seatsOf('alpha', 'gamma') }, 'gone'),
+  )
+  const scene = liveScene([...removed, priest('beta', { seats: seatsOf('beta') }), priest('delta')])
+  expect(scene.priests).toHaveLength(4)
+  expect([...(scene.ballots.get(7)?.[0]?.voters ?? [])]).toEqual(['beta'])
 })
 
 test('a priest that has lost its ledger once has the name that logs give it', () => {

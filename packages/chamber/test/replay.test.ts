@@ -19,6 +19,13 @@ test('a messagebook plays line by line, and skips what is no line', () => {
   ])
 })
 
+test('priests that come with a change of the roll are in the replay', () => {
+  const roll = { v: 1, seq: 8, at: 1, me: 'alpha', dir: 'sent', type: 'Roll', since: 10, roll: ['alpha', 'delta'] }
+  const recording = replayBook(`${hostileBook()}${JSON.stringify(roll)}\n`)
+  expect(recording?.length).toBe(9)
+  expect(recording?.sceneAt(8).priests.map(({ name }) => name)).toEqual(['alpha', 'beta', 'delta', 'gamma'])
+})
+
 test('one messagebook does not tell enough to judge B3', () => {
   const recording = replayBook(hostileBook())
   const judged = verdicts(

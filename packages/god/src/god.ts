@@ -170,9 +170,12 @@ export class God {
     return [...this.links.keys()]
   }
 
-  /** Where citizens find the priests that have connected, by name. */
+  /** Where citizens find the priests that have connected, by name. Those that have gone and are not on the roll are left out. */
   get citizenAddresses(): ReadonlyMap<Name, string> {
-    return new Map([...this.addresses].map(([name, { citizens }]) => [name, citizens]))
+    const isShown = (name: Name) => this.roll === null || this.links.has(name) || isOnRoll(this.roll, name)
+    return new Map(
+      [...this.addresses].filter(([name]) => isShown(name)).map(([name, { citizens }]) => [name, citizens]),
+    )
   }
 
   /**
@@ -366,7 +369,7 @@ export class God {
 
   private isNeeded(name: Name): boolean {
     const { roll } = this
-    return this.options.names.includes(name) || (roll !== null && (roll.wanted.includes(name) || hasSeat(roll, name)))
+    return this.options.names.includes(name) || (roll !== null && isOnRoll(roll, name))
   }
 
   private sendAll(messages: readonly FounderMessage[]): void {
@@ -459,6 +462,8 @@ export class God {
 }
 
 const hasSeat = ({ seats }: RollState, name: Name): boolean => seats.some((seat) => seat.name === name)
+
+const isOnRoll = (roll: RollState, name: Name): boolean => roll.wanted.includes(name) || hasSeat(roll, name)
 
 const isLater = (roll: RollState, than: RollState): boolean =>
   roll.changedAt > than.changedAt || (roll.changedAt === than.changedAt && roll.isSettled && !than.isSettled)

@@ -361,3 +361,20 @@ test('a closed god leaves no timer, though a priest was connected', async () => 
   expect(world.told.at(-1)).toBe('lost alpha')
   expect(world.clock.pending).toBe(0)
 })
+
+test('the chamber is told of no removed priest that has gone', async () => {
+  const world = new World()
+  const god = world.god([ALPHA, BETA])
+  await world.enter(god)
+  const [alpha, beta] = [new FakePriest(world, ALPHA), new FakePriest(world, BETA)]
+  for (const priest of [alpha, beta]) await priest.dial()
+  await world.pass(0)
+  await alpha.hangUp()
+  const seats = [{ name: ALPHA, incarnation: 1, since: 1 }]
+  await alpha.dial({
+    roll: { seats, wanted: [ALPHA], changedAt: 5, isSettled: true, former: [{ name: BETA, until: 9 }] },
+  })
+  expect([...god.citizenAddresses.keys()]).toEqual([ALPHA, BETA])
+  for (const priest of [alpha, beta]) await priest.hangUp()
+  expect([...god.citizenAddresses.keys()]).toEqual([ALPHA])
+})

@@ -15,18 +15,29 @@ export interface LivePriest {
 
 /** The scene of a living parliament. Votes and letters are not told, so it has none. */
 export function liveScene(priests: readonly LivePriest[]): Scene {
-  const passed = priests.map(({ status }) => status?.passed ?? 0).sort((a, b) => b - a)
+  const seated = seatedOf(priests)
+  const passed = seated.map(({ status }) => status?.passed ?? 0).sort((a, b) => b - a)
   // Priests are asked one after another, so under load each is asked at another decree. This is the last one that a
   // majority is known to have.
   const number = passed[Math.floor(passed.length / 2)] ?? 0
   const ballot = presidentOf(priests)?.ballot ?? null
-  const holders = priests.filter(({ status }) => status !== null && status.passed >= number).map(sceneName)
+  const holders = seated.filter(({ status }) => status !== null && status.passed >= number).map(sceneName)
   const record = { ballot, decree: new Uint8Array(0), quorum: null, voters: new Set(holders) }
   return {
     priests: priests.map(priestInScene),
     letters: [],
     ballots: number === 0 || ballot === null ? new Map() : new Map([[number, [{ ...record, ballot }]]]),
   }
+}
+
+/** Those on the roll, as the priest knows it that has got furthest. Older releases tell none, and all have seats there. */
+export function seatedOf(priests: readonly LivePriest[]): readonly LivePriest[] {
+  const told = priests.flatMap(({ status }) => (status?.seats === undefined ? [] : [status]))
+  const seats = told.sort((a, b) => b.applied - a.applied)[0]?.seats
+  if (seats === undefined) return priests
+  return seats.map(
+    ({ name }) => priests.find((priest) => priest.name === name) ?? { name, status: null, silence: null, ledger: [] },
+  )
 }
 
 /** The president in the highest ballot that a priest presides now. */

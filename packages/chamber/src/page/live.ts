@@ -2,7 +2,7 @@ import { ParliamentError } from '@paxon/citizen'
 import { ballotText } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
 import { Follower } from '../live/follower.js'
-import { type LivePriest, liveScene, presidentOf } from '../live/scene.js'
+import { type LivePriest, liveScene, presidentOf, seatedOf } from '../live/scene.js'
 import type { SceneEvent } from '../scene/events.js'
 import { asSentence } from '../scene/explain.js'
 import type { Scene } from '../scene/scene.js'
@@ -210,7 +210,7 @@ function news(before: Scene, { priests }: Scene): SceneEvent[] {
 
 function captionOf(priests: readonly LivePriest[]): string {
   const president = presidentOf(priests)
-  const away = priests.filter(({ status, silence }) => silence !== null || status?.present === false)
+  const away = seatedOf(priests).filter(({ status, silence }) => silence !== null || status?.present === false)
   const who =
     president === null ? 'Nobody presides.' : `${president.name} presides in ballot ${ballotText(president.ballot)}.`
   if (away.length === 0) return asSentence(who)
