@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: "The president of {{ $labels.job }} misses {{ $value }} of its seats."
       - alert: PaxonPriestDown
-        expr: up{job=~".*paxon.*"} == 0
+        expr: up{job=~".*paxon.*"} == 0 unless on (job, namespace, instance) last_over_time(paxon_has_seat[1d]) == 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -27,6 +27,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The priest at {{ $labels.instance }} lags, has no vote or does not hear the president."
+      - alert: PaxonRollChangeWaits
+        expr: max by (job, namespace) (paxon_roll_change_waits + paxon_roll_unsettled > 0 and paxon_presides == 1)
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A change of the roll of {{ $labels.job }} has not ended in 10 minutes."
       - alert: PaxonFrequentElections
         expr: max by (job, namespace) (increase(paxon_president_changes_total[15m])) > 4
         labels: { severity: warning }

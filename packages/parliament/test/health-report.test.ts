@@ -63,6 +63,18 @@ test('a priest that answers is cut off if the president does not hear it', () =>
   })
 })
 
+test.each([
+  [null, {}],
+  ['waits', { wanted: [...NAMES, nameOf('delta')] }],
+  ['unsettled', { isSettled: false }],
+])('a change of the roll is told as %s, and is no problem', (rollChange, more) => {
+  const seats = NAMES.map((name) => ({ name, incarnation: 1, since: 1 }))
+  const roll = { seats, wanted: NAMES, changedAt: 5, isSettled: true, former: [], ...more }
+  const report = judgeHealth(PASSED, [alpha, line('beta', { roll }), gamma])
+  expect(report).toMatchObject({ health: 'healthy', rollChange })
+  expect(report.text.includes('roll')).toBe(rollChange !== null)
+})
+
 test('priests without a seat count neither way', () => {
   const learners = [line('delta', { role: 'learner', state: 'learner', applied: 1 }), dead('epsilon')]
   expect(judgeHealth(PASSED, [alpha, beta, gamma, ...learners])).toMatchObject({

@@ -2,7 +2,15 @@ import { nameOf } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import { type StatusAnswer, type StatusLine, survey, untoldLine } from '../src/commands/survey.js'
 import { isNodeTooOld, wantsColours } from '../src/output/print.js'
-import { disputeText, fullStoreText, redrawn, releaseText, statusTable } from '../src/output/status-table.js'
+import { standingOf } from '../src/output/standing.js'
+import {
+  changeText,
+  disputeText,
+  fullStoreText,
+  redrawn,
+  releaseText,
+  statusTable,
+} from '../src/output/status-table.js'
 import type { PriestAddresses } from '../src/settings/priests.js'
 
 const PRESENT: StatusLine = {
@@ -40,6 +48,37 @@ beta   ws://127.0.0.1:4702  unreachable
 gamma  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    0      1        101      1000    12%  3.0 MiB  80.0 MiB  4242
 `.slice(1, -1),
   )
+})
+
+test('seats, newcomers, removed priests and other learners are told apart, by the priest that has got furthest', () => {
+  const seat = (name: string) => ({ name: nameOf(name), incarnation: 1, since: 1 })
+  const former = (name: string, until: number) => ({ name: nameOf(name), until })
+  const rollWith = (wanted: string[], isSettled: boolean) => ({
+    seats: [seat('alpha'), seat('beta')],
+    wanted: wanted.map(nameOf),
+    changedAt: 900,
+    isSettled,
+    former: [former('gamma', 500), former('delta', 963)],
+  })
+  const stale = { seats: [seat('gamma')], wanted: [nameOf('gamma')], changedAt: 0, isSettled: true, former: [] }
+  const linesWith = (roll: ReturnType<typeof rollWith>): StatusLine[] => [
+    { ...PRESENT, name: nameOf('gamma'), applied: 400, roll: stale },
+    { ...PRESENT, roll },
+    ...['beta', 'delta', 'epsilon', 'zeta'].map((name) => untoldLine(`ws://${name}:4701`, name)),
+  ]
+  const waiting = linesWith(rollWith(['alpha', 'epsilon'], true))
+  const standings = ['removed', 'seat', 'to be removed', 'removed', 'to be added', 'no seat']
+  expect(waiting.map((line) => standingOf(line, waiting))).toEqual(standings)
+  const [, ...rows] = statusTable(waiting, true)
+  expect(rows.map((row, i) => row.includes(standings[i] ?? ''))).toEqual([true, false, true, true, true, true])
+  expect(rows.map((row) => row.startsWith('\u001b[31m'))).toEqual([false, false, true, false, true, false])
+  expect(changeText(waiting)).toContain('alpha, epsilon')
+  const unsettled = linesWith(rollWith(['alpha', 'beta'], false))
+  expect(unsettled.filter((line) => standingOf(line, unsettled) === 'still needed')).toMatchObject([{ name: 'delta' }])
+  expect([changeText(unsettled), changeText(linesWith(rollWith(['alpha', 'beta'], true)))]).toEqual([
+    expect.any(String),
+    null,
+  ])
 })
 
 test('on a narrow terminal the less important columns are left out', () => {

@@ -37,7 +37,7 @@ export interface RollCall {
 }
 
 interface AttendanceOptions {
-  readonly core: Pick<LegislatorCore, 'roll' | 'me' | 'learnerReason'>
+  readonly core: Pick<LegislatorCore, 'roll' | 'me' | 'learnerReason' | 'learners'>
   readonly messenger: Pick<Messenger, 'isConnected' | 'whyUnconnected'>
   readonly electionMs?: number | undefined
 }
@@ -76,6 +76,12 @@ export class Attendance {
     }
     const seats = roll.length
     return { seats, majority: Math.floor(seats / 2) + 1, present: seats - absent.length, absent }
+  }
+
+  /** How many other priests are connected whose names are on no roll. */
+  get learnerCount(): number {
+    const { core, messenger } = this.options
+    return core.learners.filter((name) => messenger.isConnected(name)).length
   }
 
   /** A frame has arrived. It may have no message of the protocol. */

@@ -61,7 +61,8 @@ const notMemberReason = (who: string, openingText: string | null): string =>
 /** A priest gets its seat back by a decree, and no decree passes without a majority. */
 function learnerReason(core: LegislatorCore): string | null {
   const why = core.learnerReason
-  if (why === null || !core.wantsSeat || core.presidentName !== null) return why
+  const hasSeat = core.roll.some(({ name }) => name === core.me.name)
+  if (why === null || !core.wantsSeat || !hasSeat || core.presidentName !== null) return why
   return `${why}; no president is heard, and none can give it its seat back without a majority of the roll`
 }
 
@@ -109,6 +110,6 @@ export function notReadyReason({ name, isOpen, openingText, present, member }: R
   const { core, isCatchingUp } = member
   if (core.presidentName === null) return `${name} hears no president`
   if (core.state !== 'legislator')
-    return `${name} has no vote yet: ${core.learnerReason ?? 'its seat counts from a later decree on'}`
+    return `${name} has no vote${core.isRemoved ? '' : ' yet'}: ${core.learnerReason ?? 'its seat counts from a later decree on'}`
   return isCatchingUp ? `${name} is catching up` : null
 }

@@ -22,6 +22,10 @@ export const rollStateSchema = object({
 })
 export type RollState = z.infer<typeof rollStateSchema>
 
+/** Other names are wanted than those that have seats. */
+export const isChangeWaiting = ({ seats, wanted }: RollState): boolean =>
+  seats.length !== wanted.length || seats.some(({ name }) => !wanted.includes(name))
+
 /** What a president answers to requests about the roll. */
 const rollAnswerSchema = rollStateSchema.extend({
   /** The priests that are connected and have no seat. */

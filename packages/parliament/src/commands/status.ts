@@ -1,6 +1,8 @@
 import { command } from '../command.js'
 import { EXIT, print, printText, wantsColours } from '../output/print.js'
+import { standingOf } from '../output/standing.js'
 import {
+  changeText,
   disputeText,
   fullStoreText,
   levelOf,
@@ -8,6 +10,7 @@ import {
   releaseText,
   roleText,
   snapshotOf,
+  standingText,
   statusTable,
   storeOf,
 } from '../output/status-table.js'
@@ -54,14 +57,16 @@ export const status = command({
         askStatus(url, parliament, access, countdown(leftMs())),
       )
       if (addresses.guessed && isFirst && !redraws) sayGuessed()
-      const notes = [releaseText(lines), disputeText(lines), fullStoreText(lines)].filter((note) => note !== null)
+      const notes = [changeText(lines), releaseText(lines), disputeText(lines), fullStoreText(lines)].filter(
+        (note) => note !== null,
+      )
       if (asTable) {
         // Some terminals do not know their size, and report 0 columns.
         const table = statusTable(lines, wantsColours(process.stdout), process.stdout.columns || undefined)
         const shown = [...table, ...notes]
         printText(redraws ? redrawn(shown) : `${shown.join('\n')}\n`)
       } else {
-        for (const line of lines) print(json, line, lineText(line, lines))
+        for (const line of lines) print(json, { ...line, standing: standingOf(line, lines) }, lineText(line, lines))
         if (!json) for (const note of notes) printText(`${note}\n`)
       }
       if (!values.watch) return lines.some((line) => line.pid !== null) ? EXIT.DONE : EXIT.NOT_DONE
@@ -76,7 +81,8 @@ const lawText = ({ law }: StatusLine): string => (law === null || law.state === 
 
 function lineText(line: StatusLine, all: readonly StatusLine[]): string {
   const name = (line.name ?? '?').padEnd(8)
-  if (line.pid === null) return `${name} ${line.url}  ${line.absent ? 'absent' : 'unreachable'}`
+  if (line.pid === null)
+    return `${name} ${line.url}  ${line.absent ? 'absent' : 'unreachable'}  ${standingText(line, all)}`.trimEnd()
   const ballot = line.ballot === null ? '-' : `${line.ballot[0]}:${line.ballot[1]}`
   const megabytes = (bytes: number) => `${(bytes / 2 ** 20).toFixed(1)} MiB`
   return (

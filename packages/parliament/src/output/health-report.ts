@@ -1,6 +1,7 @@
 import { DISK_RESERVE_BYTES } from '@paxon/ledger'
 import { type ErrorCode, type PriestStatus, STORE_WARN_PERCENT } from '@paxon/wire'
 import type { StatusLine } from '../commands/survey.js'
+import { changeOf, rollOf } from './standing.js'
 
 // What `parliament health` makes of a decree that it has tried to pass, and of the statuses after it.
 
@@ -24,6 +25,8 @@ export interface HealthReport {
   /** The seats whose priests answer and vote. */
   readonly present: number
   readonly problems: readonly Problem[]
+  /** A change of the roll that has not ended. It is no problem, since writes pass meanwhile. */
+  readonly rollChange: 'waits' | 'unsettled' | null
   /** All of it in one line. */
   readonly text: string
 }
@@ -63,8 +66,10 @@ export function judgeHealth(trial: Trial, all: readonly StatusLine[]): HealthRep
   const head = trial.passed
     ? `${code === null ? 'writes pass' : 'no new key fits'}, ${count}${president === null ? '' : `, ${president} presides`}`
     : `no write can pass: ${isFounded && present < majority ? `${count}, and a majority needs ${majority}` : trial.why}`
-  const text = `${health}: ${[head, ...problems.map(({ text }) => text)].join('; ')}`
-  return { health, code, president, seats: seats.length, present, problems, text }
+  const change = changeOf(rollOf(told))
+  const notes = [head, ...problems.map(({ text }) => text), ...(change === null ? [] : [`a ${change.text}`])]
+  const text = `${health}: ${notes.join('; ')}`
+  return { health, code, president, seats: seats.length, present, problems, rollChange: change?.state ?? null, text }
 }
 
 const presides = ({ name, president }: Told): number => Number(name === president)

@@ -2,6 +2,7 @@ import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
 import { STORE_WARN_PERCENT } from '@paxon/wire'
 import type { StatusLine } from '../commands/survey.js'
+import { changeOf, rollOf, standingOf } from './standing.js'
 
 const HEADS = [
   '',
@@ -53,8 +54,8 @@ const OPTIONAL = [
 ]
 
 /**
- * The priests as a table for a terminal: one line each under a heading, the president in bold, priests that cannot be
- * reached in red.
+ * The priests as a table for a terminal: one line each under a heading, the president in bold, priests that are needed
+ * and cannot be reached in red.
  * @param columns of the terminal
  * @returns lines without line ends
  */
@@ -87,7 +88,7 @@ export function statusTable(
     dim(lineOf(HEADS)),
     ...lines.map((line, index) => {
       const text = lineOf(rows[index] ?? [])
-      if (line.pid === null) return red(text)
+      if (line.pid === null) return isSpare(line, lines) ? dim(text) : red(text)
       return line.president === line.name ? bold(text) : text
     }),
   ]
@@ -98,10 +99,30 @@ export const redrawn = (lines: readonly string[]): string =>
   `\u001b[H${lines.map((line) => `${line}\u001b[K\n`).join('')}\u001b[J`
 
 /** The role of a priest and the reason for it, and its parliament if the priests belong to several. */
-export function roleText({ state, why, parliament }: StatusLine, all: readonly StatusLine[]): string {
-  const role = why === null ? `${state}` : `${state} (${whyText(why)})`
+export function roleText(line: StatusLine, all: readonly StatusLine[]): string {
+  const { state, why, parliament } = line
+  // A learner tells itself why it has no seat.
+  const standing = why !== null && isSpare(line, all) ? '' : standingText(line, all)
+  const role = `${why === null ? state : `${state} (${whyText(why)})`}${standing === '' ? '' : `, ${standing}`}`
   const areOfOne = new Set(all.flatMap((line) => line.parliament ?? [])).size <= 1
   return areOfOne || parliament === null ? role : `${role} of parliament ${parliament.slice(0, 8)}…`
+}
+
+/** Empty for a priest that has a seat and keeps it. */
+export function standingText(line: StatusLine, all: readonly StatusLine[]): string {
+  const standing = standingOf(line, all)
+  return standing === null || standing === 'seat' ? '' : standing
+}
+
+function isSpare(line: StatusLine, all: readonly StatusLine[]): boolean {
+  const standing = standingOf(line, all)
+  return standing === 'removed' || standing === 'no seat'
+}
+
+/** Says that a change of the roll has not ended; null where there is none. */
+export function changeText(lines: readonly StatusLine[]): string | null {
+  const change = changeOf(rollOf(lines))
+  return change && `A ${change.text}: "parliament roll" says why.`
 }
 
 /** The feature level of its parliament. Priests of the first release name none. */
@@ -144,7 +165,7 @@ export function disputeText(lines: readonly StatusLine[]): string | null {
 
 function cellsOf(line: StatusLine, all: readonly StatusLine[]): string[] {
   const name = line.name ?? '?'
-  if (line.pid === null) return [name, line.url, line.absent ? 'absent' : 'unreachable']
+  if (line.pid === null) return [name, line.url, line.absent ? 'absent' : 'unreachable', standingText(line, all)]
   const law = line.law === null || line.law.state === 'good' ? '' : `, law ${line.law.state}`
   return [
     name,

@@ -96,8 +96,17 @@ test('seats are those of the roll in force, and a priest that was removed has no
   await settled(island, citizenOf(island, [president.name]).changeRoll({ remove: [follower.name] }))
   await island.pass(1_000)
   const seats = { paxon_seats: 2, paxon_seats_present: 2, paxon_president_changes_total: 0 }
-  expect(await scrape(president)).toMatchObject({ ...seats, paxon_has_seat: 1 })
+  expect(await scrape(president)).toMatchObject({
+    ...seats,
+    paxon_has_seat: 1,
+    paxon_learners: 1,
+    paxon_roll_change_waits: 0,
+  })
   expect(await scrape(follower)).toMatchObject({ ...seats, paxon_has_seat: 0 })
+  follower.kill()
+  await failure(island, citizenOf(island, [president.name]).changeRoll({ add: ['delta'] }, { deadlineMs: 100 }))
+  const waiting = { ...seats, paxon_learners: 0, paxon_roll_change_waits: 1, paxon_roll_unsettled: 0 }
+  expect(await scrape(president)).toMatchObject(waiting)
 })
 
 test('a scrape asks no disk, and shows how long a sync has hung and has taken', async () => {

@@ -7,7 +7,7 @@ import { Island } from '../../../priest/test/island.js'
 import { samplesOf } from '../../../priest/test/scrape.js'
 import { TwistedLaw } from '../../../priest/test/twisted-law.js'
 import { DISK_WARN_BYTES } from '../../src/output/health-report.js'
-import { citizenOf, settled } from '../citizens/citizen.js'
+import { citizenOf, failure, settled } from '../citizens/citizen.js'
 import { TEST_MS } from './eventually.js'
 import { MONITORING, promtool, withPrometheus } from './prometheus.js'
 
@@ -34,6 +34,8 @@ interface Cause {
   /** All alerts that fire in the end. */
   readonly fires: readonly string[]
   readonly options?: () => HostOptions
+  /** For how many more scrapes all stays as it was at the last one. */
+  readonly staysFor?: number
   readonly once?: (scene: Scene) => unknown
   /** Between two scrapes. */
   readonly again?: (scene: Scene, scrape: number) => unknown
@@ -72,6 +74,18 @@ const CAUSES: readonly Cause[] = [
     what: 'a follower is cut off',
     fires: ['PaxonPriestNotReady', 'PaxonSeatAbsent'],
     once: ({ follower }) => follower.priest.setPresent(false),
+  },
+  {
+    what: 'a follower is removed, and stopped a minute later',
+    fires: [],
+    once: ({ island, citizen, follower }) => settled(island, citizen.changeRoll({ remove: [follower.name] })),
+    again: ({ follower }, scrape) => scrape === 4 && follower.kill(),
+  },
+  {
+    what: 'a newcomer does not come',
+    fires: ['PaxonRollChangeWaits'],
+    staysFor: 30,
+    once: ({ island, citizen }) => failure(island, citizen.changeRoll({ add: ['delta'] }, { deadlineMs: 100 })),
   },
   {
     what: 'a majority is killed',
@@ -140,7 +154,7 @@ const CAUSES: readonly Cause[] = [
 ]
 
 /** @returns for each series its values, as promtool reads them */
-async function suffer({ options, once, again }: Cause): Promise<{ series: string; values: string }[]> {
+async function suffer({ options, once, again, staysFor = 0 }: Cause): Promise<{ series: string; values: string }[]> {
   const island = new Island(...NAMES)
   island.god()
   for (const host of hostsOf(island)) {
@@ -162,6 +176,7 @@ async function suffer({ options, once, again }: Cause): Promise<{ series: string
     }
     scrapes.push(await scrapeAll(island))
   }
+  scrapes.push(...Array(staysFor).fill(scrapes.at(-1)))
   const all = new Set(scrapes.flatMap((samples) => [...samples.keys()]))
   return [...all].map((series) => ({ series, values: scrapes.map((at) => at.get(series) ?? 'stale').join(' ') }))
 }
@@ -181,7 +196,7 @@ withPrometheus('the alert rules', () => {
   test.each(CAUSES)(
     'when $what: $fires',
     async (cause) => {
-      const end = `${SCRAPES * SCRAPE_S}s`
+      const end = `${(SCRAPES + (cause.staysFor ?? 0)) * SCRAPE_S}s`
       const check = {
         // Of a parliament that is well, no alert may have fired at any time.
         expr: `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${end}]))`,

@@ -130,6 +130,8 @@ describe('an island of three real processes', () => {
         store: { keys: expect.any(Number), usedBytes: expect.any(Number), limitBytes: 128 * 2 ** 20, usedPercent: 0 },
         held: expect.any(Number),
         seats: first.priests.map(({ name }) => ({ name, present: expect.any(Boolean) })),
+        roll: expect.objectContaining({ changedAt: 0, isSettled: true }),
+        standing: 'seat',
         diskFreeBytes: expect.any(Number),
         ledgerBytes: expect.any(Number),
         rss: expect.any(Number),

@@ -1,5 +1,5 @@
 import type { Clock, HttpAnswer } from '@paxon/messenger'
-import type { PriestStatus } from '@paxon/wire'
+import { isChangeWaiting, type PriestStatus } from '@paxon/wire'
 import type { Member } from '../member.js'
 import type { Health } from '../status.js'
 import type { Counts } from './counts.js'
@@ -24,7 +24,7 @@ export const metricsText = (facts: MetricsFacts): Promise<string> =>
   textOf([...ofParliament(facts), ...ofCitizens(facts), ...ofStorage(facts), ...processMetrics(facts.status.rss)])
 
 function ofParliament({ status, health, counts, member }: MetricsFacts): Metric[] {
-  const { name, president, seats, law } = status
+  const { name, president, seats, law, roll } = status
   return [
     gauge('paxon_presides', member?.core.presides === true, 'Whether this priest is the president.'),
     gauge('paxon_has_president', president !== null, 'Whether it hears a president, or presides itself.'),
@@ -40,6 +40,9 @@ function ofParliament({ status, health, counts, member }: MetricsFacts): Metric[
       seats?.some((seat) => seat.name === name),
       'Whether its name is on the roll in force.',
     ),
+    gauge('paxon_learners', member?.attendance.learnerCount, 'Other priests that are connected and have no seat.'),
+    gauge('paxon_roll_change_waits', roll && isChangeWaiting(roll), 'Whether other names are wanted than have seats.'),
+    gauge('paxon_roll_unsettled', roll && !roll.isSettled, 'Whether the last change of the roll is not settled.'),
     gauge('paxon_ready', health.notReady === null, 'Whether GET /ready answers 200.'),
     gauge('paxon_applied_decree', status.applied, 'The number of the last decree that its law has carried out.'),
     gauge('paxon_lag_decrees', status.lag, 'Decrees known to have passed that its law has not carried out.'),

@@ -1,0 +1,39 @@
+import { isChangeWaiting, type RollState } from '@paxon/wire'
+import type { StatusLine } from '../commands/survey.js'
+
+// What the statuses of several priests say of the roll, for `status` and `health`.
+
+/** `still needed`: it was removed by a change that is not settled. `no seat`: it only learns, and is not wanted. */
+export type Standing = 'seat' | 'to be added' | 'to be removed' | 'still needed' | 'removed' | 'no seat'
+
+/**
+ * The roll as the priest knows it that has got furthest: one that was cut off may not know of its own removal. Null
+ * where none tells it, and where priests of several parliaments answer.
+ */
+export function rollOf(lines: readonly StatusLine[]): RollState | null {
+  if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size > 1) return null
+  return lines.filter(({ roll }) => roll).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))[0]?.roll ?? null
+}
+
+/** Null where the name or the roll is not known. */
+export function standingOf({ name }: StatusLine, all: readonly StatusLine[]): Standing | null {
+  const roll = rollOf(all)
+  if (name === null || roll === null) return null
+  const isWanted = roll.wanted.some((wanted) => wanted === name)
+  if (roll.seats.some((seat) => seat.name === name)) return isWanted ? 'seat' : 'to be removed'
+  if (isWanted) return 'to be added'
+  const until = roll.former.find((former) => former.name === name)?.until
+  if (until === undefined) return 'no seat'
+  return !roll.isSettled && until >= roll.changedAt ? 'still needed' : 'removed'
+}
+
+/** A change of the roll that has not ended; null where there is none. */
+export function changeOf(
+  roll: RollState | null,
+): { readonly state: 'waits' | 'unsettled'; readonly text: string } | null {
+  if (roll === null) return null
+  if (!roll.isSettled) return { state: 'unsettled', text: 'change of the roll is not settled yet' }
+  return isChangeWaiting(roll)
+    ? { state: 'waits', text: `change of the roll to ${roll.wanted.join(', ')} waits` }
+    : null
+}
