@@ -250,7 +250,7 @@ describe('when nobody answers', () => {
   })
 
   test.each([
-    ['a newer version', 3],
+    ['a newer version', 90],
     ['version 0', 0],
   ])('a priest that speaks %s is left for the next one', async (_, version) => {
     const { world, alpha, beta } = setUp()
