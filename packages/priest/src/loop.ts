@@ -47,8 +47,7 @@ export interface LoopListener {
   onUnreadable(error: Error): void
   /** A peer has asked for the decrees after a number. @param isCut they were cut from the ledger */
   onPageWanted(from: Name, after: number, isCut: boolean): void
-  /** Called regularly, for deadlines. */
-  /** @param lateMs by how much the tick came later than it should */
+  /** Called regularly, for deadlines. @param lateMs by how much the tick came later than it should */
   onTick(now: number, lateMs: number): void
 }
 
@@ -84,6 +83,8 @@ export const TICK_MS = 25
  */
 const QUIET_TICKS = 8
 const QUIET_TICK_MS = 100
+/** A follower that has heard a heartbeat since its last tick has nothing to decide for an election time. */
+const FOLLOWING_TICK_MS = 200
 /** The most bytes of decrees in a page for a peer that is behind. */
 const PAGE_BYTES = 1024 * 1024
 /** The most decrees in a page. Olive-day decrees have no bytes, and a frame holds at most RUN_MAX decrees. */
@@ -131,6 +132,7 @@ export class PriestLoop {
   /** The time from the last tick to the next, and how many ticks there were since anything but a heartbeat happened. */
   private tickMs = TICK_MS
   private quietTicks = 0
+  private hasHeardBeat = false
   private cancelTick: () => void = () => {}
 
   constructor(options: LoopOptions) {
@@ -148,13 +150,17 @@ export class PriestLoop {
   /** Adds an event to this turn. */
   post(event: Event): void {
     if (!isHeartbeat(event)) this.endQuiet()
+    else if (event.message.type === 'Beat') this.hasHeardBeat = true
     this.events.push(event)
     this.schedule()
   }
 
   private endQuiet(): void {
     this.quietTicks = 0
-    if (this.tickMs !== TICK_MS && !this.isStopped) this.scheduleTick()
+    if (this.tickMs === TICK_MS || this.isStopped) return
+    // The next tick is measured against the short time, and must not seem later than after any other quiet one.
+    this.lastTickAt = Math.min(this.options.clock.now(), this.lastTickAt + this.tickMs - QUIET_TICK_MS)
+    this.scheduleTick()
   }
 
   /** Makes a turn end soon, even if no event was posted. */
@@ -404,7 +410,8 @@ export class PriestLoop {
     // An event within the last tick may have scheduled the next one already.
     this.cancelTick()
     const isQuiet = this.quietTicks >= QUIET_TICKS && this.options.core.presidentName !== null
-    this.tickMs = isQuiet ? QUIET_TICK_MS : TICK_MS
+    this.tickMs = !isQuiet ? TICK_MS : this.hasHeardBeat ? FOLLOWING_TICK_MS : QUIET_TICK_MS
+    this.hasHeardBeat = false
     this.cancelTick = this.options.clock.after(this.tickMs, () =>
       this.stopOnError(() => {
         this.tick()
@@ -430,5 +437,5 @@ export class PriestLoop {
   }
 }
 
-const isHeartbeat = (event: Event): boolean =>
+const isHeartbeat = (event: Event): event is Extract<Event, { readonly type: 'Received' }> =>
   event.type === 'Received' && (event.message.type === 'Beat' || event.message.type === 'BeatAnswer')

@@ -231,15 +231,15 @@ test('an error in a turn or a tick is reported once, and nothing goes on after i
   }
 })
 
-test('in a quiet parliament three of four ticks are left out, until anything but a heartbeat happens', () => {
+test('in a quiet parliament seven of eight ticks are left out while heartbeats come, until anything else happens', () => {
   const bench = new Bench()
   bench.core.step({ type: 'Tick', chance: 0.5, lateMs: 0, stalledMs: 0 }, bench.nowMs)
   const hear = () => bench.hear({ type: 'Beat', ballot: BALLOT, beat: 1, majority: true, upTo: 0, batch: 1 })
-  const ticksIn = (ms: number) => {
+  const ticksIn = (ms: number, hears = true) => {
     bench.taken()
     for (const end = bench.nowMs + ms; bench.nowMs < end; ) {
       bench.nowMs += TICK_MS
-      if (bench.nowMs % 100 === 0) hear()
+      if (hears && bench.nowMs % 100 === 0) hear()
       bench.fire()
       bench.turn()
       bench.sync()
@@ -249,7 +249,12 @@ test('in a quiet parliament three of four ticks are left out, until anything but
   }
   hear()
   ticksIn(500)
-  expect(ticksIn(400)).toEqual(new Array(4).fill('tick late 0'))
+  expect(ticksIn(400)).toEqual(new Array(2).fill('tick late 0'))
+  // A president that has fallen silent is missed as early as ever.
+  ticksIn(300, false)
+  expect(ticksIn(200, false).length).toBeGreaterThanOrEqual(2)
+  hear()
+  ticksIn(500)
   bench.loop.post({ type: 'Inquiry', tag: 1 })
   expect(ticksIn(200).length).toBeGreaterThanOrEqual(7)
 })
