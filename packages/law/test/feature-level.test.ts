@@ -92,7 +92,7 @@ test('from level 2 on a session may have an id of its own, which no number of a 
     petition(id, 1, putBody('a', '2')),
     petition(1, 1, putBody('a', '3')),
   ])
-  expect(retried).toBe(first)
+  expect(retried).toEqual(first)
   expect(foreign).toEqual({ kind: 'ended' })
 })
 
