@@ -30,6 +30,10 @@ export class LeaseTimes {
     if (this.leases[from] === lease) this.endsAt[from] = now + (this.ttlsMs[from] ?? 0)
   }
 
+  renewAll(now: number): void {
+    for (let at = 0; at < this.size; at++) this.endsAt[at] = now + (this.ttlsMs[at] ?? 0)
+  }
+
   /** Goes through all leases in their order, and removes those for which the condition does not hold. */
   keep(condition: (lease: number, endsAt: number) => boolean): void {
     const { leases, ttlsMs, endsAt } = this

@@ -45,7 +45,7 @@ interface UnderWay {
  * The president's part of leases. It notes when each lease was renewed, and proposes to end those whose TTL is over.
  * docs/PROTOCOL.md says why each of these rules is there:
  *
- * - Each ballot gives all leases their whole TTL once more.
+ * - Each ballot gives all leases their whole TTL once more, from when the law has named it.
  * - While there are leases, the first decree of a ballot names it. From there on the law ignores what lower ballots
  *   have proposed to end. So nothing is renewed before the law has carried that decree out.
  * - If the law has named a higher ballot, which only an earlier roll had promised, the president first goes above it.
@@ -145,7 +145,10 @@ export class LeaseKeeper {
   applied(number: number): boolean {
     if (this.underWay === null || number < this.underWay.number) return false
     this.underWay = null
-    this.isNamed ||= this.higherBallot() === null
+    if (this.isNamed || this.higherBallot() !== null) return true
+    this.isNamed = true
+    // A new roll promises this ballot later than the old one did, and may have had a president of its own until then.
+    this.leases.renewAll(this.time.now())
     return true
   }
 

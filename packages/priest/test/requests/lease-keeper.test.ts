@@ -289,3 +289,13 @@ test('a president whose ballot is below one that the law has named renews nothin
   bench.passes()
   expect(bench.keeper.renew([7])).toBe(true)
 })
+
+test('a TTL counts from when the ballot is named, since a president of a new roll may have renewed until then', () => {
+  const bench = new Bench(7)
+  bench.run(TTL_MS / 2)
+  bench.passes()
+  bench.run(TTL_MS - TURN_MS)
+  expect(bench.proposed).toEqual([])
+  bench.run(TURN_MS)
+  expect(bench.passes()).toEqual([7])
+})
