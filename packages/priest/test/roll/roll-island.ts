@@ -1,11 +1,11 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { type Event, LegislatorCore, type Message, nameOf } from '@paxon/synod'
+import { type Event, LegislatorCore, type Message } from '@paxon/synod'
 import type { Host, HostOptions } from '../host.js'
 import { Island } from '../island.js'
 import { TestGod } from '../test-god.js'
 
-export const ALPHA = 16
+const ALPHA = 16
 
 const { step } = LegislatorCore.prototype
 afterEach(() => {
@@ -63,11 +63,6 @@ export class RollIsland extends Island {
     const core = this.cores.get(name)
     if (core === undefined) throw new Error(`${name} has taken no step`)
     return core
-  }
-
-  /** Whether the law of this priest has given a name a seat, which may count only later. */
-  knowsOfSeat(name: string, seated: string): boolean {
-    return this.core(name).isSeated({ ...this.core(seated).me, name: nameOf(seated) })
   }
 
   /** From now on these messages are lost, and all others arrive. */

@@ -1,0 +1,21 @@
+import type { Citizen } from '../src/index.js'
+import { FakeParliament, FakePriest, serving } from './fake-priest.js'
+import { failure, World } from './world.js'
+
+// A priest of version 2 would close the connection at a request that it does not know, with all other calls on it.
+test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
+  ['roll', (citizen) => citizen.roll()],
+  ['changeRoll', (citizen) => citizen.changeRoll({ add: ['beta'] })],
+  ['cancelRollChange', (citizen) => citizen.cancelRollChange()],
+  ['preside', (citizen) => citizen.preside('alpha')],
+])('%s is not sent to a priest of version 2, and other calls go on', async (_name, call) => {
+  const world = new World()
+  const priest = new FakePriest(world, 'alpha', new FakeParliament(), { script: serving })
+  const citizen = world.citizen({ at: priest.url })
+  for (const value of ['before it is connected', 'while it is connected']) {
+    const [refused, put] = [call(citizen), citizen.put('asked', value)]
+    expect(await failure(world, refused)).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
+    await world.until(put)
+  }
+  expect(priest.requests.map(({ type }) => type)).toEqual(['hello', 'session', 'petition', 'petition'])
+})

@@ -1,0 +1,73 @@
+import { type Ballot, BOUNDS, birthOf, emptyDurableState, nameOf, Rolls, TIMING } from '../src/index.js'
+import { BrokenInvariantError } from '../src/invariant.js'
+import { LegislatorContext } from '../src/legislator-context.js'
+import { DecreeLog } from '../src/log/decree-log.js'
+import { InheritedPetitions, newBallotInHand } from '../src/president/ballot-in-hand.js'
+import { oliveDays, Proposer } from '../src/president/proposals.js'
+import { Voter } from '../src/voter.js'
+import { decreeOf } from './support/transcript.js'
+
+/** The parts of a legislator, used as no correct core uses them. */
+
+const me = { name: nameOf('alpha'), incarnation: 1, birth: birthOf('1'.repeat(16)) }
+const SEATS = [{ ...me, weight: 1 }]
+const ballot = (round: number): Ballot => ({ round, by: me })
+const run = (from: number, text: string) => ({ from, decrees: [decreeOf(text)] })
+
+/** The only legislator, which has tried and promised ballot 5. Another roll decides from decree 4 on. */
+function parts() {
+  const rolls = new Rolls({ founding: SEATS, alpha: 8, lawAt: 0, changes: [{ from: 4, seats: SEATS }] })
+  const promised = { lastTried: ballot(5), nextBal: ballot(5) }
+  const context = new LegislatorContext({ me, rolls, timing: TIMING, bounds: BOUNDS, batch: 0, ...promised })
+  const log = new DecreeLog(context, emptyDurableState())
+  const proposer = new Proposer(context, log, new Voter(context, log))
+  const before = { lastBeat: 0, inheritedPetitions: new InheritedPetitions(context) }
+  const inHand = newBallotInHand(context, ballot(5), before)
+  const lastVote = { ballot: ballot(5), after: 0, passedTo: 0, from: 1, to: null, votes: [], passed: [] }
+  const promise = () => inHand.lastVotes.add(me, { type: 'LastVote', ...lastVote })
+  const propose = (from: number, count = 1) => {
+    inHand.nextNumber = from
+    proposer.proposeFree(inHand, [oliveDays(count)])
+  }
+  return { context, log, promise, propose }
+}
+
+type Act = (of: ReturnType<typeof parts>) => unknown
+const nothing: Act = () => {}
+
+test.each<[what: string, before: Act, wrong: Act]>([
+  ['a ballot is tried twice', nothing, ({ context }) => context.write({ type: 'LastTried', ballot: ballot(5) })],
+  ['a promise falls', nothing, ({ context }) => context.write({ type: 'NextBal', ballot: ballot(4) })],
+  [
+    'a vote is below a promise',
+    ({ context }) => context.write({ type: 'Voted', ballot: ballot(5), ...run(1, 'a') }),
+    ({ context }) => context.write({ type: 'Voted', ballot: ballot(4), ...run(2, 'a') }),
+  ],
+  [
+    'a number that has passed gets a vote',
+    ({ log }) => log.learn(run(1, 'a')),
+    ({ log }) => log.recordVotes(run(1, 'b'), ballot(5), 1),
+  ],
+  [
+    'a number that has passed gets another decree',
+    ({ log }) => [log.learn(run(2, 'a')), log.learn(run(2, 'a'))],
+    ({ log }) => log.learn(run(2, 'b')),
+  ],
+  [
+    'what has passed is taken back',
+    ({ log }) => [log.learn(run(1, 'a')), log.writePassedTo(true)],
+    ({ log }) => Object.assign(log, { passedTo: 0 }).writePassedTo(true),
+  ],
+  ['a decree is proposed without the LastVotes of a majority', nothing, ({ propose }) => propose(1)],
+  ['a number is proposed twice', ({ promise, propose }) => [promise(), propose(1)], ({ propose }) => propose(1)],
+  [
+    'a number that has passed is proposed',
+    ({ promise, log }) => [promise(), log.learn(run(1, 'a'))],
+    ({ propose }) => propose(1),
+  ],
+  ['a run has two rolls', ({ promise, propose }) => [promise(), propose(1, 2)], ({ propose }) => propose(3, 2)],
+])('the core throws before %s', (_what, before, wrong) => {
+  const legislator = parts()
+  before(legislator)
+  expect(() => wrong(legislator)).toThrow(BrokenInvariantError)
+})
