@@ -16,6 +16,8 @@ const RETRY_MS = 150
 const LATE_MS = [50, 3_000] as const
 /** How long after the start of a command the second one is given. */
 const SECOND_MS = [1, 1_000] as const
+/** How likely a priest has died for good just before a command. */
+const DEATH_SHARE = 0.25
 const SEATS_MAX = 5
 /** The most priests that go on running without a seat, since each makes a run slower. */
 const LEARNERS_MAX = 2
@@ -123,11 +125,12 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     // A second command is about other names, so that the priests which the first one removes may still be destroyed.
     const add = chance.happens(0.1) ? this.pickSome(this.sparesOf(roll, wish), 1) : []
     const second = add.length > 0 ? { add, remove: [] } : null
+    if (chance.happens(DEATH_SHARE)) this.loseOneForGood(wish)
     if (!this.mayWish(second === null ? [wish] : [wish, second])) return
-    this.prepare(wish)
+    this.startNewcomers(wish)
     const calls = [this.attemptChange(wish)]
     if (second !== null) {
-      this.prepare(second)
+      this.startNewcomers(second)
       calls.push(this.later(() => this.attemptChange(second)))
     } else if (chance.happens(0.12)) calls.push(this.later(() => this.cancel()))
     await this.awaitAll(calls)
@@ -162,17 +165,20 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     return status
   }
 
-  /** Starts the newcomers now, later or never. Sometimes the priest that is to be removed has died for good. */
-  private prepare({ add, remove }: Wish): void {
+  private startNewcomers({ add }: Wish): void {
     const { chance } = this
     for (const name of add) {
       const when = chance.pick(['now', 'now', 'now', 'now', 'now', 'late', 'late', 'never'] as const)
       if (when === 'now') this.serve([name])
       if (when === 'late') this.process.clock.after(chance.logBetween(...LATE_MS), () => this.serveLate(name))
     }
-    if (!chance.happens(0.25)) return
+  }
+
+  /** It is the priest that is to be removed, or another one, without which the new roll may have no majority. */
+  private loseOneForGood({ remove }: Wish): void {
+    const { chance } = this
     const { hosts, faults } = this.site
-    const dead = chance.happens(0.6) ? hosts.find(({ name }) => name === remove[0]) : chance.pick(this.inService)
+    const dead = chance.happens(0.4) ? hosts.find(({ name }) => name === remove[0]) : chance.pick(this.inService)
     if (dead !== undefined && faults.ledgerFaults.toleratesLossOf([dead])) this.destroy(dead)
   }
 
