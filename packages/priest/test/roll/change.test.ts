@@ -86,6 +86,22 @@ describe('the president waits for a new roll that can work', () => {
   })
 })
 
+test('a read that the old roll has not confirmed is confirmed by the new one, and holds up no later read', async () => {
+  const island = await RollIsland.of(THREE)
+  let isProposed = false
+  island.lose((_from, to, message) => {
+    isProposed ||= proposesEnrolment(message)
+    return isProposed && to === 'alpha'
+  })
+  const { call } = watched(island.client('alpha').changeRoll({ remove: ['beta', 'gamma'] }))
+  await island.until(() => isProposed)
+  const read = island.client('alpha', false, 'reader').get('colour')
+  await island.pass(20)
+  island.lose((_from, _to, { type }) => type === 'BeatAnswer')
+  expect(await island.done(read, 1_000)).toMatchObject({ value: null })
+  expect(seatsOf(await island.done(call, 1_000))).toEqual(['alpha'])
+})
+
 test('a removed president that has told nobody keeps its ledger, and the other of two learns from it', async () => {
   const island = await RollIsland.of(['alpha', 'beta'])
   const { birth } = island.core('alpha').me

@@ -58,17 +58,15 @@ export class LinearizableInquiries {
     const { context, log, president } = this
     const { ballot } = president
     if (ballot === null) return this.fail()
-    if (this.round !== null && !sameBallot(this.round.ballot, ballot)) {
-      // A majority that confirms this president's new ballot does not rule out another president
-      // between its two ballots.
-      this.waiting.unshift(...this.round.tags)
-      this.isUrgent = true
-      this.round = null
-    }
+    // A majority that confirms this president's new ballot does not rule out another president between its two ballots.
+    if (this.round !== null && !sameBallot(this.round.ballot, ballot)) this.beginAgain(this.round)
     if (this.round !== null && president.isAnsweredSince(this.round.beat, this.round.roll)) {
       for (const tag of this.round.tags) context.effects.confirmed.push({ tag, atLeast: this.round.atLeast })
       this.round = null
     }
+    // Priests that have lost their seats answer no beats, so an earlier roll might never confirm the round.
+    if (this.round !== null && context.rolls.nextFrom(this.round.atLeast + 1) <= log.passedTo + 1)
+      this.beginAgain(this.round)
     if (this.round !== null || this.waiting.length === 0 || !president.canConfirmInquiries) return
     // The roll that must answer is not known until the law has got further.
     if (log.passedTo >= context.rolls.knownTo) return
@@ -83,6 +81,12 @@ export class LinearizableInquiries {
     const roll = context.rolls.of(atLeast + 1)
     this.round = { tags, ballot, beat: president.lastBeat, atLeast, roll }
     if (president.isAnsweredSince(this.round.beat, roll)) this.advance()
+  }
+
+  private beginAgain({ tags }: Round): void {
+    this.waiting.unshift(...tags)
+    this.isUrgent = true
+    this.round = null
   }
 
   private fail(): void {
