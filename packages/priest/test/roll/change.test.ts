@@ -182,6 +182,26 @@ test('a change ends only when a majority of the new roll has synced that the dec
   await island.done(citizen.put('colour', 'blue'))
 })
 
+test('a newcomer that loses its ledger while it is enrolled is readmitted, and the change ends', async () => {
+  const island = await RollIsland.of(THREE)
+  await island.start(['delta', 'epsilon'])
+  let isProposed = false
+  island.filter = (_from, _to, message) => {
+    isProposed ||= proposesEnrolment(message)
+    return message
+  }
+  const { call } = watched(island.client('alpha').changeRoll({ add: ['delta', 'epsilon'], remove: ['alpha', 'beta'] }))
+  await island.until(() => isProposed)
+  const delta = island.host('delta')
+  delta.kill()
+  delta.wipe()
+  void delta.start()
+  await island.done(call)
+  for (const name of ['alpha', 'beta']) island.host(name).kill()
+  await island.until(() => delta.status.state === 'legislator')
+  expect(delta.status.incarnation).toBe(2)
+})
+
 test('a single priest that gets two more goes on presiding, although they answer late', async () => {
   const island = await RollIsland.of(['alpha'])
   await island.start(['beta', 'gamma'])
