@@ -105,6 +105,8 @@ export class God {
   private readonly links = new Map<Name, Link>()
   /** Also those of priests that have disconnected: they usually come back on the same address. */
   private readonly addresses = new Map<Name, Address>()
+  /** The names whose addresses are those of priests that were turned away. */
+  private readonly strangers = new Set<Name>()
   /** The reason for each priest that was turned away and has not been let in since. */
   private readonly turnedAway = new Map<Name, string>()
   private listening: Listener | null = null
@@ -240,6 +242,8 @@ export class God {
     for (const link of this.links.values()) this.turnAway(link)
     if (this.turnAway({ hello, connection })) return this.showRefused(hello)
     this.turnedAway.delete(name)
+    // Its address is news to those from whom it was kept.
+    if (this.strangers.delete(name)) this.addresses.delete(name)
     this.links.get(name)?.connection.close(CLOSE.REPLACED, `a newer connection of ${name} took its place`)
     this.links.set(name, { hello, connection })
     connection.onFrame = (frame) => this.receive(connection, name, frame)
@@ -285,8 +289,9 @@ export class God {
   /** A newcomer that is waited for was turned away. With its address the president finds out why, and tells the user. */
   private showRefused({ name, address }: GodHello): void {
     const { roll } = this
-    if (roll?.wanted.includes(name) === true && !hasSeat(roll, name) && !this.links.has(name))
-      this.shareAddress(name, address)
+    if (roll?.wanted.includes(name) !== true || hasSeat(roll, name) || this.links.has(name)) return
+    this.strangers.add(name)
+    this.shareAddress(name, address)
   }
 
   /**
@@ -356,15 +361,22 @@ export class God {
     if (before === undefined && !this.makeRoom() && !this.isNeeded(name)) return
     const isNew = isAddress(address) && (before?.peer !== address.peer || before.citizens !== address.citizens)
     if (isNew) this.addresses.set(name, address)
-    const message: GodMessage = { type: 'addresses', addresses: Object.fromEntries(this.addresses) }
-    for (const [other, { connection }] of this.links) if (isNew || other === name) send(connection, message)
+    for (const [other, { hello, connection }] of this.links)
+      if (isNew || other === name) send(connection, { type: 'addresses', addresses: this.addressesFor(hello) })
+  }
+
+  /** A priest with an empty ledger joins the parliament of the first peer that it meets, so it must meet no stranger. */
+  private addressesFor({ founding }: GodHello): Record<string, Address> {
+    return Object.fromEntries([...this.addresses].filter(([name]) => founding !== null || !this.strangers.has(name)))
   }
 
   /** Forgets the oldest address that is of no use, if there are too many. @returns whether another one fits */
   private makeRoom(): boolean {
     if (this.addresses.size < REMEMBERED_MAX) return true
     const unused = [...this.addresses.keys()].find((name) => !this.links.has(name) && !this.isNeeded(name))
-    return unused !== undefined && this.addresses.delete(unused)
+    if (unused === undefined) return false
+    this.strangers.delete(unused)
+    return this.addresses.delete(unused)
   }
 
   private isNeeded(name: Name): boolean {

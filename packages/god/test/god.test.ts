@@ -378,3 +378,19 @@ test('the chamber is told of no removed priest that has gone', async () => {
   for (const priest of [alpha, beta]) await priest.hangUp()
   expect([...god.citizenAddresses.keys()]).toEqual([ALPHA])
 })
+
+test('the address of a wanted priest of another parliament goes to the members, and not to an empty newcomer', async () => {
+  const world = new World()
+  await world.enter(world.god([ALPHA]))
+  const [alpha, beta, gamma] = [new FakePriest(world, ALPHA), new FakePriest(world, BETA), new FakePriest(world, GAMMA)]
+  await alpha.dial()
+  const seats = [{ name: ALPHA, incarnation: 1, since: 1 }]
+  const roll = { seats, wanted: [ALPHA, BETA, GAMMA], changedAt: 5, isSettled: true, former: [] }
+  alpha.send({ ...alpha.hello(), roll })
+  await gamma.dial()
+  const founding = { parliament: 'e'.repeat(32), roll: [{ ...beta.me, weight: 1 }], alpha: 1, law: KV, format: 1 }
+  await beta.dial({ founding, seated: true })
+  expect([alpha, gamma].map(({ book }) => book.has(BETA))).toEqual([true, false])
+  await beta.dial()
+  expect(gamma.book.has(BETA)).toBe(true)
+})
