@@ -28,8 +28,11 @@ test('one priest grows to three and to five, and in the end none of the first is
   expect(names(await done(island, citizen.changeRoll({ add: ['beta', 'gamma'] })))).toEqual(['alpha', 'beta', 'gamma'])
   const five = citizen.changeRoll({ add: ['delta', 'epsilon'] })
   await island.pass(500)
-  for (const name of ['delta', 'epsilon']) void island.host(name).start()
-  expect((await done(island, five)).seats).toHaveLength(5)
+  for (const name of ['epsilon', 'delta']) {
+    void island.host(name).start()
+    await island.pass(500)
+  }
+  expect(names(await done(island, five))).toEqual(['alpha', 'beta', 'gamma', 'delta', 'epsilon'])
   void island.host('zeta').start()
   const last = await done(island, citizen.changeRoll({ add: ['zeta'], remove: ['alpha', 'beta', 'gamma'] }))
   expect(last).toMatchObject({ wanted: ['delta', 'epsilon', 'zeta'], leaving: [], waitsFor: null })

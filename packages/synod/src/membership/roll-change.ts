@@ -88,8 +88,9 @@ export class RollChanger {
   /** The step that changes the roll. It must be due. */
   enrol(): RollStep {
     const { plan, rolls } = this.context
-    const newcomers = [...this.newcomers.values()].map(({ who }) => who)
-    const isNew = ({ name }: Identity) => plan?.wanted.includes(name) === true && !rolls.knows(name)
+    // In the order in which they were asked for, whichever came first.
+    const newcomers = (plan?.wanted ?? []).flatMap((name) => this.newcomers.get(name)?.who ?? [])
+    const isNew = ({ name }: Identity) => !rolls.knows(name)
     this.proposedAfter = plan?.changedAt ?? 0
     return { kind: 'enrol', after: this.proposedAfter, newcomers: newcomers.filter(isNew) }
   }
