@@ -116,16 +116,8 @@ export function islandIn(
   return { isOld: true, record }
 }
 
-/** @throws ParliamentError USAGE when the last priest's port would be beyond 65535 */
-function newIsland(request: IslandRequest): IslandRecord {
-  const { size, port } = { size: request.size ?? ISLAND_SIZE, port: request.port ?? ISLAND_PORT }
-  if (port + size > PORT_MAX)
-    throw new ParliamentError(
-      'USAGE',
-      `${size} priests have the ports after god's ${port}, and the last port is ${PORT_MAX}: give a --port up to ${PORT_MAX - size}`,
-    )
-  return islandOf(ISLAND_NAMES.slice(0, size), port)
-}
+const newIsland = ({ size, port }: IslandRequest): IslandRecord =>
+  islandOf(ISLAND_NAMES.slice(0, size ?? ISLAND_SIZE), port ?? ISLAND_PORT)
 
 /** An island that was written and never started. Its priests have no ports, so it gets them as a new one does. */
 export const unstartedIsland = (names: readonly Name[]): IslandRecord => ({
@@ -133,8 +125,17 @@ export const unstartedIsland = (names: readonly Name[]): IslandRecord => ({
   god: islandOf(names, ISLAND_PORT).god,
 })
 
-/** @param port god's port, with the priests on the ports after it */
+/**
+ * @param port god's port, with the priests on the ports after it
+ * @throws ParliamentError USAGE when the last priest's port would be beyond 65535
+ */
 function islandOf(names: readonly Name[], port: number): IslandRecord {
+  const size = names.length
+  if (port + size > PORT_MAX)
+    throw new ParliamentError(
+      'USAGE',
+      `${size} priests have the ports after god's ${port}, and the last port is ${PORT_MAX}: give a --port up to ${PORT_MAX - size}`,
+    )
   const url = (index: number) => `ws://${ISLAND_HOST}:${port + index}`
   const priests = names.map((name, index) => ({ name, url: port === 0 ? null : url(index + 1), pid: null }))
   return { parliament: null, god: url(0), pid: null, priests }
@@ -145,7 +146,8 @@ function islandOf(names: readonly Name[], port: number): IslandRecord {
  * @throws ParliamentError USAGE, as for a new island
  */
 export function withPort(port: number, record: IslandRecord): IslandRecord {
-  const { god, priests } = newIsland({ size: record.priests.length, port })
+  const names = record.priests.map(({ name }) => name)
+  const { god, priests } = islandOf(names, port)
   const urls = priests.map(({ url }) => url)
   return { ...record, god, priests: record.priests.map((priest, index) => ({ ...priest, url: urls[index] ?? null })) }
 }

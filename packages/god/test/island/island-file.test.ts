@@ -1,7 +1,15 @@
 import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type IslandRecord, portOf, readIsland, writeIsland } from '../../src/island/island-file.js'
+import { nameOf } from '@paxon/synod'
+import {
+  type IslandRecord,
+  portOf,
+  readIsland,
+  unstartedIsland,
+  withPort,
+  writeIsland,
+} from '../../src/island/island-file.js'
 import { ALPHA } from '../world.js'
 
 let dir: string
@@ -58,4 +66,9 @@ test.each([
   ['ws://alpha.example', 0],
 ])('a priest with the address %s listens on port %i (0: any free one)', (url, port) => {
   expect(portOf(url)).toBe(port)
+})
+
+test('an island that has grown beyond the usual names gets the ports after a new one of god', () => {
+  const island = unstartedIsland(Array.from({ length: 9 }, (_, place) => nameOf(`p${place}`)))
+  expect(withPort(5_000, island).priests.at(-1)).toMatchObject({ name: 'p8', url: 'ws://127.0.0.1:5009' })
 })
