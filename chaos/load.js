@@ -74,10 +74,11 @@ export class Load {
    * @param {readonly string[]} urls of all priests. Each citizen tries another one first, and some know only one.
    * @param {HistoryFile} history
    * @param {import('./random.js').Random} random
-   * @param {{ pauseMs?: number, keySuffix?: string, secret?: string }} options `pauseMs`: the longest pause before the
-   *   next call; `keySuffix`: makes the keys differ from those of an earlier load
+   * @param {{ pauseMs?: number, keySuffix?: string, secret?: string, patienceMs?: number }} options `pauseMs`: the
+   *   longest pause before the next call; `keySuffix`: makes the keys differ from those of an earlier load;
+   *   `patienceMs`: all citizens have this deadline and use any priest, so that no call has a reason to fail
    */
-  constructor(urls, history, random, { pauseMs = PAUSE_MS, keySuffix = '', ...options } = {}) {
+  constructor(urls, history, random, { pauseMs = PAUSE_MS, keySuffix = '', patienceMs, ...options } = {}) {
     this.#keySuffix = keySuffix
     this.#sharedKeys = KEYS.map((key) => `${key}${keySuffix}`)
     this.#keys = new Set(this.#sharedKeys)
@@ -88,12 +89,13 @@ export class Load {
     this.#random = random
     this.#citizens = Array.from({ length: CITIZENS }, (_, place) => {
       const first = place % urls.length
-      const knowsOnePriest = place < urls.length
+      const knowsOnePriest = patienceMs === undefined && place < urls.length
+      const deadlineMs = patienceMs ?? (place % 8 === 7 ? SHORT_DEADLINE_MS : undefined)
       const citizen = new Citizen({
         at: knowsOnePriest ? urls[first] : [...urls.slice(first), ...urls.slice(0, first)],
         learn: !knowsOnePriest,
         ...options,
-        ...(place % 8 === 7 ? { deadlineMs: SHORT_DEADLINE_MS } : {}),
+        deadlineMs,
       })
       return { citizen, by: `citizen-${place + 1}`, knowsOnePriest, seen: 0 }
     })
@@ -119,8 +121,8 @@ export class Load {
    * To be called after `stop`: reads all keys from the state of each priest, and writes the answers into the history.
    * So the checker sees whether everything that was acknowledged is there, also where a state comes from a snapshot.
    */
-  async readStates() {
-    for (const url of this.#urls) {
+  async readStates(urls = this.#urls) {
+    for (const url of urls) {
       const client = clientOf(url, this.#options)
       try {
         const { decree, entries } = await stateOf(client, this.highest)

@@ -68,9 +68,36 @@ export class Parliament {
     const [line] = await Promise.race([first, this.#exited.then(() => [null])])
     const output = line === null ? null : JSON.parse(line)
     if (output?.event !== 'ready') throw new Error(`\`parliament up\` did not start. It printed: ${line ?? 'nothing'}`)
-    this.priests = output.priests
-    for (const { pid } of output.priests) this.#pids.add(pid)
-    for (const { name, url } of this.priests) this.#clients.set(name, clientOf(url, this.#options))
+    this.#follow(output.priests)
+  }
+
+  /** Waits until `parliament up` has processes for these names and for no others, after a change of the roll. */
+  async comesTo(names) {
+    const read = () => JSON.parse(readFileSync(`${this.#folder}/island.json`, 'utf8')).priests
+    const holds = async () => {
+      const priests = read()
+      this.#follow(priests)
+      return priests.length === names.length && priests.every(({ name, url }) => names.includes(name) && url !== null)
+    }
+    await eventually(holds, READY_MS, `the island did not come to have ${names.join(', ')}`)
+  }
+
+  #follow(priests) {
+    this.priests = priests
+    for (const { name, url, pid } of priests) {
+      if (pid !== null) this.#pids.add(pid)
+      if (url !== null && !this.#clients.has(name)) this.#clients.set(name, clientOf(url, this.#options))
+    }
+  }
+
+  /** Runs a command of `parliament` for this island. @returns what it prints @throws if it fails */
+  async command(...words) {
+    const { stdout } = await run(process.execPath, [COMMAND, ...words, '--dir', this.#folder, '--json']).catch(
+      ({ code, stdout, stderr }) => {
+        throw new Error(`\`parliament ${words.join(' ')}\` ended with ${code}: ${stdout}${stderr}`)
+      },
+    )
+    return JSON.parse(stdout)
   }
 
   /** @returns {Promise<Status | null>} null if the priest does not answer */

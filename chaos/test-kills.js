@@ -1,15 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { auditSummary, countFaults, missedBounds, missedFaults, summarize } from './bounds.js'
+import { countFaults, missedBounds, missedFaults, summarize } from './bounds.js'
 import { errorsIn, KeyValueModel } from './checker.js'
 import { FaultInjector, ROUNDS } from './faults.js'
-import { HistoryFile, readHistory } from './history.js'
+import { readHistory } from './history.js'
 import { Load } from './load.js'
-import { Parliament } from './parliament.js'
 import { undetectedErrors } from './planted-errors.js'
 import { Random } from './random.js'
+import { runTest } from './run-test.js'
 
 /**
  * Kills real priests under the load of sixteen citizens (`--pauses`: freezes them as well; `--three`: three priests
@@ -31,8 +28,6 @@ const TESTS = {
   pauses: { priests: 5, seconds: 40, acknowledgedMin: 20_000, roundsMin: 9, faultMinimum: { pairShare: 1 / 3 } },
   three: { priests: 3, seconds: 20, acknowledgedMin: 10_000, roundsMin: 8, faultMinimum: {} },
 }
-/** A snapshot about every second, and as little history as a ledger can have. */
-const CUTTING = ['--snapshot-every', '500', '--history', '0MiB']
 /** A ledger always keeps the last 8,192 decrees, and is cut by whole pages. */
 const CUT_ACKNOWLEDGED_MIN = 20_000
 const SETTLE_MS = 10_000
@@ -54,7 +49,7 @@ const acknowledgedMin = Math.max(TESTS[test].acknowledgedMin, values.cut === tru
 const seed = Number(values.seed ?? Date.now() % 1_000_000)
 const text = (count) => count.toLocaleString('en-US')
 
-/** @param {Parliament} parliament @param {HistoryFile} file */
+/** @type {import('./run-test.js').Run} */
 async function run(parliament, file) {
   const random = new Random(seed)
   const load = new Load(parliament.urls, file, new Random(seed + 1))
@@ -112,36 +107,4 @@ function ledgersText(ledgers) {
   return `${text(passedTo)} decrees have passed, and the ledgers begin with ${ledgers.map(({ keptFrom }) => text(keptFrom)).join('; ')}`
 }
 
-const folder = mkdtempSync(join(tmpdir(), `parliament-${test}-`))
-const path = join(folder, 'history.jsonl')
-const parliament = new Parliament(join(folder, 'island'), priests, [
-  '--messagebook',
-  ...(values.cut === true ? CUTTING : []),
-])
-const abort = () =>
-  void parliament.end().finally(() => {
-    rmSync(folder, { recursive: true, force: true })
-    process.exit(130)
-  })
-process.once('SIGINT', abort).once('SIGTERM', abort)
-console.log(`${test}: seed ${seed}`)
-let failure = null
-try {
-  await parliament.ready()
-  await run(parliament, new HistoryFile(path, { test, seed, priests: parliament.priests.map(({ name }) => name) }))
-} catch (error) {
-  failure = error
-}
-const killed = await parliament.end()
-if (killed > 0) failure ??= new Error(`${killed} priests did not end when they were told to, and had to be killed.`)
-try {
-  if (failure === null) console.log(auditSummary(await parliament.audit()))
-} catch (error) {
-  failure = error
-}
-if (failure === null) rmSync(folder, { recursive: true, force: true })
-else {
-  console.error(failure instanceof Error ? failure.message : failure)
-  console.error(`Ledgers, logs and the history are in ${folder}. To check them again: node chaos/recheck.js ${path}`)
-}
-process.exit(failure === null ? 0 : 1)
+await runTest({ test, seed, priests, isCut: values.cut === true }, run)

@@ -1,0 +1,51 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { auditSummary } from './bounds.js'
+import { HistoryFile } from './history.js'
+import { Parliament } from './parliament.js'
+
+/** @typedef {(parliament: Parliament, file: HistoryFile) => Promise<void>} Run throws if the test fails */
+
+/** A snapshot about every second, and as little history as a ledger can have. */
+const CUTTING = ['--snapshot-every', '500', '--history', '0MiB']
+
+/**
+ * Runs a test on a new parliament, ends and audits that, and ends this process. A failed test leaves its folder.
+ * @param {{ test: string, seed: number, priests: number, isCut: boolean, lastNames?: string[] }} options `lastNames`:
+ *   the priests at the end, if the test changes the roll
+ * @param {Run} run
+ */
+export async function runTest({ test, seed, priests, isCut, lastNames }, run) {
+  const folder = mkdtempSync(join(tmpdir(), `parliament-${test}-`))
+  const path = join(folder, 'history.jsonl')
+  const parliament = new Parliament(join(folder, 'island'), priests, ['--messagebook', ...(isCut ? CUTTING : [])])
+  const abort = () =>
+    void parliament.end().finally(() => {
+      rmSync(folder, { recursive: true, force: true })
+      process.exit(130)
+    })
+  process.once('SIGINT', abort).once('SIGTERM', abort)
+  console.log(`${test}: seed ${seed}`)
+  let failure = null
+  try {
+    await parliament.ready()
+    const names = lastNames ?? parliament.priests.map(({ name }) => name)
+    await run(parliament, new HistoryFile(path, { test, seed, priests: names }))
+  } catch (error) {
+    failure = error
+  }
+  const killed = await parliament.end()
+  if (killed > 0) failure ??= new Error(`${killed} priests did not end when they were told to, and had to be killed.`)
+  try {
+    if (failure === null) console.log(auditSummary(await parliament.audit()))
+  } catch (error) {
+    failure = error
+  }
+  if (failure === null) rmSync(folder, { recursive: true, force: true })
+  else {
+    console.error(failure instanceof Error ? failure.message : failure)
+    console.error(`Ledgers, logs and the history are in ${folder}. To check them again: node chaos/recheck.js ${path}`)
+  }
+  process.exit(failure === null ? 0 : 1)
+}

@@ -1,0 +1,163 @@
+import { parseArgs } from 'node:util'
+import { Citizen } from '../packages/citizen/dist/index.js'
+import { errorsIn } from './checker.js'
+import { readHistory, replyOf } from './history.js'
+import { Load } from './load.js'
+import { eventually, pause, signal } from './parliament.js'
+import { Random } from './random.js'
+import { runTest } from './run-test.js'
+
+/** Changes the roll of real priests under load and kills. `scripts/test-roll` says what must hold. */
+
+/** Each command, and the roll after it. */
+const CHANGES = [
+  ['add beta gamma', 'alpha beta gamma'],
+  ['add delta epsilon', 'alpha beta gamma delta epsilon'],
+  ['remove alpha beta', 'gamma delta epsilon'],
+  ['replace gamma zeta', 'delta epsilon zeta'],
+]
+/** Longer than any interruption: god waits up to 5 s before it restarts a priest, and the machine may be busy. */
+const PATIENCE_MS = 40_000
+/** How many writes must be acknowledged under each roll. */
+const WRITES_PER_ROLL = 1_500
+/** A change takes a few heartbeats once its newcomers are there. The kill comes at any moment of this time. */
+const KILL_WITHIN_MS = 400
+/** A ledger always keeps the last 8,192 decrees, and is cut by whole pages. */
+const CUT_WRITES = 20_000
+/** The keys that the load writes once. */
+const WATCHED = 'lasting-'
+const SHOWN_ERRORS = 10
+
+const { values } = parseArgs({ options: { cut: { type: 'boolean' }, seed: { type: 'string' } } })
+const seed = Number(values.seed ?? Date.now() % 1_000_000)
+const random = new Random(seed)
+const text = (count) => count.toLocaleString('en-US')
+
+/** @type {import('./run-test.js').Run} */
+async function run(parliament, file) {
+  const [at] = parliament.urls
+  const witness = new Citizen({ at, deadlineMs: PATIENCE_MS })
+  const lock = await witness.acquire('held throughout', { ttlMs: PATIENCE_MS / 2 })
+  const watch = new Watch(witness)
+  const load = new Load([at], file, new Random(seed + 1), { patienceMs: PATIENCE_MS })
+  const write = async (count) => {
+    const goal = load.acknowledged + count
+    await eventually(async () => load.acknowledged >= goal, 4 * PATIENCE_MS, `${count} more writes did not pass`)
+  }
+  await write(values.cut === true ? CUT_WRITES : WRITES_PER_ROLL)
+  for (const [place, [words, roll]] of CHANGES.entries()) {
+    const isPresident = (place + seed) % 2 === 0
+    const during = await change(parliament, witness, words.split(' '), roll.split(' '), isPresident)
+    await write(WRITES_PER_ROLL / 2)
+    const after = await kill(await victim(parliament, !isPresident), parliament)
+    await write(WRITES_PER_ROLL / 2)
+    console.log(`roll ${words}: ${during} was killed during the change, and ${after} after it`)
+  }
+  await load.stop()
+  const { holders } = await witness.lockStatus(lock.name)
+  if (holders[0]?.token !== lock.token || !(await lock.release())) throw new Error('The lock was lost.')
+  const { decree } = await witness.put(`${WATCHED}end`, '')
+  await eventually(async () => watch.reached(decree), PATIENCE_MS, 'the watch did not get the last write')
+  witness.close()
+  await parliament.settled(decree, PATIENCE_MS)
+  await load.readStates(parliament.urls)
+  const ledgers = await parliament.ledgers()
+  file.close()
+  check(readHistory(file.path).calls, ledgers, watch)
+}
+
+/** Runs `parliament roll …`, and kills a priest while the change is under way. @returns the name of that priest */
+async function change(parliament, citizen, words, roll, isPresident) {
+  const target = await victim(parliament, isPresident)
+  const killing = async () => {
+    const isNear = async () => {
+      const { wanted, unready } = await citizen.roll()
+      return isSame(wanted, roll) && (unready.length === 0 || unready.some(({ lag }) => lag > 0))
+    }
+    await eventually(isNear, PATIENCE_MS, 'the newcomers did not come')
+    await pause(random.between(0, KILL_WITHIN_MS))
+    await kill(target, roll.includes(target.name) ? parliament : null)
+  }
+  const [{ seats }] = await Promise.all([parliament.command('roll', ...words, '--deadline', '2m'), killing()])
+  const seated = seats.map(({ name }) => name)
+  if (!isSame(seated, roll)) throw new Error(`After "roll ${words.join(' ')}" the roll is ${seated.join(', ')}.`)
+  await parliament.comesTo(roll)
+  return target.name
+}
+
+/** The status of the president or of another priest, once all take part. The only priest is the victim in any case. */
+async function victim(parliament, isPresident) {
+  let all = []
+  const takePart = async () => {
+    all = await parliament.statuses()
+    return all.every(
+      (one) => one?.role === 'legislator' && one.president !== null && one.president === all[0].president,
+    )
+  }
+  await eventually(takePart, PATIENCE_MS, 'the priests did not all take part under one president')
+  return random.pick(all.filter(({ name, president }) => all.length === 1 || (name === president) === isPresident))
+}
+
+/** @param parliament waits until the priest is back there; null for one that is being removed */
+async function kill({ name, pid }, parliament) {
+  signal(pid, 'SIGKILL')
+  const isBack = async () => ![undefined, pid].includes((await parliament.status(name))?.pid)
+  if (parliament !== null) await eventually(isBack, PATIENCE_MS, `${name} was killed and did not come back`)
+  return name
+}
+
+/** What a watch has told of the keys that are written once. */
+class Watch {
+  /** @type {Map<string, number>} */
+  versions = new Map()
+  /** How often it got the whole state, because its new priest did not have the changes that it lacked. */
+  states = 0
+  #decree = 0
+  #failure = null
+
+  constructor(citizen) {
+    this.#follow(citizen).catch((error) => {
+      this.#failure = error
+    })
+  }
+
+  /** @throws if the watch has ended or told something wrong */
+  reached(decree) {
+    if (this.#failure !== null) throw this.#failure
+    return this.#decree >= decree
+  }
+
+  async #follow(citizen) {
+    for await (const event of citizen.watch({ prefix: WATCHED })) {
+      const isInOrder = event.decree > this.#decree || (event.decree === this.#decree && event.kind !== 'change')
+      if (!isInOrder) throw new Error(`The watch went from decree ${this.#decree} to ${event.decree}.`)
+      if (event.first === true) {
+        this.versions.clear()
+        this.states += 1
+      }
+      for (const { key, version } of event.changes ?? event.entries ?? []) this.versions.set(key, version)
+      if (event.more !== true) this.#decree = event.decree
+    }
+  }
+}
+
+/** @throws if a call has failed, an answer is wrong, or the watch lacks a write */
+function check(calls, ledgers, watch) {
+  const failed = calls.filter((call) => replyOf(call) === null)
+  const watched = calls.filter(({ wish }) => wish.kind === 'put' && wish.key.startsWith(WATCHED))
+  const missed = watched.filter((call) => watch.versions.get(call.wish.key) !== replyOf(call)?.decree)
+  const errors = [
+    ...failed.map(({ wish, ended }) => `${wish.kind} ${wish.key} has failed: ${JSON.stringify(ended?.how)}`),
+    ...missed.map(({ wish }) => `The watch lacks ${wish.key}.`),
+    ...errorsIn(calls, ledgers),
+    ...(values.cut === true && ledgers.some(({ keptFrom }) => keptFrom === 1) ? ['A newcomer got no snapshot.'] : []),
+  ]
+  if (errors.length > 0) throw new Error(`${errors.length} errors:\n${errors.slice(0, SHOWN_ERRORS).join('\n')}`)
+  console.log(`${text(calls.length)} calls, none failed; the answers are linearizable and agree with every ledger
+the lock was held throughout; the watch has all ${text(watched.length)} writes, and got the whole state ${watch.states} times`)
+}
+
+const isSame = (names, others) => names.toSorted().join() === others.toSorted().join()
+
+const lastNames = CHANGES.at(-1)[1].split(' ')
+await runTest({ test: 'roll', seed, priests: 1, isCut: values.cut === true, lastNames }, run)
