@@ -50,6 +50,17 @@ export class Island {
     return this.lastReady
   }
 
+  /** Waits until `up` runs these priests and no others, after a change of the roll. */
+  async comesTo(...names: readonly string[]): Promise<Ready['priests']> {
+    const priests = await eventually(`an island of ${names.join(', ')}`, () => {
+      const { priests } = this.record() as unknown as Ready
+      const running = priests.filter(({ name, url, pid }) => names.includes(name) && url !== null && pid !== null)
+      return priests.length === names.length && running.length === names.length ? priests : null
+    })
+    this.lastReady = { ...this.ready, priests }
+    return priests
+  }
+
   /** Starts a command, which {@link remove} ends. */
   start(...words: readonly string[]): Command {
     const command = new Command(words, this.program)
@@ -125,6 +136,11 @@ export class Island {
   /** `parliament decree …` to this island. */
   async decree(...words: readonly string[]): Promise<{ code: number | null; said: readonly Json[] }> {
     return await run('decree', ...words, '--dir', this.dir)
+  }
+
+  /** `parliament roll …` to this island. */
+  async roll(...words: readonly string[]): Promise<{ code: number | null; said: readonly Json[] }> {
+    return await run('roll', ...words, '--dir', this.dir)
   }
 
   /** `parliament ledger`: its head, and one line a decree. */

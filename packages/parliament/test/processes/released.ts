@@ -8,26 +8,36 @@ import { soon } from './eventually.js'
 
 const ROOT = resolve(__dirname, '../../../..')
 const STORED = join(ROOT, 'chaos/released')
-const FIRST = '2527c30'
 
-/** The programs of the first release, and islands that they have stored, unpacked into a folder of their own. */
-export class FirstRelease {
+/** The programs of a release, unpacked into a folder of their own. */
+export class Release {
   /** Its `parliament` command. */
   readonly program: string
   /** Its client library. */
   readonly citizen: string
-  private readonly folder = mkdtempSync(join(tmpdir(), 'released-'))
+  protected readonly folder = mkdtempSync(join(tmpdir(), 'released-'))
 
-  constructor() {
+  constructor(commit: '2527c30' | '1718b970') {
     // Packages that others have written come from this repository.
     symlinkSync(join(ROOT, 'node_modules'), join(this.folder, 'node_modules'))
-    const packages = join(this.folder, FIRST, 'node_modules/@paxon')
-    unpack(`${FIRST}-packages.tar.gz`, packages)
+    const packages = join(this.folder, commit, 'node_modules/@paxon')
+    unpack(`${commit}-packages.tar.gz`, packages)
     const own = 'parliament/node_modules'
     symlinkSync(join(ROOT, 'packages', own), join(packages, own))
-    unpack(`${FIRST}-islands.tar.gz`, join(this.folder, 'islands'))
     this.program = join(packages, 'parliament/bin/parliament.js')
     this.citizen = join(packages, 'citizen/dist/index.js')
+  }
+
+  remove(): void {
+    rmSync(this.folder, { recursive: true, force: true })
+  }
+}
+
+/** The first release, with islands that it has stored. */
+export class FirstRelease extends Release {
+  constructor() {
+    super('2527c30')
+    unpack('2527c30-islands.tar.gz', join(this.folder, 'islands'))
   }
 
   /** The accounts of the island `own-law`. */
@@ -38,10 +48,6 @@ export class FirstRelease {
   /** Copies one of the stored islands: `key-value` or `own-law`. */
   copyIsland(name: string, to: string): void {
     cpSync(join(this.folder, 'islands', name), to, { recursive: true })
-  }
-
-  remove(): void {
-    rmSync(this.folder, { recursive: true, force: true })
   }
 }
 

@@ -1,26 +1,30 @@
-import { resolve } from 'node:path'
+import { renameSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import type { PriestStatus } from '@paxon/wire'
 import { PROGRAM, run } from './command.js'
 import { runShort } from './command-server.js'
 import { eventually } from './eventually.js'
 import { haveEnded, Island } from './island.js'
-import { CitizenProcess, FirstRelease, PRESENT_CITIZEN } from './released.js'
+import { CitizenProcess, FirstRelease, PRESENT_CITIZEN, Release, unpack } from './released.js'
 
-/** Stored islands of the first release are upgraded one priest at a time, while citizens of both releases use them. */
+/** Stored islands of both releases are upgraded one priest at a time and then grow, while citizens of all releases use them. */
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */
 const ROUNDS = 8
 
-const release = new FirstRelease()
+const first = new FirstRelease()
+const second = new Release('1718b970')
 let island: Island
-afterAll(() => release.remove())
+afterAll(() => {
+  for (const release of [first, second]) release.remove()
+})
 
 /** Starts a stored island with the release that stored it. */
-async function begin(name: string, ...flags: readonly string[]): Promise<void> {
+async function begin(release: Release, store: (dir: string) => void, ...flags: readonly string[]): Promise<void> {
   island = new Island()
-  release.copyIsland(name, island.dir)
+  store(island.dir)
   island.program = release.program
   await island.raise(...flags)
 }
@@ -49,10 +53,10 @@ async function restart(name: string, program?: string): Promise<void> {
 
 /** All priests have the same decrees and answers, as of the same decree. @returns the level that each names */
 async function agree(): Promise<(number | undefined)[]> {
-  return await eventually('three priests at the same decree', async () => {
-    const answers = await Promise.all(NAMES.map((name) => island.status(name)))
+  return await eventually('all priests at the same decree', async () => {
+    const answers = await Promise.all(island.ready.priests.map(({ name }) => island.status(name)))
     const all = answers.filter((status): status is PriestStatus => status !== null)
-    if (all.length < NAMES.length || new Set(all.map(({ applied }) => applied)).size > 1) return null
+    if (all.length < answers.length || new Set(all.map(({ applied }) => applied)).size > 1) return null
     expect(all.map(({ law }) => law)).toEqual(all.map(() => all[0]?.law))
     return all.map(({ level }) => level)
   })
@@ -62,10 +66,31 @@ async function untilRaised(): Promise<void> {
   for (const name of NAMES) await island.becomes(name, 'has the level', ({ level }) => level === LATEST_LEVEL)
 }
 
-describe('an island with keys and values', () => {
+const RELEASES = [
+  {
+    commit: '2527c30',
+    release: first,
+    store: (dir: string) => first.copyIsland('key-value', dir),
+    // It knows no levels, and has no snapshots to make a backup of.
+    levels: [undefined, undefined, 1],
+    halfwayBackup: { code: 1, said: [{ error: { outcome: 'none' } }] },
+  },
+  {
+    commit: '1718b970',
+    release: second,
+    store: (dir: string) => {
+      unpack('1718b970-data.tar.gz', dirname(dir))
+      renameSync(join(dirname(dir), 'level-3'), dir)
+    },
+    levels: [3, 3, 3],
+    halfwayBackup: { code: 0 },
+  },
+] as const
+
+describe.each(RELEASES)('an island of $commit with keys and values', ({ release, store, levels, halfwayBackup }) => {
   let citizens: readonly CitizenProcess[] = []
   const work = () => Promise.all(citizens.map((each) => each.more(ROUNDS)))
-  beforeAll(() => begin('key-value', '--no-restart'))
+  beforeAll(() => begin(release, store, '--no-restart'))
   afterAll(async () => {
     for (const each of citizens) each.kill()
     await island.remove()
@@ -73,27 +98,46 @@ describe('an island with keys and values', () => {
 
   test('has priests of both releases, of which one goes back to the older one', async () => {
     const urls = island.ready.priests.map(({ url }) => url)
-    citizens = [
-      new CitizenProcess(release.citizen, 'of the first release', urls),
-      new CitizenProcess(PRESENT_CITIZEN, 'of this build', urls),
-    ]
+    const libraries = [first.citizen, second.citizen, PRESENT_CITIZEN]
+    citizens = libraries.map((library, place) => new CitizenProcess(library, `of release ${place + 1}`, urls))
     await restart('beta', PROGRAM)
     await restart('gamma', PROGRAM)
     await work()
     await restart('beta', release.program)
     await work()
     for (const each of citizens) each.order('hold')
-    expect(await agree()).toEqual([undefined, undefined, 1])
+    expect(await agree()).toEqual(levels)
     for (const each of citizens) each.order('work')
     const { stdout } = await runShort({ args: ['status', '--dir', island.dir], cwd: process.cwd() })
-    expect(stdout).toMatch(/ 1 .* alpha, beta\.$/m)
+    expect(stdout).toMatch(new RegExp(` ${levels[2]} .* alpha, beta\\.$`, 'm'))
   })
 
-  test('has the latest level once all are upgraded, and no call has failed', async () => {
+  test('halfway, refuses a change of the roll at old and new priests, and gives a backup if it has snapshots', async () => {
+    const refused = { code: 1, said: [{ error: { outcome: 'none', message: expect.stringMatching(/level 4/) } }] }
+    for (const name of ['alpha', 'gamma'])
+      for (const words of [
+        ['roll', 'add', 'delta'],
+        ['preside', 'gamma'],
+      ])
+        expect(await run(...words, '--at', island.urlOf(name))).toMatchObject(refused)
+    const file = join(dirname(island.dir), 'halfway.backup')
+    const backup = await run('backup', '--to', file, '--at', island.urlOf('gamma'))
+    expect(backup).toMatchObject(halfwayBackup)
+    if (backup.code === 0) expect(await run('restore', file, '--dir', `${file}.island`)).toMatchObject({ code: 0 })
+  })
+
+  test('has the latest level once all are upgraded', async () => {
     await replaceGod(PROGRAM)
     await restart('alpha')
     await restart('beta')
     await untilRaised()
+    await work()
+  })
+
+  test('then grows, and no call has failed', async () => {
+    expect(await island.roll('add', 'delta', 'epsilon')).toMatchObject({ code: 0, said: [{ seats: { length: 5 } }] })
+    await island.comesTo(...NAMES, 'delta', 'epsilon')
+    expect(await run('preside', 'delta', '--dir', island.dir)).toMatchObject({ code: 0 })
     await work()
     const counts = await Promise.all(citizens.map((each) => each.stop()))
     await agree()
@@ -118,7 +162,7 @@ describe('an island with a law of its own', () => {
 
   test('is upgraded: god restarts each priest with the newer release, and the balances stay', async () => {
     const law = ['--law', resolve(__dirname, '../../../../examples/own-law/bank.js')]
-    await begin('own-law', ...law)
+    await begin(first, (dir) => first.copyIsland('own-law', dir), ...law)
     await replaceGod(PROGRAM, ...law)
     const citizen = island.citizen()
     const ask = (question: object) => Buffer.from(JSON.stringify(question))
@@ -135,7 +179,7 @@ describe('an island with a law of its own', () => {
       const balances = ['acc0', 'acc1', 'acc2', 'acc3', 'acc4'].map(
         async (account) => answered((await citizen.inquire(ask({ account }))).answer).balance,
       )
-      const stored = Object.values(release.balances)
+      const stored = Object.values(first.balances)
       expect(await Promise.all(balances)).toEqual(stored.map((was, i) => was + ([-4, 4][i] ?? 0)))
       expect(await run('audit', island.dir)).toMatchObject({ code: 0, said: [{ ok: true }] })
     } finally {
