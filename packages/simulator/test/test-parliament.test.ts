@@ -24,6 +24,20 @@ test('a program goes on when the president is killed, and the priest comes back 
   await expect(citizen.get('shape')).resolves.toMatchObject({ value: 'round' })
 })
 
+test('priests are added and removed, until a client has outlived the only one that it was given', async () => {
+  parliament = await TestParliament.start({ priests: 1 })
+  const citizen = await parliament.connect()
+  await citizen.put('colour', 'green')
+  await parliament.add('beta', 'gamma')
+  expect(parliament.status('gamma')).toMatchObject({ role: 'legislator' })
+  await parliament.remove('alpha')
+  expect(parliament.names).toEqual(['beta', 'gamma'])
+  await expect(citizen.get('colour')).resolves.toMatchObject({ value: 'green' })
+  await expect(parliament.remove(...parliament.names)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  await expect(parliament.add('Delta')).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  expect(parliament.names).toEqual(['beta', 'gamma'])
+})
+
 test('a frozen president is replaced, and is one among others once it goes on', async () => {
   parliament = await TestParliament.start({ priests: ['ada', 'bob', 'cem'] })
   const citizen = await parliament.connect()

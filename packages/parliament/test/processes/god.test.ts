@@ -91,11 +91,13 @@ describe('god and two priests that were started one by one', () => {
     expect(got).toMatchObject({ value: '3', version: put?.decree })
   })
 
-  test('refuse a god that names other priests: it ends with exit code 2, and says who belongs to the parliament', async () => {
-    const other = terminal.start(['god', '--found', 'alpha,beta,gamma', '--listen', new URL(god.url).host])
-    const { code, stderr } = await other.ended
-    expect(code).toBe(2)
-    expect(stderr).toMatch(/parliament: (?:alpha|beta) .*[0-9a-f]{32} of alpha, beta.*gamma/)
+  test('are joined by a god that names one more priest, which warns that this gives no seat', async () => {
+    const other = await startGod(terminal, 'alpha,beta,gamma', new URL(god.url).host)
+    expect(await other.run.line('founded')).toBe(await god.run.line('founded'))
+    other.run.child.kill('SIGTERM')
+    const { code, stderr } = await other.run.ended
+    expect(code).toBe(0)
+    expect(stderr).toMatch(/no seat for gamma.*roll add/)
     expect(priests.map(pidOf).every(isAlive)).toBe(true)
   })
 
