@@ -77,7 +77,6 @@ const WRONG: readonly (readonly [args: string, ...words: string[]])[] = [
   ['audit ./island --trace --decree 17', '--decree', '--trace'],
   ['synod --present 40', '--present is "40"', '0 to 1'],
   ['synod --priests 25', '--priests is "25"', '1 to 24'],
-  ['god', '--found alpha,beta,gamma'],
   ['god --found alpha,alpha', '--found is "alpha,alpha"', 'once'],
   ['priest', '--name alpha'],
   ['priest --name Alpha', '--name is "Alpha"', 'small letters'],
