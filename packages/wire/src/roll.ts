@@ -27,7 +27,8 @@ export const isChangeWaiting = ({ seats, wanted }: RollState): boolean =>
   seats.length !== wanted.length || seats.some(({ name }) => !wanted.includes(name))
 
 /** What a president answers to requests about the roll. */
-const rollAnswerSchema = rollStateSchema.extend({
+const rollAnswerSchema = object({
+  ...rollStateSchema.shape,
   /** The priests that are connected and have no seat. */
   learners: z.array(nameSchema),
   /**
