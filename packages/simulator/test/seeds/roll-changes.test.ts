@@ -1,0 +1,66 @@
+import { OwnSeat } from '@paxon/synod'
+import { RollHistory } from '../../../law/src/executor/roll.js'
+import { ReplicaProgress } from '../../../synod/src/president/replica-progress.js'
+import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
+
+/** Several seeds may have to run until one shows the bug. */
+jest.setTimeout(120_000)
+
+afterEach(() => jest.restoreAllMocks())
+
+/** Many commands, little load, and no faults but those of the operator. */
+const withManyChanges = (plan: Plan): Plan => ({
+  ...plan,
+  alpha: 8,
+  faults: {},
+  citizens: plan.citizens.slice(0, 1),
+  leases: null,
+  olderReleaseShare: 0,
+  safetyMs: 0,
+  rollChanges: plan.rollChanges && { ...plan.rollChanges, commands: 12, pauseMs: 20, strikeShare: 0, safetyMs: 4_000 },
+})
+
+const SEEDS = Array.from({ length: 60 }, (_, i) => i + 21).filter((seed) => drawPlan(seed).rollChanges !== null)
+
+async function firstComplaint(): Promise<string | null> {
+  for (const seed of SEEDS) {
+    const { why } = await simulate({ seed, changePlan: withManyChanges })
+    if (why !== null) return why
+  }
+  return null
+}
+
+test('a parliament whose roll changes again and again is clean', async () => {
+  let changes = 0
+  for (const seed of SEEDS.slice(0, 2)) {
+    const outcome = await simulate({ seed, changePlan: withManyChanges })
+    if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
+    changes += outcome.rollChanges
+  }
+  expect(changes).toBeGreaterThan(3)
+})
+
+describe('a planted bug in changes of the roll is found:', () => {
+  test('the president does not wait for a majority of the new roll', async () => {
+    const ready = { state: 'ready', lag: 0, beat: Number.POSITIVE_INFINITY } as const
+    jest.spyOn(ReplicaProgress.prototype, 'readinessOf').mockReturnValue(ready)
+    expect(await firstComplaint()).toMatch(/^no decree passed/)
+  })
+
+  test('a removed priest takes its ledger for a replaced one, and puts it aside', async () => {
+    jest.spyOn(OwnSeat.prototype, 'beginsAnewReason', 'get').mockImplementation(function (this: OwnSeat) {
+      return this.isRemoved ? 'planted' : null
+    })
+    expect(await firstComplaint()).toMatch(/doubts its ledger, though nothing harmed it: .*planted/)
+  })
+
+  test('a name that returns begins with its first incarnation again', async () => {
+    const { enrol } = RollHistory.prototype
+    jest.spyOn(RollHistory.prototype, 'enrol').mockImplementation(function (this: RollHistory, ...step) {
+      const former = this.membership.former.map((one) => ({ ...one, incarnation: 0 }))
+      Reflect.set(this, 'members', { ...this.membership, former })
+      return enrol.apply(this, step)
+    })
+    expect(await firstComplaint()).toMatch(/but the roll has|began ballots as birth|no majority of its roll/)
+  })
+})
