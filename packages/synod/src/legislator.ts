@@ -71,6 +71,7 @@ export class LegislatorCore {
   private readonly openedAt: number
   private left = false
   private wasBehind = false
+  private hasCaughtUp = false
 
   constructor(options: LegislatorOptions) {
     const { me, founding, durableState } = options
@@ -444,7 +445,10 @@ export class LegislatorCore {
     if (catchingUp.isBehind) this.wasBehind = true
     else if (this.wasBehind && log.heldTo >= log.knownTo) {
       this.wasBehind = false
-      this.context.notice({ event: 'caught up', heldTo: log.heldTo })
+      // A priest on no roll asks for each decree after it has passed, so it catches up all the time.
+      if (!this.hasCaughtUp || this.context.rolls.knows(this.context.me.name))
+        this.context.notice({ event: 'caught up', heldTo: log.heldTo })
+      this.hasCaughtUp = true
     }
     if (departure.advance()) this.leave()
     if (!participation.isStalled || this.left) log.writePassedTo(this.left)

@@ -24,6 +24,13 @@ test('a learner hears that its snapshots are agreed, and cuts its ledger', async
   expect(status.keptFrom).toBeGreaterThan(1)
 })
 
+test('a learner logs once that it has caught up, and not after each decree', async () => {
+  const island = await RollIsland.of(['alpha'])
+  await island.start(['beta'])
+  await write(island, island.client('alpha'), 3)
+  expect(logged(island.host('beta'), 'caught up')).toHaveLength(1)
+})
+
 test('two learners with the same wrong answers do not outvote the only legislator, and hear that they are wrong', async () => {
   const island = await RollIsland.of(['alpha'])
   const learners = ['beta', 'gamma']
