@@ -15,7 +15,7 @@ const [ALPHA, BETA, GAMMA] = [seat('alpha', 'a'), seat('beta', 'b'), seat('gamma
 
 function setUp() {
   const rolls = new Rolls({ founding: [ALPHA, BETA, GAMMA], alpha: 1, lawAt: 0, changes: [] })
-  const context = { me: ALPHA, rolls } as unknown as LegislatorContext
+  const context = { me: ALPHA, rolls, others: () => [BETA.name, GAMMA.name] } as unknown as LegislatorContext
   const level = new FeatureLevel(context, { now: 1, latest: 2, encodeRaise: () => new Uint8Array(1) })
   const absent = new Set<Seat>()
   const progress = { isPresent: (who: Seat) => !absent.has(who) } as unknown as ReplicaProgress
