@@ -90,10 +90,12 @@ services:
   # No priest depends on god: once founded, the parliament runs without it.
   god:
     <<: *process
-    command: ["god", "--found", "alpha,beta,gamma,delta,epsilon"]
+    command: ["god"]
     volumes: ["secret:/secret:ro"]
     environment: {
         <<: *logs,
+        # With an empty value god founds nothing, as it should once the roll has changed.
+        PARLIAMENT_FOUND: "${PARLIAMENT_FOUND-alpha,beta,gamma,delta,epsilon}",
         PARLIAMENT_SECRET_FILE: /secret/secret,
         PARLIAMENT_LISTEN: "0.0.0.0:4700",
         PARLIAMENT_GOD: "ws://127.0.0.1:4700",
@@ -112,6 +114,7 @@ services:
           "exec 3<>/dev/tcp/127.0.0.1/4700 && printf 'GET /live HTTP/1.0\\r\\n\\r\\n' >&3 && grep -q '^HTTP/1.1 200' <&3",
         ]
 
+  # Each priest is a service, because `--scale` gives a container neither a name nor a volume of its own.
   # Other priests reach a priest by its name in the containers' network, citizens by its port on this machine.
   alpha:
     <<: *priest

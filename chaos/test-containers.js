@@ -33,9 +33,9 @@ const SHOWN_ERRORS = 10
 const SHOWN_OUTPUT = 40
 const STEPS_MIN = 8
 
-const PARTS = ['story', 'page']
+const PARTS = ['story', 'page', 'deploy']
 const parts = process.argv.length > 2 ? process.argv.slice(2) : PARTS
-if (!parts.every((part) => PARTS.includes(part))) throw new Error(`The parts of this test are ${PARTS.join(' and ')}.`)
+if (!parts.every((part) => PARTS.includes(part))) throw new Error(`The parts of this test are ${PARTS.join(', ')}.`)
 
 const removeAll = () =>
   execFileSync('docker', ['compose', ...WITH_CITIZENS, 'down', '--volumes', '--remove-orphans'], {
@@ -125,6 +125,10 @@ async function testPage() {
   await testAudit(await testCutLedgers(parliament, join(folder, 'cut.jsonl'), { seed: seed + 1, secret }))
   await testChamber(secret)
   await testOnePort()
+}
+
+async function testDeploy() {
+  console.log('\nThe files of deploy/')
   await testThreeHosts()
   await testKubernetes()
 }
@@ -161,6 +165,7 @@ try {
   await testFirstStart()
   if (parts.includes('story')) await testStory().then(removeAll)
   if (parts.includes('page')) await testPage()
+  if (parts.includes('deploy')) await testDeploy()
   cleanUp()
 } catch (failure) {
   console.error(`\n${failure instanceof Error ? failure.message : failure}`)

@@ -1,3 +1,4 @@
+import { deepStrictEqual } from 'node:assert'
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -9,18 +10,21 @@ import { docker, ROOT } from './docker.js'
 /** Runs the files of deploy/ in containers that stand for hosts and pods. */
 const run = promisify(execFile)
 const BACK_MS_MAX = 20_000
+const CHANGE_MS_MAX = 60_000
 
 const HOST_FILES = ['-f', 'deploy/compose/compose.yml', '-f', 'chaos/containers/three-hosts.yml']
 const HOST_NETWORK = 'parliament-hosts'
 const HOSTS = [
-  { name: 'alpha', host: 'host-a', address: '10.177.0.11', profiles: 'god' },
-  { name: 'beta', host: 'host-b', address: '10.177.0.12', profiles: '' },
-  { name: 'gamma', host: 'host-c', address: '10.177.0.13', profiles: '' },
+  { name: 'alpha', host: 'host-a', address: '10.177.0.11', env: { COMPOSE_PROFILES: 'god' } },
+  { name: 'beta', host: 'host-b', address: '10.177.0.12' },
+  { name: 'gamma', host: 'host-c', address: '10.177.0.13', env: { COMPOSE_PROFILES: 'god', GOD_FOUND: '' } },
 ]
+const NEW_HOST = { name: 'delta', host: 'host-d', address: '10.177.0.14' }
 
 /**
- * Runs deploy/compose on three hosts, each of which is a container with its own address. God is on the first. That host
- * fails and comes back with another address under its old name; then it is needed for the majority.
+ * Runs deploy/compose on three hosts, each of which is a container with its own address. The god that founds is on the
+ * first. That host fails and comes back with another address under its old name; then it is needed for the majority,
+ * because the second fails. A fourth host takes the seat of the second, and only the god of the third is left to help.
  */
 export async function testThreeHosts() {
   const folder = mkdtempSync(join(tmpdir(), 'parliament-hosts-'))
@@ -31,8 +35,10 @@ export async function testThreeHosts() {
       PRIEST_NAME: host.name,
       PRIEST_HOST: host.host,
       GOD_HOST: 'host-a',
-      COMPOSE_PROFILES: host.profiles,
+      GOD_OTHERS: 'ws://host-c:4700',
+      COMPOSE_PROFILES: '',
       ADDRESS: host.address,
+      ...host.env,
     }
     const options = { cwd: ROOT, env: { ...process.env, ...env, PARLIAMENT_SECRET: secret } }
     return run('docker', ['compose', '-p', host.host, ...HOST_FILES, ...words], options)
@@ -70,17 +76,32 @@ export async function testThreeHosts() {
     console.log(
       `  three hosts: decree ${await put(moved, 'without host-b')} passed after host-a had got another address`,
     )
+    await on(moved, 'kill', 'god')
+    await on(NEW_HOST, 'up', '-d')
+    const roll = await changeRoll(`${c.host}-priest-1`, 'replace', b.name, NEW_HOST.name)
+    deepStrictEqual(roll, [a.name, NEW_HOST.name, c.name])
+    const { stdout, stderr } = await on(c, 'logs', 'god')
+    if (!`${stdout}${stderr}`.includes('founds nothing')) throw new Error('GOD_FOUND= left the god its names.')
+    console.log(`  three hosts: with the second god alone, the roll became ${roll.join(', ')}`)
   } finally {
-    for (const host of HOSTS) await on(host, 'down', '--volumes').catch(() => {})
+    for (const host of [...HOSTS, NEW_HOST]) await on(host, 'down', '--volumes').catch(() => {})
     await docker('network', 'rm', HOST_NETWORK).catch(() => {})
     rmSync(folder, { recursive: true, force: true })
   }
+}
+
+/** Runs `parliament roll` in a container. @returns {Promise<string[]>} the names that have seats then, sorted */
+async function changeRoll(container, ...words) {
+  const command = ['parliament', 'roll', ...words, '--json', '--deadline', `${CHANGE_MS_MAX}ms`]
+  const { seats } = JSON.parse(await docker('exec', container, ...command))
+  return seats.map(({ name }) => name).sort()
 }
 
 const POD_NETWORK = 'parliament-pods'
 const SECRET = 'parliament-pods-secret'
 const GOD = 'parliament-god'
 const PRIESTS = ['parliament-0', 'parliament-1', 'parliament-2']
+const NEWCOMERS = ['parliament-3', 'parliament-4']
 /** Writes a new secret with the owner and mode that `defaultMode` and `fsGroup` give it. */
 const CREATE_SECRET =
   'head -c 32 /dev/urandom | sha256sum | cut -c 1-64 > /secret/secret; chown 0:1000 /secret/secret; chmod 440 /secret/secret'
@@ -88,30 +109,54 @@ const CREATE_SECRET =
 /**
  * Runs deploy/kubernetes without a cluster. Each pod is a container with the arguments, variables, user and mounts of
  * the manifest, in a network with the names that the services give. The priests found a parliament, and one pod is
- * replaced.
+ * replaced. Then they follow docs/DEPLOYMENT.md: god loses its names, and the parliament grows to five and shrinks again.
  */
 export async function testKubernetes() {
   try {
     await docker('network', 'create', POD_NETWORK)
     await runAsRoot(SECRET, '/secret', CREATE_SECRET)
-    for (const name of PRIESTS) {
-      await runAsRoot(`${name}-data`, '/data', 'mkdir /data/lost+found; chown 0:1000 /data; chmod 2775 /data')
-      await startPod(name, podOf('StatefulSet', name), `${name}.parliament`)
-    }
+    await Promise.all(PRIESTS.map(startWithNewVolume))
     await startPod(GOD, podOf('Deployment', GOD), GOD)
-    for (const name of PRIESTS) await isReady(name)
+    await probesAnswer(PRIESTS, READY)
     const [one, , three] = PRIESTS
     await docker('rm', '--force', three)
     await docker('exec', one, 'parliament', 'decree', 'put', 'x', 'without one pod')
     await startPod(three, podOf('StatefulSet', three), `${three}.parliament`)
-    await isReady(three)
+    await probesAnswer([three], READY)
     const answer = await docker('exec', three, 'parliament', 'inquire', 'x')
     console.log(`  three pods of deploy/kubernetes: the third was replaced and answers: ${answer}`)
+    await growAndShrink()
   } finally {
-    await docker('rm', '--force', ...PRIESTS, GOD).catch(() => {})
-    await docker('volume', 'rm', SECRET, ...PRIESTS.map((name) => `${name}-data`)).catch(() => {})
+    await docker('rm', '--force', ...PRIESTS, ...NEWCOMERS, GOD).catch(() => {})
+    await docker('volume', 'rm', SECRET, ...[...PRIESTS, ...NEWCOMERS].map((name) => `${name}-data`)).catch(() => {})
     await docker('network', 'rm', POD_NETWORK).catch(() => {})
   }
+}
+
+/** The disruption budget relies on this: a pod is ready only while it has a seat. */
+async function growAndShrink() {
+  const [one] = PRIESTS
+  const god = podOf('Deployment', GOD)
+  delete god.env.PARLIAMENT_FOUND
+  await docker('rm', '--force', GOD)
+  await Promise.all([startPod(GOD, god, GOD), ...NEWCOMERS.map(startWithNewVolume)])
+  const areLearning = async () => {
+    const { learners } = JSON.parse(await docker('exec', one, 'parliament', 'roll', '--json'))
+    return NEWCOMERS.every((name) => learners.includes(name))
+  }
+  await eventually(areLearning, BACK_MS_MAX, 'The new pods did not become learners')
+  await probesAnswer(NEWCOMERS, NOT_READY)
+  deepStrictEqual(await changeRoll(one, 'add', ...NEWCOMERS), [...PRIESTS, ...NEWCOMERS])
+  await probesAnswer(NEWCOMERS, READY)
+  deepStrictEqual(await changeRoll(one, 'remove', ...NEWCOMERS), PRIESTS)
+  await probesAnswer(NEWCOMERS, NOT_READY)
+  await docker('rm', '--force', ...NEWCOMERS)
+  console.log(`  five pods and three again: ${await docker('exec', one, 'parliament', 'health')}`)
+}
+
+async function startWithNewVolume(name) {
+  await runAsRoot(`${name}-data`, '/data', 'mkdir /data/lost+found; chown 0:1000 /data; chmod 2775 /data')
+  await startPod(name, podOf('StatefulSet', name), `${name}.parliament`)
 }
 
 const runAsRoot = (volume, path, script) =>
@@ -134,16 +179,16 @@ const startPod = (name, { args, env, user, mounts }, alias) =>
     ...args,
   )
 
-/** Waits until the pod's readiness probe would succeed. */
-const isReady = (name) => {
-  const script =
-    "fetch('http://127.0.0.1:4701/ready').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"
-  const succeeds = () =>
-    docker('exec', name, 'node', '-e', script).then(
-      () => true,
-      () => false,
-    )
-  return eventually(succeeds, BACK_MS_MAX, `${name} was not ready`)
+const READY = '200'
+const NOT_READY = '503'
+
+/** Waits until the readiness probe of each pod would get this HTTP status. */
+async function probesAnswer(names, status) {
+  const script = "fetch('http://127.0.0.1:4701/ready').then(({ status }) => process.stdout.write(String(status)))"
+  for (const name of names) {
+    const answers = async () => (await docker('exec', name, 'node', '-e', script).catch(() => null)) === status
+    await eventually(answers, BACK_MS_MAX, `GET /ready of ${name} did not answer ${status}`)
+  }
 }
 
 /**
