@@ -204,7 +204,7 @@ class Run {
     if (!(await this.makesProgress())) return
     this.checkAnswers()
     this.checkInvariants()
-    this.world.messagebooks.check(verdict)
+    this.checkMessagebooks()
     checkDigests(
       this.hosts.flatMap(({ status }) => status ?? []),
       verdict,
@@ -213,14 +213,15 @@ class Run {
 
   /**
    * Waits for the result of a race between two gods, of which only the first is left. If priests have voted for the
-   * different roll of the rival, god must give up, and the run ends here.
+   * different roll of the rival, god must give up or join that parliament, and the run ends here.
    * @returns whether all priests have seats
    */
   private async decidesRace(): Promise<boolean> {
     const { god, hosts } = this
     const areSeated = () => this.faults.ledgerFaults.allHadSeats || hosts.every((host) => host.isSeated)
-    const isDecided = () => areSeated() || god.stoppedReason !== null
-    const otherwise = 'god neither founded a parliament of all priests nor gave up'
+    const hasJoinedRival = () => god.isFounded && this.world.monitor.founding?.roll.length !== hosts.length
+    const isDecided = () => areSeated() || hasJoinedRival() || god.stoppedReason !== null
+    const otherwise = 'god neither founded a parliament of all priests, nor joined that of its rival, nor gave up'
     if (!(await this.until(isDecided, FOUNDING_MS, otherwise))) return false
     this.checkLedgers()
     return this.world.verdict.isClean && areSeated()
@@ -235,8 +236,13 @@ class Run {
     await scheduler.runUntil(() => !verdict.isClean, AFTERMATH_MS)
     this.checkLedgers()
     this.checkInvariants()
-    this.world.messagebooks.check(verdict)
+    this.checkMessagebooks()
     if (verdict.isClean) this.checkLinearizability(monitor.agreement.executedAs)
+  }
+
+  private checkMessagebooks(): void {
+    const destroyed = this.machines.filter(({ isInService }) => !isInService).map(({ name }) => name)
+    this.world.messagebooks.check(this.world.verdict, destroyed)
   }
 
   private checkLedgers(): void {

@@ -59,13 +59,14 @@ export class Messagebooks {
     this.hasRollback = true
   }
 
-  check(verdict: Verdict): void {
+  /** @param destroyed priests whose books may lack their last lines, with no later start that shows it */
+  check(verdict: Verdict, destroyed: readonly string[] = []): void {
     if (!this.areKept || this.hasRollback) return
     const books = [...this.lines].map(
       ([name, lines]): NamedBook => ({ name: nameOf(name), book: bookOfTexts(name, () => lines) }),
     )
     const findings = new Findings()
-    replay({ books, senders: books, boot: null }, findings)
+    replay({ books, senders: books.filter(({ name }) => !destroyed.includes(name)), boot: null }, findings)
     for (const { text, evidence } of findings.listed) verdict.wrong([`messagebooks: ${text}`, ...evidence].join('\n'))
   }
 }
