@@ -311,7 +311,8 @@ test('if stdout is full, a success becomes exit code 3, since its result is lost
 
 test.each([
   ['a folder', '"$0" "$@" < folder', 2, /stdin is a folder/],
-  ['not UTF-8', String.raw`printf '\377\376' | "$0" "$@"`, 2, /not UTF-8/],
+  ['not UTF-8', String.raw`printf 'a\377' | "$0" "$@"`, 2, /not UTF-8/],
+  ['UTF-16', String.raw`printf '\377\376' | "$0" "$@"`, 2, /UTF-16/],
   ['without end', '"$0" "$@" < /dev/zero', 1, /1048576 bytes/],
   ['closed, which is an empty value', '"$0" "$@" <&-', 1, /100 ms/],
 ] as const)('a value from stdin that is %s: one sentence', async (_, shell, exit, message) => {
