@@ -515,8 +515,8 @@ export class Priest {
       founding: godClient.founding,
       law: this.law,
       knownBatches: this.knownBatches,
-      addresses: godClient.addresses.all,
-      reaches: [...godClient.addresses.all.keys()].filter((name) => messenger.hasGreeted(name)),
+      addresses: godClient.addressesForPeers,
+      reaches: [...godClient.addressesForPeers.keys()].filter((name) => messenger.hasGreeted(name)),
     })
   }
 

@@ -38,6 +38,7 @@ function docstringExamples(): Record<string, string> {
         const line = text.slice(0, index).split('\n').length
         modules[`${name}-${path.replaceAll('/', '-')}-${line}.ts`] = `import { ${exported.join()} } from '${built}'
 declare const citizen: import('paxon').Citizen, priest: import('paxon').Priest
+declare const parliament: import('paxon').TestParliament
 {\n${example.replace(/^ *\*/gm, '')}\n}`
       }
     }

@@ -27,7 +27,7 @@ describe('parliament simulate', () => {
 
   /** Bugs that are put into the program before it starts, and the exit code that each must cause. */
   test.each([
-    [1, 'wrong', 'law', 'KeyValueLaw', 'query', () => Buffer.from('{"value":null,"version":null}')],
+    [1, 'wrong', 'law', 'KeyValueLaw', 'query', () => Buffer.from('{"value":"never written","version":1}')],
     [
       4,
       'no progress',

@@ -179,6 +179,15 @@ export class GodClient {
     return this.hasEntered ? this.durableState.founding : null
   }
 
+  /**
+   * The addresses of a parliament go only with its founding. An empty priest that got them alone would dial them, and
+   * join the parliament of the first that answers, which may be a newcomer with a foreign ledger.
+   */
+  get addressesForPeers(): ReadonlyMap<Name, Address> {
+    const { ledger, address } = this.options
+    return this.isFounded && !this.hasEntered ? new Map([[ledger.opened.me.name, address]]) : this.addresses.all
+  }
+
   /** Whether this priest has voted for another founding. A peer of this one must then not connect. */
   hasVotedAgainst(founding: Founding): boolean {
     return this.priest.judgeFounding(founding) === 'elsewhere'

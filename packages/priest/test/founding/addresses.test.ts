@@ -148,6 +148,21 @@ async function toldBy(island: Island): Promise<PeerHello['addresses']> {
   return (await new TestPeer(island).hello()).addresses
 }
 
+test('a priest that has learnt of a parliament, and cannot name it yet, passes none of its addresses on', async () => {
+  // An empty priest would dial them, and join the first that answers. That may be a refused one of another parliament.
+  const island = await Island.founded('beta')
+  const alpha = island.host('alpha')
+  island.hub.cut('alpha', 'beta')
+  void alpha.start()
+  await island.pass(100)
+  expect(Object.keys(await toldBy(island))).toContain('beta')
+  alpha.disk.hang()
+  island.hub.mend('alpha', 'beta')
+  await island.pass(2_000)
+  const { founding, addresses } = await new TestPeer(island).hello()
+  expect([founding, addresses.beta]).toEqual([null, undefined])
+})
+
 test('a priest keeps 64 addresses, whoever tells them', async () => {
   // Without a parliament it cannot tell which names it needs.
   const island = new Island('alpha', 'beta')
