@@ -30,7 +30,8 @@ type OwnEntry = { -readonly [Field in keyof Entry]: Entry[Field] }
  * each side replaces a shared node or entry when it first changes something there.
  */
 export class Entries {
-  private readonly tree: Tree<string, Entry>
+  /** No signature names its class: the types of sorted-btree do not compile in every kind of project. */
+  private tree = new Tree<string, Entry>(compare, NODE_SIZE)
   /** The highest version that was written. */
   private newest = 0
   /** Entries up to this version may be shared with a copy. */
@@ -39,10 +40,6 @@ export class Entries {
   private leftEntryBytes = 0
   /** Entries of the tree that were looked up lately, each at the place that {@link placeOf} gives for its key. */
   private readonly recent = new Array<Entry | undefined>(RECENT_COUNT).fill(undefined)
-
-  constructor(tree = new Tree<string, Entry>(compare, NODE_SIZE)) {
-    this.tree = tree
-  }
 
   get size(): number {
     return this.tree.size
@@ -93,7 +90,8 @@ export class Entries {
   }
 
   copy(): Entries {
-    const copy = new Entries(this.tree.copy())
+    const copy = new Entries()
+    copy.tree = this.tree.copy()
     copy.newest = this.newest
     copy.sharedUpTo = this.newest
     this.sharedUpTo = this.newest
