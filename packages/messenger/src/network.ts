@@ -1,3 +1,5 @@
+import type { HttpService } from './http-service.js'
+
 /** One frame, in parts that need not be joined before it is sent. */
 export type FrameParts = readonly Uint8Array[]
 
@@ -105,6 +107,8 @@ export interface ListenOptions {
   readonly onGetLater?: (path: string) => Promise<HttpAnswer> | null
   /** Answers POST requests with up to {@link POST_BYTES_MAX}. Without it, only GET is served. */
   readonly onPost?: (path: string, request: HttpPost) => Promise<HttpAnswer>
+  /** Gets its requests before all of these. */
+  readonly http?: HttpService | undefined
 }
 
 export interface HttpAnswer {

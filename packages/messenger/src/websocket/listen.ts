@@ -17,6 +17,7 @@ import {
   POST_BYTES_MAX,
 } from '../network.js'
 import { WebSocketConnection } from './connection.js'
+import { serveHttp } from './http-exchange.js'
 import type { WebSocketSettings } from './options.js'
 
 /**
@@ -62,6 +63,8 @@ export function listenForWebSockets(
     connectionsCheckingInterval: settings.requestTimeoutMs,
   })
   server.maxConnections = maxConnections
+  const { http } = options
+  const serve = http && serveHttp(server, http, settings.allowOrigins, (socket) => spareSockets.delete(socket))
   server.on('connection', onSocket)
   server.on('request', onRequest)
   server.on('upgrade', onUpgrade)
@@ -110,6 +113,7 @@ export function listenForWebSockets(
   }
 
   function onRequest(request: IncomingMessage, response: ServerResponse): void {
+    if (serve?.(request, response)) return
     const allow = options.onPost === undefined ? 'GET' : 'GET, POST'
     const answer = (given: HttpAnswer | null) => {
       const { status, body, headers = {} } = given ?? { status: 404, body: 'not found\n' }

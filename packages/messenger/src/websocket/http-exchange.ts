@@ -1,0 +1,96 @@
+import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { HttpConnection, HttpExchange, HttpService } from '../http-service.js'
+
+/**
+ * An idle connection is closed after this time. Proxies keep theirs for a minute, and have to close first: they would
+ * not know what has come of a request that they sent at that moment.
+ */
+const KEEP_ALIVE_MS = 75_000
+
+/**
+ * Prepares a server for a service.
+ * @param onKept the socket is no spare one any more
+ * @returns gives a request to the service, and says whether it was one of the service's
+ */
+export function serveHttp(
+  server: Server,
+  service: HttpService,
+  allowOrigins: readonly string[],
+  onKept: (socket: Socket) => void,
+): (request: IncomingMessage, response: ServerResponse) => boolean {
+  server.maxConnections += service.maxConnections
+  server.requestTimeout = Math.max(server.requestTimeout, service.requestTimeoutMs)
+  server.keepAliveTimeout = KEEP_ALIVE_MS
+  const connections = new WeakMap<Socket, HttpConnection>()
+  return (request, response) => {
+    if (request.url?.startsWith(service.prefix) !== true) return false
+    const { socket, headers } = request
+    let connection = connections.get(socket)
+    if (connection === undefined) {
+      connection = connectionOver(socket, onKept)
+      connections.set(socket, connection)
+    }
+    const isOriginAllowed = headers.origin === undefined || allowOrigins.includes(headers.origin)
+    service.onExchange(new NodeExchange(connection, request, response, isOriginAllowed))
+    return true
+  }
+}
+
+function connectionOver(socket: Socket, onKept: (socket: Socket) => void): HttpConnection {
+  const connection: HttpConnection = {
+    remote: `${socket.remoteAddress}:${socket.remotePort}`,
+    get bufferedBytes() {
+      return socket.destroyed ? 0 : socket.writableLength
+    },
+    keep() {
+      // Nothing is sent to a request that waits, so only the kernel can notice that its machine has gone.
+      socket.setKeepAlive(true, KEEP_ALIVE_MS)
+      onKept(socket)
+    },
+    terminate: () => void socket.destroy(),
+    onClose: () => {},
+  }
+  socket.once('close', () => connection.onClose())
+  return connection
+}
+
+class NodeExchange implements HttpExchange {
+  readonly connection: HttpConnection
+  readonly method: string
+  readonly target: string
+  readonly isOriginAllowed: boolean
+  private readonly request: IncomingMessage
+  private readonly response: ServerResponse
+
+  constructor(connection: HttpConnection, request: IncomingMessage, response: ServerResponse, isAllowed: boolean) {
+    this.connection = connection
+    this.method = request.method ?? ''
+    this.target = request.url ?? ''
+    this.isOriginAllowed = isAllowed
+    this.request = request
+    this.response = response
+  }
+
+  header(name: string): string | undefined {
+    const value = this.request.headers[name]
+    return typeof value === 'string' ? value : undefined
+  }
+
+  read(onPart: (part: Uint8Array) => void, onEnd: () => void): void {
+    if (this.request.readableEnded) onEnd()
+    else this.request.on('data', onPart).on('end', onEnd)
+  }
+
+  begin(status: number, headers: string[]): void {
+    this.response.writeHead(status, headers)
+  }
+
+  write(body: Uint8Array | string, onWritten?: () => void): void {
+    this.response.write(body, onWritten)
+  }
+
+  end(body?: Uint8Array | string): void {
+    this.response.end(body)
+  }
+}
