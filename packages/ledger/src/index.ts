@@ -9,7 +9,7 @@ export {
   readSkippingBadSectors,
   writeAll,
 } from './disk/disk.js'
-export { closeDescriptor, lockHolder } from './disk/kernel-lock.js'
+export { closeDescriptor, lockedDescriptor, lockHolder } from './disk/kernel-lock.js'
 export * from './disk/node-disk.js'
 export * from './disk/simulated-disk.js'
 export type { FileLedger } from './file/file-ledger.js'

@@ -1,13 +1,15 @@
-import { accessSync, constants, existsSync } from 'node:fs'
+import { accessSync, constants, existsSync, mkdirSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Disk, lockHolder } from '@paxon/ledger'
+import { type Disk, lockedDescriptor, lockHolder } from '@paxon/ledger'
 import { ParliamentError, shellWord } from '@paxon/wire'
 
 type Locks = Pick<Disk, 'lock' | 'list' | 'makeFolder'>
 
 export const GOD_LOCK = 'god.lock'
 /** The ledger locks this file in the folder of its priest. */
-const PRIEST_LOCK = 'lock'
+const LEDGER_LOCK = 'lock'
+/** Beside it. A priest that god has started holds this one from its first moment to its last. */
+const PROCESS_LOCK = 'process.lock'
 
 /**
  * Locks an island's folder for one god, for as long as its process lives.
@@ -30,10 +32,24 @@ export function lockIsland(disk: Locks, dir: string): () => void {
 export const hasGod = (disk: Locks, dir: string): boolean => isHeld(disk, dir, GOD_LOCK)
 
 /**
- * Whether a priest runs over its folder, DIR/NAME. The check takes the lock for a moment, and a priest that starts in
- * that moment would find it taken: only the god that starts the priests of this island may ask.
+ * Locks the folder of a priest for the process that is about to be started, which must inherit the descriptor. If god
+ * is killed now, the next one sees that process, though no file names it and it has not opened its ledger. Otherwise the
+ * next god might move to another port, where that priest would never look for it.
+ * @returns null when another process holds the lock
  */
-export const hasPriest = (disk: Locks, folder: string): boolean => isHeld(disk, folder, PRIEST_LOCK)
+export function lockForProcess(folder: string): number | null {
+  mkdirSync(folder, { recursive: true })
+  // This file names an earlier process until the new one has opened its ledger, and that pid must get no signal.
+  if (existsSync(join(folder, LEDGER_LOCK))) truncateSync(join(folder, LEDGER_LOCK))
+  return lockedDescriptor(join(folder, PROCESS_LOCK))
+}
+
+/**
+ * Whether a priest runs over its folder, DIR/NAME. The check takes the locks for a moment, and a priest that starts in
+ * that moment would find them taken: only the god that starts the priests of this island may ask.
+ */
+export const hasPriest = (disk: Locks, folder: string): boolean =>
+  isHeld(disk, folder, PROCESS_LOCK) || isHeld(disk, folder, LEDGER_LOCK)
 
 /**
  * The same for a folder that may be a copy on a disk where nothing can be written: there no priest runs. The priest of
@@ -48,12 +64,12 @@ export function hasPriestOrCopy(disk: Locks, folder: string): boolean {
 }
 
 /**
- * The pid of the priest that holds the lock of this folder; null where it cannot be told. It is valid only while the
+ * The pid of the priest that holds a lock of this folder; null where it cannot be told. It is valid only while the
  * lock is held.
  * @param known the pid that the priest or `island.json` has told
  */
 export const pidOfPriest = (folder: string, known: number | null = null): number | null =>
-  lockHolder(join(folder, PRIEST_LOCK), known)
+  lockHolder(join(folder, LEDGER_LOCK), known) ?? lockHolder(join(folder, PROCESS_LOCK), known)
 
 /** The pid of the god that holds the lock of this folder, as for {@link pidOfPriest}. */
 export const pidOfGod = (dir: string): number | null => lockHolder(join(dir, GOD_LOCK))

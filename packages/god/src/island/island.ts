@@ -44,8 +44,6 @@ import {
 export const LEAVE_MS = 2_500
 /** How long a killed process may take to end. */
 const KILL_MS = 2_000
-/** How long a process may take from its start until it has locked its ledger. */
-const START_MS = 3_000
 /** How long a priest may take to tell its address. One that hangs must not keep the others from being used. */
 const ADDRESS_MS = 30_000
 /** How often locks are checked while priests start or leave. */
@@ -240,7 +238,6 @@ export class Island {
   async endAll(reconnectMs: number): Promise<void> {
     const { clock, logger } = this.options
     await this.enter().catch((error: unknown) => logger.warn({ event: 'god not entered' }, String(error)))
-    await this.awaitStarting()
     this.adoptRunning()
     await waitUntil(clock, this.entered ? reconnectMs : 0, POLL_MS, () =>
       this.priests.every((priest) => !priest.isAlive || this.god.connected.includes(priest.name)),
@@ -354,7 +351,6 @@ export class Island {
     const hasPorts = this.current.priests.some(({ url }) => url !== null)
     const staysOwn = port === null || port === own
     if (!this.isOld || (hasPorts && staysOwn)) return
-    await this.awaitStarting()
     const running = this.current.priests.flatMap(({ name }) => (this.runs(name) ? [name] : []))
     if (running.length === 0)
       this.current =
@@ -391,12 +387,6 @@ export class Island {
     await waitUntil(this.options.clock, ADDRESS_MS, POLL_MS, () => this.current.priests.every(isKnown))
   }
 
-  /** Waits for priests that a killed god had just started: they cannot be seen before they have their locks. */
-  private async awaitStarting(): Promise<void> {
-    const isStarting = ({ name, pid }: IslandPriest) => pid !== null && isProcessRunning(pid) && !this.runs(name)
-    await waitUntil(this.options.clock, START_MS, POLL_MS, () => !this.current.priests.some(isStarting))
-  }
-
   /** Checks the ports of the priests that are to be started, before any is. @throws ParliamentError USAGE */
   private async requireFreePorts(): Promise<void> {
     const { network, clock } = this.options
@@ -405,7 +395,7 @@ export class Island {
       try {
         await requireFreePort(name, { network, host: ISLAND_HOST, port: portOf(url) }, clock)
       } catch (error) {
-        // The port was taken by the priest itself, if a killed god had just started it; by now it has its lock.
+        // The port was taken by the priest itself, if a person has just started it; by now it has its lock.
         if (!this.runs(name)) throw error
       }
     }

@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import type { Logger } from 'pino'
-import { withFolder } from './folders.js'
+import { lockForProcess, withFolder } from './folders.js'
 
 /** The pause before a dead priest is started again. It doubles after each short life, up to RESTART_MAX_MS. */
 export const RESTART_FIRST_MS = 100
@@ -32,7 +32,7 @@ export interface PriestProcessOptions {
   readonly folder: string
   /** The arguments for node; asked for at each start. */
   readonly command: () => readonly string[]
-  /** Whether a process holds the lock of this priest's ledger. */
+  /** Whether a process holds a lock of this priest's folder. */
   readonly isLocked: () => boolean
   /** The pid of that process, which may be `known`; null where it is not proved. */
   readonly lockedBy: (known: number | null) => number | null
@@ -123,13 +123,9 @@ export class PriestProcess {
   start(recordedPid: number | null = null): void {
     if (this.isLeaving || this.isAdopted) return
     const { folder, command, clock, logger, isLocked, onPid } = this.options
-    if (isLocked()) return this.adopt(recordedPid)
-    const log = withFolder(folder, () => {
-      mkdirSync(folder, { recursive: true })
-      return openSync(logFileIn(folder), 'a')
-    })
-    const child = spawn(process.execPath, command(), { detached: true, stdio: ['ignore', log, log], env: childEnv() })
-    closeSync(log)
+    const lock = isLocked() ? null : withFolder(folder, () => lockForProcess(folder))
+    if (lock === null) return this.adopt(recordedPid)
+    const child = spawnPriest(folder, command, lock)
     const since = clock.now()
     this.become({ state: 'child', child, since })
     child.once('error', (error) => logger.error({ event: 'priest not started', priest: this.name }, error.message))
@@ -228,7 +224,7 @@ export class PriestProcess {
     if (this.isLeaving || this.isKilled) logger.info(fields, 'ended')
     else logger.warn(fields, 'ended although nobody told it to')
     onPid(null)
-    // Our process found the lock taken: a killed god had just started this priest, or a person has.
+    // Our process found the lock taken: a person has just started this priest.
     if (wasChild && code === USAGE_EXIT && this.isLocked()) return this.adopt(this.connectedPid)
     if (wasChild) onExit(code)
     const hasStopped = isStoppedExit(code) || hasStoppedFile(folder)
@@ -271,6 +267,18 @@ export class PriestProcess {
     if (this.state.state === 'adopted') this.state.stopChecking()
     if (this.state.state === 'pausing') this.state.cancel()
     this.state = state
+  }
+}
+
+/** Starts the process, and leaves the descriptor of the lock to it. Node does not pass it on to further processes. */
+function spawnPriest(folder: string, command: () => readonly string[], lock: number): ChildProcess {
+  const descriptors = [lock]
+  try {
+    const log = withFolder(folder, () => openSync(logFileIn(folder), 'a'))
+    descriptors.push(log)
+    return spawn(process.execPath, command(), { detached: true, stdio: ['ignore', log, log, lock], env: childEnv() })
+  } finally {
+    for (const descriptor of descriptors) closeSync(descriptor)
   }
 }
 

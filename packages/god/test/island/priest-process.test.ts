@@ -1,9 +1,11 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { hostname, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { NodeDisk } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { pino } from 'pino'
+import { hasPriest, pidOfPriest } from '../../src/island/folders.js'
 import {
   PriestProcess,
   type PriestProcessOptions,
@@ -92,6 +94,18 @@ test('a priest runs in its own process group, logs to its own file, and gets no 
   process.kill(fixture.pid, 'SIGKILL')
   await ended
   expect(text()).toBe('before\n{"advertise":null}\n')
+})
+
+test('a priest is seen in its folder from its first moment to its last, and no earlier pid is taken for its own', async () => {
+  const { folder } = fixture
+  writeFileSync(join(folder, 'lock'), JSON.stringify({ pid: process.pid, host: hostname() }))
+  fixture.process(LIVES, { restarts: false }).start()
+  expect(hasPriest(new NodeDisk(), folder)).toBe(true)
+  expect(readFileSync(join(folder, 'lock'), 'utf8')).toBe('')
+  expect([pidOfPriest(folder, fixture.pid), pidOfPriest(folder, process.pid)]).toEqual([fixture.pid, null])
+  process.kill(fixture.pid, 'SIGKILL')
+  await fixture.changes(2)
+  expect(hasPriest(new NodeDisk(), folder)).toBe(false)
 })
 
 test('a killed priest stays ended until it is brought back, and is then started again as before', async () => {
@@ -236,7 +250,7 @@ describe('a priest whose lock is held', () => {
     expect(fixture.clock.pending).toBe(0)
   })
 
-  test('by a process that a killed god had just started is adopted when our own process ends because of the lock', async () => {
+  test('by a process that a person has just started is adopted when our own process ends because of the lock', async () => {
     for (const isConnected of [true, false]) {
       const before = fixture.pids.length
       const exits = fixture.exits.length

@@ -55,16 +55,25 @@ function tryLock(fd: number): boolean {
  * @returns null when another process holds it, else the function that releases it
  */
 export function takeKernelLock(path: string, signed?: 'signed'): (() => void) | null {
+  const fd = lockedDescriptor(path)
+  if (fd === null) return null
+  if (signed !== undefined) signLock(fd)
+  return () => closeDescriptor(fd)
+}
+
+/**
+ * Takes the same lock, and gives its descriptor. A child process that inherits it holds the lock too, which is released
+ * when the last of them has closed it.
+ * @returns null when another process holds it
+ */
+export function lockedDescriptor(path: string): number | null {
   const fd = fs.openSync(path, 'a+')
-  let isOurs = false
   try {
-    isOurs = tryLock(fd)
-    if (isOurs && signed !== undefined) signLock(fd)
+    if (tryLock(fd)) return fd
   } catch (error) {
     closeDescriptor(fd)
     throw error
   }
-  if (isOurs) return () => closeDescriptor(fd)
   closeDescriptor(fd)
   return null
 }

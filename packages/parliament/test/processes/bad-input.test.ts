@@ -261,7 +261,9 @@ test('a parliament refuses another law, another god and the folder of another na
   const there = await leftovers(terminal.folder, urls)
   expect(there.pids).toEqual(expect.arrayContaining([first.child.pid, ...priests.map(({ pid }) => pid)]))
   expect(there.ports).toHaveLength(1)
-  expect(there.locks).toEqual([terminal.path('island', 'alpha', 'lock'), terminal.path('island', 'god.lock')].sort())
+  expect(there.locks).toEqual(
+    ['alpha/lock', 'alpha/process.lock', 'god.lock'].map((lock) => terminal.path('island', lock)),
+  )
   await terminal.json(['decree', 'put', 'x', '3', '--dir', dir])
 
   const inUse = await terminal.run(priestIn(dir).split(' '))

@@ -1,11 +1,11 @@
 import { randomInt } from 'node:crypto'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { audit, openArchive } from '@paxon/archive'
 import { Citizen } from '@paxon/citizen'
 import { NodeDisk } from '@paxon/ledger'
 import { drawer } from '../../../priest/test/host.js'
-import { soon } from './eventually.js'
+import { eventually, soon } from './eventually.js'
 import { leftovers, nothingIsLeft } from './leftovers.js'
 import { kill, type Running, Terminal } from './terminal.js'
 
@@ -23,7 +23,7 @@ afterEach(async () => {
 /**
  * Counts whatever god does that others can see (files, processes, bytes to a socket or a log), and kills it with -9
  * before the step that it is told (its number, or "spawn 2": the second of a kind). Its priests, which it starts with
- * the same settings, are let be.
+ * the same settings, are only held before their first step until the file HELD_UNTIL exists, as on a busy machine.
  */
 const STEPS = `
 import child from 'node:child_process'
@@ -53,6 +53,8 @@ if (process.argv[2] === 'up') {
   count(net.Socket.prototype, 'write')
   syncBuiltinESMExports()
   process.on('SIGUSR2', () => kept(process.env.COUNT_IN, String(steps)))
+} else if (process.env.HELD_UNTIL !== undefined) {
+  while (!fs.existsSync(process.env.HELD_UNTIL)) await new Promise((resolve) => setTimeout(resolve, 10))
 }
 `
 
@@ -140,13 +142,33 @@ async function diesBefore(moment: string): Promise<void> {
   await down(next, dir)
 }
 
-test('`down` ends a priest that a killed god had just started, and that has no lock yet', async () => {
+test('the next god takes over a priest that no file names, however late that one opens its ledger', async () => {
+  const [dir, orphanGoes, othersGo] = [terminal.path('island'), terminal.path('orphan'), terminal.path('others')]
+  await soon("god's death", up(dir, { DIES_BEFORE: 'writeFileSync 2', HELD_UNTIL: orphanGoes }).ended)
+  const { pids } = await leftovers(dir)
+  expect([pids.length, pidsIn(dir)]).toEqual([1, [null, null]])
+
+  const next = up(dir, { HELD_UNTIL: othersGo })
+  await eventually('the start of beta', () => pidsIn(dir)[1] ?? null)
+  writeFileSync(orphanGoes, '')
+  await eventually('the ledger of alpha', () => existsSync(`${dir}/alpha/ledger`) || null)
+  writeFileSync(othersGo, '')
+  await ready(next)
+  expect(pidsIn(dir)[0]).toBe(pids[0])
+  await down(next, dir)
+})
+
+test('`down` ends a priest that a killed god had just started, and that has not opened its ledger', async () => {
   const dir = terminal.path('island')
-  const god = up(dir, { DIES_BEFORE: 'spawn 2' })
-  await soon("god's death", god.ended)
+  await soon("god's death", up(dir, { DIES_BEFORE: 'spawn 2', HELD_UNTIL: terminal.path('never') }).ended)
   expect(await terminal.run(['down', '--dir', dir])).toMatchObject({ code: 0 })
   await nothingIsLeft(dir)
 })
+
+function pidsIn(dir: string): (number | null)[] {
+  const { priests } = JSON.parse(readFileSync(`${dir}/island.json`, 'utf8')) as { priests: { pid: number | null }[] }
+  return priests.map(({ pid }) => pid)
+}
 
 /** Shows that the island works. */
 async function put(dir: string): Promise<void> {

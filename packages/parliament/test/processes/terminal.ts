@@ -38,17 +38,21 @@ export class Running {
     )
   }
 
-  /** Waits for the first line on stdout that contains this text. @throws Error when the command ends without it */
+  /**
+   * Waits for the first line on stdout that contains this text.
+   * @throws Error with all that the command has printed and logged, when it ends without that line or takes too long
+   */
   async line(text: string): Promise<string> {
-    return await soon(`a line with "${text}"`, this.found(text))
+    return await soon(`a line with "${text}"`, this.found(text)).catch(({ message }: Error) => {
+      throw new Error(`${message}: ${this.lines.join('\n')}\n${this.stderr}`)
+    })
   }
 
   private async found(text: string): Promise<string> {
     for (;;) {
       const found = this.lines.find((line) => line.includes(text))
       if (found !== undefined) return found
-      if (this.child.exitCode !== null || this.child.signalCode !== null)
-        throw new Error(`it ended without "${text}": ${this.lines.join('\n')}\n${this.stderr}`)
+      if (this.child.exitCode !== null || this.child.signalCode !== null) throw new Error(`it ended without "${text}"`)
       await new Promise<void>((next) => {
         this.news = next
       })

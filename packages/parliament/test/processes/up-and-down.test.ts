@@ -72,7 +72,9 @@ describe('an island of three real processes', () => {
 
   test('keeps no messagebook that nobody asked for', () => {
     const files = first.priests.map(({ name }) => readdirSync(join(island.dir, name)))
-    const others = files.map((of) => of.filter((file) => !['ledger', 'lock', 'log.jsonl'].includes(file)))
+    const others = files.map((of) =>
+      of.filter((file) => !['ledger', 'lock', 'log.jsonl', 'process.lock'].includes(file)),
+    )
     expect(others).toEqual([[], [], []])
   })
 
@@ -228,10 +230,10 @@ describe('an island of three real processes', () => {
 
   test('is adopted by the next `up`; after `down` no process, port or lock is left', async () => {
     const before = island.ready
-    expect((await leftovers(island.dir, everyone(before))).locks).toHaveLength(3)
+    expect((await leftovers(island.dir, everyone(before))).locks).toHaveLength(2 * 3)
     expect(await island.raise()).toEqual(before)
     const there = await leftovers(island.dir, everyone(before))
-    expect([there.ports.length, there.locks.length]).toEqual([4, 4])
+    expect([there.ports.length, there.locks.length]).toEqual([4, 1 + 2 * 3])
     expect(await run('up', ...at)).toMatchObject(usageError)
     expect(await run('down', ...at)).toEqual({ code: 0, said: [{ event: 'down' }] })
     expect(await island.up.end()).toBe(0)
