@@ -39,7 +39,17 @@ import {
   type PageOptions,
   page,
 } from './list.js'
-import { type HeldLock, type Leader, type LockOptions, type LockStatus, Locks } from './locks.js'
+import type { LockOptions } from './lock-options.js'
+import {
+  type Freed,
+  freeLock,
+  type ListedLock,
+  type LockStatus,
+  listLocks,
+  lockStatus,
+  type WhoseLock,
+} from './lock-status.js'
+import { type HeldLock, type Leader, Locks } from './locks.js'
 import {
   type CallOptions,
   type CitizenOptions,
@@ -360,7 +370,32 @@ export class Citizen {
    * @example const { holders } = await citizen.lockStatus('jobs/nightly')
    */
   lockStatus(name: string, options?: InquiryOptions): Promise<LockStatus> {
-    return this.#locks.status(name, options)
+    return lockStatus(this.#lawCalls, name, options)
+  }
+
+  /**
+   * Goes through the locks that somebody holds or waits for, in the order of their names, all as of one decree.
+   * @throws ParliamentError in the iteration, as {@link list}; `BAD_REQUEST` below feature level 4
+   * @example for await (const { name, holders } of citizen.listLocks({ prefix: 'jobs/' })) console.log(name, holders)
+   */
+  listLocks(
+    what?: { readonly prefix?: string | undefined },
+    options?: CallOptions,
+  ): AsyncIterableIterator<ListedLock, undefined> {
+    return listLocks(this.#list, what, options)
+  }
+
+  /**
+   * Takes a lock from a holder that is gone, and gives it to the next in the queue. A holder that still runs gets no
+   * time to stop: its `signal` aborts only when it hears of the loss, with its next renewal at the latest. To repeat
+   * the call does no harm.
+   * @throws ParliamentError `BAD_REQUEST` if several readers have the token and neither `lease` nor `all` is given, and
+   * below feature level 4; others as {@link put}
+   * @example const [holder] = (await citizen.lockStatus('jobs/nightly')).holders
+   * if (holder !== undefined) await citizen.freeLock('jobs/nightly', { token: holder.token, lease: holder.lease })
+   */
+  freeLock(name: string, whose: WhoseLock, options?: CallOptions): Promise<Freed> {
+    return freeLock(this.#lawCalls, name, whose, options)
   }
 
   /**

@@ -94,7 +94,7 @@ const exceeds = (text: string, bytesMax: number): boolean => utf8(text).length >
 /** How the law refuses what needs a lease that has ended. Its texts never change. */
 const LEASE_ENDED = /^lease \d+ has ended$/
 /** How it refuses a call that it does not know yet. A priest of an older release passes such a call on to it. */
-const TOO_NEW = /^not (?:an operation of|a question to) this law: (?:"op" is |.* more than 16 values$)/
+const TOO_NEW = /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/
 
 /**
  * Decodes an answer of the key-value law.

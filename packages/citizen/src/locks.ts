@@ -1,51 +1,16 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import {
-  type Holder,
-  LOCK_TEXT_BYTES_MAX,
-  lockBody,
-  lockQuestion,
-  PERMITS_MAX,
-  readLockAnswer,
-  readLockState,
-  readUnlockAnswer,
-  unlockBody,
-  WAITING_SHOWN_MAX,
-} from '@paxon/law'
-import { type Clock, type OptionNames, warnOfIgnored } from '@paxon/messenger'
-import { badRequest, checkOptions, nameValue, ParliamentError, utf8 } from '@paxon/wire'
+import { lockBody, readLockAnswer, readUnlockAnswer, shareBody, stealBody, unlockBody } from '@paxon/law'
+import type { Clock } from '@paxon/messenger'
+import { badRequest, nameValue, type ParliamentError } from '@paxon/wire'
 import { stepOf } from './deadline.js'
 import { abortedError, leaseLostError, lockedError, lockLostError, ttlTooShortError } from './errors.js'
-import { checkText, decode, encode, type LawCalls } from './law-calls.js'
-import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases, ttlFrom } from './leases.js'
+import { decode, encode, type LawCalls } from './law-calls.js'
+import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases } from './leases.js'
 import { DEADLINE_MS, DEADLINE_MS_MAX } from './limits.js'
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  checkCallOptions,
-  checkOptionsOf,
-  type InquiryOptions,
-  OF_EVERY_CALL,
-  OF_INQUIRY,
-} from './options.js'
+import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-options.js'
+import { type CallOptions, checkOptionsOf } from './options.js'
 import { onAbort } from './pending-calls.js'
-
-/** Options of `lock` and `acquire`. */
-export interface LockOptions extends CallOptions {
-  /**
-   * If this program dies, the lock becomes free after this time. Default 10,000 ms; from 1,000 to 86,400,000 (a day). A
-   * longer one outlasts longer interruptions of the network.
-   */
-  readonly ttlMs?: number | undefined
-  /**
-   * How long to wait while others hold the lock. Default: as long as it takes, until `signal` aborts. With 0 it is
-   * only tried.
-   */
-  readonly waitMs?: number | undefined
-  /** How many may hold the lock at the same time. Default 1. All who use the lock must give the same number. */
-  readonly permits?: number | undefined
-  /** A text that others see while this program holds the lock or waits for it, such as its address. Default: empty. */
-  readonly value?: string | undefined
-}
+import type { LockEvent } from './watches/watch.js'
 
 /** A lock that this program holds. */
 export interface HeldLock {
@@ -77,41 +42,8 @@ export interface Leader {
   readonly token: number
 }
 
-/** The result of `lockStatus`. */
-export interface LockStatus {
-  /** The answer includes all decrees up to this number. */
-  readonly decree: number
-  /** The name of the priest that answered. */
-  readonly by: string
-  /** How many may hold the lock. Null while nobody does. */
-  readonly permits: number | null
-  readonly holders: readonly {
-    readonly token: number
-    readonly value: string
-    /** For how long, in ms. */
-    readonly heldMs: number
-  }[]
-  /** What the first 500 of those who wait gave as `value`, in the order in which they will get the lock. */
-  readonly waiting: readonly string[]
-  /** `waiting` is as long as it can be, so there may be more behind these. */
-  readonly moreMayWait: boolean
-}
-
 /** Tells who holds a lock, now and each time that this changes, until the signal aborts. */
-export type WatchLock = (
-  name: string,
-  options: CallOptions,
-) => AsyncIterableIterator<{ readonly holders: readonly Pick<Holder, 'lease' | 'token' | 'value'>[] }, undefined>
-
-/** What a caller wants, checked and with the defaults. */
-interface Wish {
-  readonly name: string
-  readonly ttlMs: number
-  readonly waitMs: number
-  readonly permits: number
-  readonly value: string
-  readonly limits: CallOptions
-}
+export type WatchLock = (name: string, options: CallOptions) => AsyncIterableIterator<LockEvent, undefined>
 
 /** How an attempt has failed that is made again. Only in the second case is it known that others held the lock. */
 type Loss = 'lease lost' | 'lease lost behind others'
@@ -176,7 +108,7 @@ export class Locks {
   leaders(name: string, options: CallOptions = {}): AsyncIterableIterator<Leader | null, undefined> {
     let watched: ReturnType<WatchLock> | null = null
     const leaders = leadersAmong(() => {
-      checkName(name)
+      checkLockName(name)
       checkOptionsOf('leaders', options)
       watched = this.#watch(name, { signal: options.signal, deadlineMs: options.deadlineMs })
       return watched
@@ -188,25 +120,6 @@ export class Locks {
       return await end(value)
     }
     return leaders
-  }
-
-  status(name: string, options?: InquiryOptions): Promise<LockStatus> {
-    const question = () => {
-      checkName(name)
-      checkOptionsOf('lockStatus', options, OF_INQUIRY)
-      return encode(() => lockQuestion(name), {})
-    }
-    return this.#calls.inquiry(question, options, ({ decree, by, body }) => {
-      const { time, permits, holders, waiting } = decode(readLockState, body, 'none')
-      return {
-        decree,
-        by,
-        permits,
-        holders: holders.map(({ token, value, since }) => ({ token, value, heldMs: Math.max(0, time - since) })),
-        waiting: waiting.map(({ value }) => value),
-        moreMayWait: waiting.length >= WAITING_SHOWN_MAX,
-      }
-    })
   }
 
   /** A lease holds a lock that nobody wants any more: it was granted after its caller had given up. */
@@ -258,8 +171,14 @@ export class Locks {
     return null
   }
 
-  async #ask({ name, permits, value, limits }: Wish, place: Place, wait: boolean): Promise<void> {
-    const body = () => encode(() => lockBody(name, { lease: place.lease.id, permits, value, wait }), {})
+  async #ask({ name, op, permits, value, limits }: Wish, place: Place, wait: boolean): Promise<void> {
+    const { id: lease } = place.lease
+    const build = {
+      lock: () => lockBody(name, { lease, permits, value, wait }),
+      share: () => shareBody(name, { lease, value, wait }),
+      steal: () => stealBody(name, lease, value),
+    }
+    const body = () => encode(build[op], {})
     await this.#calls.petition(body, limits, ({ decree, body: answer }) => {
       const { token } = decode(readLockAnswer, answer, 'unknown')
       if (token === null) place.queuedIn = decree
@@ -514,42 +433,4 @@ async function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined
     stopListening = onAbort(signal, () => reject(abortedError(signal, 'none')))
   })
   return await Promise.race([promise, aborted]).finally(stopListening)
-}
-
-const LOCK_OPTIONS = [...CALL_OPTIONS, 'ttlMs', 'waitMs', 'permits', 'value']
-const OF_LOCK: OptionNames<LockOptions> = { ttlMs: true, waitMs: true, permits: true, value: true, ...OF_EVERY_CALL }
-
-/** @throws ParliamentError BAD_REQUEST */
-function wishFrom(name: string, options: LockOptions = {}): Wish {
-  checkName(name)
-  checkOptions('the options of a lock', options, LOCK_OPTIONS)
-  warnOfIgnored('a lock', options, OF_LOCK)
-  const { ttlMs, waitMs = Number.POSITIVE_INFINITY, permits = 1, value = '', signal, deadlineMs } = options
-  const limits = { signal, deadlineMs }
-  checkCallOptions(limits)
-  if (!(typeof waitMs === 'number' && waitMs >= 0))
-    throw badRequest(
-      `waitMs is ${nameValue(waitMs)}, and must be a number from 0 on: make it one, as with Number(text).`,
-    )
-  if (!(Number.isSafeInteger(permits) && permits >= 1 && permits <= PERMITS_MAX))
-    throw badRequest(`permits is ${nameValue(permits)}, and must be a whole number from 1 to ${PERMITS_MAX}.`)
-  checkLockText('value', value)
-  return { name, ttlMs: ttlFrom(ttlMs), waitMs, permits, value, limits }
-}
-
-/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
-function checkName(name: unknown): void {
-  checkLockText('name', name)
-  if (name === '') throw badRequest('name is empty: a lock has a name of at least one character.')
-}
-
-/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
-function checkLockText(what: 'name' | 'value', text: unknown): void {
-  checkText(what, text)
-  const bytes = utf8(JSON.stringify(text)).length - 2
-  if (bytes > LOCK_TEXT_BYTES_MAX)
-    throw new ParliamentError(
-      'TOO_LARGE',
-      `The ${what} of a lock has ${LOCK_TEXT_BYTES_MAX} bytes at most; this has ${bytes}.`,
-    )
 }

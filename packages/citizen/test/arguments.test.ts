@@ -178,6 +178,8 @@ const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
   acquire: ['l'],
   leaders: ['l'],
   lockStatus: ['l'],
+  listLocks: [{}],
+  freeLock: ['l', { token: 1 }],
 }
 
 const withOptions = Object.entries(RIGHT).flatMap(([call, args]) =>

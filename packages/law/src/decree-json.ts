@@ -134,8 +134,12 @@ function bodyText(body: BodyJson): string {
     case 'end':
       return `end lease ${body.lease}`
     case 'lock':
+    case 'share':
+    case 'steal':
     case 'unlock':
       return `${body.op} ${body.lock} for lease ${body.lease}`
+    case 'free':
+      return `free ${body.lock} of lease ${body.lease} with token ${body.token}`
     case 'session':
       return 'session'
     case 'readmit':

@@ -16,3 +16,5 @@ export const LATEST_LEVEL = 4
 export const SNAPSHOTS_LEVEL = 3
 /** From this level on the names on the roll may change. */
 export const MEMBERSHIP_LEVEL = 4
+/** From this level on locks can be shared, stolen, freed and listed. */
+export const LOCK_MODES_LEVEL = 4

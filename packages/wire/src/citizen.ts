@@ -43,11 +43,14 @@ const LENGTHS_DIFFER = 'its lists are empty or differ in length'
 const LEFT_MS_MAX = 3_600_000
 const leftSchema = z.number().int().min(0).max(LEFT_MS_MAX)
 
-/** What a watch is about: one key, all keys with a prefix, or one lock. */
+/**
+ * What a watch is about: one key, all keys with a prefix, or one lock. With `lease` it is only about the grant of the
+ * lock to that lease. A priest of an older release ignores this field, and tells of all holders.
+ */
 const topicSchema = z.union([
   object({ key: z.string().min(1).max(KEY_BYTES_MAX) }),
   object({ prefix: z.string().max(KEY_BYTES_MAX) }),
-  object({ lock: z.string().min(1).max(KEY_BYTES_MAX) }),
+  object({ lock: z.string().min(1).max(KEY_BYTES_MAX), lease: numberSchema.min(1).optional() }),
 ])
 export type Topic = z.infer<typeof topicSchema>
 

@@ -283,14 +283,17 @@ const SHOWN: ReadonlyMap<unknown, readonly string[]> = new Map([
   ['end', ['lease']],
   ['lock', ['lock', 'lease']],
   ['unlock', ['lock', 'lease']],
+  ['share', ['lock', 'lease']],
+  ['steal', ['lock', 'lease']],
+  ['free', ['lock', 'lease', 'token']],
   ['presides', ['ballot']],
   ['expire', ['ballot']],
 ])
 /** All others are texts. */
-const NUMBERS: ReadonlySet<string> = new Set(['after', 'bytes', 'level', 'ttl', 'lease'])
+const NUMBERS: ReadonlySet<string> = new Set(['after', 'bytes', 'level', 'ttl', 'lease', 'token'])
 
 function isBody(body: Fields): boolean {
-  if (body.op === 'inquire' && ['list', 'lock', 'renew'].some((question) => question in body)) return true
+  if (body.op === 'inquire' && ['list', 'lock', 'locks', 'renew'].some((question) => question in body)) return true
   if (body.op === 'want' && !Array.isArray(body.names)) return false
   if (body.op === 'enrol' && !(Array.isArray(body.newcomers) && body.newcomers.every(Boolean))) return false
   const shown = body.op === 'inquire' ? ['key' in body ? 'key' : 'b64'] : SHOWN.get(body.op)

@@ -4,9 +4,10 @@ import type { Law } from '../law.js'
 import { readPlainPut } from './ascii-put.js'
 import { Entries, type Entry, isBefore, memoryOf } from './entries.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from './fields.js'
-import { type LeaseOperation, type LockRequest, leaseEnded } from './lease-operations.js'
-import { LEASE_BYTES, Leases, placeBytes } from './leases.js'
-import type { Moment } from './locks.js'
+import { type AnyLockRequest, type LeaseOperation, leaseEnded } from './lease-operations.js'
+import { LEASE_BYTES, Leases } from './leases.js'
+import { endOfLocksPage } from './lock-list.js'
+import { type Moment, placeBytes } from './locks.js'
 import { type Answer, encodeJson, encodePutAnswer, type Operation, readOperation, readQuestion } from './operations.js'
 import { LIST_ENTRIES_MAX, type ListEntry, type ListRange, type Question, RENEWED_MAX } from './questions.js'
 import type { Condition, Transact, TransactAnswer, TransactOperation, TransactResult } from './transactions.js'
@@ -355,13 +356,17 @@ export class KeyValueLaw implements Law {
         return { ended }
       }
       case 'lock':
+      case 'share':
+      case 'steal':
         return this.lock(operation, now)
+      case 'free':
+        return { freed: leases.free(operation, now) }
       case 'unlock':
         return { released: leases.release(operation.lock, operation.lease, now) }
     }
   }
 
-  private lock(request: LockRequest, now: Moment): Answer | Reason {
+  private lock(request: AnyLockRequest, now: Moment): Answer | Reason {
     const { leases } = this
     if (!leases.has(request.lease)) return leaseEnded(request.lease)
     const answer = leases.answerAtOnce(request)
@@ -426,9 +431,11 @@ export class KeyValueLaw implements Law {
 
   private answerTo(question: Question, time: number): Uint8Array {
     if ('list' in question) return this.list(question.list)
-    if ('lock' in question) return encodeJson(this.leases.stateOf(question.lock, time))
+    if ('lock' in question) return encodeJson(this.leases.stateOf(question, time, this.level))
+    if ('locks' in question)
+      return encodePage('{"places":[', this.leases.locksIn(question.locks, time), LIST_ENTRIES_MAX, endOfLocksPage)
     if ('renew' in question) {
-      const renewed = question.renew.map((lease) => this.leases.renewed(lease))
+      const renewed = question.renew.map((lease) => this.leases.renewed(lease, question.queues))
       return encodePage('{"leases":[', renewed, RENEWED_MAX, () => ']}')
     }
     return encodeJson(this.get(question.key))
@@ -456,6 +463,11 @@ export class KeyValueLaw implements Law {
   /** How many leases have not ended. */
   get leaseCount(): number {
     return this.leases.size
+  }
+
+  /** How many locks are held or waited for, and how many wait for them. */
+  get lockCount(): { readonly locks: number; readonly waiters: number } {
+    return this.leases.lockCount
   }
 
   /** How full the store is. `usedPercent` is of the limit that is nearest, which may also be that of the keys. */

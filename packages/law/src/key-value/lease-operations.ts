@@ -1,7 +1,7 @@
 import { utf8Length } from '../encoding.js'
 import { BAD_LEASE, type Fields, fieldsOf, isVersion, isWhole, type Reason } from './fields.js'
 
-/** The JSON of leases and locks. They exist from feature level 3 on. */
+/** The JSON of leases and locks. They exist from feature level 3 on; `share`, `steal` and `free` from 4 on. */
 
 /** The shortest time to live of a lease: a parliament needs about a second to find another president. */
 export const LEASE_TTL_MS_MIN = 1_000
@@ -39,7 +39,26 @@ export interface Unlock {
   readonly lock: string
   readonly lease: number
 }
-export type LeaseOperation = GrantLease | EndLease | LockRequest | Unlock
+/** The request of a reader: it holds the lock together with other readers, and with nobody else. */
+export interface ShareRequest extends Omit<LockRequest, 'op' | 'permits'> {
+  readonly op: 'share'
+}
+/** Takes a lock from all who hold it, for this lease alone. Those who wait keep their places. */
+export interface StealRequest extends Omit<LockRequest, 'op' | 'permits' | 'wait'> {
+  readonly op: 'steal'
+}
+export type AnyLockRequest = LockRequest | ShareRequest | StealRequest
+/**
+ * Takes a lock from one holder, whoever asks. It names the token, so that a repeated or late one does not hit the next
+ * holder; and the holder's lease, since readers may share a token.
+ */
+export interface FreeLock {
+  readonly op: 'free'
+  readonly lock: string
+  readonly lease: number
+  readonly token: number
+}
+export type LeaseOperation = GrantLease | EndLease | AnyLockRequest | Unlock | FreeLock
 
 export interface LeaseAnswer {
   readonly lease: number
@@ -61,6 +80,11 @@ export interface UnlockAnswer {
   readonly released: boolean
 }
 
+/** False where the lease did not hold the lock with that token. */
+export interface FreeAnswer {
+  readonly freed: boolean
+}
+
 /** How the law refuses what needs a lease that has ended, or that never was. */
 export const leaseEnded = (lease: number): Reason => `lease ${lease} has ended`
 
@@ -68,10 +92,11 @@ const BAD_TTL = `the "ttl" of a lease is a whole number of ms from ${LEASE_TTL_M
 export const BAD_LOCK = `the name of a lock is not a string of 1 to ${LOCK_TEXT_BYTES_MAX} bytes as JSON`
 const BAD_LOCK_VALUE = `the value of a lock is not a string of up to ${LOCK_TEXT_BYTES_MAX} bytes as JSON`
 const BAD_PERMITS = `the "permits" of a lock are a whole number from 1 to ${PERMITS_MAX}`
+const BAD_TOKEN = 'a "token" is a whole number from 1'
 const BAD_WAIT = '"wait" is neither true nor false'
 
 export function leaseOperationOf(op: LeaseOperation['op'], fields: Fields<LeaseOperation>): LeaseOperation | Reason {
-  const { ttl, lease, lock, permits, value, wait } = fields
+  const { ttl, lease, lock, permits, value, wait, token } = fields
   if (op === 'lease') {
     const isInRange = isVersion(ttl) && ttl >= LEASE_TTL_MS_MIN && ttl <= LEASE_TTL_MS_MAX
     return isInRange ? { op, ttl } : BAD_TTL
@@ -80,9 +105,13 @@ export function leaseOperationOf(op: LeaseOperation['op'], fields: Fields<LeaseO
   if (op === 'end') return { op, lease }
   if (!isLock(lock)) return BAD_LOCK
   if (op === 'unlock') return { op, lock, lease }
-  if (!isVersion(permits) || permits > PERMITS_MAX) return BAD_PERMITS
+  if (op === 'free') return isVersion(token) ? { op, lock, lease, token } : BAD_TOKEN
+  const allowed = op === 'lock' ? permits : 1
+  if (!isVersion(allowed) || allowed > PERMITS_MAX) return BAD_PERMITS
   if (!isLockText(value)) return BAD_LOCK_VALUE
-  return typeof wait === 'boolean' ? { op, lock, lease, permits, value, wait } : BAD_WAIT
+  if (op === 'steal') return { op, lock, lease, value }
+  if (typeof wait !== 'boolean') return BAD_WAIT
+  return op === 'share' ? { op, lock, lease, value, wait } : { op, lock, lease, permits: allowed, value, wait }
 }
 
 export const isLock = (lock: unknown): lock is string => isLockText(lock) && lock.length > 0
@@ -99,6 +128,7 @@ const isLockText = (text: unknown): text is string =>
 export const isLeaseAnswer = (fields: Fields<LeaseAnswer>): boolean => isVersion(fields.lease)
 export const isEndAnswer = (fields: Fields<EndAnswer>): boolean => typeof fields.ended === 'boolean'
 export const isUnlockAnswer = (fields: Fields<UnlockAnswer>): boolean => typeof fields.released === 'boolean'
+export const isFreeAnswer = (fields: Fields<FreeAnswer>): boolean => typeof fields.freed === 'boolean'
 export const isLockAnswer = ({ token, waiting }: Fields<LockAnswer>): boolean =>
   isVersion(token) || (token === null && (waiting === undefined || isVersion(waiting)))
 
@@ -109,6 +139,8 @@ export interface Holder {
   readonly value: string
   /** Parliament time in ms at which the lock was granted. */
   readonly since: number
+  /** It is a reader. */
+  readonly shared?: true
 }
 /** What anybody can ask about a lock. */
 export interface LockState {
@@ -118,15 +150,19 @@ export interface LockState {
   readonly permits: number | null
   readonly holders: readonly Holder[]
   /** In the order of the queue; the first {@link WAITING_SHOWN_MAX}. */
-  readonly waiting: readonly { readonly lease: number; readonly value: string }[]
+  readonly waiting: readonly { readonly lease: number; readonly value: string; readonly shared?: true }[]
+  /** How many wait. From feature level 4 on. */
+  readonly waitingCount?: number
 }
 /** The most waiters that an answer names. */
 export const WAITING_SHOWN_MAX = 500
 
-/** A lease that was renewed, with the locks that it holds; not those that it waits for. */
+/** A lease that was renewed, with the locks that it holds. */
 export interface RenewedLease {
   readonly lease: number
   readonly locks: readonly { readonly lock: string; readonly token: number }[]
+  /** The locks that it waits for, where the question has asked for them. From feature level 4 on. */
+  readonly queues?: readonly string[]
 }
 export interface RenewAnswer {
   /**

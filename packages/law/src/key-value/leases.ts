@@ -1,24 +1,19 @@
-import { compare, keyOf, memoryOf } from './entries.js'
+import { LOCK_MODES_LEVEL } from '../feature-level.js'
+import { compare, keyOf } from './entries.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from './fields.js'
 import {
+  type AnyLockRequest,
+  type FreeLock,
   type LockAnswer,
-  type LockRequest,
   type LockState,
   leaseEnded,
+  PERMITS_MAX,
   type RenewedLease,
-  WAITING_SHOWN_MAX,
 } from './lease-operations.js'
-import {
-  canGrant,
-  granted,
-  type Lock,
-  type LockHolder,
-  type Moment,
-  permitsOf,
-  released,
-  requested,
-  type Waiter,
-} from './locks.js'
+import type { LockEntry, LockRange } from './lock-list.js'
+import { appended, type LockHolder, Locks, type Moment, REFERENCE_BYTES } from './locks.js'
+import type { LockQuestion } from './questions.js'
+import type { Place } from './queues.js'
 import { Tree } from './tree.js'
 
 /** The most locks that a lease may hold or wait for: the answer to its renewal names those that it holds. */
@@ -27,13 +22,6 @@ export const LOCKS_OF_LEASE_MAX = 1_000
 export const WAITING_MAX = 10_000
 /** What V8 needs for a lease, measured with bench/state-memory.js. */
 export const LEASE_BYTES = 100
-/**
- * What V8 needs for a lock and its holder, beside the characters of the name and the value, measured likewise. One who
- * waits counts as much, and takes less.
- */
-export const PLACE_BYTES = 650
-/** What a list needs for each item. */
-const REFERENCE_BYTES = 8
 
 interface Lease {
   readonly ttl: number
@@ -60,18 +48,17 @@ export class Leases {
   /** The leases that have ended and still have keys. */
   private ended = new Tree<number, undefined>(byNumber)
   private owned = new Tree<Owned, undefined>(byLease)
-  private locks = new Tree<string, Lock>(compare)
-  /** Locks that the first in the queue could have; see {@link granted}. */
-  private free = new Tree<string, undefined>(compare)
+  /** The living leases from which a lock was taken away; see {@link renewed}. */
+  private deprived = new Tree<number, undefined>(byNumber)
+  private locks = new Locks()
+  /** The memory of the leases alone. */
   private usedBytes = 0
-  /** The memory of all leases, places and lists that were ever replaced or removed, whether or not a copy had them. */
+  /** The memory of all leases and lists that were ever replaced or removed, whether or not a copy had them. */
   private replacedBytes = 0
-  /** Locks whose holders have changed since {@link takeChanged}. */
-  private changed = new Set<string>()
 
   /** The memory that leases and locks take, about. A key takes no more because it belongs to a lease. */
   get bytes(): number {
-    return this.usedBytes
+    return this.usedBytes + this.locks.bytes
   }
 
   /** How many leases have not ended. */
@@ -79,15 +66,20 @@ export class Leases {
     return this.living.size
   }
 
+  get lockCount(): Locks['count'] {
+    return this.locks.count
+  }
+
   /** No less than the memory that was ever left to copies. */
   get leftBytes(): number {
-    const { living, ended, owned, locks, free } = this
-    return this.replacedBytes + living.leftBytes + ended.leftBytes + owned.leftBytes + locks.leftBytes + free.leftBytes
+    const { living, ended, owned, deprived, locks } = this
+    const ofTrees = living.leftBytes + ended.leftBytes + owned.leftBytes + deprived.leftBytes
+    return this.replacedBytes + ofTrees + locks.leftBytes
   }
 
   /** Whether ended leases still have keys, or locks could be granted: {@link KeyValueLaw.expire} goes on with both. */
   get isUnfinished(): boolean {
-    return this.ended.size + this.free.size > 0
+    return this.ended.size > 0 || this.locks.isAnyFree
   }
 
   has(lease: number): boolean {
@@ -107,8 +99,9 @@ export class Leases {
 
   /** Ends a lease: it leaves all locks and queues at once. Its keys must be deleted after that. */
   end(lease: number, now: Moment): void {
-    for (const name of this.living.get(lease)?.locks ?? []) this.leave(name, lease, now)
+    for (const name of this.living.get(lease)?.locks ?? []) this.locks.leave(name, lease, now)
     if (!this.living.delete(lease)) return
+    if (this.deprived.size > 0) this.deprived.delete(lease)
     this.usedBytes -= LEASE_BYTES
     this.replacedBytes += LEASE_BYTES
     if (this.hasKeys(lease)) this.ended.set(lease, undefined)
@@ -117,17 +110,12 @@ export class Leases {
   /** About how long {@link end} takes, compared with the deletion of a key. */
   costOf(lease: number): number {
     const locks = this.living.get(lease)?.locks ?? []
-    return locks.reduce((cost, name) => cost + this.costOfLock(name), 1)
+    return locks.reduce((cost, name) => cost + this.locks.costOf(name), 1)
   }
 
   /** A lease that has ended, and of which there are still keys; the one that is the oldest. */
   get oldestEnded(): number | undefined {
     return this.ended.minKey()
-  }
-
-  private costOfLock(name: string): number {
-    const { holders, waiting } = this.locks.get(name) ?? NOBODY
-    return 1 + Math.floor((holders.length + waiting.length) / 250)
   }
 
   /** The first keys that belong to a lease. */
@@ -159,86 +147,84 @@ export class Leases {
   }
 
   /** The answer to a repeated request, and to one that neither gets the lock nor may wait. Null for all others. */
-  answerAtOnce({ lock, lease, permits, wait }: LockRequest): LockAnswer | null {
-    const before = this.locks.get(lock) ?? NOBODY
-    if (this.living.get(lease)?.locks.includes(lock)) {
-      const held = before.holders.find((holder) => holder.lease === lease)
-      if (held !== undefined) return { token: held.token }
-      return { token: null, waiting: before.waiting.findIndex((waiter) => waiter.lease === lease) + 1 }
-    }
-    if (wait) return null
-    const isFree = before.waiting.length === 0 && before.holders.length < Math.min(permits, permitsOf(before))
-    return isFree ? null : { token: null }
+  answerAtOnce(request: AnyLockRequest): LockAnswer | Reason | null {
+    const { locks } = this
+    const { lock, lease } = request
+    const had = this.living.get(lease)?.locks.includes(lock) ? locks.placeOf(lock, lease) : undefined
+    const held = had && locks.holderOf(lock, lease)
+    // One of several holders is not yet what a steal makes it.
+    if (request.op === 'steal') return held?.permits === 1 ? { token: held.token } : null
+    if (had === undefined) return request.wait || locks.isFreeFor(lock, placeFor(request)) ? null : { token: null }
+    // With the token of a reader, a writer would take the lock for its own.
+    if (had.shared !== (request.op === 'share'))
+      return `lease ${lease} holds the lock or waits for it in another mode: use another lease`
+    return held === undefined ? { token: null, waiting: locks.positionOf(lock, lease) } : { token: held.token }
   }
 
   /** Why there is no room for a request that {@link answerAtOnce} does not answer. */
-  refusalFor({ lock, lease }: LockRequest): Reason | null {
+  refusalFor({ op, lock, lease }: AnyLockRequest): Reason | null {
     const of = this.living.get(lease)
     if (of === undefined) return leaseEnded(lease)
-    if (of.locks.length >= LOCKS_OF_LEASE_MAX)
+    if (of.locks.length >= LOCKS_OF_LEASE_MAX && !of.locks.includes(lock))
       return `lease ${lease} holds or waits for ${LOCKS_OF_LEASE_MAX} locks already: use another lease`
-    if ((this.locks.get(lock)?.waiting.length ?? 0) >= WAITING_MAX)
+    if (op !== 'steal' && this.locks.waitingFor(lock) >= WAITING_MAX)
       return `${WAITING_MAX} leases wait for the lock already: try again later`
     return null
   }
 
   /** Carries out a request that {@link refusalFor} allows. */
-  request({ lock: name, lease, permits, value }: LockRequest, now: Moment): LockAnswer {
+  request(request: AnyLockRequest, now: Moment): LockAnswer {
+    const { locks } = this
+    const { lock: name, lease } = request
     const of = this.living.get(lease)
     if (of === undefined) throw new RangeError(leaseEnded(lease))
-    const before = this.locks.get(name) ?? NOBODY
-    const after = requested(before, { lease, value, permits }, now)
-    this.setLock(name, before, after)
-    const place = of.locks.findIndex((other) => other > name)
-    this.setLocksOf(lease, of, of.locks.toSpliced(place < 0 ? of.locks.length : place, 0, name))
-    this.usedBytes += placeBytes(name, value)
-    const isHolder = after.holders.at(-1)?.lease === lease
-    return isHolder ? { token: now.number } : { token: null, waiting: after.waiting.length }
+    if (request.op !== 'steal') locks.enter(name, placeFor(request), now)
+    else
+      for (const holder of locks.seize(name, placeFor(request), now))
+        if (holder.lease !== lease) this.deprive(holder.lease, name)
+    const at = of.locks.findIndex((other) => other >= name)
+    if (of.locks[at] !== name) this.setLocksOf(lease, of, of.locks.toSpliced(at < 0 ? of.locks.length : at, 0, name))
+    const isHolder = locks.holdersOf(name).at(-1)?.lease === lease
+    return isHolder ? { token: now.number } : { token: null, waiting: locks.waitingFor(name) }
   }
 
   /** @returns false if the lease neither held the lock nor waited for it */
   release(name: string, lease: number, now: Moment): boolean {
-    const of = this.living.get(lease)
-    if (of === undefined || !of.locks.includes(name)) return false
-    this.leave(name, lease, now)
-    this.setLocksOf(lease, of, of.locks.toSpliced(of.locks.indexOf(name), 1))
+    if (!this.dropLockOf(lease, name)) return false
+    this.locks.leave(name, lease, now)
     return true
   }
 
-  private leave(name: string, lease: number, now: Moment): void {
-    const before = this.locks.get(name) ?? NOBODY
-    const isOf = (place: Waiter) => place.lease === lease
-    const place = before.holders.find(isOf) ?? before.waiting.find(isOf)
-    if (place === undefined) return
-    const bytes = placeBytes(name, place.value)
-    this.usedBytes -= bytes
-    this.replacedBytes += bytes
-    this.setLock(name, before, released(before, lease, now))
+  /** Takes a lock from one holder. @returns false if the lease does not hold it with this token */
+  free({ lock: name, lease, token }: FreeLock, now: Moment): boolean {
+    if (this.locks.holderOf(name, lease)?.token !== token) return false
+    this.deprive(lease, name)
+    this.locks.leave(name, lease, now)
+    return true
+  }
+
+  private deprive(lease: number, name: string): void {
+    this.dropLockOf(lease, name)
+    this.deprived.set(lease, undefined)
+  }
+
+  /** @returns whether the lock was among those of the lease */
+  private dropLockOf(lease: number, name: string): boolean {
+    const of = this.living.get(lease)
+    const at = of?.locks.indexOf(name) ?? -1
+    if (of === undefined || at < 0) return false
+    this.setLocksOf(lease, of, of.locks.toSpliced(at, 1))
+    return true
   }
 
   /** Grants locks that are free, each once. @param work how much may be done, as in {@link costOf} @returns the rest */
   grantFree(work: number, now: Moment): number {
-    let left = work
-    for (let name = this.free.minKey(); name !== undefined && left > 0; name = this.free.nextHigherKey(name)) {
-      const before = this.locks.get(name) ?? NOBODY
-      this.setLock(name, before, granted(before, now))
-      left -= this.costOfLock(name)
-    }
-    return left
+    return this.locks.grantFree(work, now)
   }
 
   private setLocksOf(lease: number, before: Lease, locks: readonly string[]): void {
     this.replacedBytes += LEASE_BYTES + REFERENCE_BYTES * before.locks.length
     this.living.set(lease, { ttl: before.ttl, locks: locks.length === 0 ? NO_LOCKS : locks })
-  }
-
-  private setLock(name: string, before: Lock, after: Lock): void {
-    this.replacedBytes += PLACE_BYTES + REFERENCE_BYTES * (before.holders.length + before.waiting.length)
-    if (after.holders.length + after.waiting.length === 0) this.locks.delete(name)
-    else this.locks.set(name, after)
-    if (canGrant(after)) this.free.set(name, undefined)
-    else if (this.free.size > 0) this.free.delete(name)
-    if (after.holders !== before.holders) this.changed.add(name)
   }
 
   /** Whether somebody holds the lock with this token. */
@@ -247,35 +233,41 @@ export class Leases {
   }
 
   holdersOf(name: string): readonly LockHolder[] {
-    return this.locks.get(name)?.holders ?? []
+    return this.locks.holdersOf(name)
   }
 
   /** The names of the locks whose holders have changed since the last call. */
   takeChanged(): Iterable<string> {
-    const { changed } = this
-    if (changed.size > 0) this.changed = new Set()
-    return changed
+    return this.locks.takeChanged()
   }
 
-  stateOf(name: string, time: number): LockState {
-    const lock = this.locks.get(name)
-    if (lock === undefined) return { time, permits: null, holders: [], waiting: [] }
-    return {
-      time,
-      permits: permitsOf(lock),
-      holders: lock.holders.map(({ lease, token, value, since }) => ({ lease, token, value, since })),
-      waiting: lock.waiting.slice(0, WAITING_SHOWN_MAX).map(({ lease, value }) => ({ lease, value })),
-    }
+  /** @param level the feature level */
+  stateOf({ lock, lease }: LockQuestion, time: number, level: number): LockState {
+    const state = this.locks.stateOf(lock, time, lease)
+    return level < LOCK_MODES_LEVEL ? state : { ...state, waitingCount: this.locks.waitingFor(lock) }
   }
 
-  /** What the answer to a renewal says of a lease; null if it has ended. */
-  renewed(lease: number): RenewedLease | null {
+  locksIn(range: LockRange, time: number): Iterable<LockEntry> {
+    return this.locks.entriesIn(range, time)
+  }
+
+  /**
+   * What the answer to a renewal says of a lease; null if it has ended.
+   *
+   * A waiter may be granted a lock and lose it again before it hears of either. A client that does not ask for its
+   * queues would then wait for ever. So it is told that the lease has ended, although its other locks stay until then.
+   */
+  renewed(lease: number, withQueues = false): RenewedLease | null {
     const of = this.living.get(lease)
-    if (of === undefined) return null
-    const held = of.locks.flatMap((lock) =>
-      this.holdersOf(lock).flatMap((holder) => (holder.lease === lease ? [{ lock, token: holder.token }] : [])),
-    )
-    return { lease, locks: held }
+    if (of === undefined || (!withQueues && this.deprived.has(lease))) return null
+    const locks: RenewedLease['locks'][number][] = []
+    const queues: string[] = []
+    for (const lock of of.locks) {
+      const holder = this.locks.holderOf(lock, lease)
+      if (holder === undefined) queues.push(lock)
+      else locks.push({ lock, token: holder.token })
+    }
+    return withQueues ? { lease, locks, queues } : { lease, locks }
   }
 
   copy(): Leases {
@@ -284,21 +276,22 @@ export class Leases {
     copy.ended = this.ended.copy()
     copy.owned = this.owned.copy()
     copy.locks = this.locks.copy()
-    copy.free = this.free.copy()
+    copy.deprived = this.deprived.copy()
     copy.usedBytes = this.usedBytes
     return copy
   }
 
   /**
-   * For a snapshot: `[lease,ttl]` for each lease, then `[null,lock,lease,permits,value]` for each that holds a lock or
-   * waits for it, with the token and the time of the grant for a holder. The entries say which keys belong to a lease.
+   * For a snapshot: `[lease,ttl]` for each lease, and `[null,null,lease]` for each from which a lock was taken away.
+   * Then `[null,lock,lease,permits,value]` for each that holds a lock or waits for it, with the token and the time of
+   * the grant for a holder; a reader has "shared" for its permits. The entries say which keys belong to a lease.
    */
   *lines(): Generator<readonly unknown[], undefined> {
     for (const [lease, { ttl }] of this.living.entries()) yield [lease, ttl]
-    for (const [name, { holders, waiting }] of this.locks.entries()) {
-      for (const { lease, permits, value, token, since } of holders)
-        yield [null, name, lease, permits, value, token, since]
-      for (const { lease, permits, value } of waiting) yield [null, name, lease, permits, value]
+    for (const lease of this.deprived.keys()) yield [null, null, lease]
+    for (const [name, place] of this.locks.places()) {
+      const line = [null, name, place.lease, place.shared ? SHARED : place.permits, place.value]
+      yield 'token' in place ? [...line, place.token, place.since] : line
     }
   }
 
@@ -306,40 +299,31 @@ export class Leases {
    * Reads back one of the {@link lines}, in their order. The keys follow with {@link own}.
    * @returns false if the line is malformed
    */
-  read([first, name, lease, permits, value, token, since]: readonly unknown[]): boolean {
+  read([first, name, lease, mode, value, token, since]: readonly unknown[]): boolean {
     if (isVersion(first) && isVersion(name)) {
       this.grant(first, name)
       return true
     }
     const of = isVersion(lease) ? this.living.get(lease) : undefined
-    if (first !== null || !isKey(name) || !isVersion(lease) || of === undefined) return false
-    if (!isVersion(permits) || !isValue(value) || name <= (of.locks.at(-1) ?? '')) return false
-    const before = this.locks.get(name) ?? NOBODY
-    let { holders, waiting } = before
-    if (token === undefined) waiting = appended(waiting, { lease, value, permits })
-    else if (isVersion(token) && isWhole(since)) holders = appended(holders, { lease, value, permits, token, since })
+    if (first !== null || !isVersion(lease) || of === undefined) return false
+    if (name === null) return this.deprived.set(lease, undefined)
+    const shared = mode === SHARED
+    const permits = shared ? PERMITS_MAX : mode
+    if (!isKey(name) || !isVersion(permits) || !isValue(value) || name <= (of.locks.at(-1) ?? '')) return false
+    if (token === undefined) this.locks.restore(name, { lease, value, permits, shared })
+    else if (isVersion(token) && isWhole(since))
+      this.locks.restore(name, { lease, value, permits, shared, token, since })
     else return false
-    this.setLock(name, before, { holders, waiting })
-    this.changed.clear()
     this.setLocksOf(lease, of, appended(of.locks, name))
-    this.usedBytes += placeBytes(name, value)
     return true
   }
 }
 
-/**
- * For lists that are being read, which no copy has yet. A short one is replaced, since a list that grows in place takes
- * room for 16 more.
- */
-function appended<T>(list: readonly T[], item: T): readonly T[] {
-  if (list.length < 16) return list.concat([item])
-  const own = list as T[]
-  own.push(item)
-  return own
+function placeFor(request: AnyLockRequest): Place {
+  const { op, lease, value } = request
+  const permits = request.op === 'lock' ? request.permits : op === 'share' ? PERMITS_MAX : 1
+  return { lease, value, permits, shared: op === 'share' }
 }
 
+const SHARED = 'shared'
 const NO_LOCKS: readonly string[] = []
-const NOBODY: Lock = { holders: [], waiting: [] }
-
-/** The memory that a place in a lock takes. The lease and the lock itself have the name too. */
-export const placeBytes = (name: string, value: string): number => PLACE_BYTES + memoryOf(name) + memoryOf(value)

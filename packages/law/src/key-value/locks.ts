@@ -1,21 +1,29 @@
-import type { Holder } from './lease-operations.js'
+import { compare, memoryOf } from './entries.js'
+import { type Holder, type LockState, PERMITS_MAX, WAITING_SHOWN_MAX } from './lease-operations.js'
+import type { LockEntry, LockRange } from './lock-list.js'
+import { type Place, Queues } from './queues.js'
+import { Tree } from './tree.js'
+
+/**
+ * What V8 needs for a lock and its holder, beside the characters of the name and the value, measured with
+ * bench/state-memory.js. One who waits counts as much, and takes less.
+ */
+export const PLACE_BYTES = 650
+/** What a list needs for each item. */
+export const REFERENCE_BYTES = 8
+
+/** The memory that a place in a lock takes. The lease and the lock itself have the name too. */
+export const placeBytes = (name: string, value: string): number => PLACE_BYTES + memoryOf(name) + memoryOf(value)
 
 /** A lock is a value: each step gives another one. So a copy of the state costs nothing. */
-export interface Lock {
-  /** In the order of their tokens. */
+interface Lock {
+  /** In the order of their tokens. Either all of them are readers, or none is. */
   readonly holders: readonly LockHolder[]
-  /** In the order in which they came. */
-  readonly waiting: readonly Waiter[]
+  /** How many wait. */
+  readonly waiting: number
 }
 
-export interface Waiter {
-  readonly lease: number
-  readonly value: string
-  /** How many it allows to hold the lock together with it. */
-  readonly permits: number
-}
-
-export interface LockHolder extends Waiter, Holder {}
+export interface LockHolder extends Place, Omit<Holder, 'shared'> {}
 
 /** What a step needs to know of its decree. */
 export interface Moment {
@@ -24,38 +32,269 @@ export interface Moment {
   readonly time: number
 }
 
-/** Where all give the same number of permits, that is it; otherwise the smallest one holds. */
-export function permitsOf({ holders, waiting }: Lock): number {
-  let permits = Number.POSITIVE_INFINITY
-  for (const each of holders) if (each.permits < permits) permits = each.permits
-  for (const each of waiting) if (each.permits < permits) permits = each.permits
-  return permits
+const NOBODY: Lock = { holders: [], waiting: 0 }
+
+/** Who holds each lock, and who gets it next. `Leases` sees to it that a lease has one place at most in each. */
+export class Locks {
+  private locks = new Tree<string, Lock>(compare)
+  private queues = new Queues()
+  /** Locks that the first in the queue could have; see {@link grant}. */
+  private free = new Tree<string, undefined>(compare)
+  private usedBytes = 0
+  /** The memory of all places and lists that were ever replaced or removed, whether or not a copy had them. */
+  private replacedBytes = 0
+  /** Locks whose holders have changed since {@link takeChanged}. */
+  private changed = new Set<string>()
+
+  get bytes(): number {
+    return this.usedBytes
+  }
+
+  /** No less than the memory that was ever left to copies. */
+  get leftBytes(): number {
+    return this.replacedBytes + this.locks.leftBytes + this.queues.leftBytes + this.free.leftBytes
+  }
+
+  /** How many locks somebody holds or waits for, and how many wait for all of them together. */
+  get count(): { readonly locks: number; readonly waiters: number } {
+    return { locks: this.locks.size, waiters: this.queues.size }
+  }
+
+  /** Whether {@link grantFree} has something to do. */
+  get isAnyFree(): boolean {
+    return this.free.size > 0
+  }
+
+  holdersOf(name: string): readonly LockHolder[] {
+    return this.lockOf(name).holders
+  }
+
+  holderOf(name: string, lease: number): LockHolder | undefined {
+    return this.holdersOf(name).find((holder) => holder.lease === lease)
+  }
+
+  placeOf(name: string, lease: number): Place | undefined {
+    return this.queues.find(name, lease) ?? this.holderOf(name, lease)
+  }
+
+  waitingFor(name: string): number {
+    return this.lockOf(name).waiting
+  }
+
+  /** Where in the queue a lease is, from 1. This goes through the queue, and only a repeated request needs it. */
+  positionOf(name: string, lease: number): number {
+    let position = 0
+    for (const waiter of this.queues.of(name)) {
+      position += 1
+      if (waiter.lease === lease) break
+    }
+    return position
+  }
+
+  /** Whether a request would get the lock without waiting. */
+  isFreeFor(name: string, place: Place): boolean {
+    const lock = this.lockOf(name)
+    return lock.waiting === 0 && this.hasRoomFor(name, lock, place)
+  }
+
+  /** What a step in this lock counts as, compared with the deletion of a key. It decides how much one decree does. */
+  costOf(name: string): number {
+    const { holders, waiting } = this.lockOf(name)
+    return 1 + Math.floor((holders.length + waiting) / 250)
+  }
+
+  /** Gives a lease the lock, or the last place in its queue. */
+  enter(name: string, place: Place, now: Moment): void {
+    const before = this.lockOf(name)
+    const { holders, waiting } = before
+    this.usedBytes += placeBytes(name, place.value)
+    if (waiting === 0 && this.hasRoomFor(name, before, place))
+      return this.set(name, before, { holders: holders.concat([holding(place, now)]), waiting })
+    this.queues.add(name, place)
+    this.set(name, before, this.grant(name, { holders, waiting: waiting + 1 }, now))
+  }
+
+  /** Takes away what a lease holds, or its place in the queue. */
+  leave(name: string, lease: number, now: Moment): void {
+    const before = this.lockOf(name)
+    const { holders, waiting } = before
+    const waiter = this.queues.remove(name, lease)
+    const place = waiter ?? this.holderOf(name, lease)
+    if (place === undefined) return
+    this.forget(name, place)
+    const after =
+      waiter === undefined
+        ? { holders: holders.filter((holder) => holder !== place), waiting }
+        : { holders, waiting: waiting - 1 }
+    this.set(name, before, this.grant(name, after, now))
+  }
+
+  /** Makes a lease the only holder, ahead of all who wait. @returns those who have held the lock until now */
+  seize(name: string, place: Place, now: Moment): readonly LockHolder[] {
+    const before = this.lockOf(name)
+    const waiter = this.queues.remove(name, place.lease)
+    if (waiter !== undefined) this.forget(name, waiter)
+    for (const holder of before.holders) this.forget(name, holder)
+    this.usedBytes += placeBytes(name, place.value)
+    this.set(name, before, { holders: [holding(place, now)], waiting: before.waiting - (waiter === undefined ? 0 : 1) })
+    return before.holders
+  }
+
+  /** Grants locks that are free, each once. @param work how much may be done, as in {@link costOf} @returns the rest */
+  grantFree(work: number, now: Moment): number {
+    let left = work
+    for (let name = this.free.minKey(); name !== undefined && left > 0; name = this.free.nextHigherKey(name)) {
+      const before = this.lockOf(name)
+      this.set(name, before, this.grant(name, before, now))
+      left -= this.costOf(name)
+    }
+    return left
+  }
+
+  /**
+   * Gives the lock to the first in the queue, or to all readers at its head. Nobody overtakes, or one that wants the
+   * lock for itself would wait for ever. The number of the decree is the token, which only readers may share, so for
+   * others a decree grants a lock once. More than one permit is free if several leases end at once, or one leaves that
+   * gave a smaller number.
+   */
+  private grant(name: string, lock: Lock, now: Moment): Lock {
+    const first = this.nextFor(name, lock)
+    if (first === undefined || (!first.shared && lock.holders.at(-1)?.token === now.number)) return lock
+    const granted: LockHolder[] = []
+    for (let next: Place | undefined = first; next !== undefined; ) {
+      this.queues.remove(name, next.lease)
+      granted.push(holding(next, now))
+      next = first.shared && lock.holders.length + granted.length < PERMITS_MAX ? this.queues.first(name) : undefined
+      if (next?.shared === false) break
+    }
+    return { holders: lock.holders.concat(granted), waiting: lock.waiting - granted.length }
+  }
+
+  /** The first in the queue, if it can have the lock. */
+  private nextFor(name: string, lock: Lock): Place | undefined {
+    const first = lock.waiting === 0 ? undefined : this.queues.first(name)
+    return first !== undefined && this.hasRoomFor(name, lock, first) ? first : undefined
+  }
+
+  private hasRoomFor(name: string, lock: Lock, { shared, permits }: Place): boolean {
+    const { holders } = lock
+    if (holders.length === 0) return true
+    if (holders[0]?.shared !== shared || holders.length >= permits) return false
+    return holders.length < this.permitsOf(name, lock)
+  }
+
+  /** Where all give the same number of permits, that is it; otherwise the smallest one holds. Readers have their own. */
+  private permitsOf(name: string, { holders, waiting }: Lock): number {
+    if (holders[0]?.shared) return PERMITS_MAX
+    let permits = waiting === 0 ? Number.POSITIVE_INFINITY : this.queues.leastPermits(name)
+    for (const holder of holders) if (holder.permits < permits) permits = holder.permits
+    return permits
+  }
+
+  private lockOf(name: string): Lock {
+    return this.locks.get(name) ?? NOBODY
+  }
+
+  private set(name: string, before: Lock, after: Lock): void {
+    this.replacedBytes += PLACE_BYTES + REFERENCE_BYTES * before.holders.length
+    if (after.holders.length + after.waiting === 0) this.locks.delete(name)
+    else this.locks.set(name, after)
+    if (this.nextFor(name, after) !== undefined) this.free.set(name, undefined)
+    else if (this.free.size > 0) this.free.delete(name)
+    if (after.holders !== before.holders) this.changed.add(name)
+  }
+
+  private forget(name: string, { value }: Place): void {
+    const bytes = placeBytes(name, value)
+    this.usedBytes -= bytes
+    this.replacedBytes += bytes
+  }
+
+  /** The names of the locks whose holders have changed since the last call. */
+  takeChanged(): Iterable<string> {
+    const { changed } = this
+    if (changed.size > 0) this.changed = new Set()
+    return changed
+  }
+
+  /** @param lease if it is given, only its own place is named */
+  stateOf(name: string, time: number, lease?: number): LockState {
+    const lock = this.locks.get(name)
+    if (lock === undefined) return { time, permits: null, holders: [], waiting: [] }
+    const holders = lease === undefined ? lock.holders : lock.holders.filter((holder) => holder.lease === lease)
+    const waiting: LockState['waiting'][number][] = []
+    for (const waiter of lease === undefined ? this.queues.of(name) : [this.queues.find(name, lease)]) {
+      if (waiter === undefined || waiting.length >= WAITING_SHOWN_MAX) break
+      waiting.push({ lease: waiter.lease, value: waiter.value, ...modeOf(waiter) })
+    }
+    return { time, permits: this.permitsOf(name, lock), holders: holders.map(shownHolder), waiting }
+  }
+
+  /** The places in a range of locks, each with how many of its lock come before it. */
+  *entriesIn({ prefix = '', from = prefix, skip = 0 }: LockRange, time: number): Generator<LockEntry, undefined> {
+    for (const [name, { holders }] of this.locks.entries(from > prefix ? from : prefix)) {
+      if (!name.startsWith(prefix)) return
+      const first = name === from ? skip : 0
+      let at = 0
+      for (const { lease, value, shared, token, since } of holders)
+        if (at++ >= first) yield [name, at - 1, lease, value, shared, token, Math.max(0, time - since)]
+      for (const { lease, value, shared } of this.queues.of(name))
+        if (at++ >= first) yield [name, at - 1, lease, value, shared]
+    }
+  }
+
+  copy(): Locks {
+    const copy = new Locks()
+    copy.locks = this.locks.copy()
+    copy.queues = this.queues.copy()
+    copy.free = this.free.copy()
+    copy.usedBytes = this.usedBytes
+    return copy
+  }
+
+  /** For a snapshot: the holders of each lock, then those who wait for it. */
+  *places(): Generator<readonly [name: string, place: Place | LockHolder], undefined> {
+    for (const [name, { holders, waiting }] of this.locks.entries()) {
+      for (const holder of holders) yield [name, holder]
+      if (waiting > 0) for (const waiter of this.queues.of(name)) yield [name, waiter]
+    }
+  }
+
+  /** Takes back one of the {@link places}, in their order. */
+  restore(name: string, place: Place | LockHolder): void {
+    const before = this.lockOf(name)
+    const { holders, waiting } = before
+    const isHolder = 'token' in place
+    if (!isHolder) this.queues.add(name, place)
+    this.set(
+      name,
+      before,
+      isHolder ? { holders: appended(holders, place), waiting } : { holders, waiting: waiting + 1 },
+    )
+    this.changed.clear()
+    this.usedBytes += placeBytes(name, place.value)
+  }
 }
 
-export const requested = ({ holders, waiting }: Lock, waiter: Waiter, now: Moment): Lock =>
-  granted({ holders, waiting: [...waiting, waiter] }, now)
-
-/** Without what this lease holds, or its place in the queue. */
-export const released = ({ holders, waiting }: Lock, lease: number, now: Moment): Lock =>
-  granted({ holders: without(holders, lease), waiting: without(waiting, lease) }, now)
-
-function without<T extends Waiter>(all: readonly T[], lease: number): readonly T[] {
-  const at = all.findIndex((each) => each.lease === lease)
-  return at < 0 ? all : all.toSpliced(at, 1)
+function holding({ lease, value, permits, shared }: Place, { number, time }: Moment): LockHolder {
+  return { lease, value, permits, shared, token: number, since: time }
 }
 
-/** Whether the first in the queue can have the lock. Mostly its own permits say that it cannot. */
-export const canGrant = (lock: Lock): boolean =>
-  lock.holders.length < (lock.waiting[0]?.permits ?? 0) && lock.holders.length < permitsOf(lock)
+/** Below feature level 4 there are no readers, and answers have no such field. */
+const modeOf = ({ shared }: Place): { readonly shared?: true } => (shared ? { shared } : {})
+
+function shownHolder(holder: LockHolder): Holder {
+  const { lease, token, value, since } = holder
+  return { lease, token, value, since, ...modeOf(holder) }
+}
 
 /**
- * Gives a free permit to the first in the queue. Nobody overtakes it, or one that wants the lock for itself would wait
- * for ever. A decree grants a lock only once, since its number is the token, and two holders must not have the same.
- * More than one permit is free if several leases end at once, or one leaves that gave a smaller number.
+ * For lists that are being read, which no copy has yet. A short one is replaced, since a list that grows in place takes
+ * room for 16 more.
  */
-export function granted(lock: Lock, { number, time }: Moment): Lock {
-  const { holders, waiting } = lock
-  const [first] = waiting
-  if (first === undefined || !canGrant(lock) || holders.at(-1)?.token === number) return lock
-  return { holders: [...holders, { ...first, token: number, since: time }], waiting: waiting.slice(1) }
+export function appended<T>(list: readonly T[], item: T): readonly T[] {
+  if (list.length < 16) return list.concat([item])
+  const own = list as T[]
+  own.push(item)
+  return own
 }

@@ -95,7 +95,7 @@ export class LeaseFilter {
       count.keys += 1
       const of = leases.get(fourth)
       if (of !== undefined) leases.set(fourth, { ...of, keys: of.keys + 1, firstKey: of.firstKey ?? first })
-    } else return false
+    } else return first === null && second === null && isVersion(third)
     return true
   }
 }

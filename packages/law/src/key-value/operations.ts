@@ -1,5 +1,5 @@
 import { decodeUtf8, digitsOf, encodeUtf8, isCostlyJson, SHORT_JSON_BYTES, writeDecimal } from '../encoding.js'
-import { FIRST_LEVEL, LATEST_LEVEL } from '../feature-level.js'
+import { FIRST_LEVEL, LATEST_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
 import { type Put, plainKeyLength, plainPutBody, readPlainPut } from './ascii-put.js'
 import {
   BAD_KEY,
@@ -17,7 +17,9 @@ import {
 } from './fields.js'
 import {
   type EndAnswer,
+  type FreeAnswer,
   isEndAnswer,
+  isFreeAnswer,
   isLeaseAnswer,
   isLockAnswer,
   isLockState,
@@ -30,8 +32,10 @@ import {
   type LockState,
   leaseOperationOf,
   type RenewAnswer,
+  type ShareRequest,
   type UnlockAnswer,
 } from './lease-operations.js'
+import { isLocksAnswer, type LocksAnswer } from './lock-list.js'
 import { isListAnswer, isRenewal, type ListAnswer, type Question, questionOf } from './questions.js'
 import {
   isTransactAnswer,
@@ -111,6 +115,8 @@ export type Answer =
   | EndAnswer
   | LockAnswer
   | UnlockAnswer
+  | FreeAnswer
+  | LocksAnswer
   | ListAnswer
   | LockState
   | RenewAnswer
@@ -155,6 +161,13 @@ export const lockBody = (lock: string, request: Omit<LockRequest, 'op' | 'lock'>
   bodyOf({ ...request, op: 'lock', lock })
 /** @throws RangeError if the name is over its limit, or the lease is no whole number from 1 */
 export const unlockBody = (lock: string, lease: number): Uint8Array => bodyOf({ op: 'unlock', lock, lease })
+/** @throws RangeError as {@link lockBody}; so do the next two */
+export const shareBody = (lock: string, request: Omit<ShareRequest, 'op' | 'lock'>): Uint8Array =>
+  bodyOf({ ...request, op: 'share', lock })
+export const stealBody = (lock: string, lease: number, value: string): Uint8Array =>
+  bodyOf({ op: 'steal', lock, lease, value })
+export const freeBody = (lock: string, lease: number, token: number): Uint8Array =>
+  bodyOf({ op: 'free', lock, lease, token })
 
 /**
  * The functions from here on read answers. @throws RangeError if the bytes are no such answer: they are of another law
@@ -173,6 +186,8 @@ export const readLeaseAnswer = (answer: Uint8Array): LeaseAnswer | Refusal => re
 export const readEndAnswer = (answer: Uint8Array): EndAnswer | Refusal => readAnswer(answer, isEndAnswer)
 export const readLockAnswer = (answer: Uint8Array): LockAnswer | Refusal => readAnswer(answer, isLockAnswer)
 export const readUnlockAnswer = (answer: Uint8Array): UnlockAnswer | Refusal => readAnswer(answer, isUnlockAnswer)
+export const readFreeAnswer = (answer: Uint8Array): FreeAnswer | Refusal => readAnswer(answer, isFreeAnswer)
+export const readLocksAnswer = (answer: Uint8Array): LocksAnswer | Refusal => readAnswer(answer, isLocksAnswer)
 export const readListAnswer = (answer: Uint8Array): ListAnswer | Refusal => readAnswer(answer, isListAnswer)
 export const readLockState = (answer: Uint8Array): LockState | Refusal => readAnswer(answer, isLockState)
 export const readRenewAnswer = (answer: Uint8Array): RenewAnswer | Refusal => readAnswer(answer, isRenewAnswer)
@@ -222,6 +237,7 @@ const LEASED_PUT_START = encodeUtf8('{"op":"put","lease":')
 const LEVEL_STARTS = [
   { start: encodeUtf8('{"op":"limit",'), level: 2 },
   ...['transact', 'lease', 'end', 'lock', 'unlock'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: 3 })),
+  ...['share', 'steal', 'free'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: LOCK_MODES_LEVEL })),
 ]
 const PUT_ANSWER_START = encodeUtf8('{"version":')
 const [DIGIT_0, DIGIT_9, BRACE] = [0x30, 0x39, 0x7d]
@@ -306,6 +322,10 @@ function operationOf(fields: Fields<Operation>, level: number): Operation | Reas
     case 'lock':
     case 'unlock':
       return level < 3 ? unknownOperation(level) : leaseOperationOf(op, fields)
+    case 'share':
+    case 'steal':
+    case 'free':
+      return level < LOCK_MODES_LEVEL ? unknownOperation(level) : leaseOperationOf(op, fields)
     default:
       return unknownOperation(level)
   }

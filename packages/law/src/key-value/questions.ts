@@ -1,8 +1,9 @@
 import { encodeUtf8 } from '../encoding.js'
-import { FIRST_LEVEL } from '../feature-level.js'
+import { FIRST_LEVEL, LATEST_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
 import { KEY_BYTES_MAX } from './ascii-put.js'
 import {
   BAD_KEY,
+  BAD_LEASE,
   encodeChecked,
   type Fields,
   fieldsOf,
@@ -14,6 +15,7 @@ import {
   startsWith,
 } from './fields.js'
 import { BAD_LOCK, isLock } from './lease-operations.js'
+import { type LockRange, type LocksQuestion, locksQuestionOf } from './lock-list.js'
 
 /** The JSON of the questions to the key-value law. All but `get` exist from feature level 3 on. */
 
@@ -42,6 +44,8 @@ export interface ListRange {
 /** Asks who holds a lock and who waits for it. */
 export interface LockQuestion {
   readonly lock: string
+  /** Only the place of this lease is named. Below feature level 4 it is not read. */
+  readonly lease?: number
 }
 /**
  * Asks which of these leases live, and which locks they hold. The president renews them when it answers a linearizable
@@ -49,8 +53,10 @@ export interface LockQuestion {
  */
 export interface RenewQuestion {
   readonly renew: readonly number[]
+  /** Also asks which locks they wait for. Below feature level 4 it is not read. */
+  readonly queues?: true
 }
-export type Question = GetQuestion | ListQuestion | LockQuestion | RenewQuestion
+export type Question = GetQuestion | ListQuestion | LockQuestion | LocksQuestion | RenewQuestion
 
 /** `value` is null where only keys were asked for. */
 export type ListEntry = readonly [key: string, value: string | null, version: number]
@@ -70,20 +76,27 @@ export const getQuestion = (key: string): Uint8Array => encodeChecked(questionOf
 /** @throws RangeError if a key is over its limit, or the limit is no whole number from 1 */
 export const listQuestion = (list: ListRange): Uint8Array => encodeChecked(questionOf({ list }))
 /** @throws RangeError if the name is over its limit */
-export const lockQuestion = (lock: string): Uint8Array => encodeChecked(questionOf({ lock }))
+export const lockQuestion = (lock: string, lease?: number): Uint8Array => encodeChecked(questionOf({ lock, lease }))
+/** @throws RangeError if a text is over its limit */
+export const locksQuestion = (locks: LockRange): Uint8Array => encodeChecked(questionOf({ locks }))
 /** @throws RangeError unless there are 1 to {@link RENEWED_MAX} leases */
-export const renewQuestion = (leases: readonly number[]): Uint8Array => encodeChecked(questionOf({ renew: leases }))
+export const renewQuestion = (leases: readonly number[], queues = false): Uint8Array =>
+  encodeChecked(questionOf({ renew: leases, queues }))
 
 const GET_START = encodeUtf8('{"op":')
 const RENEW_START = encodeUtf8('{"renew":')
+const LOCKS_START = encodeUtf8('{"locks":')
 const NEW_STARTS = ['{"list":', '{"lock":'].map(encodeUtf8).concat(RENEW_START)
 
 /**
  * The feature level from which on the key-value law knows a question. It only looks at how the client library begins
  * it; any other question is left to the law.
  */
-export const levelOfQuestion = (question: Uint8Array): number =>
-  !startsWith(question, GET_START) && NEW_STARTS.some((start) => startsWith(question, start)) ? 3 : FIRST_LEVEL
+export function levelOfQuestion(question: Uint8Array): number {
+  if (startsWith(question, GET_START)) return FIRST_LEVEL
+  if (startsWith(question, LOCKS_START)) return LOCK_MODES_LEVEL
+  return NEW_STARTS.some((start) => startsWith(question, start)) ? 3 : FIRST_LEVEL
+}
 
 /** Whether a question looks like one that renews leases. It costs next to nothing for others. */
 export const isRenewal = (question: Uint8Array): boolean => startsWith(question, RENEW_START)
@@ -94,16 +107,23 @@ const BAD_RANGE =
 const BAD_RENEWAL = `"renew" is not a list of 1 to ${RENEWED_MAX} leases, which are whole numbers from 1`
 
 /** @param level the feature level, on which it depends which questions there are */
-export function questionOf(fields: Fields<Question>, level = 3): Question | Reason {
+export function questionOf(fields: Fields<Question>, level = LATEST_LEVEL): Question | Reason {
   const { op, key, list, lock, renew } = fields
   if (op === 'get') return isKey(key) ? { op, key } : BAD_KEY
   // The first releases answer the other questions like any that they do not know.
   if (level < 3) return `${NO_QUESTION}: "op" is not get`
   if (op !== undefined) return `${NO_QUESTION}: "op" is not get`
-  if (lock !== undefined) return isLock(lock) ? { lock } : BAD_LOCK
-  if (renew !== undefined) return isRenewed(renew) ? { renew } : BAD_RENEWAL
+  const { lease, queues, locks }: Partial<typeof fields> = level < LOCK_MODES_LEVEL ? {} : fields
+  if (lock !== undefined) return lockQuestionOf(lock, lease)
+  if (renew !== undefined) return !isRenewed(renew) ? BAD_RENEWAL : queues === true ? { renew, queues } : { renew }
+  if (locks !== undefined) return locksQuestionOf(locks)
   if (list !== undefined) return listOf(fieldsOf<ListRange>(list) ?? { limit: 0 })
   return `${NO_QUESTION}: it has neither "op":"get" nor "list", "lock" or "renew"`
+}
+
+function lockQuestionOf(lock: unknown, lease: unknown): LockQuestion | Reason {
+  if (!isLock(lock)) return BAD_LOCK
+  return lease === undefined ? { lock } : isVersion(lease) ? { lock, lease } : BAD_LEASE
 }
 
 const isRenewed = (leases: unknown): leases is number[] =>

@@ -1,6 +1,7 @@
 import {
   type Change,
   endBody,
+  freeBody,
   KeyValueLaw,
   type ListRange,
   leaseBody,
@@ -9,6 +10,8 @@ import {
   lockQuestion,
   putBody,
   renewQuestion,
+  shareBody,
+  stealBody,
   type Transaction,
   transactBody,
   unlockBody,
@@ -39,6 +42,10 @@ export class Store {
   unlock = (lock: string, lease: number) => this.pass(unlockBody(lock, lease))
   lock = (lock: string, lease: number, { permits = 1, value = '', wait = true } = {}) =>
     this.pass(lockBody(lock, { lease, permits, value, wait }))
+  share = (lock: string, lease: number, { value = '', wait = true } = {}) =>
+    this.pass(shareBody(lock, { lease, value, wait }))
+  steal = (lock: string, lease: number, value = '') => this.pass(stealBody(lock, lease, value))
+  free = (lock: string, lease: number, token: number) => this.pass(freeBody(lock, lease, token))
 
   /** @returns the number of the lease */
   lease(ttl = 10_000): number {

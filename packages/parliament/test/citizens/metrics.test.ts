@@ -57,6 +57,8 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
     paxon_feature_level: LATEST_LEVEL,
     paxon_keys: 2,
     paxon_leases: 1,
+    paxon_locks: 1,
+    paxon_lock_waiters: 0,
     paxon_watches: 0,
     paxon_memory_used_bytes: president.status.store?.usedBytes,
     paxon_ledger_bytes: president.status.ledgerBytes,

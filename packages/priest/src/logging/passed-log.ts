@@ -192,4 +192,7 @@ const OPERATIONS: readonly Operation['op'][] = [
   'end',
   'lock',
   'unlock',
+  'share',
+  'steal',
+  'free',
 ]

@@ -60,6 +60,8 @@ function ofCitizens({ status: { store }, counts, member, citizens }: MetricsFact
     counterBy('paxon_refused_total', 'code', counts.refused, 'Errors that it has sent to these citizens.'),
     gauge('paxon_watches', member?.watches.size, 'Watches that it serves.'),
     gauge('paxon_leases', member?.store?.leaseCount, 'Leases that have not ended.'),
+    gauge('paxon_locks', member?.store?.lockCount.locks, 'Locks that somebody holds or waits for.'),
+    gauge('paxon_lock_waiters', member?.store?.lockCount.waiters, 'Places in the queues of all locks.'),
     gauge('paxon_keys', store?.keys, 'Keys in the store.'),
     gauge('paxon_memory_used_bytes', store?.usedBytes, 'Memory that keys, values, leases and locks take.'),
     gauge('paxon_memory_limit_bytes', store?.limitBytes, 'The memory that they may take, if a limit was decreed.'),

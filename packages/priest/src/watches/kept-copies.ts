@@ -9,7 +9,9 @@ export const COPIES_MAX = 64
 
 interface Copy {
   readonly law: KeyValueLaw
-  /** What `leftBytesOfKeys` of the law was when it was copied. */
+  /** It was kept for a list of locks. Other copies have the keys alone, and cost nothing when locks change. */
+  readonly hasLocks: boolean
+  /** What {@link KeptCopies.leftBytes} was when it was copied. */
   readonly leftBefore: number
   usedAt: number
   /** Somebody has asked for its second page. */
@@ -17,6 +19,7 @@ interface Copy {
 }
 
 const LIST_BEGINS = utf8('{"entries":')
+const LOCKS_BEGIN = utf8('{"places":')
 const LIST_ENDS = utf8('"next":null}')
 
 const isAt = (bytes: Uint8Array, at: number, part: Uint8Array): boolean =>
@@ -24,11 +27,12 @@ const isAt = (bytes: Uint8Array, at: number, part: Uint8Array): boolean =>
 
 /** Whether this is the answer to a list of which there are more pages. */
 const hasMore = (answer: Uint8Array): boolean =>
-  isAt(answer, 0, LIST_BEGINS) && !isAt(answer, answer.length - LIST_ENDS.length, LIST_ENDS)
+  (isAt(answer, 0, LIST_BEGINS) || isAt(answer, 0, LOCKS_BEGIN)) &&
+  !isAt(answer, answer.length - LIST_ENDS.length, LIST_ENDS)
 
-function isAboutLeases(question: Uint8Array): boolean {
+function canAnswer({ hasLocks }: Copy, question: Uint8Array): boolean {
   const read = readQuestion(question)
-  return typeof read === 'object' && ('lock' in read || 'renew' in read)
+  return typeof read !== 'object' || ('locks' in read ? hasLocks : !('lock' in read || 'renew' in read))
 }
 
 /**
@@ -56,19 +60,21 @@ export class KeptCopies {
     if (!hasMore(answer)) return
     const usedAt = this.clock.now()
     const copy = this.byNumber.get(number)
-    if (copy !== undefined) copy.usedAt = usedAt
+    const hasLocks = isAt(answer, 0, LOCKS_BEGIN)
+    if (copy !== undefined && (copy.hasLocks || !hasLocks)) copy.usedAt = usedAt
     else {
-      if (this.byNumber.size >= COPIES_MAX) this.dropOne()
-      const leftBefore = this.law.leftBytesOfKeys
-      this.byNumber.set(number, { law: this.law.copyOfKeys(), leftBefore, usedAt, isReadOn: false })
+      if (copy === undefined && this.byNumber.size >= COPIES_MAX) this.dropOne()
+      const law = hasLocks ? this.law.copy() : this.law.copyOfKeys()
+      const isReadOn = copy?.isReadOn ?? false
+      this.byNumber.set(number, { law, hasLocks, leftBefore: this.leftBytes(hasLocks), usedAt, isReadOn })
     }
   }
 
-  /** Asks the state as of a decree. @returns null if it is not kept any more; leases and locks never are */
+  /** Asks the state as of a decree. @returns null if it is not kept any more; of locks only their list ever is */
   ask(question: Uint8Array, number: number): Uint8Array | null {
     this.dropOld()
     const copy = this.byNumber.get(number)
-    if (copy === undefined || isAboutLeases(question)) return null
+    if (copy === undefined || !canAnswer(copy, question)) return null
     copy.usedAt = this.clock.now()
     copy.isReadOn = true
     return copy.law.query(question)
@@ -84,11 +90,14 @@ export class KeptCopies {
   /** Called after each decree. */
   dropCostly(): void {
     if (this.byNumber.size === 0) return
-    const oldestAllowed = this.law.leftBytesOfKeys - this.bytesMax()
-    for (const [number, { leftBefore }] of this.byNumber) {
-      if (leftBefore >= oldestAllowed) return
-      this.byNumber.delete(number)
-    }
+    const bytesMax = this.bytesMax()
+    const [ofKeys, ofAll] = [this.leftBytes(false), this.leftBytes(true)]
+    for (const [number, { hasLocks, leftBefore }] of this.byNumber)
+      if ((hasLocks ? ofAll : ofKeys) - leftBefore > bytesMax) this.byNumber.delete(number)
+  }
+
+  private leftBytes(withLocks: boolean): number {
+    return withLocks ? this.law.leftBytes : this.law.leftBytesOfKeys
   }
 
   clear(): void {

@@ -18,16 +18,16 @@ const DECREE_BYTES = 100
 /** What it needs for each holder of a lock, about: every change of a lock lists all of them. */
 const HOLDER_BYTES = 100
 
-const bytesOf = ({ changes }: Changes): number => {
+const bytesOf = ({ number, changes }: Changes): number => {
   let bytes = DECREE_BYTES + CHANGE_BYTES * changes.length
   for (let i = 0; i < changes.length; i++) {
     const change = changes[i]
     if (change === undefined) continue
     if ('key' in change) bytes += memoryOf(change.key) + memoryOf(change.value ?? '')
     else {
-      // Only the last holder can be new. The texts of the others are those of earlier changes.
-      const { lock, holders } = change
-      bytes += memoryOf(lock) + HOLDER_BYTES * holders.length + memoryOf(holders.at(-1)?.value ?? '')
+      bytes += memoryOf(change.lock) + HOLDER_BYTES * change.holders.length
+      // The texts of those who held the lock before are those of earlier changes.
+      for (const { token, value } of change.holders) if (token === number) bytes += memoryOf(value)
     }
   }
   return bytes

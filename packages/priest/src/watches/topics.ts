@@ -4,7 +4,7 @@ import { type Topic, utf8 } from '@paxon/wire'
 /** What the law is asked for the state of a topic. @throws RangeError if its text is over a limit */
 export function questionFor(topic: Topic): Uint8Array {
   if ('key' in topic) return getQuestion(topic.key)
-  return 'prefix' in topic ? listQuestion({ prefix: topic.prefix }) : lockQuestion(topic.lock)
+  return 'prefix' in topic ? listQuestion({ prefix: topic.prefix }) : lockQuestion(topic.lock, topic.lease)
 }
 
 export const nameIn = (topic: Topic): string =>
@@ -31,6 +31,8 @@ export class TopicIndex<T> {
   private readonly keys = new Map<string, Group<T>>()
   private readonly prefixes = new Map<string, Group<T>>()
   private readonly locks = new Map<string, Group<T>>()
+  /** Those who wait for a lock, by {@link placeName}. */
+  private readonly places = new Map<string, Group<T>>()
   /** How many watched prefixes have each length. */
   private readonly lengths = new Map<number, number>()
 
@@ -57,12 +59,17 @@ export class TopicIndex<T> {
     else this.lengths.delete(name.length)
   }
 
-  /** Gives each member the changes that concern it, as the body of an event, once. */
-  distribute(changes: readonly Change[], give: (member: T, body: Uint8Array) => void): void {
+  /**
+   * Gives each member the changes that concern it, as the body of an event, once.
+   * @param number of the decree that made them
+   */
+  distribute(changes: readonly Change[], give: (member: T, body: Uint8Array) => void, number = 0): void {
     const concerned = new Map<Group<T>, Change[]>()
     for (const change of changes) {
-      if ('lock' in change) collect(this.locks.get(change.lock), change, concerned)
-      else {
+      if ('lock' in change) {
+        collect(this.locks.get(change.lock), change, concerned)
+        if (this.places.size > 0) this.tellGrants(change, number, give)
+      } else {
         if (this.keys.size > 0) collect(this.keys.get(change.key), change, concerned)
         for (const length of this.lengths.keys())
           if (length <= change.key.length) collect(this.prefixes.get(change.key.slice(0, length)), change, concerned)
@@ -70,17 +77,29 @@ export class TopicIndex<T> {
     }
     // Nearly all decrees have one change, which is the same for all.
     const only = changes.length === 1 && concerned.size > 0 ? encodeChanges(changes) : null
-    for (const [group, own] of concerned) {
-      const body = only ?? encodeChanges(own)
-      if (group instanceof Set) for (const member of group) give(member, body)
-      else give(group, body)
+    for (const [group, own] of concerned) giveTo(group, only ?? encodeChanges(own), give)
+  }
+
+  /** A waiter hears of its own grant only. If all heard of each, a queue would cost the square of its length. */
+  private tellGrants({ lock, holders }: LockChange, number: number, give: (member: T, body: Uint8Array) => void): void {
+    for (const holder of holders) {
+      const group = holder.token === number ? this.places.get(placeName(lock, holder.lease)) : undefined
+      if (group !== undefined) giveTo(group, encodeChanges([{ lock, holders: [holder] }]), give)
     }
   }
 
   private placeOf(topic: Topic): [groups: Map<string, Group<T>>, name: string] {
     if ('key' in topic) return [this.keys, topic.key]
-    return 'prefix' in topic ? [this.prefixes, topic.prefix] : [this.locks, topic.lock]
+    if ('prefix' in topic) return [this.prefixes, topic.prefix]
+    return topic.lease === undefined ? [this.locks, topic.lock] : [this.places, placeName(topic.lock, topic.lease)]
   }
+}
+
+const placeName = (lock: string, lease: number): string => `${lease} ${lock}`
+
+function giveTo<T>(group: Group<T>, body: Uint8Array, give: (member: T, body: Uint8Array) => void): void {
+  if (group instanceof Set) for (const member of group) give(member, body)
+  else give(group, body)
 }
 
 function collect<G>(group: G | undefined, change: Change, concerned: Map<G, Change[]>): void {

@@ -63,7 +63,9 @@ const UNWATCHED_MS = 60_000
 
 const NO_BYTES: Uint8Array = new Uint8Array(0)
 
-const bytesOf = ({ topic }: Pick<Watch, 'topic'>): number => WATCH_BYTES + memoryOf(nameIn(topic))
+/** The index has another text with the name of a lock for each who waits for it. */
+const bytesOf = ({ topic }: Pick<Watch, 'topic'>): number =>
+  WATCH_BYTES + ('lease' in topic ? 2 : 1) * memoryOf(nameIn(topic))
 
 /**
  * What citizens follow at this priest. Changes come from its own law, so any priest can serve a watch, and each change
@@ -160,7 +162,8 @@ export class Watches {
     this.copies?.dropCostly()
     if (this.count === 0) return
     const { last } = this.recent
-    if (last?.number === number) this.index.distribute(last.changes, (watch, body) => this.send(watch, number, body))
+    if (last?.number === number)
+      this.index.distribute(last.changes, (watch, body) => this.send(watch, number, body), number)
   }
 
   /** Called at the end of each turn, before its replies leave. */
@@ -195,9 +198,13 @@ export class Watches {
     }
     if (from === Number.POSITIVE_INFINITY) return
     for (const { number, changes } of this.recent.after(from))
-      index.distribute(changes, (watch, body) => {
-        if (number > (watch.after ?? 0)) this.send(watch, number, body)
-      })
+      index.distribute(
+        changes,
+        (watch, body) => {
+          if (number > (watch.after ?? 0)) this.send(watch, number, body)
+        },
+        number,
+      )
   }
 
   /**
