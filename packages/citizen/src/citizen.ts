@@ -6,7 +6,6 @@ import {
   readDeleteAnswer,
   readGetAnswer,
   readLimitAnswer,
-  readPutAnswer,
   shortPutBody,
 } from '@paxon/law'
 import {
@@ -77,7 +76,18 @@ import { type Change, type Updated, Updates } from './updates.js'
 import type { Mirror } from './watches/mirror.js'
 import { type LockEvent, type WatchEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
 import { WatchFeed } from './watches/watch-feed.js'
-import { type CasChange, cas, type PutOptions, putWith, type Swapped } from './writes.js'
+import {
+  type CasChange,
+  cas,
+  type Incremented,
+  type IncrementOptions,
+  increment,
+  type KeyTtl,
+  type PutOptions,
+  putWith,
+  type Swapped,
+  versionIn,
+} from './writes.js'
 
 /** The result of `put`. */
 export interface Put {
@@ -110,6 +120,8 @@ export type Got = Stored & {
   readonly decree: number
   /** The name of the priest that answered. */
   readonly by: string
+  /** The id of the lease with which the key ends, if it has one. Parliaments below feature level 4 do not tell. */
+  readonly lease?: number
 }
 
 /** The result of `propose`. */
@@ -218,17 +230,17 @@ export class Citizen {
    * Writes a value. It replaces the one that the key has.
    * @param key 1 to 1,024 bytes of UTF-8
    * @param value at most 1 MiB of UTF-8
-   * @param options with `lease` the key is deleted when that lease ends
+   * @param options with `ttlMs` the key is deleted after that time; with `lease` when that lease ends
    * @returns the key's new version
    * @throws ParliamentError `OUTCOME_UNKNOWN` when no answer came in time: the value may be written, or may be still;
    * `NO_PRESIDENT`, `NO_MAJORITY` or `UNREACHABLE` when certainly nothing was written; `TOO_LARGE`; others as in
    * docs/CLIENT.md
    * @example const { version } = await citizen.put('colour', 'green')
    */
-  put(key: string, value: string, options?: PutOptions): Promise<Put> {
+  put(key: string, value: string, options?: PutOptions & KeyTtl): Promise<Put> {
     const body = () => (options === undefined ? shortPutBody(key, value) : null) ?? putWith(key, value, options)
     return this.#petition(body, options, ({ decree, body: answer }) => {
-      return { decree, version: decode(readPutAnswer, answer, 'unknown').version }
+      return { decree, version: versionIn(answer, options) }
     })
   }
 
@@ -251,6 +263,7 @@ export class Citizen {
   /**
    * Compare and set: writes `to` if a condition holds, in one step that no other call can interrupt. The condition is
    * one of `if` (the key has this value), `ifVersion` (it has this version) and `ifAbsent: true` (it does not exist).
+   * @param change with `ttlMs` the key is deleted after that time
    * @param options with `lease` the key is deleted when that lease ends
    * @returns whether it held, and the value and version after the call. A condition that does not hold is no error.
    * @throws ParliamentError as {@link put}
@@ -261,9 +274,21 @@ export class Citizen {
   }
 
   /**
+   * Adds to a whole number in one step that no other call can interrupt. A key that does not exist counts as 0. The key
+   * keeps its lease and its time to live.
+   * @returns the sum, as a number, and what is left of the time to live
+   * @throws ParliamentError `REFUSED_BY_LAW` if the value is no whole number, or the sum would be beyond 2^53 - 1, and
+   * then nothing has changed; others as {@link put}
+   * @example const { value } = await citizen.increment('rate/ada', { ttlMs: 1_000 })
+   */
+  increment(key: string, options?: IncrementOptions): Promise<Incremented> {
+    return increment(this.#lawCalls, key, options)
+  }
+
+  /**
    * Reads a value. By default the answer includes everything that had passed when the call was made; `level` allows an
    * older one that costs less.
-   * @returns the value and its version, both null if the key does not exist
+   * @returns the value and its version, both null if the key does not exist; `ttlMs` and `lease` if it has them
    * @throws ParliamentError `NO_PRESIDENT`, `NO_MAJORITY`, `UNREACHABLE` or `BEHIND` when no priest could answer before
    * the deadline; others as in docs/CLIENT.md. The outcome is always `none`.
    * @example const { value } = await citizen.get('colour', { level: 'local' })
@@ -274,13 +299,14 @@ export class Citizen {
       return encode(() => getQuestion(key), { key })
     }
     return this.#inquiry(question, options, ({ decree, by, body: answer }) => {
-      return { decree, ...storedIn(decode(readGetAnswer, answer, 'none')), by }
+      const got = decode(readGetAnswer, answer, 'none')
+      return { decree, ...storedIn(got), ...(got.lease !== undefined && { lease: got.lease }), by }
     })
   }
 
   /**
    * Reads, changes and writes a key in one step that no other call can interrupt. The updates of one key by this
-   * citizen take turns.
+   * citizen take turns. The key keeps what is left of its time to live.
    * @param change gets the value, null if the key does not exist. It returns the new one, or null to delete the key. It
    * is called again if somebody else has changed the key meanwhile, so it should do nothing else.
    * @param options with `lease` the key is deleted when that lease ends; without one it stays

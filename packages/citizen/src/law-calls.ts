@@ -2,11 +2,12 @@ import {
   type GetAnswer,
   isRefusal,
   KEY_BYTES_MAX,
+  KEY_TTL_MS_MAX,
   type Answer as LawAnswer,
   type Refusal,
   VALUE_BYTES_MAX,
 } from '@paxon/law'
-import { badRequest, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
+import { badRequest, checkMs, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
 import type { Answer } from './call.js'
 import { BODY_BYTES_MAX } from './limits.js'
 import type { CallOptions, InquiryOptions } from './options.js'
@@ -27,13 +28,29 @@ export type Stored =
       readonly value: string
       /** The number of the decree that wrote the value, for `cas` with `ifVersion`. */
       readonly version: number
+      /** What is left of its time to live, if it has one, ms. It may be a second too much. */
+      readonly ttlMs?: number
     }
   /** The key does not exist. */
-  | { readonly value: null; readonly version: null }
+  | { readonly value: null; readonly version: null; readonly ttlMs?: never }
 
 /** The law gives a value and its version together, or neither. */
-export const storedIn = ({ value, version }: GetAnswer): Stored =>
-  value === null || version === null ? { value: null, version: null } : { value, version }
+export function storedIn({ value, version, ttlMs }: GetAnswer): Stored {
+  if (value === null || version === null) return { value: null, version: null }
+  return ttlMs === undefined ? { value, version } : { value, version, ttlMs }
+}
+
+/** Checks the time to live of a key. @throws ParliamentError BAD_REQUEST */
+export function keyTtlFrom(name: string, ttlMs: unknown): number {
+  // A part of a millisecond, as from a division, makes the key live a little longer.
+  return Math.ceil(checkMs(name, ttlMs, KEY_TTL_MS_MAX))
+}
+
+/** Checks what is added to a counter. @throws ParliamentError BAD_REQUEST */
+export function stepFrom(name: string, by: unknown): number {
+  if (typeof by === 'number' && Number.isSafeInteger(by)) return by
+  throw badRequest(`${name} is ${nameValue(by)}, and must be a whole number, such as 1 or -5, up to 2^53 - 1.`)
+}
 
 /**
  * Encodes a call for the key-value law. Its functions throw RangeErrors, which become errors of this library.
@@ -87,7 +104,8 @@ export function checkKeys(what: string, given: object, names: readonly string[])
 }
 
 /** Whether an argument of this name, or such a field of a transaction, is the name of a key or a lock. */
-const isKeyName = (name: string): boolean => /(?:^|\.)(?:key|name|put|delete|deletePrefix|get|held)$/.test(name)
+const isKeyName = (name: string): boolean =>
+  /(?:^|\.)(?:key|name|put|increment|delete|deletePrefix|get|held)$/.test(name)
 
 const exceeds = (text: string, bytesMax: number): boolean => utf8(text).length > bytesMax
 

@@ -1,13 +1,24 @@
-import { type Condition, readTransactAnswer, transactBody } from '@paxon/law'
+import { type Condition, type IncrementResult, readTransactAnswer, transactBody } from '@paxon/law'
 import { badRequest, nameValue } from '@paxon/wire'
-import { decode, encode, type LawCalls, type Stored } from './law-calls.js'
+import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from './law-calls.js'
 import { type Lease, leaseId } from './leases.js'
 import { type CallOptions, checkOptionsOf } from './options.js'
 
 /** One operation of a transaction. It sees what those before it have changed. */
 export type TransactStep =
-  /** Writes a value. With `lease` the key is deleted when that lease ends. */
-  | { readonly put: string; readonly value: string; readonly lease?: Lease | number | undefined }
+  /** Writes a value. */
+  | {
+      readonly put: string
+      readonly value: string
+      /** The key is deleted when this lease ends. */
+      readonly lease?: Lease | number | undefined
+      /** The key is deleted after this time, ms. */
+      readonly ttlMs?: number | undefined
+      /** The key keeps the time to live that it has. Otherwise it has that of this step, or none. */
+      readonly keepTtl?: boolean | undefined
+    }
+  /** Adds `by`, or 1, to a whole number. `ttlMs` counts only if this creates the key. */
+  | { readonly increment: string; readonly by?: number | undefined; readonly ttlMs?: number | undefined }
   /** Deletes a key. */
   | { readonly delete: string }
   /** Deletes the keys that begin with this text, up to 1,000 of them. */
@@ -18,11 +29,13 @@ export type TransactStep =
 /** What a step results in. */
 export type StepResult<Step> = Step extends { readonly put: string }
   ? { /** The new version of the key. */ readonly version: number }
-  : Step extends { readonly delete: string }
-    ? { /** Whether the key existed. */ readonly deleted: boolean }
-    : Step extends { readonly deletePrefix: string }
-      ? { /** How many keys. */ readonly deleted: number /** Whether some are left. */; readonly more: boolean }
-      : Stored
+  : Step extends { readonly increment: string }
+    ? IncrementResult
+    : Step extends { readonly delete: string }
+      ? { /** Whether the key existed. */ readonly deleted: boolean }
+      : Step extends { readonly deletePrefix: string }
+        ? { /** How many keys. */ readonly deleted: number /** Whether some are left. */; readonly more: boolean }
+        : Stored
 
 /** The results of a list of steps, in the same order. */
 export type StepResults<Steps extends readonly TransactStep[]> = {
@@ -60,10 +73,23 @@ const LISTS = ['if', 'then', 'else'] as const
 /** What a condition and a step may have: the field that says its kind, and those that go with it. */
 const FIELDS = {
   if: { key: ['is', 'version'], held: ['token'] },
-  then: { put: ['value', 'lease'], delete: [], deletePrefix: [], get: [] },
+  then: {
+    put: ['value', 'lease', 'ttlMs', 'keepTtl'],
+    increment: ['by', 'ttlMs'],
+    delete: [],
+    deletePrefix: [],
+    get: [],
+  },
 }
-/** Fields with numbers. All others have texts, which are checked together with those of other calls. */
-const NO_TEXTS = ['version', 'token', 'lease']
+/** How the fields without texts are read. Texts are checked together with those of other calls. */
+const READERS: Readonly<Record<string, (name: string, given: unknown) => unknown>> = {
+  version: (_, version) => version,
+  token: (_, token) => token,
+  lease: leaseId,
+  ttlMs: keyTtlFrom,
+  keepTtl: (_, keeps) => (keeps === false ? undefined : keeps),
+  by: stepFrom,
+}
 
 /** Passes a transaction. */
 export function transact<const Then extends readonly TransactStep[], const Else extends readonly TransactStep[]>(
@@ -119,21 +145,25 @@ function checkedItem(
 ): object {
   if (typeof item !== 'object' || item === null || Array.isArray(item))
     throw badRequest(`${place} is ${nameValue(item)}: it must be an object.`)
-  const fields = Object.entries(kinds).flat(2)
+  const fields = [...new Set(Object.entries(kinds).flat(2))]
   const checked: Record<string, unknown> = {}
   for (const [name, value] of Object.entries(item)) {
     if (value === undefined) continue
     // What is left out here changes what the transaction means, so nothing is let through.
     if (!fields.includes(name)) throw badRequest(`${place} has "${name}", and may only have ${fields.join(', ')}.`)
-    if (!NO_TEXTS.includes(name) && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
-    checked[name] = name === 'lease' ? leaseId(`${place}.lease`, value) : value
+    const read = READERS[name]
+    if (read === undefined && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
+    checked[name] = read === undefined ? value : read(`${place}.${name}`, value)
   }
   // The law ignores what belongs to another kind. Where no kind is given, or several, it refuses the transaction.
-  for (const [kind, others] of Object.entries(kinds)) {
-    const foreign = Object.keys(checked).find((name) => others.includes(name))
-    if (foreign !== undefined && !(kind in checked) && Object.keys(kinds).some((each) => each in checked))
-      throw badRequest(`${place} has "${foreign}", which only goes with "${kind}".`)
+  const given = Object.keys(kinds).filter((kind) => kind in checked)
+  for (const name of given.length === 0 ? [] : Object.keys(checked)) {
+    const owners = Object.keys(kinds).filter((kind) => kinds[kind]?.includes(name))
+    if (owners.length > 0 && !owners.some((kind) => kind in checked))
+      throw badRequest(`${place} has "${name}", which only goes with "${owners.join('" or "')}".`)
   }
+  if ('lease' in checked && 'ttlMs' in checked)
+    throw badRequest(`${place} has "lease" and "ttlMs": give one, since a key ends with its lease or after its time.`)
   if ('put' in checked && !('value' in checked)) throw badRequest(`${place} has "put", but no "value": add one.`)
   return checked
 }

@@ -105,7 +105,7 @@ export class Updates {
       // The same value is still written with a lease: the key may have another one, or none.
       if (to === old.value && (to === null || wish.lease === undefined)) return old
       if (failures > 0 && this.#clock.now() >= wish.waitsUntil) throw contentionError(wish, failures)
-      const { ok, now } = await this.#write(wish, to, old.version)
+      const { ok, now } = await this.#write(wish, to, old)
       if (ok) return now
       failures += 1
       // The answer says what the key has, so an attempt at once has the best chance. After that, many are competing.
@@ -143,20 +143,22 @@ export class Updates {
     return updatedIn(await this.#citizen.get(wish.key, this.#rest(wish)))
   }
 
-  /** Writes or deletes the key if it still has this version. */
-  async #write(wish: Wish, to: string | null, version: number | null): Promise<{ ok: boolean; now: Updated }> {
+  /** Writes or deletes the key if it is still as it was read. */
+  async #write(wish: Wish, to: string | null, { version, ttlMs }: Stored): Promise<{ ok: boolean; now: Updated }> {
     const { key, lease } = wish
-    if (to !== null) {
+    if (to !== null && ttlMs === undefined) {
       const change = version === null ? { to, lease, ifAbsent: true as const } : { to, lease, ifVersion: version }
       const swapped = await this.#citizen.cas(key, change, this.#rest(wish))
       return { ok: swapped.ok, now: updatedIn(swapped) }
     }
     const isSame = version === null ? { key, is: null } : { key, version }
+    const step = to === null ? { delete: key } : { put: key, value: to, lease, keepTtl: true }
     const { ok, decree, results } = await this.#citizen.transact(
-      { if: [isSame], then: [{ delete: key }], else: [{ get: key }] },
+      { if: [isSame], then: [step], else: [{ get: key }] },
       this.#rest(wish),
     )
-    return { ok, now: ok ? { decree, value: null, version: null } : { decree, ...results[0] } }
+    const written = storedIn({ value: to, version: decree, ...(ttlMs !== undefined && { ttlMs }) })
+    return { ok, now: { decree, ...(ok ? written : results[0]) } }
   }
 
   /** The limits of the next call that an update makes. */

@@ -29,6 +29,7 @@ export type BodyJson =
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
   | { readonly op: 'presides'; readonly ballot: string }
+  | { readonly op: 'sweep'; readonly ballot: string }
   | { readonly op: 'expire'; readonly ballot: string; readonly leases: readonly number[] }
   | { readonly op: 'inquire'; readonly key: string }
   | ({ readonly op: 'inquire' } & Exclude<Question, GetQuestion>)
@@ -95,7 +96,8 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
     case 'save':
       return { op: 'save' }
     case 'presides':
-      return { op: 'presides', ballot: ballotText(envelope.ballot) }
+    case 'sweep':
+      return { op: envelope.kind, ballot: ballotText(envelope.ballot) }
     case 'expire':
       return { op: 'expire', ballot: ballotText(envelope.ballot), leases: envelope.leases }
     case 'inquire': {
@@ -125,7 +127,8 @@ function bodyText(body: BodyJson): string {
       return `cas ${body.key} ${body.to}`
     case 'limit':
       return `limit ${body.bytes}`
-    case 'transact': {
+    case 'transact':
+    case 'transact2': {
       const { op, ...transaction } = body
       return `${op} ${JSON.stringify(transaction)}`
     }
@@ -156,6 +159,8 @@ function bodyText(body: BodyJson): string {
       return 'save a snapshot'
     case 'presides':
       return `ballot ${body.ballot} presides`
+    case 'sweep':
+      return `sweep keys that are due, in ballot ${body.ballot}`
     case 'expire':
       return `expire leases ${body.leases}`
     case 'inquire': {

@@ -7,7 +7,7 @@
  * - 2: sessions have ids that cannot repeat, and the key-value law limits the memory of its keys and values.
  * - 3: the law is saved as snapshots, so that ledgers can be cut; and the key-value law has transactions, leases and
  *   locks.
- * - 4: priests can be added to the roll and removed from it.
+ * - 4: priests can be added to the roll and removed from it; and the key-value law has keys that expire, and counters.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
@@ -18,3 +18,5 @@ export const SNAPSHOTS_LEVEL = 3
 export const MEMBERSHIP_LEVEL = 4
 /** From this level on locks can be shared, stolen, freed and listed. */
 export const LOCK_MODES_LEVEL = 4
+/** From this level on keys may expire and be incremented, and leases have room above the memory limit. */
+export const EXPIRY_LEVEL = 4

@@ -20,6 +20,7 @@ export {
   SESSION_ID_MIN,
   type SessionEnvelope,
   type SettleEnvelope,
+  type SweepEnvelope,
   type WantEnvelope,
 } from './executor/envelope.js'
 export * from './executor/first-state.js'
@@ -35,6 +36,7 @@ export {
 export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
 export { KEY_BYTES_MAX, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter, VALUE_BYTES_MAX } from './key-value/ascii-put.js'
 export { memoryOf } from './key-value/entries.js'
+export { KEY_TTL_MS_MAX } from './key-value/expiry.js'
 export type { Reason } from './key-value/fields.js'
 export * from './key-value/key-value-law.js'
 export {
@@ -82,6 +84,7 @@ export {
   limitBody,
   lockBody,
   MEMORY_MAX_LEAST,
+  maySetTtl,
   type Operation,
   type PutAnswer,
   putBody,
@@ -129,6 +132,7 @@ export {
 } from './key-value/questions.js'
 export {
   type Condition,
+  type IncrementResult,
   TRANSACTION_SIZE_MAX,
   type Transact,
   type TransactAnswer,

@@ -60,8 +60,13 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/short.js')).cas,
   },
   {
+    usage: 'increment <key>',
+    describe: 'add to a whole number, and print the sum',
+    load: async () => (await import('./commands/short.js')).increment,
+  },
+  {
     usage: 'decree',
-    describe: 'put, delete and cas with the number of the decree, and decrees for a law of your own',
+    describe: 'the writes above with the number of the decree, and decrees for a law of your own',
     load: async () => (await import('./commands/decree.js')).decrees,
   },
   {
@@ -197,6 +202,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   put: ['set', 'write', 'store', 'save', 'add', 'create', 'insert'],
   delete: ['del', 'rm', 'remove', 'unset', 'erase'],
   cas: ['swap', 'update', 'compare-and-set', 'compare-and-swap', 'setnx'],
+  increment: ['incr', 'incrby', 'inc', 'decr', 'decrement', 'count'],
   'decree transact': ['transact', 'txn', 'multi'],
   lock: ['flock', 'mutex', 'semaphore', 'elect'],
   backup: ['export', 'snapshot'],

@@ -47,6 +47,7 @@ import type { Carrier, Life } from './requests/forwarding.js'
 import { LeaseKeeper, OWN_TAG } from './requests/leases.js'
 import { REQUEST_LIMITS, type RequestLimits } from './requests/overload.js'
 import { RequestTable } from './requests/request-table.js'
+import { SWEEP_TAG, Sweeper } from './requests/sweeper.js'
 import { BackupSender } from './snapshots/backup-sender.js'
 import { SNAPSHOTS } from './snapshots/parts.js'
 import { type MemberFacts, SAVE, type Snapshots } from './snapshots/snapshots.js'
@@ -119,6 +120,7 @@ export class Member implements LoopListener, MemberFacts {
    */
   readonly store: KeyValueLaw | null
   private readonly leaseKeeper: LeaseKeeper
+  private readonly sweeper: Sweeper
   readonly watches: Watches
   private readonly messagebook: Messagebook | null
   private readonly options: MemberOptions
@@ -230,6 +232,14 @@ export class Member implements LoopListener, MemberFacts {
       propose: (decree) => this.loop.step({ type: 'Petition', petitions: [{ decree, tag: OWN_TAG }] }),
       goAbove: (ballot) => this.loop.step({ type: 'GoAbove', ballot }),
     })
+    this.sweeper = new Sweeper({
+      core: this.core,
+      law: this.lawKeeper,
+      keys: executor.builtIn,
+      time: this.time,
+      propose: (decree) => this.loop.step({ type: 'Petition', petitions: [{ decree, tag: SWEEP_TAG }] }),
+      goAbove: (ballot) => this.loop.step({ type: 'GoAbove', ballot }),
+    })
     this.watches = new Watches({
       me: me.name,
       clock,
@@ -245,6 +255,7 @@ export class Member implements LoopListener, MemberFacts {
       core: this.core,
       law: this.lawKeeper,
       leases: this.leaseKeeper,
+      sweeper: this.sweeper,
       lawName: options.law.name,
       isBuiltIn: executor.builtIn !== null,
       copies: this.watches.copies,
@@ -396,6 +407,7 @@ export class Member implements LoopListener, MemberFacts {
 
   onProposed(tag: Tag, number: number): void {
     if (tag === OWN_TAG) this.leaseKeeper.proposed(number)
+    else if (tag === SWEEP_TAG) this.sweeper.proposed(number)
     else if (tag !== SAVE_TAG) this.requestTable.proposed(tag, number)
   }
 
@@ -414,6 +426,7 @@ export class Member implements LoopListener, MemberFacts {
     this.requestTable.decreeApplied(number, outcome)
     // Renewals may have waited for this decree.
     if (this.leaseKeeper.applied(number)) this.loop.schedule()
+    if (this.sweeper.applied(number)) this.loop.schedule()
     if (outcome.kind === 'raised') this.levelReached(outcome.level)
     if (outcome.kind === 'save') this.isSaveUnderWay = false
   }
@@ -433,6 +446,7 @@ export class Member implements LoopListener, MemberFacts {
     this.followRoll()
     this.saveIfDue()
     this.leaseKeeper.advance()
+    this.sweeper.advance()
     this.requestTable.dispatch()
     this.watches.turnEnds()
     this.options.door.flushForwarded()

@@ -3,6 +3,7 @@ import { type Disk, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
 import { checkDigests } from './checkers/agreement.js'
 import { AnswerChecker } from './checkers/answers.js'
+import { ExpiryChecker } from './checkers/expiry.js'
 import { LeaseChecker } from './checkers/leases.js'
 import { keyIsLinearizable } from './checkers/linearizability.js'
 import { Messagebooks } from './checkers/messagebooks.js'
@@ -25,6 +26,7 @@ import { SimulatedOperator } from './world/operator.js'
 import { forbidRealTime, Scheduler } from './world/scheduler.js'
 import { Trace } from './world/trace.js'
 import { SimulatedWatcher } from './world/watchers.js'
+import { ExpiringWriter } from './world/writers.js'
 
 export interface RunOptions {
   readonly seed: number
@@ -94,6 +96,7 @@ class Run {
   private readonly faults: Faults
   private readonly citizens: readonly SimulatedCitizen[]
   private readonly holders: readonly (SimulatedHolder | LibraryHolder)[]
+  private readonly writers: readonly ExpiringWriter[]
   private readonly watchers: readonly SimulatedWatcher[]
   /** Makes the calls that must succeed after the end of the faults. It knows the addresses of all priests. */
   private readonly lastCitizen: SimulatedCitizen
@@ -117,6 +120,7 @@ class Run {
       messengers: new Messengers(scheduler, plan.messengers, chance.split('messengers')),
       monitor: new Monitor(verdict, trace, plan),
       leases: new LeaseChecker(verdict),
+      expiry: new ExpiryChecker(verdict),
       verdict,
       trace,
       messagebooks: new Messagebooks(plan),
@@ -152,6 +156,9 @@ class Run {
       const Holder = holder.usesLibrary ? LibraryHolder : SimulatedHolder
       return new Holder(this.world, holder, at, locks, chance.split(holder.name))
     })
+    this.writers = (plan.leases === null ? [] : plan.writers).map(
+      (writer) => new ExpiringWriter(this.world, writer, urlsOf(writer.at, writer.learn), chance.split(writer.name)),
+    )
     this.watchers = (plan.leases?.holders ?? []).slice(0, WATCHERS).map((like, i) => {
       const name = `w${i + 1}`
       const at = urlsOf(like.at, false)
@@ -166,6 +173,10 @@ class Run {
       deadlineMs: [0, 0],
       reconnectMs: null,
     })
+  }
+
+  private get users() {
+    return [...this.citizens, ...this.holders, ...this.watchers, ...this.writers]
   }
 
   private get hosts(): readonly PriestHost[] {
@@ -187,7 +198,7 @@ class Run {
     if (plan.faultsFrom === 'founding') faults.begin()
     // Newcomers find the others through god.
     if (plan.godLeavesMs !== null && this.operator === null) this.removeGodAfter(plan.godLeavesMs)
-    for (const user of [...this.citizens, ...this.holders, ...this.watchers]) user.begin()
+    for (const user of this.users) user.begin()
     this.operator?.begin()
     await scheduler.runUntil(() => false, Math.max(plan.safetyMs, plan.rollChanges?.safetyMs ?? 0))
     if (!verdict.isClean) return
@@ -196,7 +207,7 @@ class Run {
     this.world.messengers.becomeReliable()
     for (const host of this.machines) host.upgrade()
     this.operator?.finish()
-    for (const user of [...this.citizens, ...this.holders, ...this.watchers]) user.finish()
+    for (const user of this.users) user.finish()
     if (plan.rival !== null && !(await this.decidesRace())) return
     if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
     if (!(await this.concludesRollChanges())) return
@@ -332,7 +343,7 @@ class Run {
     const { last } = this.world.monitor.agreement
     const haveSeenAll = () => this.watchers.every(({ decree }) => decree >= last)
     if (!(await this.until(haveSeenAll, WATCHERS_MS, 'some watchers were not told of all decrees'))) return false
-    for (const user of [...this.citizens, ...this.holders, ...this.watchers, this.lastCitizen]) user.close()
+    for (const user of [...this.users, this.lastCitizen]) user.close()
     const areSeated = this.checkedRarely(() => this.areSeated())
     if (!(await this.until(areSeated, READMISSION_MS, 'not all priests have seats again'))) return false
     const areEqual = this.checkedRarely(() => this.areEqual())
@@ -439,6 +450,7 @@ class Run {
     const answers = new AnswerChecker(decrees, monitor.founding?.format ?? 1)
     answers.check(this.history.calls, verdict)
     if (this.plan.leases !== null) this.world.leases.check(decrees, monitor.founding?.format ?? 1)
+    if (this.writers.length > 0) this.world.expiry.check(decrees, monitor.founding?.format ?? 1)
     checkWatches(this.watchers, decrees, monitor.founding?.format ?? 1, verdict)
     this.checkLinearizability(answers.executedAs)
   }

@@ -279,6 +279,7 @@ const SHOWN: ReadonlyMap<unknown, readonly string[]> = new Map([
   ['raise', ['level']],
   ['save', []],
   ['transact', []],
+  ['transact2', []],
   ['lease', ['ttl']],
   ['end', ['lease']],
   ['lock', ['lock', 'lease']],
@@ -288,6 +289,7 @@ const SHOWN: ReadonlyMap<unknown, readonly string[]> = new Map([
   ['free', ['lock', 'lease', 'token']],
   ['presides', ['ballot']],
   ['expire', ['ballot']],
+  ['sweep', ['ballot']],
 ])
 /** All others are texts. */
 const NUMBERS: ReadonlySet<string> = new Set(['after', 'bytes', 'level', 'ttl', 'lease', 'token'])

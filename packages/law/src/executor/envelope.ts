@@ -16,6 +16,7 @@ export type Envelope =
   | SaveEnvelope
   | PresidesEnvelope
   | ExpireEnvelope
+  | SweepEnvelope
   | WantEnvelope
   | EnrolEnvelope
   | SettleEnvelope
@@ -118,6 +119,17 @@ export interface ExpireEnvelope {
 }
 
 /**
+ * Moves the clock of the keys and deletes those that are due, at feature level 4. Only a president proposes it. It names
+ * no keys: it may pass late, after one of them was written again.
+ */
+export interface SweepEnvelope {
+  readonly kind: 'sweep'
+  readonly time: number
+  /** The ballot of the president that proposes it. */
+  readonly ballot: BallotNumber
+}
+
+/**
  * The first step of a change of the roll, at feature level 4: a citizen says which names shall have seats. Like the
  * other two steps it has no time.
  */
@@ -164,6 +176,7 @@ const EXPIRE = 9
 const WANT = 10
 const ENROL = 11
 const SETTLE = 12
+const SWEEP = 13
 const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   decree: DECREE,
   session: SESSION,
@@ -176,10 +189,11 @@ const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   want: WANT,
   enrol: ENROL,
   settle: SETTLE,
+  sweep: SWEEP,
 }
 
-// The order is: version, kind, time (of petitions, sessions and inquiries), the other numbers of the kind, and the
-// body.
+// The order is: version, kind, time (of petitions, sessions, inquiries and sweeps), the other numbers of the kind, and
+// the body.
 const TIME_AT = 2
 const SHORT_HEAD_BYTES = TIME_AT + INTEGER_BYTES
 const SESSION_AT = SHORT_HEAD_BYTES
@@ -212,6 +226,8 @@ const ROUND_AT = 2
 const INCARNATION_AT = ROUND_AT + INTEGER_BYTES
 const NAME_LENGTH_AT = INCARNATION_AT + INTEGER_BYTES
 const NAME_AT = NAME_LENGTH_AT + 1
+/** A sweep has its time before its ballot, which therefore begins so much later. */
+const SWEEP_SHIFT = INTEGER_BYTES
 const NAME = /^[a-z][a-z0-9-]{0,30}$/
 
 /** The most bytes that an envelope adds to its body. */
@@ -263,6 +279,8 @@ function lengthOf(envelope: Envelope): number {
       return NAME_AT + envelope.ballot[1].length
     case 'expire':
       return NAME_AT + envelope.ballot[1].length + INTEGER_BYTES * envelope.leases.length
+    case 'sweep':
+      return SWEEP_SHIFT + NAME_AT + envelope.ballot[1].length
   }
 }
 
@@ -317,6 +335,8 @@ function write(bytes: Uint8Array, at: number, envelope: Envelope): number {
   }
   writeInteger(bytes, at + TIME_AT, envelope.time)
   switch (envelope.kind) {
+    case 'sweep':
+      return writeBallot(bytes, at + SWEEP_SHIFT, envelope.ballot)
     case 'decree':
       writeInteger(bytes, at + SESSION_AT, envelope.session)
       writeInteger(bytes, at + SEQ_AT, envelope.seq)
@@ -361,6 +381,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope | null {
   if (bytes[0] === VERSION && bytes[1] === RAISE) return readRaise(bytes)
   if (bytes[0] === VERSION && bytes[1] === SAVE) return bytes.length === SAVE_BYTES ? { kind: 'save' } : null
   if (bytes[0] === VERSION && (bytes[1] === PRESIDES || bytes[1] === EXPIRE)) return readPresidents(bytes)
+  if (bytes[0] === VERSION && bytes[1] === SWEEP) return readSweep(bytes)
   const time = readTime(bytes)
   if (time === null) return null
   switch (bytes[1]) {
@@ -415,16 +436,28 @@ function readPresidents(bytes: Uint8Array): PresidesEnvelope | ExpireEnvelope | 
   const leasesAt = NAME_AT + (bytes[NAME_LENGTH_AT] ?? 0)
   const leasesBytes = bytes.length - leasesAt
   if (leasesBytes < 0 || leasesBytes % INTEGER_BYTES !== 0 || leasesBytes > EXPIRED_MAX * INTEGER_BYTES) return null
-  const name = decodeUtf8(bytes.subarray(NAME_AT, leasesAt)) ?? ''
-  const [round, incarnation] = [readInteger(bytes, ROUND_AT), readInteger(bytes, INCARNATION_AT)]
+  const ballot = readBallot(bytes.subarray(0, leasesAt))
   const leases = Array.from({ length: leasesBytes / INTEGER_BYTES }, (_, i) =>
     readInteger(bytes, leasesAt + i * INTEGER_BYTES),
   )
-  if (!NAME.test(name) || round < 1 || incarnation < 1) return null
-  if (![round, incarnation, ...leases].every(Number.isSafeInteger)) return null
-  const ballot: BallotNumber = [round, name, incarnation]
+  if (ballot === null || !leases.every(Number.isSafeInteger)) return null
   if (bytes[1] === EXPIRE) return { kind: 'expire', ballot, leases }
   return leases.length === 0 ? { kind: 'presides', ballot } : null
+}
+
+function readSweep(bytes: Uint8Array): SweepEnvelope | null {
+  const ballot = readBallot(bytes.subarray(SWEEP_SHIFT))
+  if (ballot === null || !holdsInteger(bytes, TIME_AT)) return null
+  return { kind: 'sweep', time: readInteger(bytes, TIME_AT), ballot }
+}
+
+/** @param bytes end where the ballot does */
+function readBallot(bytes: Uint8Array): BallotNumber | null {
+  if (bytes.length !== NAME_AT + (bytes[NAME_LENGTH_AT] ?? 0)) return null
+  const name = decodeUtf8(bytes.subarray(NAME_AT)) ?? ''
+  const [round, incarnation] = [readInteger(bytes, ROUND_AT), readInteger(bytes, INCARNATION_AT)]
+  const areNumbers = [round, incarnation].every((number) => Number.isSafeInteger(number) && number >= 1)
+  return NAME.test(name) && areNumbers ? [round, name, incarnation] : null
 }
 
 /** The time in an envelope. Null where it has none, and for bytes that are no envelope. */
@@ -460,6 +493,8 @@ function isEnvelope(bytes: Uint8Array): boolean {
         holdsInteger(bytes, UNIQUE_ID_AT) &&
         readInteger(bytes, UNIQUE_ID_AT) > 0
       )
+    case SWEEP:
+      return readSweep(bytes) !== null
     default:
       return false
   }

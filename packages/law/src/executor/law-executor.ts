@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, joined } from '../encoding.js'
-import { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, SNAPSHOTS_LEVEL } from '../feature-level.js'
+import { EXPIRY_LEVEL, FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, SNAPSHOTS_LEVEL } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law } from '../law.js'
 import { Digest } from './digest.js'
@@ -15,6 +15,7 @@ import {
   SESSION_ID_MIN,
   type SessionEnvelope,
   type SettleEnvelope,
+  type SweepEnvelope,
   type WantEnvelope,
 } from './envelope.js'
 import {
@@ -75,6 +76,8 @@ export type DecreeOutcome =
   | { readonly kind: 'presides' }
   /** These leases have ended by this decree. The others that it names had ended before, or still live. */
   | { readonly kind: 'expired'; readonly leases: readonly number[] }
+  /** So many keys were due, and were deleted by this decree. */
+  | { readonly kind: 'swept'; readonly keys: number }
   /** The decree is no envelope. Nothing has changed. */
   | { readonly kind: 'unreadable' }
 
@@ -133,6 +136,7 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   enrolled: 14,
   settled: 15,
   'out of turn': 16,
+  swept: 17,
 }
 
 const OLIVE_DAY: DecreeOutcome = { kind: 'olive-day' }
@@ -212,6 +216,11 @@ export class LawExecutor {
   /** The highest ballot that a president has named. Lower ones end no leases. */
   get namedBallot(): BallotNumber | null {
     return this.rollHistory.namedBallot
+  }
+
+  /** Whether a sweep of {@link namedBallot} was carried out. */
+  get isSwept(): boolean {
+    return this.rollHistory.isSwept
   }
 
   /** Whether the ledger with this birth ever had a seat. It may have lost it since. */
@@ -373,6 +382,8 @@ export class LawExecutor {
       case 'presides':
       case 'expire':
         return this.carryOutOfPresident(number, envelope)
+      case 'sweep':
+        return this.featureLevel < EXPIRY_LEVEL ? UNREADABLE : this.sweep(number, envelope)
       case 'want':
       case 'enrol':
       case 'settle':
@@ -419,6 +430,14 @@ export class LawExecutor {
     if (envelope.kind === 'presides') return { kind: 'presides' }
     const ended = presides ? this.builtIn?.expire(envelope.leases, number, this.lastTime) : []
     return { kind: 'expired', leases: ended ?? [] }
+  }
+
+  /** A sweep of a deposed president has no effect: its time has nothing to do with that of the present one. */
+  private sweep(number: number, { ballot, time }: SweepEnvelope): DecreeOutcome {
+    const which = this.rollHistory.sweep(ballot)
+    if (which === 'deposed') return { kind: 'swept', keys: 0 }
+    this.advanceTime(time)
+    return { kind: 'swept', keys: this.builtIn?.sweep(number, time, which === 'first') ?? 0 }
   }
 
   private openSession(number: number, { uniqueId }: SessionEnvelope): DecreeOutcome {
@@ -496,6 +515,9 @@ export class LawExecutor {
       case 'readmitted':
       case 'enrolled':
         this.outcomeDigest.addNumber(outcome.from)
+        break
+      case 'swept':
+        this.outcomeDigest.addNumber(outcome.keys)
         break
       case 'expired':
         for (const lease of outcome.leases) this.outcomeDigest.addNumber(lease)

@@ -55,6 +55,8 @@ export class RollHistory {
   private births: Set<string>
   /** The highest ballot that a president has named; null before feature level 3. */
   private ballot: BallotNumber | null = null
+  /** Whether a sweep of that ballot was carried out. */
+  private hasSwept = false
   private members: Membership
 
   constructor({ seats, alpha }: FirstRoll) {
@@ -71,6 +73,11 @@ export class RollHistory {
 
   get namedBallot(): BallotNumber | null {
     return this.ballot
+  }
+
+  /** Whether the clock of the keys goes by the times of {@link namedBallot}. */
+  get isSwept(): boolean {
+    return this.hasSwept
   }
 
   private get latest(): readonly RollSeat[] {
@@ -156,8 +163,17 @@ export class RollHistory {
   /** A president names its ballot. @returns false if a later one has been named: that president was deposed */
   preside(ballot: BallotNumber): boolean {
     if (this.ballot !== null && isBelow(ballot, this.ballot)) return false
+    if (this.ballot === null || isBelow(this.ballot, ballot)) this.hasSwept = false
     this.ballot = ballot
     return true
+  }
+
+  /** A sweep names its ballot too. @returns which of that ballot it is */
+  sweep(ballot: BallotNumber): 'first' | 'later' | 'deposed' {
+    if (!this.preside(ballot)) return 'deposed'
+    const which = this.hasSwept ? 'later' : 'first'
+    this.hasSwept = true
+    return which
   }
 
   /** All decrees up to this one are carried out: forgets rolls that decide on none of the later ones. */
@@ -168,8 +184,8 @@ export class RollHistory {
   write(to: ByteWriter): void {
     const rolls = this.rolls.map(({ from, seats }) => [from, seats.map(seatJson)])
     // What a feature level does not have is left out, so that older programs save the same bytes.
-    const ballot = this.ballot === null ? [] : [this.ballot]
-    const later = this.members.changedAt === 0 ? ballot : [this.ballot, membershipJson(this.members)]
+    const later = [this.ballot, this.members.changedAt === 0 ? null : membershipJson(this.members), this.hasSwept]
+    while (later.length > 0 && !later.at(-1)) later.pop()
     const bytes = encodeUtf8(JSON.stringify([rolls, [...this.births], ...later]))
     to.integer(bytes.length)
     to.bytes(bytes)
@@ -178,13 +194,16 @@ export class RollHistory {
   /** Reads back what {@link write} wrote. @throws RangeError if the bytes are no rolls */
   static read(from: ByteReader, alpha: number): RollHistory {
     const history = new RollHistory({ seats: [], alpha })
-    const [rolls, births, ballot = null, members] = listOf(parse(decodeUtf8(from.bytes(from.integer()))))
+    const [rolls, births, ballot = null, members = null, hasSwept] = listOf(
+      parse(decodeUtf8(from.bytes(from.integer()))),
+    )
     history.rolls = listOf(rolls).map((roll) => {
       const [first, seats] = listOf(roll)
       return { from: wholeOf(first), seats: listOf(seats).map(seatOf) }
     })
     history.births = new Set(listOf(births).map(textOf))
-    history.members = members === undefined ? unchanged(history.latest) : membershipOf(members)
+    history.members = members === null ? unchanged(history.latest) : membershipOf(members)
+    history.hasSwept = hasSwept === true
     if (ballot !== null) {
       const [round, name, incarnation] = listOf(ballot)
       history.ballot = [wholeOf(round), textOf(name), wholeOf(incarnation)]

@@ -18,7 +18,21 @@ export interface Entry {
   readonly bytes: number
   /** The lease with which the key ends; 0 without one. */
   readonly lease: number
+  /** Null for a key without a time to live. */
+  readonly expiry: Expiry | null
 }
+
+/** When a key ends. */
+interface Expiry {
+  /** By the clock of the keys (expiry.ts); at least 1. */
+  readonly endsAt: number
+  readonly sortKey: string
+}
+
+const byEnd = (a: Expiry, b: Expiry): number => a.endsAt - b.endsAt || compare(a.sortKey, b.sortKey)
+
+/** When the key of an entry ends; 0 for never. */
+export const endOf = (entry: Pick<Entry, 'expiry'> | undefined): number => entry?.expiry?.endsAt ?? 0
 
 /** An entry that no copy has, which may therefore be changed in place. */
 type OwnEntry = { -readonly [Field in keyof Entry]: Entry[Field] }
@@ -32,6 +46,8 @@ type OwnEntry = { -readonly [Field in keyof Entry]: Entry[Field] }
 export class Entries {
   /** No signature names its class: the types of sorted-btree do not compile in every kind of project. */
   private tree = new Tree<string, Entry>(compare, NODE_SIZE)
+  /** The keys that have a time to live, in the order in which they end. */
+  private ending = new Tree<Expiry, undefined>(byEnd, NODE_SIZE)
   /** The highest version that was written. */
   private newest = 0
   /** Entries up to this version may be shared with a copy. */
@@ -47,7 +63,27 @@ export class Entries {
 
   /** The memory of all entries and nodes that were ever left to copies. */
   get leftBytes(): number {
-    return this.leftEntryBytes + this.tree.leftBytes
+    return this.leftEntryBytes + this.tree.leftBytes + this.ending.leftBytes
+  }
+
+  /** How many keys have a time to live. */
+  get expiringCount(): number {
+    return this.ending.size
+  }
+
+  /** When the next key ends; Infinity if none does. */
+  get firstEnd(): number {
+    return this.ending.minKey()?.endsAt ?? Number.POSITIVE_INFINITY
+  }
+
+  /** The first keys that end before this time. */
+  endingBefore(time: number, max: number): string[] {
+    const keys: string[] = []
+    for (const { endsAt, sortKey } of this.ending.keys()) {
+      if (endsAt >= time || keys.length >= max) break
+      keys.push(keyOf(sortKey))
+    }
+    return keys
   }
 
   get(key: string): Entry | undefined {
@@ -63,13 +99,29 @@ export class Entries {
   /**
    * Most decrees write a key that is there already. That takes one search in the tree and no new object.
    * @param before what {@link get} gives for the key
+   * @param endsAt as {@link endOf} gives it
    */
-  set(key: string, before: Entry | undefined, value: string, version: number, bytes: number, lease = 0): void {
+  set(
+    key: string,
+    before: Entry | undefined,
+    value: string,
+    version: number,
+    bytes: number,
+    lease = 0,
+    endsAt = 0,
+  ): void {
     if (version > this.newest) this.newest = version
     if (before === undefined || before.version <= this.sharedUpTo) {
       this.leftEntryBytes += before?.bytes ?? 0
       const sortKey = before?.sortKey ?? ownCopyOf(sortKeyOf(key))
-      const entry = { sortKey, value, version, bytes, lease }
+      const entry = {
+        sortKey,
+        value,
+        version,
+        bytes,
+        lease,
+        expiry: this.moveEnd(sortKey, before?.expiry ?? null, endsAt),
+      }
       this.tree.set(sortKey, entry)
       this.recent[placeOf(sortKey)] = entry
       return
@@ -79,6 +131,16 @@ export class Entries {
     own.version = version
     own.bytes = bytes
     own.lease = lease
+    own.expiry = this.moveEnd(own.sortKey, own.expiry, endsAt)
+  }
+
+  private moveEnd(sortKey: string, before: Expiry | null, endsAt: number): Expiry | null {
+    if (endsAt === (before === null ? 0 : before.endsAt)) return before
+    if (before !== null) this.ending.delete(before)
+    if (endsAt === 0) return null
+    const expiry = { endsAt, sortKey }
+    this.ending.set(expiry, undefined)
+    return expiry
   }
 
   /** @param before what {@link get} gives for the key */
@@ -86,12 +148,14 @@ export class Entries {
     if (before.version <= this.sharedUpTo) this.leftEntryBytes += before.bytes
     const sortKey = sortKeyOf(key)
     this.recent[placeOf(sortKey)] = undefined
+    this.moveEnd(sortKey, before.expiry, 0)
     return this.tree.delete(sortKey)
   }
 
   copy(): Entries {
     const copy = new Entries()
     copy.tree = this.tree.copy()
+    copy.ending = this.ending.copy()
     copy.newest = this.newest
     copy.sharedUpTo = this.newest
     this.sharedUpTo = this.newest

@@ -1,16 +1,33 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
-import { FIRST_LEVEL } from '../feature-level.js'
+import { EXPIRY_LEVEL, FIRST_LEVEL } from '../feature-level.js'
 import type { Law } from '../law.js'
 import { readPlainPut } from './ascii-put.js'
-import { Entries, type Entry, isBefore, memoryOf } from './entries.js'
+import { incremented } from './counters.js'
+import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
+import { EXPIRY_BYTES, readingOf, swept, UNSWEPT } from './expiry.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from './fields.js'
 import { type AnyLockRequest, type LeaseOperation, leaseEnded } from './lease-operations.js'
 import { LEASE_BYTES, Leases } from './leases.js'
 import { endOfLocksPage } from './lock-list.js'
 import { type Moment, placeBytes } from './locks.js'
-import { type Answer, encodeJson, encodePutAnswer, type Operation, readOperation, readQuestion } from './operations.js'
+import {
+  type Answer,
+  encodeJson,
+  encodePutAnswer,
+  type GetAnswer,
+  type Operation,
+  readOperation,
+  readQuestion,
+} from './operations.js'
 import { LIST_ENTRIES_MAX, type ListEntry, type ListRange, type Question, RENEWED_MAX } from './questions.js'
-import type { Condition, Transact, TransactAnswer, TransactOperation, TransactResult } from './transactions.js'
+import type {
+  Condition,
+  Transact,
+  TransactAnswer,
+  TransactIncrement,
+  TransactOperation,
+  TransactResult,
+} from './transactions.js'
 
 /**
  * The most keys in a parliament of feature level 1, and in one that was raised from it, until a decree sets a memory
@@ -30,10 +47,15 @@ export const UNITS_MAX = 1_000_000_000
 export const MEMORY_MAX_DEFAULT = 128 * 1024 * 1024
 /** What V8 needs for an entry beside the characters of its key and value, measured with bench/state-memory.js. */
 export const ENTRY_BYTES = 200
+/**
+ * From feature level 4 on, leases and locks may take this much memory however full the store is, so that too many keys
+ * stop nobody who needs a lock. It is enough for 10,000 locks with short names, each with a lease of its own.
+ */
+export const LEASES_ROOM_BYTES = 8 * 1024 * 1024
 
 /**
- * How many keys one decree deletes at most, by transactions and by leases that end: a million at once would hold up
- * every priest.
+ * How many keys one decree deletes at most, by transactions, by leases that end and by sweeps: a million at once would
+ * hold up every priest.
  */
 export const DELETED_MAX = 1_000
 /** A page of a list, and the answer to a renewal, end before they are longer, but have one entry at least. */
@@ -61,7 +83,7 @@ interface Written {
   readonly before: Readonly<Omit<Entry, 'sortKey'>> | undefined
 }
 
-const NO_ENTRY: { readonly value: string | null; readonly version: number | null } = { value: null, version: null }
+const NO_ENTRY: GetAnswer = { value: null, version: null }
 const LINE_END = 0x0a
 
 /**
@@ -83,6 +105,7 @@ export class KeyValueLaw implements Law {
   /** The most memory that everything may take; null where the limits of the constructor hold. */
   private bytesMax: number | null = null
   private leases = new Leases()
+  private clock = UNSWEPT
   /** The keys that the present decree has written; null while nobody needs them. */
   private written: Written[] | null = null
 
@@ -142,13 +165,14 @@ export class KeyValueLaw implements Law {
       case 'cas': {
         const ok = matches(operation, this.entries.get(operation.key))
         const refusal = ok ? this.putAny(operation.key, operation.to, number) : null
-        return refusal ?? { ok, ...this.get(operation.key) }
+        return refusal ?? { ok, ...this.stored(this.entries.get(operation.key), now.time) }
       }
       case 'limit':
         this.bytesMax = operation.bytes
         return { limit: operation.bytes, used: this.bytes + this.leases.bytes }
       case 'transact':
-        return this.transact(operation, number)
+      case 'transact2':
+        return this.transact(operation, now)
       default:
         return this.carryOutForLease(operation, now)
     }
@@ -174,7 +198,7 @@ export class KeyValueLaw implements Law {
     const moreBytes = bytes - (entry?.bytes ?? 0)
     const refusal = this.refusalForSize(this.units, more, this.bytes, moreBytes)
     if (refusal !== null) return refusal
-    this.write(key, entry, value, version, bytes, lease)
+    this.write(key, entry, value, version, bytes, lease, 0)
     return null
   }
 
@@ -201,6 +225,7 @@ export class KeyValueLaw implements Law {
   /** Where there is no memory limit, leases and locks have the one of a new parliament for themselves. */
   private refusalForLeases(moreBytes: number): Reason | null {
     const { bytesMax, leases } = this
+    if (this.level >= EXPIRY_LEVEL && leases.bytes + moreBytes <= LEASES_ROOM_BYTES) return null
     if (bytesMax !== null) return this.refusalForSize(0, 0, this.bytes, moreBytes)
     return leases.bytes + moreBytes > MEMORY_MAX_DEFAULT ? memoryExceeded(MEMORY_MAX_DEFAULT) : null
   }
@@ -213,12 +238,13 @@ export class KeyValueLaw implements Law {
     version: number,
     bytes: number,
     lease: number,
+    endsAt: number,
   ): void {
     if (this.written !== null) this.written.push({ key, before: entry && { ...entry } })
     const leaseBefore = entry === undefined ? 0 : entry.lease
     this.units += value.length + (entry === undefined ? key.length : -entry.value.length)
     this.bytes += bytes - (entry === undefined ? 0 : entry.bytes)
-    this.entries.set(key, entry, value, version, bytes, lease)
+    this.entries.set(key, entry, value, version, bytes, lease, endsAt)
     if (lease !== leaseBefore) this.changeLease(key, leaseBefore, lease)
   }
 
@@ -269,14 +295,14 @@ export class KeyValueLaw implements Law {
     }))
   }
 
-  private transact({ if: conditions, then, else: otherwise }: Transact, number: number): TransactAnswer | Reason {
+  private transact({ if: conditions, then, else: otherwise }: Transact, now: Moment): TransactAnswer | Reason {
     const ok = conditions.every((condition) => this.holds(condition))
     const { units, bytes } = this
     const keys = this.entries.size
     const writtenBefore = this.written
     const written: Written[] = []
     this.written = written
-    const results = this.resultsOf(ok ? then : otherwise, number)
+    const results = this.resultsOf(ok ? then : otherwise, now)
     const refusal =
       typeof results === 'string'
         ? results
@@ -294,20 +320,26 @@ export class KeyValueLaw implements Law {
     return 'is' in condition ? (entry?.value ?? null) === condition.is : entry?.version === condition.version
   }
 
-  private resultsOf(operations: readonly TransactOperation[], number: number): readonly TransactResult[] | Reason {
+  private resultsOf(operations: readonly TransactOperation[], now: Moment): readonly TransactResult[] | Reason {
+    const { number, time } = now
     const results: TransactResult[] = []
     let left = DELETED_MAX
     let answerBytes = 0
     for (const operation of operations) {
       if ('put' in operation) {
-        const { put: key, value, lease = 0 } = operation
+        const { put: key, value, lease = 0, ttlMs, keepTtl } = operation
         if (lease !== 0 && !this.leases.has(lease)) return leaseEnded(lease)
-        const bytes = memoryOf(key) + memoryOf(value) + ENTRY_BYTES
-        this.write(key, this.entries.get(key), value, number, bytes, lease)
+        const entry = this.entries.get(key)
+        const endsAt = keepTtl ? endOf(entry) : this.endAfter(ttlMs, time)
+        this.write(key, entry, value, number, bytesOf(key, value, endsAt), lease, endsAt)
         results.push({ version: number })
+      } else if ('increment' in operation) {
+        const result = this.increment(operation, now)
+        if (typeof result === 'string') return result
+        results.push(result)
       } else if ('delete' in operation) results.push({ deleted: this.delete(operation.delete) })
       else if ('get' in operation) {
-        const result = this.get(operation.get)
+        const result = this.stored(this.entries.get(operation.get), time)
         answerBytes += encodeUtf8(JSON.stringify(result.value)).length
         if (answerBytes > TRANSACT_ANSWER_BYTES_MAX) return ANSWER_TOO_LONG
         results.push(result)
@@ -318,6 +350,27 @@ export class KeyValueLaw implements Law {
       }
     }
     return results
+  }
+
+  private increment({ increment: key, by = 1, ttlMs }: TransactIncrement, now: Moment): TransactResult | Reason {
+    const { number: version, time } = now
+    const entry = this.entries.get(key)
+    const value = incremented(key, entry?.value, by)
+    if (typeof value === 'string') return value
+    const endsAt = entry === undefined ? this.endAfter(ttlMs, time) : endOf(entry)
+    const text = String(value)
+    this.write(key, entry, text, version, bytesOf(key, text, endsAt), entry?.lease ?? 0, endsAt)
+    return endsAt === 0 ? { value, version } : { value, version, ttlMs: this.leftUntil(endsAt, time) }
+  }
+
+  /** When a key ends that is written now; 0 for never. */
+  private endAfter(ttlMs: number | undefined, time: number): number {
+    return ttlMs === undefined ? 0 : readingOf(this.clock, time) + ttlMs
+  }
+
+  /** At least 1, since a key is there until a sweep deletes it. */
+  private leftUntil(endsAt: number, time: number): number {
+    return Math.max(1, endsAt - readingOf(this.clock, time))
   }
 
   private deletePrefix(prefix: string, max: number): { readonly deleted: number; readonly more: boolean } {
@@ -335,7 +388,8 @@ export class KeyValueLaw implements Law {
     this.written = null
     for (const { key, before } of written.toReversed()) {
       if (before === undefined) this.delete(key)
-      else this.write(key, this.entries.get(key), before.value, before.version, before.bytes, before.lease)
+      else
+        this.write(key, this.entries.get(key), before.value, before.version, before.bytes, before.lease, endOf(before))
     }
   }
 
@@ -423,6 +477,35 @@ export class KeyValueLaw implements Law {
     return this.leases.has(lease)
   }
 
+  /**
+   * Moves the clock of the keys, and deletes those that are due, as many as one decree may.
+   * @param time the parliament time in the sweep itself
+   * @param isFirst of its ballot
+   * @returns how many keys it has deleted
+   */
+  sweep(number: number, time: number, isFirst: boolean): number {
+    this.clock = swept(this.clock, time, isFirst)
+    // Times are whole ms, so a key whose end equals the clock may have a part of one left.
+    const due = this.entries.endingBefore(this.clock.at, DELETED_MAX)
+    this.telling(number, () => {
+      for (const key of due) this.delete(key)
+    })
+    return due.length
+  }
+
+  /** How many keys have a time to live. */
+  get expiringCount(): number {
+    return this.entries.expiringCount
+  }
+
+  /**
+   * For how long the first key has been due, ms; 0 if none is.
+   * @param time a parliament time; without it, as of the last sweep
+   */
+  overdueMs(time = 0): number {
+    return Math.max(0, readingOf(this.clock, time) - this.entries.firstEnd)
+  }
+
   /** @param time parliament time in ms */
   query(question: Uint8Array, time = 0): Uint8Array {
     const read = readQuestion(question, this.level)
@@ -438,7 +521,10 @@ export class KeyValueLaw implements Law {
       const renewed = question.renew.map((lease) => this.leases.renewed(lease, question.queues))
       return encodePage('{"leases":[', renewed, RENEWED_MAX, () => ']}')
     }
-    return encodeJson(this.get(question.key))
+    const entry = this.entries.get(question.key)
+    const stored = this.stored(entry, time)
+    const tellsLease = entry !== undefined && entry.lease !== 0 && this.level >= EXPIRY_LEVEL
+    return encodeJson(tellsLease ? { ...stored, lease: entry.lease } : stored)
   }
 
   private list(range: ListRange): Uint8Array {
@@ -455,9 +541,10 @@ export class KeyValueLaw implements Law {
     }
   }
 
-  private get(key: string): { readonly value: string | null; readonly version: number | null } {
-    const entry = this.entries.get(key)
-    return entry === undefined ? NO_ENTRY : { value: entry.value, version: entry.version }
+  private stored(entry: Entry | undefined, time: number): GetAnswer {
+    if (entry === undefined) return NO_ENTRY
+    const { value, version, expiry } = entry
+    return expiry === null ? { value, version } : { value, version, ttlMs: this.leftUntil(expiry.endsAt, time) }
   }
 
   /** How many leases have not ended. */
@@ -508,15 +595,17 @@ export class KeyValueLaw implements Law {
     copy.entries = this.entries.copy()
     copy.units = this.units
     copy.bytes = this.bytes
+    copy.clock = this.clock
     copy.level = this.level
     copy.bytesMax = this.bytesMax
     return copy
   }
 
   /**
-   * A line with the name and version of the law, and from feature level 2 on the level and the memory limit. Then the
-   * lines of {@link Leases.lines}, and a line `[key,value,version]` for each key, in the order of their bytes in UTF-8,
-   * with the lease as a fourth value if the key belongs to one.
+   * A line with the name and version of the law, and from feature level 2 on the level and the memory limit, and after
+   * the first sweep the clock of the keys. Then the lines of {@link Leases.lines}, and a line `[key,value,version]` for
+   * each key, in the order of their bytes in UTF-8. A key with a lease or a time to live has the lease, or 0, as a fourth
+   * value, and one with a time to live has its end as a fifth.
    */
   snapshot(): Uint8Array {
     return joined(this.pieces())
@@ -533,7 +622,10 @@ export class KeyValueLaw implements Law {
       writer.bytes(encodeUtf8(JSON.stringify(json)))
       writer.byte(LINE_END)
     }
-    line(this.level === FIRST_LEVEL ? [this.name, this.version] : [this.name, this.version, this.level, this.bytesMax])
+    const { name, version, level, bytesMax } = this
+    const { at, sweptAt } = this.clock
+    const clock = at + sweptAt === 0 ? [] : [at, sweptAt]
+    line(level === FIRST_LEVEL ? [name, version] : [name, version, level, bytesMax, ...clock])
     for (const json of this.lines()) {
       line(json)
       if (writer.size < PIECE_BYTES) continue
@@ -545,8 +637,9 @@ export class KeyValueLaw implements Law {
 
   private *lines(): Generator<readonly unknown[], undefined> {
     yield* this.leases.lines()
-    for (const [key, { value, version, lease }] of this.entries.inOrder())
-      yield lease === 0 ? [key, value, version] : [key, value, version, lease]
+    for (const [key, { value, version, lease, expiry }] of this.entries.inOrder())
+      if (expiry !== null) yield [key, value, version, lease, expiry.endsAt]
+      else yield lease === 0 ? [key, value, version] : [key, value, version, lease]
   }
 
   restore(snapshot: Uint8Array): void {
@@ -557,23 +650,25 @@ export class KeyValueLaw implements Law {
     let units = 0
     let allBytes = 0
     const lines = linesOf(snapshot)
-    const [name, lawVersion, level = FIRST_LEVEL, bytesMax = null] = parseLine(lines.next().value ?? '')
+    const [name, lawVersion, level = FIRST_LEVEL, bytesMax = null, at = 0, sweptAt = 0] = parseLine(
+      lines.next().value ?? '',
+    )
     if (name !== this.name || lawVersion !== this.version) throw notASnapshot('its head is another')
-    if (!isVersion(level) || (bytesMax !== null && !isVersion(bytesMax)))
+    if (!isVersion(level) || (bytesMax !== null && !isVersion(bytesMax)) || !isWhole(at) || !isWhole(sweptAt))
       throw notASnapshot('its head has another form')
     for (const line of lines) {
       const json = parseLine(line)
-      const [key, value, version, lease = 0] = json
+      const [key, value, version, lease = 0, endsAt = 0] = json
       if (count === 0 && level >= 3 && (key === null || typeof key === 'number')) {
         if (!leases.read(json)) throw notASnapshot('a lease or a lock has another form')
         continue
       }
-      if (!isKey(key) || !isValue(value) || !isVersion(version) || !isWhole(lease))
+      if (!isKey(key) || !isValue(value) || !isVersion(version) || !isWhole(lease) || !isWhole(endsAt))
         throw notASnapshot('an entry has another form')
       // The first release wrote the keys in the order of code units.
       if (key <= last && !isBefore(last, key)) throw notASnapshot('its keys are not in order')
-      const bytes = memoryOf(key) + memoryOf(value) + ENTRY_BYTES
-      entries.set(key, undefined, value, version, bytes, lease)
+      const bytes = bytesOf(key, value, endsAt)
+      entries.set(key, undefined, value, version, bytes, lease, endsAt)
       if (lease !== 0) leases.own(lease, entries.get(key)?.sortKey ?? '')
       units += key.length + value.length
       allBytes += bytes
@@ -583,12 +678,17 @@ export class KeyValueLaw implements Law {
     if (entries.size !== count) throw notASnapshot('a key stands twice')
     this.leases = leases
     this.entries = entries
+    this.clock = { at, sweptAt }
     this.units = units
     this.bytes = allBytes
     this.level = level
     this.bytesMax = bytesMax
   }
 }
+
+/** The memory that an entry takes. @param endsAt 0 without a time to live */
+const bytesOf = (key: string, value: string, endsAt: number): number =>
+  memoryOf(key) + memoryOf(value) + ENTRY_BYTES + (endsAt === 0 ? 0 : EXPIRY_BYTES)
 
 const percentOf = (used: number, max: number): number => (max > 0 ? Math.floor((100 * used) / max) : 100)
 

@@ -1,5 +1,5 @@
 import { decodeUtf8, digitsOf, encodeUtf8, isCostlyJson, SHORT_JSON_BYTES, writeDecimal } from '../encoding.js'
-import { FIRST_LEVEL, LATEST_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
+import { EXPIRY_LEVEL, FIRST_LEVEL, LATEST_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
 import { type Put, plainKeyLength, plainPutBody, readPlainPut } from './ascii-put.js'
 import {
   BAD_KEY,
@@ -39,6 +39,7 @@ import { isLocksAnswer, type LocksAnswer } from './lock-list.js'
 import { isListAnswer, isRenewal, type ListAnswer, type Question, questionOf } from './questions.js'
 import {
   isTransactAnswer,
+  opFor,
   type Transact,
   type TransactAnswer,
   type Transaction,
@@ -89,10 +90,8 @@ export interface DeleteAnswer {
   readonly deleted: boolean
 }
 /** `value` and `version` are those after the operation; null where the key has none. */
-export interface CasAnswer {
+export interface CasAnswer extends Omit<GetAnswer, 'lease'> {
   readonly ok: boolean
-  readonly value: string | null
-  readonly version: number | null
 }
 /** The limit that is in force, and the memory that keys and values take. */
 export interface LimitAnswer {
@@ -103,6 +102,10 @@ export interface LimitAnswer {
 export interface GetAnswer {
   readonly value: string | null
   readonly version: number | null
+  /** What is left of its time to live, if it has one. */
+  readonly ttlMs?: number
+  /** The lease with which it ends, if it has one. It is told from feature level 4 on. */
+  readonly lease?: number
 }
 export type Answer =
   | PutAnswer
@@ -150,7 +153,7 @@ export const limitBody = (bytes: number): Uint8Array => bodyOf({ op: 'limit', by
 
 /** @throws RangeError if there are too many conditions and operations, or one is malformed or over a limit */
 export const transactBody = (transaction: Transaction): Uint8Array =>
-  encodeChecked(transactionOf({ ...transaction, op: 'transact' }))
+  encodeChecked(transactionOf(opFor(transaction), transaction))
 
 /** @throws RangeError if the time to live is out of range */
 export const leaseBody = (ttlMs: number): Uint8Array => bodyOf({ op: 'lease', ttl: ttlMs })
@@ -203,8 +206,12 @@ export function readOperation(body: Uint8Array, level = LATEST_LEVEL): Operation
   if (put !== null) return put
   if (isCostlyJson(body, valuesMax(level))) return `${NO_OPERATION}: ${tangled(level)}`
   const fields = decodeFields<Operation>(body)
-  return fields === null ? NOT_JSON : operationOf(fields, level)
+  const read = fields === null ? NOT_JSON : operationOf(fields, level)
+  return typeof read === 'object' && read.op === 'transact2' && !maySetTtl(body) ? OP_NOT_AT_START : read
 }
+
+/** Whether a body may give a key a time to live. A president sweeps before it proposes one. It costs next to nothing. */
+export const maySetTtl = (body: Uint8Array): boolean => startsWith(body, TRANSACT2_START)
 
 /**
  * The feature level from which on the key-value law knows the operation in a body. It only looks at how the client
@@ -231,10 +238,13 @@ export function readQuestion(question: Uint8Array, level = LATEST_LEVEL): Questi
 export const encodeJson = (json: Answer): Uint8Array => encodeUtf8(JSON.stringify(json))
 
 const NOT_AT_START = 'not a question to this law: one that renews leases begins with {"renew":'
+const OP_NOT_AT_START = 'not an operation of this law: a transact2 begins with {"op":"transact2",'
 
+const TRANSACT2_START = encodeUtf8('{"op":"transact2",')
 const PUT_START = encodeUtf8('{"op":"put",')
 const LEASED_PUT_START = encodeUtf8('{"op":"put","lease":')
 const LEVEL_STARTS = [
+  { start: TRANSACT2_START, level: EXPIRY_LEVEL },
   { start: encodeUtf8('{"op":"limit",'), level: 2 },
   ...['transact', 'lease', 'end', 'lock', 'unlock'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: 3 })),
   ...['share', 'steal', 'free'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: LOCK_MODES_LEVEL })),
@@ -316,7 +326,9 @@ function operationOf(fields: Fields<Operation>, level: number): Operation | Reas
       return isVersion(bytes) && bytes >= MEMORY_MAX_LEAST ? { op, bytes } : BAD_LIMIT
     }
     case 'transact':
-      return level < 3 ? unknownOperation(level) : transactionOf(fields)
+      return level < 3 ? unknownOperation(level) : transactionOf(op, fields)
+    case 'transact2':
+      return level < EXPIRY_LEVEL ? unknownOperation(level) : transactionOf(op, fields)
     case 'lease':
     case 'end':
     case 'lock':

@@ -1,3 +1,4 @@
+import { KEY_TTL_MS_MAX } from './expiry.js'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -25,6 +26,7 @@ export type Condition =
 /** An operation sees what those before it have changed. */
 export type TransactOperation =
   | TransactPut
+  | TransactIncrement
   | { readonly delete: string }
   /** Deletes keys that begin with this text, but only so many that a decree stays short. */
   | { readonly deletePrefix: string }
@@ -35,6 +37,19 @@ export interface TransactPut {
   readonly value: string
   /** The key ends with this lease. If the lease has ended, the whole transaction is refused. */
   readonly lease?: number
+  /** The key ends after this time. Without it, and without `keepTtl`, the key has no time to live any more. */
+  readonly ttlMs?: number
+  /** The key ends when it would have ended without this put. */
+  readonly keepTtl?: true
+}
+
+/** Adds to a value that is a whole number. The key keeps its lease and its time to live. */
+export interface TransactIncrement {
+  readonly increment: string
+  /** By default 1. */
+  readonly by?: number
+  /** Counts only if this creates the key. */
+  readonly ttlMs?: number
 }
 
 export interface Transaction {
@@ -45,7 +60,11 @@ export interface Transaction {
 }
 
 export interface Transact extends Required<Transaction> {
-  readonly op: 'transact'
+  /**
+   * Only `transact2`, from feature level 4 on, reads increments and times to live. An older priest would ignore such a
+   * field, and tell of success.
+   */
+  readonly op: 'transact' | 'transact2'
 }
 
 /** The answer to each operation, in the same form as if it stood alone. */
@@ -54,7 +73,16 @@ export type TransactResult =
   | { readonly deleted: boolean }
   /** How many keys a `deletePrefix` has deleted, and whether more are left. */
   | { readonly deleted: number; readonly more: boolean }
-  | { readonly value: string | null; readonly version: number | null }
+  | { readonly value: string | null; readonly version: number | null; readonly ttlMs?: number }
+  | IncrementResult
+
+export interface IncrementResult {
+  /** The sum. */
+  readonly value: number
+  readonly version: number
+  /** What is left of the time to live, if the key has one. */
+  readonly ttlMs?: number
+}
 
 export interface TransactAnswer {
   /** Whether all conditions held, so that `then` was carried out; otherwise it was `else`. */
@@ -67,25 +95,38 @@ const BAD_LISTS = 'a transaction has "then", a list of operations, and may have 
 const BAD_CONDITION =
   'it is neither "key" with either "is" (a value or null) or "version" (a whole number from 1), nor "held" with "token"'
 const BAD_OPERATION = 'it has not exactly one of "put", "delete", "deletePrefix" and "get"'
+const BAD_INCREMENT = '"increment" goes with none of "put", "delete", "deletePrefix" and "get"'
+const BAD_BY = '"by" is not a whole number between -(2^53 - 1) and 2^53 - 1'
+const BAD_TTL = `"ttlMs" is not a whole number from 1 to ${KEY_TTL_MS_MAX}`
+const BAD_KEEP = '"keepTtl" is true or left out, and does not go with "ttlMs"'
 
-export function transactionOf({
-  if: conditions = [],
-  then,
-  else: otherwise = [],
-}: Fields<Transact>): Transact | Reason {
+/** The oldest operation that can carry out a transaction, so that priests of older releases still do where they can. */
+export const opFor = ({ then, else: otherwise }: Transaction): Transact['op'] =>
+  [then, otherwise].some((steps) => Array.isArray(steps) && steps.some(isOfLevel4)) ? 'transact2' : 'transact'
+
+function isOfLevel4(step: unknown): boolean {
+  const { increment, ttlMs, keepTtl } = fieldsOf<TransactOperation>(step) ?? {}
+  return increment !== undefined || ttlMs !== undefined || keepTtl !== undefined
+}
+
+export function transactionOf(
+  op: Transact['op'],
+  { if: conditions = [], then, else: otherwise = [] }: Fields<Transaction>,
+): Transact | Reason {
   if (!Array.isArray(conditions) || !Array.isArray(then) || !Array.isArray(otherwise)) return BAD_LISTS
   const size = conditions.length + then.length + otherwise.length
   if (size > TRANSACTION_SIZE_MAX)
     return `the transaction has ${size} conditions and operations, and may have ${TRANSACTION_SIZE_MAX}`
+  const stepOf = op === 'transact' ? operationOf : laterOperationOf
   const read = [
     readAll('if', conditions, conditionOf),
-    readAll('then', then, operationOf),
-    readAll('else', otherwise, operationOf),
+    readAll('then', then, stepOf),
+    readAll('else', otherwise, stepOf),
   ] as const
   const reason = read.find((each) => typeof each === 'string')
   const [ifs, thens, elses] = read
   if (typeof ifs === 'string' || typeof thens === 'string' || typeof elses === 'string') return reason ?? BAD_LISTS
-  return { op: 'transact', if: ifs, then: thens, else: elses }
+  return { op, if: ifs, then: thens, else: elses }
 }
 
 function readAll<T extends object>(
@@ -113,8 +154,8 @@ function conditionOf({ key, is, version, held, token }: Fields<Condition>): Cond
 }
 
 function operationOf(fields: Fields<TransactOperation>): TransactOperation | Reason {
-  const { put, value, lease, delete: deleted, deletePrefix, get } = fields
-  const [key, ...others] = [put, deleted, deletePrefix, get].filter((each) => each !== undefined)
+  const { value, lease, delete: deleted, deletePrefix, get } = fields
+  const [key, ...others] = kindsIn(fields)
   if (key === undefined || others.length > 0) return BAD_OPERATION
   if (!isKey(key)) return BAD_KEY
   if (deleted !== undefined) return { delete: key }
@@ -125,11 +166,30 @@ function operationOf(fields: Fields<TransactOperation>): TransactOperation | Rea
   return isVersion(lease) ? { put: key, value, lease } : BAD_LEASE
 }
 
+function laterOperationOf(fields: Fields<TransactOperation>): TransactOperation | Reason {
+  const { increment, by = 1, ttlMs, keepTtl } = fields
+  if (ttlMs !== undefined && !(isVersion(ttlMs) && ttlMs <= KEY_TTL_MS_MAX)) return BAD_TTL
+  if (increment !== undefined) {
+    if (kindsIn(fields).length > 0) return BAD_INCREMENT
+    if (!isKey(increment)) return BAD_KEY
+    if (typeof by !== 'number' || !Number.isSafeInteger(by)) return BAD_BY
+    return ttlMs === undefined ? { increment, by } : { increment, by, ttlMs }
+  }
+  const step = operationOf(fields)
+  if (typeof step === 'string' || !('put' in step)) return step
+  if (keepTtl === undefined) return ttlMs === undefined ? step : Object.assign(step, { ttlMs })
+  return keepTtl === true && ttlMs === undefined ? Object.assign(step, { keepTtl }) : BAD_KEEP
+}
+
+const kindsIn = ({ put, delete: deleted, deletePrefix, get }: Fields<TransactOperation>): unknown[] =>
+  [put, deleted, deletePrefix, get].filter((each) => each !== undefined)
+
 export const isTransactAnswer = (fields: Fields<TransactAnswer>): boolean =>
   typeof fields.ok === 'boolean' && Array.isArray(fields.results) && fields.results.every(isResult)
 
 function isResult(result: unknown): boolean {
   const { version, deleted, more, value } = fieldsOf<TransactResult>(result) ?? {}
   if (deleted !== undefined) return typeof deleted === 'boolean' || (isWhole(deleted) && typeof more === 'boolean')
-  return isVersion(version) ? value === undefined || isValue(value) : version === null && value === null
+  if (!isVersion(version)) return version === null && value === null
+  return value === undefined || isValue(value) || Number.isSafeInteger(value)
 }

@@ -4,7 +4,15 @@ import { ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
 import { EXIT, print, printAnswer, shown } from '../output/print.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { bytesOrStdin, keyArgument, size, utf8Argument, valueOrStdin, wholeNumber } from '../settings/readers.js'
+import {
+  bytesOrStdin,
+  keyArgument,
+  keyTtl,
+  size,
+  utf8Argument,
+  valueOrStdin,
+  wholeNumber,
+} from '../settings/readers.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 
 /**
@@ -21,6 +29,8 @@ interface Written {
   readonly line: string
   /** False where the condition of a `cas` did not hold. */
   readonly ok: boolean
+  /** What a script gets instead of the line, if anything. */
+  readonly value?: string
 }
 
 /** Lets TypeScript infer the types of the settings for `write`. */
@@ -28,21 +38,29 @@ const writing = <S extends Settings>(of: Write<S>): Write => of as unknown as Wr
 
 const KEY = 'the key, UTF-8'
 
+/** A config file may have a `ttl` for `lock`, which must not make keys expire. */
+const ttlFlag = (describe: string) =>
+  value<number | undefined>(describe, keyTtl, { default: undefined, defaultText: 'never', isFlagOnly: true })
+const ttl = ttlFlag('delete the key after this time, such as 10s, 1h or 30d')
+
 const put = writing({
   usage: 'put <key> <value>',
   describe: 'write a value',
-  settings: citizenSettings,
+  settings: { ...citizenSettings, ttl },
   args: { key: KEY, value: 'the value, UTF-8; - reads it from stdin, including line ends' },
   examples: [
     ['put x 3', 'write 3 under x'],
     ['put x - < FILE', 'write a file under x'],
+    ['put x 3 --ttl 1m', 'a key that is deleted after a minute'],
     ['put x 3 --at ws://127.0.0.1:4701', 'through one priest'],
     ['put x -- -3', 'a value that looks like a flag'],
   ],
   write: async ({ values, args: { key: word = '', value: given = '' } }) => {
     const key = keyArgument(word)
     const text = await valueOrStdin(given)
-    const { decree, version } = await asCitizen(values, (citizen, signal) => citizen.put(key, text, { signal }))
+    const { decree, version } = await asCitizen(values, (citizen, signal) =>
+      citizen.put(key, text, { signal, ttlMs: values.ttl }),
+    )
     const line = `decree ${decree}: ${shown(key)} is written, version ${version}`
     return { result: { decree, result: { version } }, line, ok: true }
   },
@@ -69,6 +87,7 @@ const casSettings = {
     default: null,
   }),
   'if-absent': flag('only if the key does not exist'),
+  ttl,
 } satisfies Settings
 
 const cas = writing({
@@ -79,13 +98,15 @@ const cas = writing({
   examples: [
     ['cas x 4 --if 3', 'write 4 if the value is 3'],
     ['cas x 4 --if-version 17', 'write 4 if decree 17 wrote the value'],
-    ['cas lock me --if-absent', 'write only if the key does not exist'],
+    ['cas once/417 done --if-absent --ttl 1d', 'write only if the key does not exist, and keep it for a day'],
   ],
   write: async ({ values, args: { key: word = '', new: given = '' } }) => {
     const key = keyArgument(word)
     const condition = conditionOf(values)
     const to = await valueOrStdin(given)
-    const swap = await asCitizen(values, (citizen, signal) => citizen.cas(key, { ...condition, to }, { signal }))
+    const swap = await asCitizen(values, (citizen, signal) =>
+      citizen.cas(key, { ...condition, to, ttlMs: values.ttl }, { signal }),
+    )
     const { decree, ok, value, version } = swap
     const now = value === null ? `${shown(key)} is absent` : `${shown(key)} is ${shown(value)}, version ${version}`
     const line = `decree ${decree}: ${ok ? 'written' : 'not written'}; ${now}`
@@ -104,7 +125,31 @@ function conditionOf(values: Values<typeof casSettings>) {
   throw new ParliamentError('USAGE', 'cas needs one condition: give one of --if VALUE, --if-version N and --if-absent')
 }
 
-export const WRITES = { put, remove, cas }
+const increment = writing({
+  usage: 'increment <key>',
+  describe: 'add to a whole number, and print the sum. A key that does not exist counts as 0',
+  settings: {
+    ...citizenSettings,
+    by: value('what to add', wholeNumber(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER), { default: 1 }),
+    ttl: ttlFlag('if this creates the key, delete it after this time, such as 10s, 1h or 30d'),
+  },
+  args: { key: KEY },
+  examples: [
+    ['increment builds', 'the next number'],
+    ['increment stock --by -5', 'subtract 5'],
+    ['increment rate/ada --ttl 1m', 'count for a minute, and then begin again'],
+  ],
+  write: async ({ values, args: { key: word = '' } }) => {
+    const key = keyArgument(word)
+    const options = { by: values.by, ttlMs: values.ttl }
+    const sum = await asCitizen(values, (citizen, signal) => citizen.increment(key, { ...options, signal }))
+    const { decree, ...result } = sum
+    const line = `decree ${decree}: ${shown(key)} is ${sum.value}, version ${sum.version}`
+    return { result: { decree, result }, line, ok: true, value: `${sum.value}` }
+  },
+})
+
+export const WRITES = { put, remove, cas, increment }
 
 const propose = command({
   usage: 'propose <decree>',
@@ -192,6 +237,7 @@ export const decrees = [
   longForm(put),
   longForm(remove),
   longForm(cas, `${cas.describe}. The exit code is 1 if it does not`),
+  longForm(increment),
   transact,
   limit,
   propose,

@@ -38,7 +38,9 @@ export const inquire = command({
     const { key, got } = await readKey(call)
     const what = got.value === null ? `${shown(key)} is absent` : shown(got.value)
     const since = got.version === null ? '' : `, version ${got.version}`
-    print(call.json, got, `${what}\t(as of decree ${got.decree}${since}, by ${got.by})`)
+    const ends =
+      (got.ttlMs === undefined ? '' : `, ends in ${got.ttlMs} ms`) + (got.lease ? `, lease ${got.lease}` : '')
+    print(call.json, got, `${what}\t(as of decree ${got.decree}${since}${ends}, by ${got.by})`)
     return EXIT.DONE
   },
 })

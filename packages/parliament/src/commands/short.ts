@@ -33,14 +33,16 @@ const shortForm = ({ write, ...of }: Write, describe = of.describe): Command => 
   describe,
   run: (call) =>
     withExitCodes(call, async () => {
-      const { result, line, ok } = await write(call)
-      if (call.json || process.stdout.isTTY) print(call.json, result, line)
+      const { result, line, ok, value } = await write(call)
+      if (value !== undefined) print(call.json, result, value)
+      else if (call.json || process.stdout.isTTY) print(call.json, result, line)
       return ok ? EXIT.DONE : EXIT.NOT_MET
     }),
 })
 
 export const put = shortForm(WRITES.put)
 export const remove = shortForm(WRITES.remove)
+export const increment = shortForm(WRITES.increment)
 export const cas = shortForm(WRITES.cas, `${WRITES.cas.describe}. The exit code is ${EXIT.NOT_MET} if it does not`)
 
 async function withExitCodes({ json }: Call<Settings>, run: () => Promise<number>): Promise<number> {

@@ -3,7 +3,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { addressesFrom } from '@paxon/citizen'
-import { VALUE_BYTES_MAX } from '@paxon/law'
+import { KEY_TTL_MS_MAX, VALUE_BYTES_MAX } from '@paxon/law'
 import { isName, type Name, nameOf, SEATS_MAX } from '@paxon/synod'
 import { cleanText, encodingOf, hideCredentials, LEVELS, type Level, ParliamentError } from '@paxon/wire'
 import type { Reader } from './settings.js'
@@ -11,15 +11,22 @@ import type { Reader } from './settings.js'
 // Readers of settings come first. Each takes a text as the user gave it, and throws a RangeError that says what to
 // write instead. White space and quotation marks around it do not count: files of environment variables keep them.
 
-const MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 } as const
+const MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const
+
+const durationUpTo =
+  (mostMs: number, most: string) =>
+  (text: string): number => {
+    const parts = /^(\d{1,12})\s*(ms|s|m|h|d)$/.exec(cleanText(text).toLowerCase())
+    const ms = parts === null ? 0 : Number(parts[1]) * MS[parts[2] as keyof typeof MS]
+    if (ms < 1 || ms > mostMs) throw new RangeError(`write a duration such as 500ms, 10s or 1m, up to ${most}`)
+    return ms
+  }
 
 /** `500ms`, `10 s`, `1m`, `1h`: whole ms from 1 up to an hour. */
-export function duration(text: string): number {
-  const parts = /^(\d{1,9})\s*(ms|s|m|h)$/.exec(cleanText(text).toLowerCase())
-  const ms = parts === null ? 0 : Number(parts[1]) * MS[parts[2] as keyof typeof MS]
-  if (ms < 1 || ms > MS.h) throw new RangeError('write a duration such as 500ms, 10s or 1m, up to 1h')
-  return ms
-}
+export const duration = durationUpTo(MS.h, '1h')
+
+/** The same up to a year, also in days: `30d`. */
+export const keyTtl = durationUpTo(KEY_TTL_MS_MAX, `${KEY_TTL_MS_MAX / MS.d}d`)
 
 /** The same, or `0` with any unit or none. */
 export const durationOrNone = (text: string): number =>
@@ -41,7 +48,7 @@ export const wholeNumber =
   (from: number, to: number) =>
   (given: string): number => {
     const text = cleanText(given)
-    const number = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN
+    const number = (from < 0 ? /^[-+]?\d{1,16}$/ : /^\d{1,16}$/).test(text) ? Number(text) : Number.NaN
     if (!(number >= from && number <= to)) throw new RangeError(`write a whole number from ${from} to ${to}`)
     return number
   }

@@ -23,6 +23,8 @@ export interface Setting<T> {
   readonly isPath?: boolean
   /** No message shows its value. In a config file it must be a text, since a long number would be rounded. */
   readonly isSecret?: boolean
+  /** A config file does not set it: there the name is meant for another command, and would do harm in this one. */
+  readonly isFlagOnly?: boolean
   /** @throws RangeError which says what to write instead */
   readonly read: (texts: readonly string[]) => T
 }
@@ -45,7 +47,7 @@ export interface Sources {
   readonly config: { readonly path: string; readonly json: Readonly<Record<string, unknown>> } | null
 }
 
-type Options<T> = Pick<Setting<T>, 'env' | 'default' | 'defaultText' | 'isSecret'>
+type Options<T> = Pick<Setting<T>, 'env' | 'default' | 'defaultText' | 'isSecret' | 'isFlagOnly'>
 
 /** Reads one value. @throws RangeError which says what to write instead */
 export type Reader<T> = ((text: string) => T) & Pick<Setting<T>, 'choices' | 'isPath'>
@@ -123,7 +125,7 @@ function find(name: string, setting: Setting<unknown>, { flags, env, config }: S
   const variable = setting.env === undefined ? undefined : env[setting.env]
   if (setting.env !== undefined && variable !== undefined && cleanText(variable) !== '')
     return { origin: setting.env, texts: [variable] }
-  const configured = textsOf(config?.json[name])
+  const configured = setting.isFlagOnly ? null : textsOf(config?.json[name])
   const origin = `${name} in ${config?.path}`
   const isNoText = configured?.length === 1 && typeof [config?.json[name]].flat()[0] !== 'string'
   if (isNoText && setting.isSecret) throw usage(`${origin} is no text: write it in quotation marks`)

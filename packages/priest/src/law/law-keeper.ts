@@ -137,6 +137,11 @@ export class LawKeeper {
     return named && { round: named[0], by: { name: nameOf(named[1]), incarnation: named[2] } }
   }
 
+  /** Whether the law has carried out a sweep of {@link namedBallot}. */
+  get isSwept(): boolean {
+    return this.options.executor.isSwept
+  }
+
   /** This priest's own digests at the last few numbers. */
   get ownDigests(): readonly Digest[] {
     return this.digests.own

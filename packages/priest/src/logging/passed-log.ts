@@ -156,7 +156,8 @@ export class PassedLog {
     const what = `${count === 1 ? 'decree' : 'decrees'} ${numbersText(from, to)}`
     const others = notVoted.length === 0 ? '' : `; ${notVoted.join(', ')} did not`
     if (kind !== null)
-      return this.log.info(
+      // While any key has a TTL there is a sweep each second, which would drown all else.
+      return this.log[kind === 'sweep' ? 'debug' : 'info'](
         { event: 'decree passed', decree: from, count, kind, ballot, voted, notVoted },
         `passes ${what} (${kind}) in ballot ${ballot}: ${voted.join(', ')} voted${others}`,
       )
@@ -187,6 +188,7 @@ const OPERATIONS: readonly Operation['op'][] = [
   'delete',
   'cas',
   'transact',
+  'transact2',
   'limit',
   'lease',
   'end',

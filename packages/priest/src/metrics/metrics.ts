@@ -54,6 +54,7 @@ function ofParliament({ status, health, counts, member }: MetricsFacts): Metric[
 }
 
 function ofCitizens({ status: { store }, counts, member, citizens }: MetricsFacts): Metric[] {
+  const overdueMs = member?.store?.overdueMs()
   return [
     gauge('paxon_citizens', citizens, 'Connections of citizens.'),
     counterBy('paxon_requests_total', 'kind', counts.requests, 'Requests of the citizens connected to it.'),
@@ -63,6 +64,12 @@ function ofCitizens({ status: { store }, counts, member, citizens }: MetricsFact
     gauge('paxon_locks', member?.store?.lockCount.locks, 'Locks that somebody holds or waits for.'),
     gauge('paxon_lock_waiters', member?.store?.lockCount.waiters, 'Places in the queues of all locks.'),
     gauge('paxon_keys', store?.keys, 'Keys in the store.'),
+    gauge('paxon_keys_expiring', member?.store?.expiringCount, 'Keys that have a time to live.'),
+    gauge(
+      'paxon_keys_overdue_seconds',
+      overdueMs && overdueMs / 1_000,
+      'How far sweeps are behind the keys that are due.',
+    ),
     gauge('paxon_memory_used_bytes', store?.usedBytes, 'Memory that keys, values, leases and locks take.'),
     gauge('paxon_memory_limit_bytes', store?.limitBytes, 'The memory that they may take, if a limit was decreed.'),
     gauge('paxon_store_used_ratio', store && store.usedPercent / 100, 'How near the store is to its nearest limit.'),

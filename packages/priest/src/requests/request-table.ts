@@ -7,6 +7,7 @@ import {
   levelOfOperation,
   levelOfQuestion,
   MEMBERSHIP_LEVEL,
+  maySetTtl,
   SNAPSHOTS_LEVEL,
   type Unanswered,
 } from '@paxon/law'
@@ -59,6 +60,7 @@ import {
   stateGone,
 } from './request.js'
 import { type CitizenKey, citizenOf, RequestQueue } from './request-queue.js'
+import type { Sweeper } from './sweeper.js'
 
 type Inquiry = Extract<RequestMessage, { type: 'inquiry' }>
 
@@ -69,6 +71,7 @@ export interface RequestTableOptions {
   readonly core: LegislatorCore
   readonly law: Pick<LawKeeper, 'number' | 'level' | 'state' | 'inquire'>
   readonly leases: Pick<LeaseKeeper, 'renewedBy' | 'mayRenew' | 'renew'>
+  readonly sweeper: Pick<Sweeper, 'prepare'>
   readonly clock: Clock
   readonly time: ParliamentTime
   readonly carrier: Carrier & { isConnected(name: Name): boolean }
@@ -156,6 +159,8 @@ export class RequestTable {
   private waitingForLaw: { readonly request: PendingRequest; readonly atLeast: number }[] = []
   /** Requests that become decrees; they wait for a president, or for room in its window. */
   private readonly petitions = new RequestQueue()
+  /** Whether one of them may give a key a TTL. All wait with it for the first sweep, so that none overtakes another. */
+  private mayHaveTtl = false
   /** Linearizable inquiries that wait for a president. */
   private readonly inquiries = new RequestQueue()
   /** Inquiries that could be answered, and wait for a turn that has made fewer answers. */
@@ -267,6 +272,8 @@ export class RequestTable {
     if (asked.type === 'inquiry' && asked.copy !== undefined)
       return this.fail(request, stateGone(asked.copy.by, asked.copy.decree))
     const queue = isLocalInquiry(asked) ? this.localInquiries : becomesDecree(asked) ? this.petitions : this.inquiries
+    if (this.petitions.length === 0) this.mayHaveTtl = false
+    this.mayHaveTtl ||= asked.type === 'petition' && this.options.isBuiltIn && maySetTtl(asked.body)
     queue.push(request)
     this.waitingBytes += request.bytes
   }
@@ -308,7 +315,7 @@ export class RequestTable {
   }
 
   private giveToCore(): void {
-    const { core, clock, time, law, leases, isSyncing, me } = this.options
+    const { core, clock, time, law, leases, sweeper, isSyncing, me } = this.options
     for (const request of this.noLongerWaiting(this.inquiries.take(this.inquiries.length))) {
       const { renews } = request
       if (renews !== null && !leases.mayRenew(renews)) this.enqueue(request)
@@ -319,6 +326,7 @@ export class RequestTable {
     if (this.petitions.length > 0 && core.refusesForDiskSpace)
       for (const request of this.petitions)
         if (!NEEDED_ON_FULL_DISKS.has(request.message.type)) this.fail(request, diskFull(me))
+    if (this.petitions.length > 0 && this.mayHaveTtl && !sweeper.prepare()) return
     let left = Math.min(core.petitionRoom, this.petitions.length)
     if (left === 0 || this.batching.mustWait(this.byNumber.size > 0 || isSyncing())) return
     const now = clock.now()

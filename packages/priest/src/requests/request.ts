@@ -299,6 +299,7 @@ export function notExecuted(
     case 'save':
     case 'presides':
     case 'expired':
+    case 'swept':
     case 'olive-day':
       return new ParliamentError('BAD_REQUEST', `decree ${number} is not this petition`, 'unknown')
   }

@@ -105,7 +105,7 @@ export class AnswerChecker {
     }
     const operation = JSON.parse(new TextDecoder().decode(body)) as Operation
     const { op, key } = operation
-    // Those of leases and locks are judged by the LeaseChecker.
+    // Those of leases and locks are judged by the LeaseChecker, and the keys of writers by the ExpiryChecker.
     if (!['put', 'delete', 'cas'].includes(op)) return
     const before = this.stateAt(key, number)
     if (op === 'put') {

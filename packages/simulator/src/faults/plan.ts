@@ -24,6 +24,8 @@ export interface Plan {
   readonly limits: LimitsPlan | null
   /** Null if nobody takes leases or locks. */
   readonly leases: LeasesPlan | null
+  /** Programs that write keys that expire, and counters. Only runs with leases have any, and nothing depends on them. */
+  readonly writers: readonly WriterPlan[]
   /** Null if all laws answer alike. */
   readonly lawError: LawErrorPlan | null
   /** Null for the product's, which no run reaches: then no snapshot is saved, and no ledger is cut. */
@@ -151,6 +153,13 @@ export interface HolderPlan extends Pick<CitizenPlan, 'name' | 'at' | 'learn'> {
   readonly freezeMs: readonly [low: number, high: number]
 }
 
+export interface WriterPlan
+  extends Pick<HolderPlan, 'name' | 'at' | 'learn' | 'clockRate' | 'freezeEveryMs' | 'freezeMs'> {
+  /** The mean time between two writes. */
+  readonly thinkMs: number
+  readonly ttlMsMax: number
+}
+
 /** Links between two hosts. */
 export interface LinksPlan {
   readonly latencyMs: number
@@ -266,6 +275,8 @@ export const GOD = 'god'
 export const RIVAL = 'rival'
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 const SPARE_NAMES = ['zeta', 'eta', 'theta', 'iota']
+/** By how many milliseconds a clock may advance in one virtual millisecond. */
+export const CLOCK_RATES = [0.9, 1.1] as const
 const SAFETY_MS = [2_000, 15_000] as const
 /** The default α of the product. */
 const ALPHA = 4_096
@@ -289,6 +300,7 @@ const PURPOSES = {
   processors: 'quota',
   snapshots: 'snapshots',
   rollChanges: 'roll',
+  writers: 'writers',
 } as const
 const VALUE_BYTES = [64 * 1024, 1024 * 1024] as const
 const BYTES_IN_ALL = [1024 * 1024, 5 * 1024 * 1024] as const
@@ -335,7 +347,7 @@ export function drawPlan(seed: number): Plan {
     ...drawReleases(chance),
     ...drawLeases(plan, chance),
   }
-  return { ...special, ...drawRollChanges(special, chance) }
+  return { ...special, ...drawRollChanges(special, chance), writers: drawWriters(special, chance) }
 }
 
 /** Everything but the special conditions. */
@@ -353,6 +365,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     largeValues: null,
     limits: null,
     leases: null,
+    writers: [],
     lawError: null,
     snapshots: null,
     olderReleaseShare: 0,
@@ -382,7 +395,7 @@ function drawPriest(name: string, chance: Chance): PriestPlan {
   const disk = chance.split('disk')
   return {
     name,
-    clockRate: chance.between(0.9, 1.1),
+    clockRate: chance.between(...CLOCK_RATES),
     turnMs: chance.happens(0.3) ? chance.logBetween(0.01, 2) : 0,
     processor: null,
     disk: {
@@ -614,12 +627,30 @@ function drawLeases({ citizens, registers, faults, rival, largeValues }: Plan, o
   }
 }
 
+/** They are like holders, and their keys live no longer than those ones' leases, for whose end a run waits. */
+function drawWriters({ leases }: Plan, of: Chance): readonly WriterPlan[] {
+  const chance = of.split(PURPOSES.writers)
+  return (leases?.holders ?? []).slice(0, chance.pick([0, 1, 2, 2])).map((like, i) => {
+    const { at, learn, clockRate, freezeEveryMs, freezeMs, ttlMs: ttlMsMax } = like
+    return {
+      name: `e${i + 1}`,
+      at,
+      learn,
+      clockRate,
+      freezeEveryMs,
+      freezeMs,
+      ttlMsMax,
+      thinkMs: chance.logBetween(40, 1_500),
+    }
+  })
+}
+
 function drawHolder(who: Pick<HolderPlan, 'name' | 'at' | 'learn'>, chance: Chance): HolderPlan {
   const ttlMs = Math.round(chance.logBetween(...TTL_MS))
   return {
     ...who,
     usesLibrary: chance.split('library').happens(0.5),
-    clockRate: chance.between(0.9, 1.1),
+    clockRate: chance.between(...CLOCK_RATES),
     ttlMs,
     thinkMs: chance.logBetween(10, 1_000),
     patienceMs: chance.logBetween(ttlMs / 2, 8 * ttlMs),

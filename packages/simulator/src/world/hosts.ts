@@ -12,6 +12,7 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { type Log, MemoryNote, Priest } from '@paxon/priest'
 import { type Birth, type Identity, nameOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
+import type { ExpiryChecker } from '../checkers/expiry.js'
 import type { LeaseChecker } from '../checkers/leases.js'
 import type { Messagebooks } from '../checkers/messagebooks.js'
 import type { Monitor } from '../checkers/monitor.js'
@@ -34,6 +35,7 @@ export interface World {
   readonly messengers: Messengers
   readonly monitor: Monitor
   readonly leases: LeaseChecker
+  readonly expiry: ExpiryChecker
   readonly verdict: Verdict
   readonly trace: Trace
   readonly messagebooks: Messagebooks
@@ -211,9 +213,10 @@ export class PriestHost {
   private law(): Law {
     const onExecuted = (number: number, body: Uint8Array) => this.world.monitor.executed(number, body, this.name)
     const isWrongAt = (number: number) => this.isWrongAt(number)
-    const { plan, leases } = this.world
+    const { plan, leases, expiry, scheduler } = this.world
     if (plan.leases === null) return new SimulatedLaw(onExecuted, isWrongAt)
-    return reportingKeyValueLaw(onExecuted, (ended, number) => leases.expired(ended, number), isWrongAt)
+    const onSwept = (number: number) => expiry.swept(number, scheduler.now)
+    return reportingKeyValueLaw(onExecuted, (ended, number) => leases.expired(ended, number), onSwept, isWrongAt)
   }
 
   /** From now on only this program runs here. */

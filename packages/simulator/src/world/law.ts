@@ -66,11 +66,12 @@ export class SimulatedLaw implements Law {
 
 /**
  * The built-in law as the product runs it, which has leases and locks but no counters. It reports which decrees it
- * executes, and which leases end because nobody renewed them.
+ * executes, which leases end because nobody renewed them, and its sweeps.
  */
 export function reportingKeyValueLaw(
   onExecuted: OnExecuted,
   onExpired: (leases: readonly number[], number: number) => void,
+  onSwept: (number: number) => void,
   isWrongAt: (number: number) => boolean,
 ): KeyValueLaw {
   const law = new KeyValueLaw()
@@ -80,6 +81,11 @@ export function reportingKeyValueLaw(
     const ended = expire(leases, number, time)
     onExpired(ended, number)
     return ended
+  }
+  const sweep = law.sweep.bind(law)
+  law.sweep = (number, ...rest) => {
+    onSwept(number)
+    return sweep(number, ...rest)
   }
   law.apply = (decree, number, ...rest) => {
     onExecuted(number, decree)

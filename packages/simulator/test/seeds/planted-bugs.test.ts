@@ -1,7 +1,9 @@
 import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { LegislatorCore, noEffects, OwnSeat } from '@paxon/synod'
+import { KeyValueLaw } from '../../../law/src/index.js'
 import { LeaseKeeper } from '../../../priest/src/requests/leases.js'
 import { RequestTable } from '../../../priest/src/requests/request-table.js'
+import { Sweeper } from '../../../priest/src/requests/sweeper.js'
 import { drawPlan, type Plan, simulate } from '../../src/index.js'
 import { firstFailure } from './first-failure.js'
 
@@ -72,6 +74,22 @@ describe('a planted bug is found:', () => {
     const { ending, why } = await firstFailure({ changePlan: only({ isolation: 600 }) })
     expect(ending).toBe('wrong')
     expect(why).toContain('is not linearizable')
+  })
+
+  const withWriters = Array.from({ length: 100 }, (_, i) => i).find((seed) => drawPlan(seed).writers.length > 1) ?? 0
+
+  it('the clock of the keys runs too fast', async () => {
+    const { sweep } = KeyValueLaw.prototype
+    jest.spyOn(KeyValueLaw.prototype, 'sweep').mockImplementation(function (this: KeyValueLaw, number, time, isFirst) {
+      return sweep.call(this, number, 2 * time, isFirst)
+    })
+    const { why } = await simulate({ seed: withWriters, changePlan: only({}) })
+    expect(why).toMatch(/sweeps t\/\S+ [\d.]+ ms after it was written for/)
+  })
+
+  it('a president does not sweep', async () => {
+    jest.spyOn(Sweeper.prototype, 'advance').mockImplementation(() => {})
+    expect((await simulate({ seed: withWriters, changePlan: only({}) })).why).toContain('has not ended')
   })
 
   it('a president answers renewals of leases and does not note them', async () => {

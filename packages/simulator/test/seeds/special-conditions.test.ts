@@ -18,6 +18,7 @@ describe.each<[string, (plan: Plan) => boolean]>([
   ['priests that are far apart', isFar],
   ['low limits, so that queues are often full', ({ limits }) => limits !== null],
   ['programs that hold locks under leases', ({ leases }) => leases !== null],
+  ['programs that write keys that expire, and counters', ({ writers }) => writers.length > 0],
   ['lasting faults of a minority', ({ lastingFaults }) => lastingFaults !== null],
 ])('a parliament with %s', (_, isWanted) => {
   it.each(seedsOf(isWanted))('is clean with seed %i', async (seed) => {

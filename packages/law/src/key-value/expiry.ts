@@ -1,0 +1,33 @@
+/** Keys that expire: their limits, and the clock by which they end. They exist from feature level 4 on. */
+
+/** The longest time to live of a key: a year, also a leap year. */
+export const KEY_TTL_MS_MAX = 366 * 86_400_000
+/** What V8 needs for the end of a key, beside its entry, measured with bench/state-memory.js. */
+export const EXPIRY_BYTES = 70
+/** One sweep moves the clock by so much at most, ms. A president sweeps more often while any key has a TTL. */
+export const SWEEP_STEP_MS_MAX = 2_000
+
+/**
+ * The clock by which keys end, in ms. Parliament time cannot serve: it jumps when a decree passes late that an earlier
+ * president has stamped. This clock moves only from one sweep to the next of the same ballot, which one process has
+ * timed. So it never runs faster than real time. It is a value: each sweep gives another one.
+ */
+export interface KeyClock {
+  /** As of the last sweep. */
+  readonly at: number
+  /** The parliament time of that sweep. */
+  readonly sweptAt: number
+}
+
+export const UNSWEPT: KeyClock = { at: 0, sweptAt: 0 }
+
+/** What a sweep at this parliament time would set the clock to. The TTL of a new key counts from there. */
+export const readingOf = ({ at, sweptAt }: KeyClock, time: number): number =>
+  at + Math.min(Math.max(0, time - sweptAt), SWEEP_STEP_MS_MAX)
+
+/** @param isFirst of its ballot. Its time has nothing to do with that of the sweep before, so it moves nothing */
+export function swept(clock: KeyClock, time: number, isFirst: boolean): KeyClock {
+  if (isFirst) return { at: clock.at, sweptAt: time }
+  // A sweep that was proposed again passes after later ones. The time since it must not count twice.
+  return time > clock.sweptAt ? { at: readingOf(clock, time), sweptAt: time } : clock
+}

@@ -1,0 +1,174 @@
+import { Citizen } from '@paxon/citizen'
+import { decodeEnvelope } from '@paxon/law'
+import { readLedger } from '@paxon/ledger'
+import { MemoryNetwork } from '@paxon/messenger'
+import type { Host } from '../host.js'
+import { Island } from '../island.js'
+
+let island: Island
+let citizen: Citizen
+beforeEach(async () => {
+  island = await Island.founded('alpha', 'beta', 'gamma')
+  const network = new MemoryNetwork(island.hub, 'citizen')
+  const at = island.names.map((name) => island.host(name).url)
+  citizen = new Citizen({ network, clock: island.clock, chance: () => 0, at })
+})
+afterEach(() => {
+  citizen.close()
+  jest.restoreAllMocks()
+})
+
+async function answer<T>(call: Promise<T>): Promise<T> {
+  let isSettled = false
+  const settle = () => {
+    isSettled = true
+  }
+  call.then(settle, settle)
+  await island.until(() => isSettled, 20_000)
+  return await call
+}
+
+const keys = () => island.president.status.store?.keys
+
+/** @returns how long it took until the store was empty */
+async function emptied(since = island.clock.now()): Promise<number> {
+  await island.until(() => keys() === 0)
+  return island.clock.now() - since
+}
+
+const kindsIn = ({ disk, folder }: Host) =>
+  Array.from(readLedger(disk, folder)?.decrees() ?? [], ({ decree }) => decodeEnvelope(decree)?.kind)
+const sweeps = () => kindsIn(island.president).filter((kind) => kind === 'sweep').length
+
+test.each([1, 300, 2_500])('a key for %i ms ends after that time, and within 200 ms more', async (ttlMs) => {
+  await answer(citizen.put('earlier', '', { ttlMs: 1 }))
+  await emptied()
+  await island.pass(3_000)
+  const sentAt = island.clock.now()
+  await answer(citizen.put('k', 'v', { ttlMs }))
+  const ms = await emptied(sentAt)
+  expect(ms).toBeGreaterThan(ttlMs)
+  expect(ms).toBeLessThan(ttlMs + 200)
+})
+
+test('there is a sweep each second while a key has a TTL, and none before or after', async () => {
+  await answer(citizen.put('stays', ''))
+  await island.pass(1_500)
+  expect(sweeps()).toBe(0)
+  await answer(citizen.put('k', 'v', { ttlMs: 60_000 }))
+  await island.pass(3_500)
+  expect(sweeps()).toBe(4)
+  await answer(citizen.delete('k'))
+  await island.pass(2_000)
+  expect(sweeps()).toBe(4)
+})
+
+test('a write with a TTL is proposed after the first sweep was carried out, and no later write overtakes it', async () => {
+  await answer(citizen.put('k', 'first'))
+  island.delayMs = (from, to) => (from === 'citizen' || to === 'citizen' ? 0 : 20)
+  const roundTrips = async () => {
+    const sentAt = island.clock.now()
+    await answer(Promise.all([citizen.put('k', 'second', { ttlMs: 60_000 }), citizen.put('k', 'third')]))
+    return Math.floor((island.clock.now() - sentAt) / 40)
+  }
+  expect([await roundTrips(), await roundTrips()]).toEqual([2, 1])
+  expect(await answer(citizen.get('k'))).toEqual(expect.not.objectContaining({ ttlMs: expect.anything() }))
+})
+
+test('a new president goes on with the time that a key has left, and adds none for the election', async () => {
+  const sentAt = island.clock.now()
+  await answer(citizen.put('k', 'v', { ttlMs: 5_000 }))
+  await island.pass(3_200)
+  const killed = island.president
+  killed.kill()
+  await island.until(() => island.names.some((name) => name !== killed.name && presides(island.host(name))))
+  const electedAt = island.clock.now()
+  await island.until(() =>
+    island.names.every((name) => name === killed.name || island.host(name).status.store?.keys === 0),
+  )
+  expect(island.clock.now() - sentAt).toBeGreaterThan(5_000)
+  expect(island.clock.now() - electedAt).toBeLessThan(2_200)
+})
+
+const presides = ({ name, status }: Host) => status.president === name
+
+test('keys that are due at once are swept without a pause', async () => {
+  const steps = (from: number) =>
+    Array.from({ length: 125 }, (_, i) => ({ put: `${from}/${i}`, value: '', ttlMs: 500 }))
+  await answer(Promise.all(Array.from({ length: 64 }, (_, from) => citizen.transact({ then: steps(from) }))))
+  expect(await island.president.priest.metrics()).toContain('paxon_keys_expiring 8000')
+  await island.until(() => keys() !== 8_000)
+  expect(await emptied()).toBeLessThan(100)
+})
+
+describe('the library', () => {
+  test('gives a TTL with cas, and tells it where the condition does not hold', async () => {
+    const once = () => answer(citizen.cas('once', { ifAbsent: true, to: 'ada', ttlMs: 1_000 }))
+    expect(await once()).toMatchObject({ ok: true })
+    expect(await once()).toMatchObject({ ok: false, value: 'ada', ttlMs: expect.any(Number) })
+    await emptied()
+    expect(await once()).toMatchObject({ ok: true })
+  })
+
+  test('keeps the end of a key through updates, also after a collision', async () => {
+    const sentAt = island.clock.now()
+    await answer(citizen.put('k', '', { ttlMs: 1_500 }))
+    await island.pass(700)
+    await answer(Promise.all(['a', 'b', 'c'].map((letter) => citizen.update('k', (old) => old + letter))))
+    expect(await answer(citizen.get('k'))).toMatchObject({ value: 'abc' })
+    expect(await emptied(sentAt)).toBeLessThan(1_700)
+    await answer(citizen.put('k', ''))
+    const collides = async (old: string | null) => {
+      if (old === '') await citizen.put('k', 'other', { ttlMs: 500 })
+      return `${old}!`
+    }
+    expect(await answer(citizen.update('k', collides))).toMatchObject({ value: 'other!' })
+    await emptied()
+  })
+
+  test('lets ttlMs have no effect where programs pass the options of their locks', async () => {
+    const warned = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    const [ofLock, lease] = [{ ttlMs: 1, deadlineMs: 5_000 }, await answer(citizen.lease())]
+    await answer(citizen.cas('a', { ifAbsent: true, to: '' }, ofLock))
+    await answer(citizen.update('b', () => '', ofLock))
+    await answer(citizen.put('c', '', { ...ofLock, lease }))
+    await answer(citizen.cas('d', { ifAbsent: true, to: '', ttlMs: 1 }, { lease }))
+    await island.pass(300)
+    expect(keys()).toBe(4)
+    expect(await answer(citizen.get('c'))).toMatchObject({ lease: lease.id })
+    expect(warned).toHaveBeenCalledTimes(4)
+  })
+
+  test('counts each of a thousand increments of one key once', async () => {
+    const sums = await answer(Promise.all(Array.from({ length: 1_000 }, () => citizen.increment('n', { by: 2 }))))
+    expect(new Set(sums.map(({ value }) => value)).size).toBe(1_000)
+    const last = await answer(citizen.transact({ then: [{ increment: 'n' }, { get: 'n' }] }))
+    expect(last.results).toMatchObject([{ value: 2_001 }, { value: '2001' }])
+  })
+
+  test('refuses what is no TTL or no step by its name, and changes nothing', async () => {
+    const wrong = (given: unknown) => given as never
+    const calls = [
+      ...[0, -1, '60000', Number.NaN, 4e10, null].flatMap((ttl) => [
+        ['ttlMs', () => citizen.put('k', '', { ttlMs: wrong(ttl) })],
+        ['ttlMs', () => citizen.cas('k', { ifAbsent: true, to: '', ttlMs: wrong(ttl) })],
+        ['ttlMs', () => citizen.increment('k', { ttlMs: wrong(ttl) })],
+        ['then[0].ttlMs', () => citizen.transact({ then: [{ put: 'k', value: '', ttlMs: wrong(ttl) }] })],
+      ]),
+      ['ttlMs', () => citizen.increment('k', wrong({ ttl: 5 }))],
+      ['ttlMs', () => citizen.transact({ then: [wrong({ delete: 'k', ttlMs: 5 })] })],
+      ['ttlMs', () => citizen.transact({ then: [{ put: 'k', value: '', ttlMs: 5, lease: 3 }] })],
+      ['by', () => citizen.increment('k', { by: 1.5 })],
+      ['then[0].by', () => citizen.transact({ then: [{ increment: 'k', by: wrong('2') }] })],
+      ['object', () => citizen.increment('k', wrong(5))],
+    ] as [string, () => Promise<unknown>][]
+    for (const [name, call] of calls)
+      await expect(answer(call())).rejects.toMatchObject({
+        code: 'BAD_REQUEST',
+        message: expect.stringContaining(name),
+      })
+    expect(keys()).toBe(0)
+    await answer(citizen.put('k', 'text'))
+    await expect(answer(citizen.increment('k'))).rejects.toMatchObject({ code: 'REFUSED_BY_LAW', outcome: 'none' })
+  })
+})
