@@ -11,6 +11,7 @@ import {
   lockBody,
   putBody,
   readLimitAnswer,
+  transactBody,
 } from '@paxon/law'
 
 if (globalThis.gc === undefined) {
@@ -32,6 +33,9 @@ const putKeys = (keys, valueBytes) => (propose) => {
   for (const round of ['a', 'b'])
     for (let i = 0; i < keys; i++) propose(putBody(`service/${i}`, round.repeat(valueBytes)))
 }
+const putExpiring = (keys) => (propose) => {
+  for (let i = 0; i < keys; i++) propose(transactBody({ then: [{ put: `seen/${i}`, value: '1', ttlMs: 3e10 }] }))
+}
 const grantLeases = (count) => (propose) => {
   for (let i = 0; i < count; i++) propose(leaseBody(10_000))
 }
@@ -46,7 +50,7 @@ const takeLocks = (count) => (propose) => {
 /** The heap that a store needs after this, and what it counts. */
 function measure(fill) {
   const before = heapUsed()
-  const executor = new LawExecutor(new KeyValueLaw(), { seats: [], alpha: 1, level: 3 })
+  const executor = new LawExecutor(new KeyValueLaw(), { seats: [], alpha: 1, level: 4 })
   let number = 0
   const pass = (decree) => executor.apply(++number, decree)
   pass(encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 }))
@@ -62,6 +66,7 @@ function measure(fill) {
 const fills = (sizes.length === 0 ? [20, 100, 1_000] : sizes).flatMap((valueBytes) =>
   COUNTS.map((keys) => [`${keys} keys, values of ${valueBytes} bytes`, putKeys(keys, valueBytes)]),
 )
+fills.push(['300000 keys with a TTL', putExpiring(300_000)])
 fills.push(['100000 leases', grantLeases(100_000)], ['100000 locks, with a lease each', takeLocks(100_000)])
 const rows = {}
 for (const [what, fill] of fills) {

@@ -9,6 +9,7 @@ const OFFERED = `
   AuthenticatedNetwork AuthenticationOptions BODY_BYTES_MAX BookForm CallEvent CallOptions CasChange CasCondition
   ChangeRollOptions RollStatus RollWish
   Freed ListedLock LockHolder LockMode LockWaiter WhoseLock
+  Incremented IncrementOptions KeyTtl
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener
   GodOptions Got HeldLock Here Holder ISLAND_NAMES Inquired InquiryOptions Island IslandOptions IslandPriest
   IslandRecord KeyChange KeyEntry KeyRange KeyValueLaw Law Leader Lease LeaseOptions Level ListOptions LockEvent

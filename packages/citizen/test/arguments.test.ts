@@ -60,10 +60,10 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['put', ['k', 'v', { lease: null }], /^lease .*null/],
   ['put', ['k', 'v', { leese: 7 }], /"leese".*lease/],
   ['put', ['k', 'v', { leaseId: 7 }], /"leaseId".*lease/],
-  ['put', ['k', 'v', { ttl: 5_000 }], /"ttl".*lease/],
-  ['put', ['k', 'v', { ttlMs: 5_000 }], /"ttlMs".*lease/],
-  ['put', ['k', 'v', { EX: 5 }], /"EX".*lease/],
-  ['put', ['k', 'v', { expiresIn: '5s' }], /"expiresIn".*lease/],
+  ['put', ['k', 'v', { ttl: 5_000 }], /"ttl".*ttlMs/],
+  ['put', ['k', 'v', { ttlMs: '5000' }], /^ttlMs .*"5000"/],
+  ['put', ['k', 'v', { EX: 5 }], /"EX".*ttlMs/],
+  ['put', ['k', 'v', { expiresIn: '5s' }], /"expiresIn".*ttlMs/],
   ['cas', ['k', { to: 'v', ifAbsent: true, lease: '7' }], /^lease .*"7"/],
   ['cas', ['k', { to: 'v', ifAbsent: true }, { lease: '7' }], /^lease .*"7"/],
   ['cas', ['k', { to: 'v', ifAbsent: true, lease: 7 }, { lease: 8 }], /lease 7 .*lease 8/],
@@ -163,6 +163,7 @@ const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
   cancelRollChange: [],
   preside: ['alpha'],
   put: ['k', 'v'],
+  increment: ['k'],
   delete: ['k'],
   cas: ['k', { to: 'v', ifAbsent: true }],
   get: ['k'],
@@ -330,16 +331,16 @@ describe('what a call ignores', () => {
     expect(named).toEqual(['"lease"', '"level"', '"lease","level"', '"lease","level"', '"signal"'])
   })
 
-  test('a time to live on cas and update, or beside a lease, ends no key, and the warning points to lease()', async () => {
+  test('a time to live on cas and update, or beside a lease, ends no key, and the warning says where it belongs', async () => {
     const { world, parliament, citizen } = setUp()
     parliament.endLeases(world)
     const lease = await world.until(citizen.lease())
     const ofLock = { ttlMs: 1_000, deadlineMs: 500 }
     await world.until(citizen.cas('a', { ifAbsent: true, to: '1' }, ofLock))
-    await world.until(citizen.cas('b', { ifAbsent: true, to: '1', ...{ ttlMs: 1_000 } }))
+    await world.until(citizen.cas('b', { ifAbsent: true, to: '1', ttlMs: 1_000 }, { lease }))
     await world.until(citizen.update('c', () => '1', ofLock))
     await world.until(citizen.put('d', '1', { lease, ...ofLock }))
-    expect(warnings).toEqual(Array(4).fill(expect.stringMatching(/"ttlMs".*lease\(\)/)))
+    expect(warnings).toEqual(Array(4).fill(expect.stringMatching(/"ttlMs".*options of put/)))
     await world.pass(3_000)
     expect((await world.until(citizen.page({}))).entries).toHaveLength(4)
   })

@@ -14,7 +14,7 @@ class NaiveBook {
     const envelope = decodeEnvelope(decree)
     if (envelope === null) return { kind: 'unreadable' }
     if (envelope.kind === 'readmit') return { kind: 'not readmitted', why: 'no such name' }
-    if (!('time' in envelope)) return { kind: 'unreadable' }
+    if (!('time' in envelope) || envelope.kind === 'sweep') return { kind: 'unreadable' }
     this.time = Math.max(this.time, envelope.time)
     if (envelope.kind === 'inquire') return { kind: 'answered', number, bytes: this.law.query(envelope.body) }
     if (envelope.kind === 'session') {

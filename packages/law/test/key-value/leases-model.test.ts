@@ -89,7 +89,8 @@ class NaiveStore {
         const there = this.find(operation.get)
         results.push({ value: there?.value ?? null, version: there?.version ?? null })
       } else if ('delete' in operation) results.push({ deleted: this.remove((key) => key === operation.delete) > 0 })
-      else results.push({ deleted: this.remove((key) => key.startsWith(operation.deletePrefix)), more: false })
+      else if ('deletePrefix' in operation)
+        results.push({ deleted: this.remove((key) => key.startsWith(operation.deletePrefix)), more: false })
     }
     return { ok, results }
   }

@@ -1,4 +1,6 @@
+import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { eventually } from './eventually.js'
 import { openMutePriest } from './mute-priest.js'
 import { Terminal } from './terminal.js'
 
@@ -53,6 +55,26 @@ test('the exit code tells an absent key, a condition that did not hold, and no a
     expect(await terminal.run([...words.split(' '), ...asked])).toMatchObject({ code: 6, stdout: '' })
   const { code, stdout } = await terminal.run(['get', 'lock', ...asked, '--json'])
   expect({ code, error: JSON.parse(stdout).error.code }).toEqual({ code: 6, error: 'UNREACHABLE' })
+})
+
+test('keys expire with --ttl, but not with the ttl that a config file has for locks', async () => {
+  writeFileSync(terminal.path('locks.json'), '{"ttl":"1s"}')
+  await run('put', 'stays', '', '--config', 'locks.json')
+  await run('cas', 'long', '', '--if-absent', '--ttl', '30d')
+  await run('put', 'short', '', '--ttl', '1ms')
+  const ttlOf = async (key: string) => (await terminal.json(['get', key, ...at]))[0]?.ttlMs
+  expect(await ttlOf('stays')).toBeUndefined()
+  expect(await ttlOf('long')).toBeGreaterThan(29 * 86_400_000)
+  await eventually('the end of the key', async () => (await run('get', 'short')).code === 4 || null)
+  expect(await run('put', 'k', '', '--ttl', '60')).toMatchObject({ code: 2, stderr: expect.stringContaining('--ttl') })
+})
+
+test('increment prints the sum, and refuses what is no whole number', async () => {
+  expect(await run('increment', 'n', '--ttl', '1h')).toEqual({ code: 0, stdout: '1\n', stderr: '' })
+  const [lower] = await terminal.json(['increment', 'n', '--by', '-5', ...at])
+  expect(lower).toMatchObject({ result: { value: -4, ttlMs: expect.any(Number) } })
+  await run('put', 'n', 'many')
+  expect(await run('increment', 'n')).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('"n"') })
 })
 
 test('no module is loaded that a read with --at does not need', async () => {

@@ -1,7 +1,6 @@
 import { Citizen } from '@paxon/citizen'
-import { decodeEnvelope } from '@paxon/law'
-import { readLedger } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
+import { Sweeper } from '../../src/requests/sweeper.js'
 import type { Host } from '../host.js'
 import { Island } from '../island.js'
 
@@ -36,10 +35,6 @@ async function emptied(since = island.clock.now()): Promise<number> {
   return island.clock.now() - since
 }
 
-const kindsIn = ({ disk, folder }: Host) =>
-  Array.from(readLedger(disk, folder)?.decrees() ?? [], ({ decree }) => decodeEnvelope(decree)?.kind)
-const sweeps = () => kindsIn(island.president).filter((kind) => kind === 'sweep').length
-
 test.each([1, 300, 2_500])('a key for %i ms ends after that time, and within 200 ms more', async (ttlMs) => {
   await answer(citizen.put('earlier', '', { ttlMs: 1 }))
   await emptied()
@@ -52,6 +47,8 @@ test.each([1, 300, 2_500])('a key for %i ms ends after that time, and within 200
 })
 
 test('there is a sweep each second while a key has a TTL, and none before or after', async () => {
+  const proposed = jest.spyOn(Sweeper.prototype, 'proposed')
+  const sweeps = () => proposed.mock.calls.length
   await answer(citizen.put('stays', ''))
   await island.pass(1_500)
   expect(sweeps()).toBe(0)

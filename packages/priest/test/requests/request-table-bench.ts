@@ -73,6 +73,7 @@ export class Bench {
         throw new Error('this bench has no roll')
       },
       leases: { renewedBy: () => null, mayRenew: () => true, renew: () => true },
+      sweeper: { prepare: () => true },
       lawName: 'key-value',
       isBuiltIn: true,
       copies: this.copies,
