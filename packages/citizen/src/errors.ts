@@ -7,6 +7,7 @@ const FINAL: ReadonlySet<ErrorCode> = new Set([
   'REFUSED_BY_LAW',
   'TOO_LARGE',
   'BAD_REQUEST',
+  'FORBIDDEN',
   'WRONG_PARLIAMENT',
   'DISK_FULL',
   'STATE_GONE',

@@ -45,6 +45,8 @@ export type DecreeJson =
       readonly seq: number | null
       readonly acked: number | null
       readonly time: number | null
+      /** The entry of the rights that asked for it; none for the shared secret. */
+      readonly owner?: string
       readonly body: BodyJson
     }
   | Base64
@@ -57,13 +59,14 @@ export function decreeJson(decree: Uint8Array, law: string): DecreeJson {
   if (envelope === null) return { b64: base64(decree) }
   const { session, seq, acked } = envelope.kind === 'decree' ? envelope : { session: null, seq: null, acked: null }
   const time = 'time' in envelope ? envelope.time : null
-  return { session, seq, acked, time, body: bodyJson(envelope, law) }
+  const owned = 'owner' in envelope ? { owner: envelope.owner } : {}
+  return { session, seq, acked, time, ...owned, body: bodyJson(envelope, law) }
 }
 
 /** {@link decreeJson} as JSON text. For the most frequent kind of decree it needs no parser. */
 export function decreeJsonString(decree: Uint8Array, law: string): string {
   const envelope = law === KeyValueLaw.NAME ? decodeEnvelope(decree) : null
-  const put = envelope?.kind === 'decree' ? plainPutText(envelope.body) : null
+  const put = envelope?.kind === 'decree' && envelope.owner === undefined ? plainPutText(envelope.body) : null
   if (envelope?.kind !== 'decree' || put === null) return JSON.stringify(decreeJson(decree, law))
   const { session, seq, acked, time } = envelope
   return `{"session":${session},"seq":${seq},"acked":${acked},"time":${time},"body":${put}}`

@@ -20,3 +20,5 @@ export const MEMBERSHIP_LEVEL = 4
 export const LOCK_MODES_LEVEL = 4
 /** From this level on keys may expire and be incremented, and leases have room above the memory limit. */
 export const EXPIRY_LEVEL = 4
+/** From this level on sessions and leases may have an owner, without which rights could not protect them. */
+export const RIGHTS_LEVEL = 4

@@ -25,6 +25,7 @@ export {
 } from './executor/envelope.js'
 export * from './executor/first-state.js'
 export * from './executor/law-executor.js'
+export { isOwner, ownerBytesOf } from './executor/owner.js'
 export type { FirstRoll, Membership, ReadmissionRefusal, RollInForce, RollSeat } from './executor/roll.js'
 export {
   ANSWERS_BYTES_MAX,
@@ -33,7 +34,7 @@ export {
   SESSIONS_MAX,
   UNACKED_ANSWERS_MAX,
 } from './executor/sessions.js'
-export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
+export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
 export { KEY_BYTES_MAX, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter, VALUE_BYTES_MAX } from './key-value/ascii-put.js'
 export { memoryOf } from './key-value/entries.js'
 export { KEY_TTL_MS_MAX } from './key-value/expiry.js'
@@ -100,6 +101,7 @@ export {
   readLockAnswer,
   readLockState,
   readLocksAnswer,
+  readOperation,
   readPutAnswer,
   readQuestion,
   readRenewAnswer,
@@ -112,6 +114,7 @@ export {
   unlockBody,
 } from './key-value/operations.js'
 export {
+  EMPTY_QUESTION,
   type GetQuestion,
   getQuestion,
   isRenewal,

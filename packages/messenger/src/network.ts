@@ -92,6 +92,11 @@ export interface Door {
    */
   admits?(address: string): boolean
   onConnection(connection: Connection): void
+  /**
+   * Gets the connections that have proved the secret of an entry of the rights. Such a secret does not open a door that
+   * lacks this.
+   */
+  onNamedConnection?(connection: Connection, name: string): void
   /** A connection has ended and no longer counts. Its own `onClose` is called right after. */
   onEnded?(connection: Connection): void
 }

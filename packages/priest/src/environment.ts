@@ -65,7 +65,11 @@ export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Envi
  * The same environment with a network whose connections prove the parliament's secret first.
  * @throws ParliamentError USAGE: the secret is weak, or there is none although other machines can connect
  */
-export function withSecret(environment: Environment, options: PriestOptions, log: Log): Environment {
+export function withSecret(
+  environment: Environment,
+  options: PriestOptions,
+  log: Log,
+): Environment & { network: AuthenticatedNetwork } {
   refuseExposure(options)
   const { clock, randomHex } = environment
   const network = new AuthenticatedNetwork(environment.network, {

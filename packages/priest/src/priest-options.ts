@@ -7,10 +7,11 @@ import type { Log } from './logging/log.js'
 import type { BookFile } from './messagebook/book-file.js'
 import type { BookForm } from './messagebook/decree-writer.js'
 import type { RequestLimits } from './requests/overload.js'
+import type { Secrets } from './rights/secrets.js'
 import type { SnapshotIntervals } from './snapshots/snapshots.js'
 import type { StoppedNote } from './stopping.js'
 
-export interface PriestOptions {
+export interface PriestOptions extends Omit<Secrets, 'secret'> {
   /** `[a-z][a-z0-9-]{0,30}` */
   readonly name: string
   /**
@@ -74,6 +75,8 @@ const ALL_OPTIONS: OptionNames<PriestOptions> = {
   dir: true,
   god: true,
   secret: true,
+  acceptSecrets: true,
+  rights: true,
   insecure: true,
   listen: true,
   advertise: true,
@@ -98,6 +101,8 @@ const ALL_OPTIONS: OptionNames<PriestOptions> = {
 const OPTIONS = [
   'god',
   'secret',
+  'acceptSecrets',
+  'rights',
   'insecure',
   'listen',
   'advertise',

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { FIRST_LEVEL, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
+import { FIRST_LEVEL, isBuiltInLaw, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
 import { isTemporaryError, type Ledger, type Opened, type OpenOptions, openLedger } from '@paxon/ledger'
 import { Messenger, warnOfIgnored } from '@paxon/messenger'
 import {
@@ -15,6 +15,7 @@ import {
 import {
   CLOSE,
   checkMs,
+  checkOptions,
   definedOf,
   ParliamentError,
   type PeerFrame,
@@ -28,6 +29,7 @@ import { PriestListener } from './listener.js'
 import { FaultLog } from './logging/fault-log.js'
 import { type Log, silentLog } from './logging/log.js'
 import { logMember, logPresence } from './logging/member-log.js'
+import { RefusalLog } from './logging/refusal-log.js'
 import { Member } from './member.js'
 import { openMessagebook } from './messagebook/messagebook.js'
 import { Counts } from './metrics/counts.js'
@@ -37,6 +39,8 @@ import { claimLaw, type PriestOptions, priestOptionsFrom, releaseLaw } from './p
 import { CitizensDoor, carrierOver } from './requests/citizens-door.js'
 import { type Life, lifeOf } from './requests/forwarding.js'
 import { type Here, reachableHere } from './requests/here.js'
+import { Access } from './rights/access.js'
+import type { Secrets } from './rights/secrets.js'
 import { SNAPSHOTS } from './snapshots/parts.js'
 import { HISTORY_BYTES, SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapshots.js'
 import { type Health, notReadyReason, statusOf } from './status.js'
@@ -92,6 +96,8 @@ export class Priest {
   /** The same for requests that it forwards. A new one is drawn whenever their numbers start from 1 again. */
   private forwardingLife: Life
   private readonly faultLog: FaultLog
+  private readonly refusalLog: RefusalLog
+  private readonly access: Access
   private readonly note: StoppedNote
   private readonly knownBatches = new KnownBatches()
   private readonly counts = new Counts()
@@ -110,7 +116,8 @@ export class Priest {
   private parts: Parts | null = null
   private member: Member | null = null
   private cancelLeaveTimeout: () => void = () => {}
-  private reachable: ReturnType<typeof reachableHere> | null = null
+  /** By the entry of the rights; null for all rights. */
+  private readonly reachable = new Map<string | null, ReturnType<typeof reachableHere>>()
   private readonly isOpening = (): boolean => this.state === 'opening'
   /** What a priest still does that may belong to a parliament, before it takes part; null where it does or has none. */
   private readonly openingText = (): string | null => {
@@ -123,18 +130,23 @@ export class Priest {
    * @throws RangeError: the name is invalid
    * @throws ParliamentError BAD_REQUEST: another option is of the wrong type, or misspelt
    * @throws ParliamentError USAGE: the secret is weak, or is missing although other machines can connect; the law is
-   * none, or another priest's
+   * none, or another priest's; `acceptSecrets` or `rights` are not as {@link setSecrets} needs them
    */
   constructor(given: PriestOptions) {
     const options = priestOptionsFrom(given)
     this.options = options
     this.name = nameOf(options.name)
     this.log = options.log ?? silentLog
-    this.environment = withSecret(options.environment ?? nodeEnvironment(), options, this.log)
+    const environment = withSecret(options.environment ?? nodeEnvironment(), options, this.log)
+    this.environment = environment
+    this.access = new Access(environment.network.keyring, options.law === undefined || isBuiltInLaw(options.law))
+    if (options.acceptSecrets !== undefined || options.rights !== undefined)
+      this.access.set({ ...options, secret: options.secret ?? '' })
     this.law = claimLaw(options.law)
     this.life = this.environment.randomHex(8)
     this.forwardingLife = lifeOf(this.life)
     this.faultLog = new FaultLog(this.log, this.environment.clock)
+    this.refusalLog = new RefusalLog(this.log, this.environment.clock)
     this.note = options.stoppedNote ?? stoppedFile(this.environment.disk.absolute(join(options.dir, this.name)))
     this.door = new CitizensDoor({
       me: this.name,
@@ -150,6 +162,8 @@ export class Priest {
       watches: () => this.member?.watches ?? null,
       openingText: this.openingText,
       counts: this.counts,
+      access: this.access,
+      onForbidden: (refusal) => this.refusalLog.add(refusal),
       onReply: () => this.scheduleFlush(),
       onFault: (remote, reason) => this.faultLog.add({ peer: null, remote, by: 'us', ...reason }),
     })
@@ -179,9 +193,27 @@ export class Priest {
    * from `enter` until the priest leaves.
    */
   get here(): Here {
+    return this.hereAs(null)
+  }
+
+  /** @param entry the citizens there have the rights of this entry, for as long as there is one; null for all rights */
+  private hereAs(entry: string | null): Here {
     const { clock, endOfTurn } = this.environment
-    this.reachable ??= reachableHere(clock, endOfTurn, this.door)
-    return this.reachable
+    const here = this.reachable.get(entry) ?? reachableHere(clock, endOfTurn, this.door.forEntry(entry))
+    this.reachable.set(entry, here)
+    return here
+  }
+
+  /**
+   * Replaces the options `secret`, `acceptSecrets` and `rights`, all three, while the priest runs. Connections that rest
+   * on a secret which is left out are closed, and so are those of an entry whose prefixes have changed.
+   * @throws ParliamentError USAGE: a secret is weak or is that of two entries, an entry is malformed, or the priest was
+   * made without a secret. Nothing has changed then
+   * @example priest.setSecrets({ secret: newSecret, acceptSecrets: [oldSecret] })
+   */
+  setSecrets(secrets: Secrets): void {
+    checkOptions('the secrets of a priest', secrets, ['secret', 'acceptSecrets', 'rights'])
+    this.access.set(secrets)
   }
 
   /**
@@ -322,6 +354,7 @@ export class Priest {
       latestLevel: this.latestLevel,
       ledgerBytes: this.parts?.ledger.bytes ?? 0,
       snapshots: this.parts?.snapshots.status ?? {},
+      onOtherSecrets: this.access.connectionsOnOthers,
       environment: this.environment,
     })
   }
@@ -582,9 +615,10 @@ export class Priest {
   private closeConnections(done: () => void): void {
     this.door.closeAll(CLOSE.GOING, `${this.name} leaves`)
     this.parts?.snapshots.stop()
-    this.reachable?.close()
+    for (const here of this.reachable.values()) here.close()
     this.parts?.messenger.close()
     this.faultLog.close()
+    this.refusalLog.close()
     this.parts?.godClient.end()
     this.listener.close(done)
   }

@@ -17,6 +17,8 @@ export interface StatusFacts {
   readonly latestLevel: number
   readonly ledgerBytes: number
   readonly snapshots: Pick<PriestStatus, 'keptFrom' | 'snapshot'>
+  /** Null where the priest has no secret. */
+  readonly onOtherSecrets: number | null
   readonly environment: Environment
 }
 
@@ -24,7 +26,8 @@ export interface StatusFacts {
  * One line of `parliament status`: what this priest knows of itself. It can be asked for without a majority and without
  * a god.
  */
-export function statusOf({ member, openingText, environment, snapshots, ...facts }: StatusFacts): PriestStatus {
+export function statusOf({ member, openingText, environment, snapshots, ...more }: StatusFacts): PriestStatus {
+  const { onOtherSecrets, ...facts } = more
   const core = member?.core
   const ballot = core?.presidingBallot ?? null
   const applied = member?.lawKeeper.number ?? 0
@@ -44,6 +47,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...facts
     ...(member?.store ? { store: member.store.use } : {}),
     ...(member === null ? {} : { held: member.heldTo, seats: seatsOf(member) }),
     ...(Number.isSafeInteger(diskFreeBytes) ? { diskFreeBytes } : {}),
+    ...(onOtherSecrets === null ? {} : { onOtherSecrets }),
     lag: Math.max(0, (core?.knownTo ?? 0) - applied),
     rss: environment.residentBytes(),
     pid: environment.pid,

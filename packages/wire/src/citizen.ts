@@ -216,6 +216,13 @@ export const statusSchema = object({
   diskFreeBytes: numberSchema.optional(),
   /** The roll as of `applied`. Older releases do not name it, nor does a priest without a law. */
   roll: rollStateSchema.optional(),
+  /**
+   * How many connections to this priest have all rights by another secret than its own. While there are any, the old
+   * secret is still needed. Only a priest with a secret names it, and none of an older release.
+   */
+  onOtherSecrets: numberSchema.optional(),
+  /** The entry of the rights whose secret the citizen has. `law` is null for it, since digests can betray values. */
+  entry: z.string().optional(),
   ledgerBytes: numberSchema,
   rss: numberSchema,
   pid: z.number().int(),

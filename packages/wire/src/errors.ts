@@ -48,6 +48,8 @@ export const ERROR_CODES = {
   WRONG_PARLIAMENT: 'none',
   /** The secret differs from the parliament's, or only one side has one. */
   WRONG_SECRET: 'none',
+  /** The rights of the citizen's secret do not allow this. Released citizens do not know the code, and get others. */
+  FORBIDDEN: 'none',
   /** No parliament has been founded here yet. */
   UNFOUNDED: 'none',
   /** This priest's law is behind what the citizen has already seen. */

@@ -34,6 +34,7 @@ class RecordingLaw implements Law {
 }
 
 interface Session {
+  readonly owner: string | undefined
   acked: number
   readonly petitions: Map<number, Petition>
 }
@@ -105,8 +106,9 @@ export class PassedDecrees {
     const ruling = this.executor.apply(number, decree)
     if (ruling.kind === 'readmitted' || ruling.kind === 'enrolled')
       this.known.push({ from: ruling.from, seats: ruling.seats })
-    if (ruling.kind === 'session') this.useSession(ruling.id ?? number, { acked: 0, petitions: new Map() })
     const envelope = decodeEnvelope(decree)
+    if (ruling.kind === 'session' && envelope?.kind === 'session')
+      this.useSession(ruling.id ?? number, { owner: envelope.owner, acked: 0, petitions: new Map() })
     if (envelope?.kind === 'decree') this.checkPetition(number, envelope, ruling.kind === 'ended')
   }
 
@@ -118,7 +120,7 @@ export class PassedDecrees {
 
   private checkPetition(
     number: number,
-    { session: id, seq, acked, body: bytes }: DecreeEnvelope,
+    { session: id, seq, acked, owner, body: bytes }: DecreeEnvelope,
     hasEnded: boolean,
   ): void {
     const isCarriedOut = this.law.last === number
@@ -128,10 +130,11 @@ export class PassedDecrees {
       this.findings.add('exactly once', number, `${petition} ${text}`, evidence)
     let session = this.sessions.get(id)
     if (session === undefined && this.mayKnowSessions && isCarriedOut) {
-      session = { acked: 0, petitions: new Map() }
+      session = { owner, acked: 0, petitions: new Map() }
       this.useSession(id, session)
     }
-    if (session === undefined) {
+    // For all but its owner a session has ended.
+    if (session === undefined || session.owner !== owner) {
       if (isCarriedOut) find(`was carried out as decree ${number}, though its session had ended`)
       return
     }

@@ -1,4 +1,4 @@
-import { getQuestion } from '@paxon/law'
+import { EMPTY_QUESTION } from '@paxon/law'
 import { type CitizenReply, type Level, ParliamentError } from '@paxon/wire'
 import { isSameEverywhere, isSlowness, lateError } from '../errors.js'
 import { CONFIRM_EVERY_MS, CONFIRM_TIMEOUT_MS, GRACE_MS, WATCH_SILENCE_MS } from '../limits.js'
@@ -29,9 +29,6 @@ interface Question {
   readonly askedAt: Moment
   readonly watches: readonly number[]
 }
-
-/** Only the number of the decree in the answer matters. */
-export const ANY_QUESTION = getQuestion('-')
 
 /**
  * Confirms regularly that watches lack nothing. A linearizable inquiry gives the last decree that has passed. Then the
@@ -108,7 +105,7 @@ export class Confirmations {
       this.#setTimeout(2 * left)
       this.#owner.failed(connection, lateError(connection.url))
     })
-    connection.send([{ type: 'inquiry', id, level, seen, hasSeen: true, left, body: ANY_QUESTION }])
+    connection.send([{ type: 'inquiry', id, level, seen, hasSeen: true, left, body: EMPTY_QUESTION }])
   }
 
   #answered(priest: Priest, question: Question, { by, decree }: { by: string; decree: number }): void {

@@ -1,10 +1,9 @@
-import { type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
+import { EMPTY_QUESTION, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
 import { type Clock, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, type Topic, textOf } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../law-calls.js'
 import { type Entry, type ListInquiry, pageOf, readPage } from '../list.js'
 import { type CallOptions, checkCallOptions } from '../options.js'
-import { ANY_QUESTION } from './confirmations.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
 import { KeyMirror, type Mirror, type MirrorEvent } from './mirror.js'
 import type { WatchFeed } from './watch-feed.js'
@@ -124,7 +123,7 @@ export class Watches {
       feed: this.#options.feed,
       latest: () =>
         this.#options.inquiry(
-          () => ANY_QUESTION,
+          () => EMPTY_QUESTION,
           {},
           ({ decree }) => decree,
         ),

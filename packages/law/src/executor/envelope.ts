@@ -1,4 +1,5 @@
 import { decodeUtf8, encodeUtf8, INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
+import { OWNED, type Owned, ownerBytesOf, readOwned, writeOwner } from './owner.js'
 
 /**
  * What a decree carries beside the body for the law. The president encodes it once; to the protocol, the ledgers and
@@ -22,7 +23,7 @@ export type Envelope =
   | SettleEnvelope
 
 /** A petition of a citizen. */
-export interface DecreeEnvelope {
+export interface DecreeEnvelope extends Owned {
   readonly kind: 'decree'
   /** The id of the session, or the number of the decree that opened it. */
   readonly session: number
@@ -36,7 +37,7 @@ export interface DecreeEnvelope {
 }
 
 /** Opens a session. The number of this decree becomes the number of the session. */
-export interface SessionEnvelope {
+export interface SessionEnvelope extends Owned {
   readonly kind: 'session'
   readonly time: number
   /**
@@ -162,7 +163,7 @@ export const EXPIRED_MAX = 1_000
 /** The first byte. Envelopes with another one are not read. */
 const VERSION = 1
 
-/** The second byte. New kinds of envelopes take the next numbers. */
+/** The second byte. New kinds of envelopes take the next numbers; 14 is {@link OWNED}. */
 const DECREE = 1
 const SESSION = 2
 /** An inquiry whose `uniqueId` is 0. */
@@ -230,7 +231,7 @@ const NAME_AT = NAME_LENGTH_AT + 1
 const SWEEP_SHIFT = INTEGER_BYTES
 const NAME = /^[a-z][a-z0-9-]{0,30}$/
 
-/** The most bytes that an envelope adds to its body. */
+/** The most bytes that an envelope adds to its body, beside its owner. */
 export const ENVELOPE_HEAD_BYTES_MAX = DECREE_HEAD_BYTES
 
 /** @throws RangeError if a number is no integer or out of range, or a birth or name is malformed */
@@ -261,9 +262,9 @@ export function encodeEnvelopes(envelopes: readonly Envelope[]): Uint8Array[] {
 function lengthOf(envelope: Envelope): number {
   switch (envelope.kind) {
     case 'decree':
-      return DECREE_HEAD_BYTES + envelope.body.length
+      return ownerBytesOf(envelope.owner) + DECREE_HEAD_BYTES + envelope.body.length
     case 'session':
-      return envelope.uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES
+      return ownerBytesOf(envelope.owner) + (envelope.uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES)
     case 'inquire':
       return inquireHeadBytes(envelope) + envelope.body.length
     case 'readmit':
@@ -310,7 +311,10 @@ function wordsOf(envelope: RollEnvelope): (string | number)[] {
 }
 
 /** @returns the offset after the envelope */
-function write(bytes: Uint8Array, at: number, envelope: Envelope): number {
+function write(bytes: Uint8Array, from: number, envelope: Envelope): number {
+  bytes[from] = VERSION
+  const owner = envelope.kind === 'decree' || envelope.kind === 'session' ? envelope.owner : undefined
+  const at = owner === undefined ? from : writeOwner(bytes, from, owner)
   bytes[at] = VERSION
   bytes[at + 1] = KIND_BYTES[envelope.kind]
   if (envelope.kind === 'readmit' || 'after' in envelope) {
@@ -374,6 +378,7 @@ function writeBallot(bytes: Uint8Array, at: number, [round, name, incarnation]: 
  */
 export function decodeEnvelope(bytes: Uint8Array): Envelope | null {
   if (bytes[0] === VERSION && bytes[1] === DECREE) return readPetition(bytes)
+  if (bytes[0] === VERSION && bytes[1] === OWNED) return readOwnedEnvelope(bytes)
   if (bytes[0] === VERSION && bytes[1] === READMIT) return readWords('readmit', bytes)
   if (bytes[0] === VERSION && bytes[1] === WANT) return readWords('want', bytes)
   if (bytes[0] === VERSION && bytes[1] === ENROL) return readWords('enrol', bytes)
@@ -411,6 +416,13 @@ function readPetition(bytes: Uint8Array): DecreeEnvelope | null {
   const acked = readInteger(bytes, ACKED_AT)
   if (Math.max(time, session, seq, acked) > Number.MAX_SAFE_INTEGER) return null
   return { kind: 'decree', session, seq, acked, time, body: bytes.subarray(DECREE_HEAD_BYTES) }
+}
+
+function readOwnedEnvelope(bytes: Uint8Array): DecreeEnvelope | SessionEnvelope | null {
+  const owned = readOwned(bytes)
+  const inner = owned === null || owned.inner[1] === OWNED ? null : decodeEnvelope(owned.inner)
+  if (owned === null || (inner?.kind !== 'decree' && inner?.kind !== 'session')) return null
+  return Object.assign(inner, { owner: owned.owner })
 }
 
 function readWords(kind: RollEnvelope['kind'], bytes: Uint8Array): RollEnvelope | null {
@@ -462,6 +474,7 @@ function readBallot(bytes: Uint8Array): BallotNumber | null {
 
 /** The time in an envelope. Null where it has none, and for bytes that are no envelope. */
 export function readTime(bytes: Uint8Array): number | null {
+  if (bytes[0] === VERSION && bytes[1] === OWNED) return readOwnedEnvelope(bytes)?.time ?? null
   return isEnvelope(bytes) ? readInteger(bytes, TIME_AT) : null
 }
 

@@ -5,7 +5,7 @@ import type { Law } from '../law.js'
 import { PieceReader, type Pieces } from '../piece-reader.js'
 import { LawExecutor } from './law-executor.js'
 import type { RollSeat } from './roll.js'
-import { SESSIONS_MAX, UNACKED_ANSWERS_MAX } from './sessions.js'
+import { OWNER_FOLLOWS, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from './sessions.js'
 
 /** How another parliament begins. */
 export interface FirstState {
@@ -65,7 +65,9 @@ async function headWithoutSessions(reader: PieceReader): Promise<Uint8Array> {
   // From version 2 on the level; then the number, the time, and two digests of two words.
   head.bytes(await reader.bytes((version[0] === 1 ? 6 : 7) * INTEGER_BYTES))
   for (let sessions = await reader.integer(SESSIONS_MAX); sessions > 0; sessions--) {
-    await reader.skip(2 * INTEGER_BYTES)
+    // Its id, with its owner if it has one, and what is acknowledged.
+    if ((await reader.integer()) === OWNER_FOLLOWS) await reader.skip((await reader.integer()) + INTEGER_BYTES)
+    await reader.skip(INTEGER_BYTES)
     for (let answers = await reader.integer(UNACKED_ANSWERS_MAX); answers > 0; answers--) {
       await reader.skip(2 * INTEGER_BYTES)
       await reader.skip(await reader.integer())

@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, joined } from '../encoding.js'
-import { EXPIRY_LEVEL, FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, SNAPSHOTS_LEVEL } from '../feature-level.js'
+import { EXPIRY_LEVEL, FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law } from '../law.js'
 import { Digest } from './digest.js'
@@ -180,7 +180,7 @@ export class LawExecutor {
    */
   constructor(law: Law, first: FoundingState = { seats: [], alpha: 1 }, latestLevel = LATEST_LEVEL) {
     this.law = law
-    this.builtIn = law instanceof KeyValueLaw && law.constructor === KeyValueLaw ? law : null
+    this.builtIn = isBuiltInLaw(law) ? law : null
     this.latestLevel = latestLevel
     this.first = first
     this.rollHistory = new RollHistory(first)
@@ -265,10 +265,14 @@ export class LawExecutor {
     return outcome
   }
 
-  /** Asks the law a question, as of decree `number`. @throws BrokenLawError if the law failed at an earlier decree */
-  inquire(question: Uint8Array): Answered | Unanswered {
+  /**
+   * Asks the law a question, as of decree `number`.
+   * @param asker the entry of the rights that asks; null for the shared secret
+   * @throws BrokenLawError if the law failed at an earlier decree
+   */
+  inquire(question: Uint8Array, asker: string | null = null): Answered | Unanswered {
     this.assertUnbroken()
-    return this.ask(question, this.lastNumber)
+    return this.ask(question, this.lastNumber, asker)
   }
 
   /** The whole state as bytes. Equal states give equal bytes. @throws BrokenLawError as {@link apply} does */
@@ -362,7 +366,7 @@ export class LawExecutor {
   private carryOut(number: number, decree: Uint8Array): DecreeOutcome {
     if (decree.length === 0) return OLIVE_DAY
     const envelope = decodeEnvelope(decree)
-    if (envelope === null) return UNREADABLE
+    if (envelope === null || (this.featureLevel < RIGHTS_LEVEL && 'owner' in envelope)) return UNREADABLE
     switch (envelope.kind) {
       case 'decree':
         this.advanceTime(envelope.time)
@@ -440,32 +444,34 @@ export class LawExecutor {
     return { kind: 'swept', keys: this.builtIn?.sweep(number, time, which === 'first') ?? 0 }
   }
 
-  private openSession(number: number, { uniqueId }: SessionEnvelope): DecreeOutcome {
+  private openSession(number: number, { uniqueId, owner }: SessionEnvelope): DecreeOutcome {
     const hasOwnId = this.featureLevel > FIRST_LEVEL && uniqueId >= SESSION_ID_MIN
     const id = hasOwnId ? uniqueId : number
     // Ids have 52 random bits. If one is drawn again in spite of that, its citizen has to open another session.
     if (this.sessions.has(id)) return ENDED
-    this.sessions.open(id)
+    this.sessions.open(id, owner)
     return hasOwnId ? { kind: 'session', number, id } : { kind: 'session', number }
   }
 
   private carryOutPetition(number: number, petition: DecreeEnvelope): DecreeOutcome {
-    const session = this.sessions.use(petition.session)
+    const session = this.sessions.use(petition.session, petition.owner)
     if (session === undefined) return ENDED
     this.sessions.acknowledge(session, petition.acked)
     const before = session.answerToRetry(petition.seq)
     if (before !== null) return before === 'acknowledged' ? ACKNOWLEDGED : before
     if (session.isFullFor(petition.seq)) return FULL
-    const answer = this.execute(petition.body, number)
+    const answer = this.execute(petition.body, number, session.owner)
     const answered: Answered = { kind: 'answered', number, bytes: answer }
     this.sessions.keep(session, petition.seq, answered)
     return answered
   }
 
-  private execute(body: Uint8Array, number: number): Uint8Array {
+  private execute(body: Uint8Array, number: number, asker: string | null): Uint8Array {
     let answer: Uint8Array
     try {
-      answer = this.law.apply(this.copied(body), number, this.lastTime)
+      answer =
+        this.builtIn?.apply(body, number, this.lastTime, asker) ??
+        this.law.apply(this.copied(body), number, this.lastTime)
     } catch (thrown) {
       throw this.breakAt(number, 'threw', thrown)
     }
@@ -476,9 +482,9 @@ export class LawExecutor {
   /**
    * If the law fails at a question, its priest goes on. Otherwise any citizen could stop all priests with one question.
    */
-  private ask(question: Uint8Array, number: number): Answered | Unanswered {
+  private ask(question: Uint8Array, number: number, asker: string | null = null): Answered | Unanswered {
     try {
-      const answer = this.builtIn?.query(question, this.lastTime) ?? this.law.query(this.copied(question))
+      const answer = this.builtIn?.query(question, this.lastTime, asker) ?? this.law.query(this.copied(question))
       if (!isBytes(answer)) throw new TypeError('what it gave is no Uint8Array')
       return { kind: 'answered', number, bytes: this.copied(answer) }
     } catch (thrown) {
@@ -525,6 +531,10 @@ export class LawExecutor {
     }
   }
 }
+
+/** Whether this is the key-value law itself, and none that extends it. */
+export const isBuiltInLaw = (law: Law): law is KeyValueLaw =>
+  law instanceof KeyValueLaw && law.constructor === KeyValueLaw
 
 /** A law may throw anything, also values that cannot be turned into text. */
 function errorOf(thrown: unknown): Error {

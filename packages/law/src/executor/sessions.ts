@@ -1,5 +1,6 @@
-import { type ByteReader, ByteWriter, PIECE_BYTES } from '../encoding.js'
+import { type ByteReader, ByteWriter, decodeUtf8, encodeUtf8, PIECE_BYTES } from '../encoding.js'
 import { type Answered, KeptAnswers } from './kept-answers.js'
+import { isOwner } from './owner.js'
 
 export type { Answered }
 
@@ -21,18 +22,24 @@ export const SESSION_BYTES_MAX = 16 * 1024 * 1024
 /** The most bytes of kept answers in all sessions. Beyond them the sessions that were unused for longest end. */
 export const ANSWERS_BYTES_MAX = 256 * 1024 * 1024
 
+/** In a snapshot this stands where the id of a session would, which is never 0. The owner follows, and then the id. */
+export const OWNER_FOLLOWS = 0
+
 /** The session of one citizen. */
 export class Session {
   /** Its own id, or the number of the decree that opened it (see SESSION_ID_MIN). */
   readonly id: number
+  /** The entry of the rights that opened it; null for the shared secret. */
+  readonly owner: string | null
   /** Only {@link Sessions} changes them, since it counts their bytes. */
   readonly answers = new KeptAnswers()
   /** The neighbours in the order of last use. */
   older: Session | null = null
   newer: Session | null = null
 
-  constructor(id: number) {
+  constructor(id: number, owner: string | null) {
     this.id = id
+    this.owner = owner
   }
 
   /**
@@ -75,19 +82,22 @@ export class Sessions {
   }
 
   /** @param id must not be that of an open session */
-  open(id: number): Session {
+  open(id: number, owner: string | null = null): Session {
     if (this.oldest !== null && this.byId.size >= SESSIONS_MAX) this.end(this.oldest)
-    const session = new Session(id)
+    const session = new Session(id, owner)
     this.byId.set(id, session)
     this.linkNewest(session)
     return session
   }
 
-  /** Finds a session and makes it the last used one. Undefined if it has ended or never existed. */
-  use(id: number): Session | undefined {
-    if (this.newest?.id === id) return this.newest
-    const session = this.byId.get(id)
-    if (session !== undefined) {
+  /**
+   * Finds a session and makes it the last used one. Undefined if it has ended or never existed, and for all but its
+   * owner: ids are easy to guess, and others could read its kept answers or use up its next seq.
+   */
+  use(id: number, owner: string | null = null): Session | undefined {
+    const session = this.newest?.id === id ? this.newest : this.byId.get(id)
+    if (session === undefined || session.owner !== owner) return undefined
+    if (session !== this.newest) {
       this.unlink(session)
       this.linkNewest(session)
     }
@@ -118,7 +128,7 @@ export class Sessions {
     const sessions: SavedSession[] = []
     for (let session = this.oldest; session !== null; session = session.newer) {
       const { acked, size, records } = session.answers
-      sessions.push({ id: session.id, acked, size, records })
+      sessions.push({ id: session.id, owner: session.owner, acked, size, records })
     }
     return piecesOf(sessions)
   }
@@ -127,9 +137,11 @@ export class Sessions {
   static read(from: ByteReader): Sessions {
     const sessions = new Sessions()
     for (let left = from.integer(SESSIONS_MAX); left > 0; left--) {
-      const id = from.integer()
+      const first = from.integer()
+      const owner = first === OWNER_FOLLOWS ? readOwner(from) : null
+      const id = owner === null ? first : from.integer()
       if (sessions.has(id)) throw new RangeError(`session ${id} stands twice`)
-      const session = sessions.open(id)
+      const session = sessions.open(id, owner)
       session.answers.acknowledge(from.integer())
       let last = session.answers.acked
       for (let answersLeft = from.integer(UNACKED_ANSWERS_MAX); answersLeft > 0; answersLeft--) {
@@ -168,8 +180,15 @@ export class Sessions {
   }
 }
 
+function readOwner(from: ByteReader): string {
+  const owner = decodeUtf8(from.bytes(from.integer()))
+  if (!isOwner(owner)) throw new RangeError('the owner of a session is no name')
+  return owner
+}
+
 interface SavedSession {
   readonly id: number
+  readonly owner: string | null
   readonly acked: number
   readonly size: number
   readonly records: Uint8Array
@@ -178,7 +197,12 @@ interface SavedSession {
 function* piecesOf(sessions: readonly SavedSession[]): Generator<Uint8Array, undefined> {
   let writer = new ByteWriter()
   writer.integer(sessions.length)
-  for (const { id, acked, size, records } of sessions) {
+  for (const { id, owner, acked, size, records } of sessions) {
+    if (owner !== null) {
+      writer.integer(OWNER_FOLLOWS)
+      writer.integer(owner.length)
+      writer.bytes(encodeUtf8(owner))
+    }
     writer.integer(id)
     writer.integer(acked)
     writer.integer(size)

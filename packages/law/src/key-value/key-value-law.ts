@@ -7,7 +7,8 @@ import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
 import { EXPIRY_BYTES, readingOf, swept, UNSWEPT } from './expiry.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from './fields.js'
 import { type AnyLockRequest, type LeaseOperation, leaseEnded } from './lease-operations.js'
-import { LEASE_BYTES, Leases } from './leases.js'
+import { answerForForeignLease, mayUse } from './lease-owners.js'
+import { Leases, leaseBytes } from './leases.js'
 import { endOfLocksPage } from './lock-list.js'
 import { type Moment, placeBytes } from './locks.js'
 import {
@@ -136,8 +137,11 @@ export class KeyValueLaw implements Law {
     this.level = level
   }
 
-  /** @param time parliament time in ms */
-  apply(decree: Uint8Array, number: number, time = 0): Uint8Array {
+  /**
+   * @param time parliament time in ms
+   * @param asker the entry of the rights that asks, for which the leases of others have ended; null for the shared secret
+   */
+  apply(decree: Uint8Array, number: number, time = 0, asker: string | null = null): Uint8Array {
     const plain = readPlainPut(decree)
     if (plain !== null) {
       const { key, value } = plain
@@ -148,11 +152,13 @@ export class KeyValueLaw implements Law {
     }
     const operation = readOperation(decree, this.level)
     if (typeof operation === 'string') return encodeJson({ refused: operation })
-    const answer = this.telling(number, () => this.carryOut(operation, { number, time }))
+    const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker))
     return encodeJson(typeof answer === 'string' ? { refused: answer } : answer)
   }
 
-  private carryOut(operation: Operation, now: Moment): Answer | Reason {
+  private carryOut(operation: Operation, now: Moment, asker: string | null): Answer | Reason {
+    const foreign = asker === null ? null : answerForForeignLease(operation, asker, this.leases, (of) => this.holds(of))
+    if (foreign !== null) return foreign
     const { number } = now
     switch (operation.op) {
       case 'put': {
@@ -174,7 +180,7 @@ export class KeyValueLaw implements Law {
       case 'transact2':
         return this.transact(operation, now)
       default:
-        return this.carryOutForLease(operation, now)
+        return this.carryOutForLease(operation, now, asker)
     }
   }
 
@@ -393,13 +399,13 @@ export class KeyValueLaw implements Law {
     }
   }
 
-  private carryOutForLease(operation: LeaseOperation, now: Moment): Answer | Reason {
+  private carryOutForLease(operation: LeaseOperation, now: Moment, asker: string | null): Answer | Reason {
     const { leases } = this
     switch (operation.op) {
       case 'lease': {
-        const refusal = this.refusalForLeases(LEASE_BYTES)
+        const refusal = this.refusalForLeases(leaseBytes(asker))
         if (refusal !== null) return refusal
-        leases.grant(now.number, operation.ttl)
+        leases.grant(now.number, operation.ttl, asker)
         return { lease: now.number }
       }
       case 'end': {
@@ -473,8 +479,9 @@ export class KeyValueLaw implements Law {
     return this.leases.from(number)
   }
 
-  hasLease(lease: number): boolean {
-    return this.leases.has(lease)
+  /** Whether a lease lives. @param asker as for {@link apply} */
+  hasLease(lease: number, asker: string | null = null): boolean {
+    return mayUse(asker, this.leases.ownerOf(lease))
   }
 
   /**
@@ -506,19 +513,19 @@ export class KeyValueLaw implements Law {
     return Math.max(0, readingOf(this.clock, time) - this.entries.firstEnd)
   }
 
-  /** @param time parliament time in ms */
-  query(question: Uint8Array, time = 0): Uint8Array {
+  /** @param time parliament time in ms @param asker as for {@link apply} */
+  query(question: Uint8Array, time = 0, asker: string | null = null): Uint8Array {
     const read = readQuestion(question, this.level)
-    return typeof read === 'string' ? encodeJson({ refused: read }) : this.answerTo(read, time)
+    return typeof read === 'string' ? encodeJson({ refused: read }) : this.answerTo(read, time, asker)
   }
 
-  private answerTo(question: Question, time: number): Uint8Array {
+  private answerTo(question: Question, time: number, asker: string | null): Uint8Array {
     if ('list' in question) return this.list(question.list)
     if ('lock' in question) return encodeJson(this.leases.stateOf(question, time, this.level))
     if ('locks' in question)
       return encodePage('{"places":[', this.leases.locksIn(question.locks, time), LIST_ENTRIES_MAX, endOfLocksPage)
     if ('renew' in question) {
-      const renewed = question.renew.map((lease) => this.leases.renewed(lease, question.queues))
+      const renewed = question.renew.map((lease) => (this.hasLease(lease, asker) ? this.leases.renewed(lease, question.queues) : null))
       return encodePage('{"leases":[', renewed, RENEWED_MAX, () => ']}')
     }
     const entry = this.entries.get(question.key)

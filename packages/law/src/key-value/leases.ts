@@ -1,5 +1,6 @@
+import { isOwner } from '../executor/owner.js'
 import { LOCK_MODES_LEVEL } from '../feature-level.js'
-import { compare, keyOf } from './entries.js'
+import { compare, keyOf, memoryOf } from './entries.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from './fields.js'
 import {
   type AnyLockRequest,
@@ -25,6 +26,8 @@ export const LEASE_BYTES = 100
 
 interface Lease {
   readonly ttl: number
+  /** The entry of the rights that began it; null for the shared secret. */
+  readonly owner: string | null
   /** The names of the locks that it holds or waits for, sorted. */
   readonly locks: readonly string[]
 }
@@ -86,24 +89,30 @@ export class Leases {
     return this.living.has(lease)
   }
 
+  /** Null for a lease of the shared secret, and undefined for one that has ended. */
+  ownerOf(lease: number): string | null | undefined {
+    return this.living.get(lease)?.owner
+  }
+
   /** All that live, from this number on, in the order of their numbers. */
   *from(number: number): Generator<{ readonly lease: number; readonly ttl: number }, undefined> {
     for (const [lease, { ttl }] of this.living.entries(number)) yield { lease, ttl }
   }
 
   /** @param lease higher than all before */
-  grant(lease: number, ttl: number): void {
-    this.living.set(lease, { ttl, locks: NO_LOCKS })
-    this.usedBytes += LEASE_BYTES
+  grant(lease: number, ttl: number, owner: string | null = null): void {
+    this.living.set(lease, { ttl, owner, locks: NO_LOCKS })
+    this.usedBytes += leaseBytes(owner)
   }
 
   /** Ends a lease: it leaves all locks and queues at once. Its keys must be deleted after that. */
   end(lease: number, now: Moment): void {
     for (const name of this.living.get(lease)?.locks ?? []) this.locks.leave(name, lease, now)
+    const bytes = leaseBytes(this.ownerOf(lease) ?? null)
     if (!this.living.delete(lease)) return
     if (this.deprived.size > 0) this.deprived.delete(lease)
-    this.usedBytes -= LEASE_BYTES
-    this.replacedBytes += LEASE_BYTES
+    this.usedBytes -= bytes
+    this.replacedBytes += bytes
     if (this.hasKeys(lease)) this.ended.set(lease, undefined)
   }
 
@@ -224,7 +233,7 @@ export class Leases {
 
   private setLocksOf(lease: number, before: Lease, locks: readonly string[]): void {
     this.replacedBytes += LEASE_BYTES + REFERENCE_BYTES * before.locks.length
-    this.living.set(lease, { ttl: before.ttl, locks: locks.length === 0 ? NO_LOCKS : locks })
+    this.living.set(lease, { ttl: before.ttl, owner: before.owner, locks: locks.length === 0 ? NO_LOCKS : locks })
   }
 
   /** Whether somebody holds the lock with this token. */
@@ -285,9 +294,10 @@ export class Leases {
    * For a snapshot: `[lease,ttl]` for each lease, and `[null,null,lease]` for each from which a lock was taken away.
    * Then `[null,lock,lease,permits,value]` for each that holds a lock or waits for it, with the token and the time of
    * the grant for a holder; a reader has "shared" for its permits. The entries say which keys belong to a lease.
+   * A lease that has an owner has its name as a third value.
    */
   *lines(): Generator<readonly unknown[], undefined> {
-    for (const [lease, { ttl }] of this.living.entries()) yield [lease, ttl]
+    for (const [lease, { ttl, owner }] of this.living.entries()) yield owner === null ? [lease, ttl] : [lease, ttl, owner]
     for (const lease of this.deprived.keys()) yield [null, null, lease]
     for (const [name, place] of this.locks.places()) {
       const line = [null, name, place.lease, place.shared ? SHARED : place.permits, place.value]
@@ -301,8 +311,8 @@ export class Leases {
    */
   read([first, name, lease, mode, value, token, since]: readonly unknown[]): boolean {
     if (isVersion(first) && isVersion(name)) {
-      this.grant(first, name)
-      return true
+      this.grant(first, name, isOwner(lease) ? lease : null)
+      return lease === undefined || isOwner(lease)
     }
     const of = isVersion(lease) ? this.living.get(lease) : undefined
     if (first !== null || !isVersion(lease) || of === undefined) return false
@@ -327,3 +337,6 @@ function placeFor(request: AnyLockRequest): Place {
 
 const SHARED = 'shared'
 const NO_LOCKS: readonly string[] = []
+
+/** The memory that a lease takes. The name of its owner is a text of its own, which has a head of 24 bytes. */
+export const leaseBytes = (owner: string | null): number => LEASE_BYTES + (owner === null ? 0 : 24 + memoryOf(owner))

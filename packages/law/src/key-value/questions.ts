@@ -83,6 +83,12 @@ export const locksQuestion = (locks: LockRange): Uint8Array => encodeChecked(que
 export const renewQuestion = (leases: readonly number[], queues = false): Uint8Array =>
   encodeChecked(questionOf({ renew: leases, queues }))
 
+/**
+ * For those who only need the number of the decree in an answer. It asks for the empty key, which there cannot be, so
+ * the answer shows nothing and anybody may ask it, whatever their rights.
+ */
+export const EMPTY_QUESTION = encodeUtf8('{"op":"get","key":""}')
+
 const GET_START = encodeUtf8('{"op":')
 const RENEW_START = encodeUtf8('{"renew":')
 const LOCKS_START = encodeUtf8('{"locks":')

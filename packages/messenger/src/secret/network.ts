@@ -13,7 +13,8 @@ import type {
   ListenOptions,
   Network,
 } from '../network.js'
-import { type Mac, type Secret, SecretProofs } from './proofs.js'
+import { Keyring } from './keyring.js'
+import type { Mac, Secret } from './proofs.js'
 import { VerifyingDoor } from './verify-incoming.js'
 import { dialVerified } from './verify-outgoing.js'
 
@@ -55,9 +56,10 @@ const ONLY_DIALLER_HAS_SECRET: CloseReason = {
  * dialler that has one. It also limits the rate of new connections, with a secret or without.
  */
 export class AuthenticatedNetwork implements Network {
+  /** Replaces the secret, and accepts others besides it. Null where there is no secret. */
+  readonly keyring: Keyring | null
   private readonly inner: Network
   private readonly options: AuthenticationOptions
-  private readonly proofs: SecretProofs | null
   /** What `onRejected` was called for. */
   private readonly reported = new Set<string>()
   private forgetAt = Number.NEGATIVE_INFINITY
@@ -66,14 +68,14 @@ export class AuthenticatedNetwork implements Network {
   constructor(inner: Network, options: AuthenticationOptions) {
     this.inner = inner
     this.options = options
-    this.proofs = options.secret === null ? null : new SecretProofs(options.secret, options.mac)
+    this.keyring = options.secret === null ? null : new Keyring(options.secret, options.mac)
   }
 
   dial(options: DialOptions, done: (connection: Connection | null, failure: DialFailure | null) => void): () => void {
-    const { inner, proofs } = this
-    if (proofs === null) return inner.dial(options, done)
+    const { inner, keyring } = this
+    if (keyring === null) return inner.dial(options, done)
     const { clock, randomHex } = this.options
-    return dialVerified({ inner, clock, randomHex, proofs }, options, done)
+    return dialVerified({ inner, clock, randomHex, secret: keyring.dialling }, options, done)
   }
 
   listen(options: ListenOptions, done: (listener: Listener | null, error: ListenError | null) => void): void {
@@ -86,13 +88,13 @@ export class AuthenticatedNetwork implements Network {
   }
 
   private protect(name: DoorName, door: Door): Door {
-    const { proofs } = this
+    const { keyring } = this
     const rateLimit = new ConnectionRateLimit(this.options.clock)
     const admits = (address: string) => rateLimit.admit(address) && door.admits?.(address) !== false
     const onRejected = ({ remote }: Connection, reason: CloseReason) => this.report({ door: name, remote, ...reason })
-    if (proofs !== null) {
+    if (keyring !== null) {
       const { clock, randomHex } = this.options
-      return new VerifyingDoor({ name, door, proofs, clock, randomHex, admits, onRejected })
+      return new VerifyingDoor({ name, door, keyring, clock, randomHex, admits, onRejected })
     }
     const onConnection = (connection: Connection) => {
       if (connection.nonce === null) return door.onConnection(connection)

@@ -23,7 +23,7 @@ export function secretWeakness(secret: Secret): string | null {
 const MISREAD_UTF16 = /^\uFFFD\uFFFD(?:(?:[^\0]\0)+|(?:\0[^\0])+)$/
 
 /** The secret without white space around it, since files end with a line end. */
-const secretText = (secret: Secret): string =>
+export const secretText = (secret: Secret): string =>
   (typeof secret === 'string' ? secret : (decoded(secret) ?? String(secret))).trim()
 
 /**
@@ -52,7 +52,7 @@ export class SecretProofs {
 
   /** @param done gets the proof in hex, once */
   make(facts: ProofFacts, done: (proof: string) => void): void {
-    this.#key(facts.door, (key) => this.#mac(key, proofText(facts), (mac) => done(hexOf(mac))))
+    this.keyOf(facts.door, (key) => this.#mac(key, proofText(facts), (mac) => done(hexOf(mac))))
   }
 
   /** @param done gets whether this is the proof for these facts, once */
@@ -60,7 +60,8 @@ export class SecretProofs {
     this.make(facts, (valid) => done(isSameText(valid, proof)))
   }
 
-  #key(door: string, done: (key: Uint8Array) => void): void {
+  /** @param done gets the key of this door, once */
+  keyOf(door: string, done: (key: Uint8Array) => void): void {
     const known = this.#keys.get(door)
     if (known !== undefined) return done(known)
     this.#mac(this.#secret, doorKeyText(door), (key) => {

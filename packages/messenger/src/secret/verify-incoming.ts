@@ -1,7 +1,8 @@
 import { BadFrame, CLOSE, decodeProofMessage, encodeProofMessage, isNonce, NONCE_BYTES, tryDecode } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, Connection, Door, DoorName } from '../network.js'
-import type { SecretProofs } from './proofs.js'
+import { SECRET_REPLACED } from './held-connection.js'
+import type { AcceptedSecret, Keyring } from './keyring.js'
 
 /** Limits for connections that have not proved the secret. docs/LIMITS.md lists them too. */
 
@@ -21,7 +22,7 @@ export interface VerifyingDoorOptions {
   readonly name: DoorName
   /** Gets the connections that have proved the secret. */
   readonly door: Door
-  readonly proofs: SecretProofs
+  readonly keyring: Keyring
   readonly clock: Clock
   readonly randomHex: (bytes: number) => string
   /** Whether one more connection from this address is accepted now. */
@@ -41,8 +42,9 @@ const FULL: CloseReason = { code: CLOSE.OVERLOADED, reason: 'all places are take
 const LATE: CloseReason = { code: CLOSE.LATE, reason: `no proof of the secret in ${UNPROVED_MS} ms` }
 
 /**
- * Protects a door: a connection only reaches it after proving the secret, and one with a wrong secret is refused
- * here. Connections that have not proved it yet are counted apart, so that they take no place from those that have.
+ * Protects a door: a connection only reaches it after proving a secret that is accepted, and one with a wrong secret is
+ * refused here. Connections that have not proved one yet are counted apart, so that they take no place from those that
+ * have.
  */
 export class VerifyingDoor implements Door {
   readonly maxFrameBytes: number
@@ -53,8 +55,8 @@ export class VerifyingDoor implements Door {
    * have ended.
    */
   private readonly unproved = new Map<Connection, () => void>()
-  /** Those that have proved the secret, until they end. */
-  private readonly proved = new Set<Connection>()
+  /** Those that have proved a secret, until they end. Each has a function that tells its secret of that. */
+  private readonly proved = new Map<Connection, () => void>()
 
   constructor(options: VerifyingDoorOptions) {
     this.options = options
@@ -85,11 +87,12 @@ export class VerifyingDoor implements Door {
   }
 
   onEnded(connection: Connection): void {
+    this.proved.get(connection)?.()
     if (this.proved.delete(connection)) this.options.door.onEnded?.(connection)
   }
 
   private receiveProof(connection: Connection, diallerNonce: string, listenerNonce: string, frame: Uint8Array): void {
-    const { proofs, name } = this.options
+    const { keyring, name, door } = this.options
     const message = tryDecode(decodeProofMessage, frame)
     // A connection has one try.
     connection.onFrame = () => {}
@@ -97,21 +100,31 @@ export class VerifyingDoor implements Door {
     if (message instanceof BadFrame) return refuse(message.message)
     if (message.type !== 'proof') return refuse(`unexpected ${message.type}`)
     const nonces = { door: name, diallerNonce, listenerNonce }
-    proofs.check({ ...nonces, role: 'dialler' }, message.mac, (isValid) => {
-      if (!isValid) return this.refuse(connection, WRONG_SECRET)
-      proofs.make({ ...nonces, role: 'listener' }, (mac) => this.accept(connection, mac))
-    })
+    const secrets = keyring.accepted.filter((secret) => secret.name === null || door.onNamedConnection !== undefined)
+    const tryFrom = (index: number): void => {
+      const secret = secrets[index]
+      if (secret === undefined) return this.refuse(connection, WRONG_SECRET)
+      secret.proofs.check({ ...nonces, role: 'dialler' }, message.mac, (isValid) => {
+        if (!isValid) return tryFrom(index + 1)
+        secret.proofs.make({ ...nonces, role: 'listener' }, (mac) => this.accept(connection, secret, mac))
+      })
+    }
+    tryFrom(0)
   }
 
-  private accept(connection: Connection, mac: string): void {
+  private accept(connection: Connection, secret: AcceptedSecret, mac: string): void {
+    const { door } = this.options
     if (!this.unproved.has(connection)) return
-    if (this.proved.size >= this.options.door.maxConnections) return this.refuse(connection, FULL)
+    if (secret.isRevoked) return this.refuse(connection, WRONG_SECRET)
+    if (this.proved.size >= door.maxConnections) return this.refuse(connection, FULL)
     this.forget(connection)
-    this.proved.add(connection)
+    const release = secret.hold(() => connection.close(SECRET_REPLACED.code, SECRET_REPLACED.reason))
+    this.proved.set(connection, release)
     connection.limitIncoming(null)
     connection.onClose = () => {}
     connection.send(encodeProofMessage({ type: 'proof', mac }))
-    this.options.door.onConnection(connection)
+    if (secret.name === null) door.onConnection(connection)
+    else door.onNamedConnection?.(connection, secret.name)
   }
 
   private refuse(connection: Connection, reason: CloseReason): void {

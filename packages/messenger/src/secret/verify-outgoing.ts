@@ -16,7 +16,8 @@ import {
   NETWORK_CLOSE,
   type Network,
 } from '../network.js'
-import type { SecretProofs } from './proofs.js'
+import { HeldConnection, SECRET_REPLACED } from './held-connection.js'
+import type { AcceptedSecret } from './keyring.js'
 
 /**
  * How much the listener may send before its proof has been checked. Its first messages may follow the proof at once.
@@ -27,7 +28,7 @@ export interface VerifiedDialOptions {
   readonly inner: Network
   readonly clock: Clock
   readonly randomHex: (bytes: number) => string
-  readonly proofs: SecretProofs
+  readonly secret: AcceptedSecret
 }
 
 type DialDone = (connection: Connection | null, failure: DialFailure | null) => void
@@ -37,7 +38,8 @@ type DialDone = (connection: Connection | null, failure: DialFailure | null) => 
  * connection.
  */
 export function dialVerified(given: VerifiedDialOptions, options: DialOptions, done: DialDone): () => void {
-  const { inner, clock, randomHex, proofs } = given
+  const { inner, clock, randomHex, secret } = given
+  const { proofs } = secret
   const { door, timeoutMs } = options
   const diallerNonce = randomHex(NONCE_BYTES)
   let listenerNonce: string | null = null
@@ -84,11 +86,10 @@ export function dialVerified(given: VerifiedDialOptions, options: DialOptions, d
     return { door, role, diallerNonce, listenerNonce: nonce }
   }
   function accept(connection: Connection): void {
+    if (secret.isRevoked) return fail(connection, 'unreachable', SECRET_REPLACED)
     if (!settle()) return
     connection.limitIncoming(null)
-    connection.onFrame = () => {}
-    connection.onClose = () => {}
-    done(connection, null)
+    done(new HeldConnection(connection, secret), null)
     for (const frame of heldFrames) connection.onFrame(frame)
     if (heldClose !== null) connection.onClose(heldClose)
   }

@@ -190,8 +190,8 @@ export class LawKeeper {
   }
 
   /** Must not be called unless the state is `good`. */
-  inquire(question: Uint8Array): Answered | Unanswered {
-    return this.options.executor.inquire(question)
+  inquire(question: Uint8Array, asker: string | null = null): Answered | Unanswered {
+    return this.options.executor.inquire(question, asker)
   }
 
   /** A peer has sent all digests that it keeps of itself. */

@@ -8,6 +8,7 @@ import {
   type ErrorCode,
   encodeReplies,
 } from '@paxon/wire'
+import type { Rights } from '../rights/rights.js'
 import type { Watcher } from '../watches/watches.js'
 import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from './overload.js'
 import { type Requester, splitIntoFrames } from './request.js'
@@ -28,6 +29,8 @@ export interface CitizenHandlers {
 /** The connection of one citizen: first a hello, then requests. The replies of a turn leave in one frame as a rule. */
 export class CitizenConnection implements Requester, Watcher {
   readonly isPriest = false
+  /** What its secret allows; null for all rights. */
+  readonly rights: Rights | null
   gone = false
   /** How many of its requests have no reply yet. */
   openRequests = 0
@@ -43,11 +46,16 @@ export class CitizenConnection implements Requester, Watcher {
   private replies: CitizenReply[] = []
   private bytes = 0
 
-  constructor(connection: Connection, handlers: CitizenHandlers) {
+  constructor(connection: Connection, rights: Rights | null, handlers: CitizenHandlers) {
+    this.rights = rights
     this.connection = connection
     this.handlers = handlers
     connection.onFrame = (frame) => this.receive(frame)
     connection.onClose = () => this.ended()
+  }
+
+  get remote(): string {
+    return this.connection.remote
   }
 
   get unreadBytes(): number {

@@ -11,7 +11,11 @@ import {
   type PriestStatus,
   ROLL_VERSION,
 } from '@paxon/wire'
+import type { Refusal } from '../logging/refusal-log.js'
 import type { Counts } from '../metrics/counts.js'
+import type { Access } from '../rights/access.js'
+import type { Rights } from '../rights/rights.js'
+import { forbidden, objectionTo, type Request } from '../rights/rules.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Watches } from '../watches/watches.js'
 import { CitizenConnection } from './citizen-connection.js'
@@ -52,6 +56,8 @@ export interface DoorOptions {
   /** What this priest still does before there is a request table; null if it belongs to no parliament. */
   readonly openingText: () => string | null
   readonly counts: Pick<Counts, 'requests' | 'refused'>
+  readonly access: Pick<Access, 'isBuiltIn' | 'rightsOf' | 'onChange'>
+  readonly onForbidden: (refusal: Refusal) => void
   /** Replies wait to be flushed, so a turn has to end. */
   readonly onReply: () => void
   /** The connection of a citizen was closed because of what it sent. */
@@ -65,8 +71,8 @@ export const carrierOver = (messenger: () => Carrier | null): Carrier => ({
 })
 
 /**
- * Where citizens connect to a priest. It checks their hello, answers requests for the status, and gives all other
- * requests to the request table, together with those that other priests forward.
+ * Where citizens connect to a priest. It checks their hello and their rights, answers requests for the status, and
+ * gives all other requests to the request table, together with those that other priests forward.
  */
 export class CitizensDoor implements Door {
   readonly maxFrameBytes = CITIZEN_FRAME_BYTES_MAX
@@ -82,11 +88,38 @@ export class CitizensDoor implements Door {
 
   constructor(options: DoorOptions) {
     this.options = options
+    options.access.onChange(() => this.closeChanged())
   }
 
   onConnection(connection: Connection): void {
+    this.admit(connection, null)
+  }
+
+  onNamedConnection(connection: Connection, name: string): void {
+    const rights = this.options.access.rightsOf(name)
+    if (rights === undefined) connection.close(CLOSE.UNPROVED, `the rights have no entry ${name} any more`)
+    else this.admit(connection, rights)
+  }
+
+  /** The same door for citizens that prove no secret, and count as those of this entry; null for all rights. */
+  forEntry(name: string | null): Door {
+    if (name === null) return this
+    const { maxFrameBytes, maxConnections } = this
+    return { maxFrameBytes, maxConnections, onConnection: (connection) => this.onNamedConnection(connection, name) }
+  }
+
+  /** A watch is checked only when it begins, so it must not outlast the rights that allowed it. */
+  private closeChanged(): void {
+    for (const citizen of [...this.citizens]) {
+      const { rights } = citizen
+      if (rights !== null && rights !== this.options.access.rightsOf(rights.name))
+        citizen.close(CLOSE.GOING, `the rights of the entry ${rights.name} have changed`)
+    }
+  }
+
+  private admit(connection: Connection, rights: Rights | null): void {
     if (!this.present) return connection.close(CLOSE.ABSENT, `${this.options.me} is absent`)
-    const citizen = new CitizenConnection(connection, {
+    const citizen = new CitizenConnection(connection, rights, {
       onHello: (from, hello) => this.receiveHello(from, hello),
       onRequest: (from, request) => this.receiveRequest(from, request),
       onEnded: (ended) => {
@@ -138,7 +171,7 @@ export class CitizensDoor implements Door {
       priest.openRequests += 1
       if (requestTable === null) priest.reply(this.notReady(asked.id))
       else if (priest.openRequests > OPEN_REQUESTS_MAX) priest.reply(errorReply(asked.id, tooManyOpen(this.options.me)))
-      else requestTable.submit(pendingRequest(priest, asked, this.options.now() + asked.left))
+      else requestTable.submit(pendingRequest(priest, asked, this.options.now() + asked.left, forwarded.owner))
     }
   }
 
@@ -237,29 +270,41 @@ export class CitizensDoor implements Door {
     })
   }
 
-  private receiveRequest(citizen: CitizenConnection, asked: Exclude<CitizenRequest, { type: 'hello' }>): void {
+  private receiveRequest(citizen: CitizenConnection, asked: Request): void {
     const { me, requestTable, now, status, counts } = this.options
     counts.requests[asked.type] += 1
+    const { rights } = citizen
     if (asked.type === 'status') {
       this.status ??= status()
-      return citizen.reply({ type: 'status', id: asked.id, status: this.status })
+      // Short values can be guessed from the digests.
+      const shown = rights === null ? this.status : { ...this.status, law: null, entry: rights.name }
+      return citizen.reply({ type: 'status', id: asked.id, status: shown })
     }
     const table = requestTable()
     const watches = this.options.watches()
     if (asked.type === 'unwatch') return watches?.unwatch(citizen, asked.id)
-    if (table === null || watches === null)
-      return asked.type === 'watch' ? citizen.push(this.notReady(asked.id)) : citizen.reply(this.notReady(asked.id))
+    if (table === null || watches === null) return refuse(citizen, asked, this.notReady(asked.id))
     // The citizen may have connected before the founding. In this parliament the number of its session may belong to
     // another citizen.
     const wrong = this.wrongParliament(citizen)
     if (wrong !== null) return citizen.reject(wrong)
+    const refusal = rights === null ? null : (table.refusalForOwner(rights.name) ?? this.check(citizen, rights, asked))
+    if (refusal !== null) return refuse(citizen, asked, errorReply(asked.id, refusal))
     if (asked.type === 'watch') {
       watches.watch(citizen, asked)
       return this.options.onReply()
     }
     if (citizen.openRequests > OPEN_REQUESTS_MAX) return citizen.reply(errorReply(asked.id, tooManyOpen(me)))
     if (asked.type === 'saved') return this.options.backups()?.send(citizen, asked)
-    table.submit(pendingRequest(citizen, asked, now() + asked.left))
+    table.submit(pendingRequest(citizen, asked, now() + asked.left, rights?.name))
+  }
+
+  /** Null if the rights allow the request. */
+  private check({ remote, version }: CitizenConnection, rights: Rights, asked: Request): ParliamentError | null {
+    const objection = objectionTo(asked, rights, this.options.access.isBuiltIn)
+    if (objection === null) return null
+    this.options.onForbidden({ entry: rights.name, request: asked.type, remote })
+    return forbidden(asked, rights, objection, version)
   }
 
   /**
@@ -283,3 +328,7 @@ export class CitizensDoor implements Door {
     )
   }
 }
+
+/** A watch does not count among the open requests, since it has no single reply. */
+const refuse = (citizen: CitizenConnection, { type }: Request, error: CitizenReply): void =>
+  type === 'watch' ? citizen.push(error) : citizen.reply(error)

@@ -1,3 +1,4 @@
+import { isOwner } from '@paxon/law'
 import type { Brand, Name } from '@paxon/synod'
 import {
   BadFrame,
@@ -7,6 +8,7 @@ import {
   encodeReplies,
   encodeRequests,
   type FrameParts,
+  utf8,
 } from '@paxon/wire'
 import { REPLIES_BYTES_MAX, replyBytes } from './overload.js'
 import { type Requester, type RequestMessage, splitIntoFrames } from './request.js'
@@ -14,11 +16,14 @@ import { type Requester, type RequestMessage, splitIntoFrames } from './request.
 /*
  * A priest that does not preside forwards its citizens' requests to the president, and the president sends the replies
  * back. Both travel as parts that the messenger carries between priests without reading them: one byte for the kind,
- * the life that they belong to, then a frame as on a citizen's connection.
+ * the life that they belong to, then a frame as on a citizen's connection. The requests of an entry of the rights
+ * have its name before the frame, where no citizen can write.
  */
 
 const REQUESTS = 0
 export const FORWARDED_REPLIES = 1
+/** From feature level 4 on. The kinds 2 and 3 are digests and snapshots. */
+const OWNED_REQUESTS = 4
 export const FORWARDED_HEAD_BYTES = 1 + 8
 
 /**
@@ -39,7 +44,12 @@ export interface Carrier {
 }
 
 export type Forwarded =
-  | { readonly kind: 'requests'; readonly life: Life; readonly requests: readonly RequestMessage[] }
+  | {
+      readonly kind: 'requests'
+      readonly life: Life
+      readonly owner?: string
+      readonly requests: readonly RequestMessage[]
+    }
   | { readonly kind: 'replies'; readonly life: Life; readonly replies: readonly CitizenReply[] }
 
 function encode(kind: number, life: Life, parts: FrameParts): Uint8Array {
@@ -60,8 +70,15 @@ function readLife(bytes: Uint8Array): Life {
   return lifeOf(hex)
 }
 
-export const encodeForwardedRequests = (life: Life, requests: readonly RequestMessage[]): Uint8Array =>
-  encode(REQUESTS, life, encodeRequests(requests))
+/** @param owner the entry of the rights that all these requests are from; null for the shared secret */
+export const encodeForwardedRequests = (
+  life: Life,
+  requests: readonly RequestMessage[],
+  owner: string | null = null,
+): Uint8Array =>
+  owner === null
+    ? encode(REQUESTS, life, encodeRequests(requests))
+    : encode(OWNED_REQUESTS, life, [Uint8Array.of(owner.length), utf8(owner), ...encodeRequests(requests)])
 export const encodeForwardedReplies = (life: Life, replies: readonly CitizenReply[]): Uint8Array =>
   encode(FORWARDED_REPLIES, life, encodeReplies(replies))
 
@@ -71,7 +88,15 @@ export function decodeForwarded(bytes: Uint8Array): Forwarded {
   const life = readLife(bytes)
   const frame = bytes.subarray(FORWARDED_HEAD_BYTES)
   if (bytes[0] === FORWARDED_REPLIES) return { kind: 'replies', life, replies: decodeReplies(frame) }
-  if (bytes[0] !== REQUESTS) throw new BadFrame('a carried part is neither requests nor replies')
+  if (bytes[0] === REQUESTS) return { kind: 'requests', life, requests: requestsIn(frame) }
+  if (bytes[0] !== OWNED_REQUESTS) throw new BadFrame('a carried part is neither requests nor replies')
+  const end = 1 + (frame[0] ?? 0)
+  const owner = String.fromCharCode(...frame.subarray(1, end))
+  if (!isOwner(owner)) throw new BadFrame('forwarded requests have no valid name of an entry')
+  return { kind: 'requests', life, owner, requests: requestsIn(frame.subarray(end)) }
+}
+
+function requestsIn(frame: Uint8Array): RequestMessage[] {
   const requests: RequestMessage[] = []
   for (const request of decodeRequests(frame)) {
     const { type } = request
@@ -86,7 +111,7 @@ export function decodeForwarded(bytes: Uint8Array): Forwarded {
       throw new BadFrame(`a request of type ${request.type} cannot be forwarded`)
     requests.push(request)
   }
-  return { kind: 'requests', life, requests }
+  return requests
 }
 
 /**

@@ -94,13 +94,15 @@ export class LeaseKeeper {
 
   /**
    * A majority has confirmed that this priest still presided after the renewal had arrived.
+   * @param asker an entry of the rights renews only its own leases; null for the shared secret
    * @returns false if the renewal has to wait, and be confirmed once more
    */
-  renew(leases: readonly number[]): boolean {
+  renew(leases: readonly number[], asker: string | null = null): boolean {
     if (!this.mayRenew(leases)) return false
     const now = this.time.now()
     // One that is not known yet gets its whole TTL when it is.
-    for (const lease of leases) this.leases.renew(lease, now)
+    for (const lease of leases)
+      if (asker === null || this.options.leases?.hasLease(lease, asker)) this.leases.renew(lease, now)
     return true
   }
 

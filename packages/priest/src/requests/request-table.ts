@@ -8,6 +8,7 @@ import {
   levelOfQuestion,
   MEMBERSHIP_LEVEL,
   maySetTtl,
+  RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
   type Unanswered,
 } from '@paxon/law'
@@ -34,7 +35,6 @@ import {
 import {
   ANSWER_BYTES_MAX,
   answerTooLarge,
-  BODY_BYTES_MAX,
   becomesDecree,
   bodyTooLarge,
   envelopeOf,
@@ -203,9 +203,10 @@ export class RequestTable {
     const citizen = citizenOf(request)
     const openBytes = this.openBytes.get(citizen) ?? 0
     this.openBytes.set(citizen, openBytes + request.bytes)
-    if ('body' in asked && asked.body.length > BODY_BYTES_MAX) return this.fail(request, bodyTooLarge())
+    const tooLarge = bodyTooLarge(request)
+    if (tooLarge !== null) return this.fail(request, tooLarge)
     if (law.state === 'not deterministic') return this.fail(request, lawNotDeterministic(me, lawName, 'none'))
-    const tooNew = this.refusalForLevel(asked)
+    const tooNew = this.refusalForOwner(request.owner) ?? this.refusalForLevel(asked)
     if (tooNew !== null) return this.fail(request, tooNew)
     if (asked.type === 'inquiry' && request.renews !== null && asked.level !== 'linearizable')
       return this.fail(request, notRenewedAt(asked.level))
@@ -232,16 +233,24 @@ export class RequestTable {
       return answer === null ? this.fail(request, stateGone(me, decree)) : this.answer(request, decree, answer)
     }
     if (request.requester.isPriest || !carrier.isConnected(by)) return this.fail(request, stateGone(by, decree))
-    this.sendTo(by, [this.forwarded(request, by, this.options.clock.now())])
+    this.sendTo(by, [this.forwarded(request, by, this.options.clock.now())], request.owner)
     // What was forwarded leaves at the end of a turn.
     this.loop?.schedule()
   }
 
   /** Null where the parliament's feature level allows what is asked for. */
   refusalForLevel(asked: Pick<RequestMessage, 'type'> & { readonly body?: Uint8Array }): ParliamentError | null {
+    return this.options.law.level >= LATEST_LEVEL ? null : this.refusalBelow(this.levelOf(asked))
+  }
+
+  /** An entry of the rights is refused everything while the law cannot keep its sessions and leases from others. */
+  refusalForOwner(owner: string | null): ParliamentError | null {
+    const refusal = owner === null ? null : this.refusalBelow(RIGHTS_LEVEL)
+    return refusal && new ParliamentError(refusal.code, `the entry ${owner} has limited rights; ${refusal.message}`)
+  }
+
+  private refusalBelow(level: number): ParliamentError | null {
     const { law, core, me } = this.options
-    if (law.level >= LATEST_LEVEL) return null
-    const level = this.levelOf(asked)
     if (level <= law.level) return null
     // The decree that has raised the level may be among those that this law lacks. Without a president nobody says
     // whether it lacks any.
@@ -336,7 +345,7 @@ export class RequestTable {
       const before = this.petitions.length
       const next = this.petitions.take(left, Math.min(core.petitionRoomBytes, STEP_BYTES_MAX))
       const taken = this.noLongerWaiting(next).filter((request) => !this.refusedAsLate(request, now))
-      const envelopes = taken.map(({ message: asked }) => envelopeOf(asked, parliamentTime, law.level, this.nextUnique))
+      const envelopes = taken.map((request) => envelopeOf(request, parliamentTime, law.level, this.nextUnique))
       const decrees = encodeEnvelopes(envelopes)
       const petitions = taken.map((request, i) => ({ decree: decrees[i] ?? NO_BYTES, tag: this.tag(request, now) }))
       left -= before - this.petitions.length
@@ -346,7 +355,7 @@ export class RequestTable {
   }
 
   private forward(president: Name): void {
-    const forwarded: RequestMessage[] = []
+    const byOwner = new Map<string | null, RequestMessage[]>()
     const { clock, limits, carrier } = this.options
     const now = clock.now()
     const bytesMax = this.underWayBytes + FORWARDED_BYTES_MAX - carrier.bufferedBytes(president)
@@ -359,10 +368,12 @@ export class RequestTable {
           continue
         }
         if (this.refusedAsLate(request, now)) continue
+        const forwarded = byOwner.get(request.owner) ?? []
+        if (forwarded.length === 0) byOwner.set(request.owner, forwarded)
         forwarded.push(this.forwarded(request, president, now))
       }
     }
-    this.sendTo(president, forwarded)
+    for (const [owner, forwarded] of byOwner) this.sendTo(president, forwarded, owner)
   }
 
   /** The request as another priest gets it. */
@@ -374,9 +385,9 @@ export class RequestTable {
     return { ...request.message, id: tag, left: leftThere }
   }
 
-  private sendTo(priest: Name, forwarded: readonly RequestMessage[]): void {
+  private sendTo(priest: Name, forwarded: readonly RequestMessage[], owner: string | null): void {
     for (const requests of splitIntoFrames(forwarded))
-      this.options.carrier.forward(priest, encodeForwardedRequests(this.life, requests))
+      this.options.carrier.forward(priest, encodeForwardedRequests(this.life, requests, owner))
   }
 
   /** These were taken from a queue. @returns those that have no reply yet */
@@ -446,7 +457,8 @@ export class RequestTable {
     const request = this.forget(this.byTag.get(tag))
     if (request === undefined || request.done) return
     // While the round was under way, another ballot or the end of a lease may have begun.
-    if (request.renews !== null && !this.options.leases.renew(request.renews)) return this.enqueue(request)
+    if (request.renews !== null && !this.options.leases.renew(request.renews, request.owner))
+      return this.enqueue(request)
     if (!this.failIfWentBack(request, atLeast)) this.answerInquiry(request, atLeast)
   }
 
@@ -655,14 +667,14 @@ export class RequestTable {
     }
     if (request.requester.isCongested) return this.fail(request, repliesUnread(me))
     if (asked.type === 'inquiry' && this.postpones(request)) return
-    if (asked.type === 'inquiry') return this.replyWithOutcome(request, law.number, this.inquire(asked))
+    if (asked.type === 'inquiry') return this.replyWithOutcome(request, law.number, this.inquire(asked, request.owner))
     if (asked.preside !== undefined) this.loop?.post({ type: 'Preside', name: asked.preside })
     this.answer(request, law.number, encodeRollAnswer(this.options.roll()))
   }
 
-  private inquire({ body, keep }: Inquiry): Answered | Unanswered {
+  private inquire({ body, keep }: Inquiry, asker: string | null): Answered | Unanswered {
     const { law, copies } = this.options
-    const answer = law.inquire(body)
+    const answer = law.inquire(body, asker)
     if (keep === true && answer.kind === 'answered') copies?.keepFor(answer.bytes, law.number)
     return answer
   }

@@ -1,4 +1,11 @@
-import { type DecreeOutcome, ENVELOPE_HEAD_BYTES_MAX, type Envelope, FIRST_LEVEL, SESSION_ID_MIN } from '@paxon/law'
+import {
+  type DecreeOutcome,
+  ENVELOPE_HEAD_BYTES_MAX,
+  type Envelope,
+  FIRST_LEVEL,
+  ownerBytesOf,
+  SESSION_ID_MIN,
+} from '@paxon/law'
 import type { Name, Tag } from '@paxon/synod'
 import {
   type CitizenReply,
@@ -33,6 +40,8 @@ export interface Requester {
 /** A request on its way to its one reply; request-table.ts describes the way. */
 export interface PendingRequest {
   readonly requester: Requester
+  /** The entry of the rights that it is from, as the priest of its citizen has found; null for the shared secret. */
+  readonly owner: string | null
   /** Its body is a view into the frame in which it arrived, until {@link releaseFrame} copies it. */
   message: RequestMessage
   /** What it counts against limits in bytes. */
@@ -58,8 +67,14 @@ export interface PendingRequest {
 /** What a request counts beside its body. */
 const HEAD_BYTES = 64
 
-export const pendingRequest = (requester: Requester, asked: RequestMessage, deadline: number): PendingRequest => ({
+export const pendingRequest = (
+  requester: Requester,
+  asked: RequestMessage,
+  deadline: number,
+  owner: string | null = null,
+): PendingRequest => ({
   requester,
+  owner,
   message: asked,
   bytes: ('body' in asked ? asked.body.length : 0) + HEAD_BYTES,
   deadline,
@@ -86,14 +101,21 @@ export const becomesDecree = (asked: RequestMessage): boolean =>
  * @param level the feature level of the parliament
  * @param nextUnique the next number that no other priest uses, for requests without a session
  */
-export function envelopeOf(asked: RequestMessage, time: number, level: number, nextUnique: () => number): Envelope {
+export function envelopeOf(
+  { message: asked, owner }: PendingRequest,
+  time: number,
+  level: number,
+  nextUnique: () => number,
+): Envelope {
   switch (asked.type) {
     case 'session': {
       const hasOwnId = asked.ownId === true && level > FIRST_LEVEL
-      return { kind: 'session', time, uniqueId: hasOwnId ? sessionIdOf(nextUnique()) : nextUnique() }
+      const uniqueId = hasOwnId ? sessionIdOf(nextUnique()) : nextUnique()
+      return owner === null ? { kind: 'session', time, uniqueId } : { kind: 'session', time, uniqueId, owner }
     }
     case 'petition': {
       const { session, seq, acked, body } = asked
+      if (owner !== null) return { kind: 'decree', session, seq, acked, time, body, owner }
       return { kind: 'decree', session, seq, acked, time, body }
     }
     case 'inquiry':
@@ -173,8 +195,12 @@ export const noMajority = (): ParliamentError => new ParliamentError('NO_MAJORIT
 /** With a larger body a decree would be too large for peers to read. */
 export const BODY_BYTES_MAX = DECREE_BYTES_MAX - ENVELOPE_HEAD_BYTES_MAX
 
-export const bodyTooLarge = (): ParliamentError =>
-  new ParliamentError('TOO_LARGE', `a body has at most ${BODY_BYTES_MAX} bytes`)
+/** Null for a request whose body fits into a decree, together with the name of its owner. */
+export function bodyTooLarge({ message: asked, owner }: PendingRequest): ParliamentError | null {
+  const bytesMax = BODY_BYTES_MAX - ownerBytesOf(owner)
+  if (!('body' in asked) || asked.body.length <= bytesMax) return null
+  return new ParliamentError('TOO_LARGE', `a body has at most ${bytesMax} bytes`)
+}
 
 /**
  * Larger answers are not sent. One of this size, all the unread replies that another priest may have

@@ -14,6 +14,7 @@ import {
 } from '../../src/requests/forwarding.js'
 import { type PendingRequest, type Requester, splitIntoFrames } from '../../src/requests/request.js'
 import type { RequestTable } from '../../src/requests/request-table.js'
+import { Access } from '../../src/rights/access.js'
 import { Island } from '../island.js'
 
 const MIB = 1024 * 1024
@@ -76,6 +77,8 @@ function openDoor(status?: () => PriestStatus) {
     watches: () => null,
     openingText: () => null,
     counts: new Counts(),
+    access: new Access(null, true),
+    onForbidden: () => {},
     onReply: () => {},
     onFault: () => {},
   })

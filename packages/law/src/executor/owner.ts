@@ -1,0 +1,41 @@
+import { encodeUtf8 } from '../encoding.js'
+
+/**
+ * Who asked for a decree. Rights are checked by the priest that a citizen is connected to, and only the name of their
+ * entry reaches the law, as the owner of sessions and leases. It stands before the envelope of a petition or a session:
+ * the version of envelopes, {@link OWNED}, the length of the name, and the name in ASCII.
+ */
+export interface Owned {
+  /** From feature level 4 on: the entry of the rights whose secret the citizen has. None for the shared secret. */
+  readonly owner?: string
+}
+
+/** Stands where other envelopes have their kind. */
+export const OWNED = 14
+const LENGTH_AT = 2
+const NAME_AT = 3
+
+const OWNER = /^[A-Za-z0-9][\w.-]{0,62}$/
+
+/** Whether an entry of the rights may have this name. */
+export const isOwner = (name: unknown): name is string => typeof name === 'string' && OWNER.test(name)
+
+/** How many bytes an owner adds to an envelope. */
+export const ownerBytesOf = (owner: string | null | undefined): number => (owner ? NAME_AT + owner.length : 0)
+
+/** Writes all but the version. @returns the offset of the envelope that follows @throws RangeError for a wrong name */
+export function writeOwner(bytes: Uint8Array, at: number, owner: string): number {
+  if (!isOwner(owner)) throw new RangeError(`"${owner}" is no name of an owner`)
+  bytes[at + 1] = OWNED
+  bytes[at + LENGTH_AT] = owner.length
+  bytes.set(encodeUtf8(owner), at + NAME_AT)
+  return at + ownerBytesOf(owner)
+}
+
+/** Null if the bytes have no name where the owner stands. */
+export function readOwned(bytes: Uint8Array): { readonly owner: string; readonly inner: Uint8Array } | null {
+  const end = NAME_AT + (bytes[LENGTH_AT] ?? 0)
+  let owner = ''
+  for (let at = NAME_AT; at < end; at++) owner += String.fromCharCode(bytes[at] ?? 0)
+  return isOwner(owner) ? { owner, inner: bytes.subarray(end) } : null
+}

@@ -1,0 +1,108 @@
+import { type Mac, type Secret, SecretProofs, secretText } from './proofs.js'
+
+/** A secret that is accepted besides the own one, and never used to dial. */
+export interface OtherSecret {
+  readonly secret: Secret
+  /** The entry of the rights that it stands for; null for a secret that has all rights. */
+  readonly name: string | null
+}
+
+/** A secret that lets connections in, and knows those that rest on it. */
+export class AcceptedSecret {
+  readonly name: string | null
+  readonly proofs: SecretProofs
+  private readonly holders = new Set<{ readonly end: () => void }>()
+  private revoked = false
+
+  constructor({ secret, name }: OtherSecret, mac: Mac) {
+    this.name = name
+    this.proofs = new SecretProofs(secret, mac)
+  }
+
+  /** Whether it lets nobody in any more. That is final: the same secret, accepted again, is another object. */
+  get isRevoked(): boolean {
+    return this.revoked
+  }
+
+  /** How many connections rest on it. */
+  get connections(): number {
+    return this.holders.size
+  }
+
+  /**
+   * A connection rests on this secret from now on, which must not be revoked yet.
+   * @param end closes the connection, when the secret is revoked
+   * @returns to be called when the connection has ended
+   */
+  hold(end: () => void): () => void {
+    const holder = { end }
+    this.holders.add(holder)
+    return () => this.holders.delete(holder)
+  }
+
+  revoke(): void {
+    this.revoked = true
+    for (const { end } of [...this.holders]) end()
+    this.holders.clear()
+  }
+}
+
+/** The secret that a process dials with, and all that it accepts. They may be replaced while it runs. */
+export class Keyring {
+  private readonly mac: Mac
+  /** By name and text. The own secret comes first. */
+  private byIdentity: ReadonlyMap<string, AcceptedSecret>
+  private ownIdentity: string
+  private ownForDialling: AcceptedSecret
+
+  /** @throws ParliamentError USAGE for a secret that is empty or too short */
+  constructor(own: Secret, mac: Mac) {
+    const shared = { secret: own, name: null }
+    this.mac = mac
+    this.ownForDialling = new AcceptedSecret(shared, mac)
+    this.ownIdentity = identityOf(shared)
+    this.byIdentity = new Map([[this.ownIdentity, new AcceptedSecret(shared, mac)]])
+  }
+
+  /**
+   * What dialled connections rest on. It is revoked as soon as the own secret is another one, so they are dialled again
+   * with that, and only clients that have not moved yet count among {@link connectionsOnOthers}.
+   */
+  get dialling(): AcceptedSecret {
+    return this.ownForDialling
+  }
+
+  /** The own secret, then the others. One that stays accepted stays the same object. */
+  get accepted(): readonly AcceptedSecret[] {
+    return [...this.byIdentity.values()]
+  }
+
+  /** How many connections rest on a secret with all rights that is not the own one. */
+  get connectionsOnOthers(): number {
+    const others = this.accepted.slice(1).filter(({ name }) => name === null)
+    return others.reduce((sum, { connections }) => sum + connections, 0)
+  }
+
+  /**
+   * Replaces all secrets, and closes the connections that rest on those which are left out.
+   * @throws ParliamentError USAGE for a secret that is empty or too short; nothing has changed then
+   */
+  replace(own: Secret, others: readonly OtherSecret[]): void {
+    const { byIdentity: before, ownForDialling: dialledBefore, mac } = this
+    const shared = { secret: own, name: null }
+    const after = new Map<string, AcceptedSecret>()
+    for (const given of [shared, ...others]) {
+      const made = new AcceptedSecret(given, mac)
+      after.set(identityOf(given), before.get(identityOf(given)) ?? made)
+    }
+    this.byIdentity = after
+    if (identityOf(shared) !== this.ownIdentity) {
+      this.ownIdentity = identityOf(shared)
+      this.ownForDialling = new AcceptedSecret(shared, mac)
+      dialledBefore.revoke()
+    }
+    for (const [identity, accepted] of before) if (!after.has(identity)) accepted.revoke()
+  }
+}
+
+const identityOf = ({ secret, name }: OtherSecret): string => JSON.stringify([name, secretText(secret)])

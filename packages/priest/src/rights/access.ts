@@ -1,0 +1,53 @@
+import type { AcceptedSecret, Keyring } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import type { Rights } from './rights.js'
+import { checkSecrets, type Secrets } from './secrets.js'
+
+/** Who may come in at a priest, and with which rights. All its doors ask this, and it may change while they are open. */
+export class Access {
+  /** Whether the law is the key-value law, whose requests have keys. */
+  readonly isBuiltIn: boolean
+  private readonly keyring: Keyring | null
+  private byName: ReadonlyMap<string, Rights> = new Map()
+  private readonly listeners: (() => void)[] = []
+
+  /** @param keyring null where the priest has no secret */
+  constructor(keyring: Keyring | null, isBuiltIn: boolean) {
+    this.keyring = keyring
+    this.isBuiltIn = isBuiltIn
+  }
+
+  /** All secrets that are accepted now, each with the name of its entry; none where the priest has no secret. */
+  get secrets(): readonly AcceptedSecret[] {
+    return this.keyring?.accepted ?? []
+  }
+
+  /** How many connections have all rights by another secret than the priest's own; null where it has none. */
+  get connectionsOnOthers(): number | null {
+    return this.keyring?.connectionsOnOthers ?? null
+  }
+
+  /** The same object for as long as the prefixes of the entry stay the same. Undefined where there is no such entry. */
+  rightsOf(name: string): Rights | undefined {
+    return this.byName.get(name)
+  }
+
+  /** Calls back after each {@link set}, when the secrets that it has left out are revoked. */
+  onChange(listener: () => void): void {
+    this.listeners.push(listener)
+  }
+
+  /** Replaces all secrets and rights. @throws ParliamentError USAGE, and then nothing has changed */
+  set(secrets: Secrets): void {
+    if (this.keyring === null)
+      throw new ParliamentError(
+        'USAGE',
+        'without a secret anybody may do everything, so more secrets and rights would protect nothing: start the priest with the option secret',
+      )
+    const { others, rights } = checkSecrets(secrets, this.isBuiltIn)
+    const kept = (entry: Rights) => [this.byName.get(entry.name)].find((before) => before?.equals(entry)) ?? entry
+    this.byName = new Map(rights.map((entry) => [entry.name, kept(entry)]))
+    this.keyring.replace(secrets.secret, others)
+    for (const listener of this.listeners) listener()
+  }
+}

@@ -1,0 +1,69 @@
+import { showInvisible } from '@paxon/wire'
+
+/** What is asked for, as a refusal calls it. */
+export type Subject = 'the key' | 'the lock' | 'the keys with the prefix' | 'the locks with the prefix'
+
+/** Why a request is refused, as the end of a sentence that begins with the name of the entry; null if it is allowed. */
+export type Objection = string | null
+
+/** So much of a key and of the prefixes is quoted: a thousand refusals must fit into the head of one frame. */
+const KEY_CHARS_MAX = 100
+const PREFIX_CHARS_MAX = 30
+const PREFIXES_SHOWN_MAX = 3
+
+/** The prefixes within which one entry may read and write. They hold for keys and for the names of locks. */
+export class Rights {
+  readonly name: string
+  /** Includes those for writing, since `cas` and conditions show values. */
+  readonly read: readonly string[]
+  readonly write: readonly string[]
+
+  constructor(name: string, read: readonly string[], write: readonly string[]) {
+    this.name = name
+    this.read = [...new Set([...read, ...write])].sort()
+    this.write = [...new Set(write)].sort()
+  }
+
+  equals({ read, write }: Rights): boolean {
+    return JSON.stringify([read, write]) === JSON.stringify([this.read, this.write])
+  }
+
+  toRead(subject: Subject, name: string): Objection {
+    return isWithin(this.read, name) ? null : objection('read', `${subject} ${shown(name, KEY_CHARS_MAX)}`, this.read)
+  }
+
+  toWrite(subject: Subject, name: string): Objection {
+    if (isWithin(this.write, name)) return null
+    return objection('write', `${subject} ${shown(name, KEY_CHARS_MAX)}`, this.write)
+  }
+
+  /** Whether all keys from `from` on and before `to` lie within one prefix. */
+  mayReadRange(from: string, to: string): boolean {
+    return this.read.some((prefix) => from.startsWith(prefix) && (to.startsWith(prefix) || isEndOf(prefix, to)))
+  }
+}
+
+function isWithin(prefixes: readonly string[], name: string): boolean {
+  for (const prefix of prefixes) if (name.startsWith(prefix)) return true
+  return false
+}
+
+const ASCII_MAX = 0x7f
+
+/** Whether this is the first text after all that begin with the prefix, as `a0` is for `a/`. */
+function isEndOf(prefix: string, text: string): boolean {
+  const last = prefix.charCodeAt(prefix.length - 1)
+  return last < ASCII_MAX && text === prefix.slice(0, -1) + String.fromCharCode(last + 1)
+}
+
+function objection(verb: 'read' | 'write', what: string, prefixes: readonly string[]): string {
+  if (prefixes.length === 0) return `may not ${verb} ${what}: it may ${verb} nothing`
+  const first = prefixes.slice(0, PREFIXES_SHOWN_MAX).map((prefix) => shown(prefix, PREFIX_CHARS_MAX))
+  const more = prefixes.length > first.length ? ` and ${prefixes.length - first.length} more` : ''
+  return `may not ${verb} ${what}: it may only ${verb} what begins with ${first.join(', ')}${more}`
+}
+
+function shown(text: string, charsMax: number): string {
+  const visible = showInvisible(text)
+  return `"${visible.slice(0, charsMax)}${visible.length > charsMax ? '…' : ''}"`
+}

@@ -1,0 +1,123 @@
+import { isOwner, KEY_BYTES_MAX } from '@paxon/law'
+import { type OtherSecret, type Secret, secretText, secretWeakness } from '@paxon/messenger'
+import { nearestName, ParliamentError, quoted, utf8 } from '@paxon/wire'
+import { Rights } from './rights.js'
+
+/** All secrets that a priest knows. docs/SECURITY.md explains them. */
+export interface Secrets {
+  /** The secret of the parliament, with which the priest dials too. */
+  readonly secret: Secret
+  /** More secrets with all rights, while the secret is being changed. They are never used to dial. */
+  readonly acceptSecrets?: readonly Secret[] | undefined
+  /** Secrets for clients that may only use some keys and locks, by the name of their entry. */
+  readonly rights?: Readonly<Record<string, RightsEntry>> | undefined
+}
+
+/** What the clients with one of these secrets may do. Prefixes hold for keys and for the names of locks. */
+export interface RightsEntry {
+  /** Several, while the secret of this entry is being changed. */
+  readonly secrets: readonly Secret[]
+  /** The empty prefix stands for everything. */
+  readonly read?: readonly string[] | undefined
+  /** What it may write it may also read. */
+  readonly write?: readonly string[] | undefined
+}
+
+/** A listener tries the proof of each dialler against all secrets, so their number is limited. */
+export const ACCEPTED_SECRETS_MAX = 8
+export const RIGHTS_ENTRIES_MAX = 64
+export const ENTRY_SECRETS_MAX = 4
+/** The most prefixes in each list of an entry. */
+export const PREFIXES_MAX = 256
+
+/** Secrets that were checked. */
+export interface CheckedSecrets {
+  readonly others: readonly OtherSecret[]
+  readonly rights: readonly Rights[]
+}
+
+/**
+ * No error quotes a value, since a secret may stand in the wrong place.
+ * @param isBuiltIn whether the law is the key-value law
+ * @throws ParliamentError USAGE
+ */
+export function checkSecrets({ secret, acceptSecrets = [], rights = {} }: Secrets, isBuiltIn: boolean): CheckedSecrets {
+  const accepted = secretsIn('the accepted secrets', acceptSecrets, ACCEPTED_SECRETS_MAX)
+  const shared = [...secretsIn('the secret of the parliament', [secret], 1), ...accepted]
+  const others: OtherSecret[] = accepted.map((text) => ({ secret: text, name: null }))
+  const users = new Map<string, string | null>(shared.map((text) => [text, null]))
+  const checked = entriesIn(rights, 'secrets').map(([name, entry]) => {
+    for (const text of secretsIn(`the secrets of the entry ${name}`, entry.secrets, ENTRY_SECRETS_MAX)) {
+      const user = users.get(text)
+      if (user !== undefined && user !== name) throw usedTwice(name, user)
+      users.set(text, name)
+      others.push({ secret: text, name })
+    }
+    return new Rights(name, prefixesIn(name, 'read', entry, isBuiltIn), prefixesIn(name, 'write', entry, isBuiltIn))
+  })
+  return { others, rights: checked }
+}
+
+type Fields = Readonly<Record<string, unknown>>
+
+/**
+ * The entries of rights, whose names and fields were checked. A misspelt field would take a right away in silence.
+ * @param secretsField how the list of an entry's secrets is called
+ * @throws ParliamentError USAGE
+ */
+export function entriesIn(rights: unknown, secretsField: string): [name: string, entry: Fields][] {
+  const example = `{ "${secretsField}": […], "read": ["cfg/"], "write": ["billing/"] }`
+  if (!isObject(rights)) throw usage(`the rights are no object: write them as { "billing": ${example} }`)
+  const entries = Object.entries(rights)
+  if (entries.length > RIGHTS_ENTRIES_MAX)
+    throw usage(`there are ${entries.length} entries, and may be ${RIGHTS_ENTRIES_MAX}: let services share one`)
+  const fields = [secretsField, 'read', 'write']
+  return entries.map(([name, entry], at) => {
+    if (!isOwner(name))
+      throw usage(
+        `entry ${at + 1} has no valid name: begin with a letter or digit, and write up to 63 of these and . _ -`,
+      )
+    if (!isObject(entry)) throw usage(`the entry ${name} is no object: write it as ${example}`)
+    const unknown = Object.keys(entry).find((field) => !fields.includes(field))
+    if (unknown === undefined) return [name, entry]
+    const meant = nearestName(unknown, fields) ?? fields.find((field) => field.toLowerCase() === unknown.toLowerCase())
+    const advice = meant === undefined ? `it may have ${fields.join(', ')}` : `write "${meant}"`
+    throw usage(`the entry ${name} has the unknown field ${quoted(unknown)}: ${advice}`)
+  })
+}
+
+function secretsIn(what: string, given: unknown, max: number): string[] {
+  if (!Array.isArray(given) || given.length > max) throw usage(`${what} must be a list of up to ${max}`)
+  return given.map((secret: Secret, at) => {
+    const weakness = secretWeakness(secret)
+    if (weakness === null) return secretText(secret)
+    const which = max === 1 ? what : `number ${at + 1} of ${what}`
+    throw usage(`${which} ${weakness}: give a secret such as openssl rand -hex 32 prints`)
+  })
+}
+
+function prefixesIn(name: string, field: 'read' | 'write', entry: Fields, isBuiltIn: boolean): string[] {
+  const given = entry[field] === undefined ? [] : entry[field]
+  const what = `"${field}" of the entry ${name}`
+  if (!Array.isArray(given) || given.length > PREFIXES_MAX || !given.every(isPrefix))
+    throw usage(
+      `${what} must be a list of up to ${PREFIXES_MAX} texts of up to ${KEY_BYTES_MAX} bytes, such as ["cfg/"]`,
+    )
+  if (isBuiltIn || given.every((prefix) => prefix === '')) return given
+  throw usage(`${what} has a prefix, but only the key-value law has keys: with a law of your own write [""] or []`)
+}
+
+/** Keys that begin with half of a character do not stand together, so a range could not be checked against it. */
+const isPrefix = (prefix: unknown): prefix is string =>
+  typeof prefix === 'string' && utf8(prefix).length <= KEY_BYTES_MAX && !/\p{Cs}/u.test(prefix)
+
+const isObject = (given: unknown): given is Fields => Object.prototype.toString.call(given) === '[object Object]'
+
+const usedTwice = (name: string, other: string | null): ParliamentError =>
+  usage(
+    other === null
+      ? `the entry ${name} has a secret of the parliament itself, which has all rights: give it a secret of its own`
+      : `the entries ${other} and ${name} have the same secret: give each a secret of its own`,
+  )
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
