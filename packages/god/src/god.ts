@@ -1,4 +1,4 @@
-import type { Clock, Connection, Listener } from '@paxon/messenger'
+import type { AuthenticatedNetwork, Clock, Connection, Listener } from '@paxon/messenger'
 import {
   type Address,
   ALPHA_DEFAULT,
@@ -25,7 +25,7 @@ import {
   type RollState,
   VERSIONS,
 } from '@paxon/wire'
-import { type GodAddress, listenAsGod } from './listen.js'
+import { type GodAddress, type GodSecrets, godNetwork, listenAsGod, replaceSecrets } from './listen.js'
 import { waitUntil } from './wait.js'
 
 /** A connection that has not sent a hello or a command by then is closed (LATE). */
@@ -109,6 +109,7 @@ export class God {
   private readonly strangers = new Set<Name>()
   /** The reason for each priest that was turned away and has not been let in since. */
   private readonly turnedAway = new Map<Name, string>()
+  private authenticated: AuthenticatedNetwork | null = null
   private listening: Listener | null = null
   private cancelBeat: () => void = () => {}
   /** How often another god had begun a higher ballot. */
@@ -141,10 +142,23 @@ export class God {
 
   /** Begins to listen, and to found a parliament. @throws ParliamentError USAGE when the port is not available */
   async enter(port = this.options.port): Promise<void> {
-    this.listening = await listenAsGod({ ...this.options, port }, this.greet)
+    this.listening = await listenAsGod({ ...this.options, network: this.network, port }, this.greet)
     if (this.options.isCautious === true) this.foundsFromMs = this.options.clock.now() + CAUTION_MS
     this.scheduleBeat()
     this.reportStatus()
+  }
+
+  /**
+   * Replaces the options `secret` and `acceptSecrets`. Connections that rest on a secret which is left out are closed.
+   * @throws ParliamentError USAGE: a secret is weak, or god was made without one. Nothing has changed then
+   */
+  setSecrets(secrets: GodSecrets): void {
+    replaceSecrets(this.network, secrets)
+  }
+
+  private get network(): AuthenticatedNetwork {
+    this.authenticated ??= godNetwork(this.options)
+    return this.authenticated
   }
 
   /** The port that god listens on. */

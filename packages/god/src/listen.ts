@@ -25,6 +25,8 @@ export interface GodAddress {
   readonly port: number
   /** The secret that priests and command lines must prove; none unless given. */
   readonly secret?: Secret | undefined
+  /** More secrets that are accepted, while the secret is being changed. */
+  readonly acceptSecrets?: readonly Secret[] | undefined
   readonly clock: Clock
   /** That many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
@@ -36,21 +38,46 @@ export interface GodAddress {
 /** Answers requests that are no WebSocket. */
 export type Pages = Required<Pick<ListenOptions, 'onGet' | 'onPost'>>
 
-/**
- * Listens for priests and command lines.
- * @throws ParliamentError USAGE when the port is not available, or the secret is weak
- */
-export async function listenAsGod(
-  address: GodAddress,
-  onConnection: (connection: Connection) => void,
-): Promise<Listener> {
-  const { host, port, logger, secret = null, pages } = address
+/** The secrets that god accepts. */
+export type GodSecrets = Pick<GodAddress, 'acceptSecrets'> & { readonly secret: Secret }
+
+/** A network on which priests and command lines must prove one of god's secrets. @throws ParliamentError USAGE */
+export function godNetwork(address: GodAddress): AuthenticatedNetwork {
+  const { logger, secret = null, acceptSecrets } = address
   const onRejected = (rejected: RejectedConnection) =>
     logger.warn(
       { event: 'turned away', ...rejected },
       `refused a connection from ${rejected.remote} to /god: ${rejected.reason}`,
     )
   const network = new AuthenticatedNetwork(address.network, { ...address, secret, mac: nodeMac, onRejected })
+  if (acceptSecrets !== undefined) replaceSecrets(network, { secret: secret ?? '', acceptSecrets })
+  return network
+}
+
+/** @throws ParliamentError USAGE, and then nothing has changed */
+export function replaceSecrets({ keyring }: AuthenticatedNetwork, { secret, acceptSecrets = [] }: GodSecrets): void {
+  if (keyring === null)
+    throw new ParliamentError(
+      'USAGE',
+      'god was made without a secret, so it accepts anybody: give it the option secret',
+    )
+  if (!Array.isArray(acceptSecrets)) throw new ParliamentError('USAGE', 'acceptSecrets must be a list of secrets')
+  keyring.replace(
+    secret,
+    acceptSecrets.map((other) => ({ secret: other, name: null })),
+  )
+}
+
+/**
+ * Listens for priests and command lines.
+ * @param address its network is one of {@link godNetwork}
+ * @throws ParliamentError USAGE when the port is not available
+ */
+export async function listenAsGod(
+  address: GodAddress,
+  onConnection: (connection: Connection) => void,
+): Promise<Listener> {
+  const { network, host, port, pages } = address
   const god = { maxFrameBytes: GOD_FRAME_BYTES_MAX, maxConnections: CONNECTIONS_MAX, onConnection }
   /** For health checks: `GET /live` answers 200 while god runs. */
   const onGet = (path: string) => (path === '/live' ? { status: 200, body: 'god\n' } : (pages?.onGet(path) ?? null))

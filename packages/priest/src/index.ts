@@ -9,5 +9,12 @@ export { lawObjection, type PriestOptions } from './priest-options.js'
 export { FORWARDED_HEAD_BYTES, FORWARDED_REPLIES } from './requests/forwarding.js'
 export type { Here } from './requests/here.js'
 export { REQUEST_LIMITS, type RequestLimits } from './requests/overload.js'
-export { checkSecrets, entriesIn, type RightsEntry, type Secrets } from './rights/secrets.js'
+export {
+  ACCEPTED_SECRETS_MAX,
+  checkSecrets,
+  ENTRY_SECRETS_MAX,
+  entriesIn,
+  type RightsEntry,
+  type Secrets,
+} from './rights/secrets.js'
 export { EXIT_INVARIANT, EXIT_LEDGER, MemoryNote, type Stopped, type StoppedNote, stoppedFile } from './stopping.js'

@@ -1,4 +1,4 @@
-import { type CloseReason, type Connection, MemoryNetwork } from '@paxon/messenger'
+import { type CloseReason, type Connection, MemoryNetwork, type Network } from '@paxon/messenger'
 import { type CitizenReply, type CitizenRequest, decodeReplies, encodeRequests } from '@paxon/wire'
 import { PORT } from './host.js'
 import type { Island } from './island.js'
@@ -11,9 +11,8 @@ export class TestCitizen {
   private readonly island: Island
   private nextId = 1
 
-  constructor(island: Island, name: string, port = PORT) {
+  constructor(island: Island, name: string, port = PORT, network: Network = new MemoryNetwork(island.hub, 'citizen')) {
     this.island = island
-    const network = new MemoryNetwork(island.hub, 'citizen')
     network.dial(
       { url: `ws://${name}:${port}`, door: 'citizen', timeoutMs: 1_000, maxFrameBytes: 16 * 1024 * 1024 },
       (connection) => {

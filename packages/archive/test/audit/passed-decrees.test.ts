@@ -101,3 +101,15 @@ describe('exactly once, in a session with an id of its own', () => {
     ])
   })
 })
+
+test('a petition in the session of another owner is no repetition of the petition of that owner', () => {
+  const findings = new Findings()
+  const passed = new PassedDecrees({ ...FOUNDING, format: 4 }, findings)
+  const petition = (owner: string, seq: number, acked: number) =>
+    encodeEnvelope({ kind: 'decree', session: 1, seq, acked, time: 1, body: putBody('x', owner), owner })
+  const opening = encodeEnvelope({ kind: 'session', time: 1, uniqueId: 0, owner: 'billing' })
+  const decrees = [opening, petition('billing', 1, 0), petition('shop', 1, 5), petition('billing', 2, 0)]
+  const add = jest.spyOn(findings, 'add')
+  for (const [at, decree] of decrees.entries()) passed.add(at + 1, decree)
+  expect(add).not.toHaveBeenCalled()
+})

@@ -6,7 +6,7 @@ import { ParliamentError, shellWord } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { chamberPages, PRIEST_CHANGES, type PriestChange } from '../chamber.js'
 import { God } from '../god.js'
-import { type Pages, portError, requireFreePort } from '../listen.js'
+import { type GodSecrets, type Pages, portError, requireFreePort } from '../listen.js'
 import { waitUntil } from '../wait.js'
 import { hasPriest, lockIsland, pidOfPriest, requireWritable } from './folders.js'
 import {
@@ -54,7 +54,7 @@ const POLL_MS = 10
  */
 const EXIT_MS = 300
 
-export interface IslandOptions extends IslandRequest {
+export interface IslandOptions extends IslandRequest, Pick<GodSecrets, 'acceptSecrets'> {
   /** The folder of the island, with a folder for each priest. */
   readonly dir: string
   /** Whether priests that die are started again. */
@@ -191,6 +191,11 @@ export class Island {
   /** The address of the chamber page, with what it needs to change priests; null where there is no page. */
   get chamber(): string | null {
     return this.options.site === undefined ? null : `${this.origin}/#token=${this.token}`
+  }
+
+  /** As {@link God.setSecrets}. The priests read their files themselves. */
+  setSecrets(secrets: GodSecrets): void {
+    this.god.setSecrets(secrets)
   }
 
   /** The content of `island.json`. */

@@ -1,5 +1,12 @@
 import { ByteReader, ByteWriter, joined } from '../encoding.js'
-import { EXPIRY_LEVEL, FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from '../feature-level.js'
+import {
+  EXPIRY_LEVEL,
+  FIRST_LEVEL,
+  LATEST_LEVEL,
+  MEMBERSHIP_LEVEL,
+  RIGHTS_LEVEL,
+  SNAPSHOTS_LEVEL,
+} from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law } from '../law.js'
 import { Digest } from './digest.js'

@@ -525,7 +525,9 @@ export class KeyValueLaw implements Law {
     if ('locks' in question)
       return encodePage('{"places":[', this.leases.locksIn(question.locks, time), LIST_ENTRIES_MAX, endOfLocksPage)
     if ('renew' in question) {
-      const renewed = question.renew.map((lease) => (this.hasLease(lease, asker) ? this.leases.renewed(lease, question.queues) : null))
+      const renewed = question.renew.map((lease) =>
+        this.hasLease(lease, asker) ? this.leases.renewed(lease, question.queues) : null,
+      )
       return encodePage('{"leases":[', renewed, RENEWED_MAX, () => ']}')
     }
     const entry = this.entries.get(question.key)

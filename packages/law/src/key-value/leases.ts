@@ -297,7 +297,8 @@ export class Leases {
    * A lease that has an owner has its name as a third value.
    */
   *lines(): Generator<readonly unknown[], undefined> {
-    for (const [lease, { ttl, owner }] of this.living.entries()) yield owner === null ? [lease, ttl] : [lease, ttl, owner]
+    for (const [lease, { ttl, owner }] of this.living.entries())
+      yield owner === null ? [lease, ttl] : [lease, ttl, owner]
     for (const lease of this.deprived.keys()) yield [null, null, lease]
     for (const [name, place] of this.locks.places()) {
       const line = [null, name, place.lease, place.shared ? SHARED : place.permits, place.value]

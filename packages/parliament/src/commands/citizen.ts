@@ -77,7 +77,7 @@ async function holdLock({ citizen, name, log, pauseMs, signal }: Part): Promise<
 }
 
 /** Trying again does not help with these, so they end the command. */
-const FINAL: readonly ErrorCode[] = ['USAGE', 'WRONG_SECRET', 'WRONG_PARLIAMENT', 'BAD_REQUEST']
+const FINAL: readonly ErrorCode[] = ['USAGE', 'WRONG_SECRET', 'WRONG_PARLIAMENT', 'BAD_REQUEST', 'FORBIDDEN']
 
 const FAILURES = {
   'write failed': ({ outcome }: ParliamentError) =>

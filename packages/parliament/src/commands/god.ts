@@ -4,9 +4,10 @@ import { cleanText, ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
-import { listenerSettings, originFrom, refuseExposure, secretFrom } from '../settings/flags.js'
+import { listenerSettings, originFrom, refuseExposure } from '../settings/flags.js'
 import { chamberSite, godEnvironment } from '../settings/god.js'
 import { type HostPort, hostPort, hostPortText, names } from '../settings/readers.js'
+import { acceptSecrets, readSecrets } from '../settings/secrets.js'
 import { list, type Settings, type Values, value } from '../settings/settings.js'
 import { onSignals } from '../signals.js'
 
@@ -32,6 +33,7 @@ const settings = {
     { env: 'PARLIAMENT_CHAMBER_TOKEN', defaultText: 'nobody may', default: null, isSecret: true },
   ),
   ...listenerSettings,
+  'accept-secrets': acceptSecrets,
   'log-level': logLevel,
   'log-format': stderrLogFormat,
 } satisfies Settings
@@ -82,16 +84,17 @@ export const god = command({
   run: async ({ values, json }) => {
     const { listen, found } = values
     refuseExposure(values)
-    const secret = secretFrom(values['secret-file'])
+    const secrets = await readSecrets(values)
     const log = await openStderrLog(values)
     ignoreStdoutErrors()
     let ignoreSignals = () => {}
+    let stopReadingSecrets: (() => void) | undefined
     const done = new Promise<number>((resolve, reject) => {
       const god = new God({
         ...godEnvironment(),
         ...listen,
-        ...secret,
-        ...pagesOf(values, () => god, secret.secret !== undefined),
+        ...secrets?.value.secrets,
+        ...pagesOf(values, () => god, secrets !== null),
         names: found ?? [],
         isCautious: true,
         logger: log,
@@ -109,12 +112,16 @@ export const god = command({
       })
       const end = () => god.close().then(() => resolve(EXIT.DONE), reject)
       ignoreSignals = onSignals(() => end())
+      stopReadingSecrets = secrets?.follow(log, (files) => god.setSecrets(files.secrets))
       const printListening = () => {
         const url = `ws://${hostPortText({ host: listen.host, port: god.port })}`
         print(json, { event: 'listening', god: url }, `god listens at ${url}`)
       }
       god.enter().then(printListening, reject)
     })
-    return await done.finally(() => ignoreSignals())
+    return await done.finally(() => {
+      ignoreSignals()
+      stopReadingSecrets?.()
+    })
   },
 })

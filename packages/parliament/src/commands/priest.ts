@@ -15,12 +15,13 @@ import {
   listenerSettings,
   messagebookFlag,
   refuseExposure,
-  secretFrom,
   snapshotEvery,
 } from '../settings/flags.js'
 import { lawFrom } from '../settings/law-module.js'
 import { ISLAND } from '../settings/priests.js'
 import { type HostPort, hostPort, hostPortText, isWildcard, name, path, url, urls } from '../settings/readers.js'
+import type { Reread } from '../settings/reread.js'
+import { acceptSecrets, readSecrets, rightsFile, type SecretFiles } from '../settings/secrets.js'
 import { flag, list, type Settings, type Values, value } from '../settings/settings.js'
 import { onSignals } from '../signals.js'
 
@@ -55,6 +56,8 @@ const settings = {
   history: historyFlag,
   'snapshot-every': snapshotEvery,
   ...listenerSettings,
+  'accept-secrets': acceptSecrets,
+  rights: rightsFile,
   'allow-origin': allowOrigin,
   resume: flag('start although it stopped because of an error (STOPPED.json)'),
   'print-config': flag('show each setting and where it came from, and exit'),
@@ -80,13 +83,13 @@ export const priest = command({
   ],
   run: async (call) => {
     const { values } = call
-    if (values['print-config']) return printConfig(call)
+    if (values['print-config']) return await printConfig(call)
     if (values.name === null)
       throw new ParliamentError('USAGE', 'this priest has no name: give it one, such as --name alpha')
     refuseExposure(values)
     refuseUnreachable(values)
-    const { secret } = secretFrom(values['secret-file'])
-    return await runPriest({ ...values, name: values.name }, secret)
+    const secrets = await readSecrets(values)
+    return await runPriest({ ...values, name: values.name }, secrets)
   },
 })
 
@@ -96,7 +99,7 @@ const LEAVE_MS = 2_000
 /** Runs a priest until it has left. @returns the exit code. @throws ParliamentError USAGE when it could not enter */
 async function runPriest(
   values: Values<typeof settings> & { readonly name: Name },
-  secret: string | undefined,
+  secrets: Reread<SecretFiles> | null,
 ): Promise<number> {
   const { log, flush } = await openLog(values, { priest: values.name }, values['log-file'])
   // The priest does not depend on stdout. Only a law may print there.
@@ -127,7 +130,7 @@ async function runPriest(
     snapshotIntervals: { decrees: values['snapshot-every'] },
     environment: nodeEnvironment(new WebSocketNetwork({ allowOrigins: values['allow-origin'] })),
     ...(values.messagebook === null ? {} : { messagebook: values.messagebook }),
-    ...(secret === undefined ? {} : { secret }),
+    ...secrets?.value.secrets,
     ...(advertise === null ? {} : { advertise }),
     ...(advertiseCitizens === null ? {} : { advertiseCitizens }),
     ...(values.law === null ? {} : { law: await lawFrom(values.law) }),
@@ -137,6 +140,7 @@ async function runPriest(
     setTimeout(stop, LEAVE_MS, EXIT.DONE)
     void priest.leave() // `priest.done` settles then.
   })
+  const stopReadingSecrets = secrets?.follow(log, (files) => priest.setSecrets(files.secrets))
   const togglePresence = () => priest.setPresent(!priest.status().present)
   process.on('SIGUSR2', togglePresence)
   try {
@@ -153,6 +157,7 @@ async function runPriest(
   } finally {
     flush()
     ignoreSignals()
+    stopReadingSecrets?.()
     process.off('SIGUSR2', togglePresence)
   }
 }
@@ -176,7 +181,7 @@ const adviceFor = (exit: number): string =>
     ? 'check the disk first, then start it with --resume'
     : 'keep its folder and its log, and report this; --resume starts it all the same'
 
-function printConfig({ values, origins, json }: Call<typeof settings>): number {
+async function printConfig({ values, origins, json }: Call<typeof settings>): Promise<number> {
   for (const setting of Object.keys(settings) as (keyof typeof settings)[]) {
     const shown = textOf(values[setting])
     const from = origins[setting]
@@ -186,8 +191,8 @@ function printConfig({ values, origins, json }: Call<typeof settings>): number {
       `${setting} = ${shown === null || shown === '' ? '-' : shown}  (${from})`,
     )
     if (setting !== 'secret-file' || shown === null) continue
-    // Checks that the file has a secret, and does not show it.
-    secretFrom(values['secret-file'])
+    // Checks all files with secrets, and shows none.
+    await readSecrets(values)
     print(json, { setting: 'secret', value: '********', from: shown }, `secret = ********  (${shown})`)
   }
   return EXIT.DONE

@@ -6,6 +6,7 @@ import {
   disputeText,
   fullStoreText,
   levelOf,
+  otherSecretsText,
   redrawn,
   releaseText,
   roleText,
@@ -57,9 +58,13 @@ export const status = command({
         askStatus(url, parliament, access, countdown(leftMs())),
       )
       if (addresses.guessed && isFirst && !redraws) sayGuessed()
-      const notes = [changeText(lines), releaseText(lines), disputeText(lines), fullStoreText(lines)].filter(
-        (note) => note !== null,
-      )
+      const notes = [
+        changeText(lines),
+        releaseText(lines),
+        disputeText(lines),
+        fullStoreText(lines),
+        otherSecretsText(lines),
+      ].filter((note) => note !== null)
       if (asTable) {
         // Some terminals do not know their size, and report 0 columns.
         const table = statusTable(lines, wantsColours(process.stdout), process.stdout.columns || undefined)

@@ -106,6 +106,8 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   seats: null,
   diskFreeBytes: null,
   roll: null,
+  onOtherSecrets: null,
+  entry: null,
   ledgerBytes: null,
   rss: null,
   pid: null,

@@ -7,11 +7,12 @@ import type { Logger } from 'pino'
 import { command } from '../command.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
-import { allowOrigin, historyFlag, messagebookFlag, secretFile, secretFrom, snapshotEvery } from '../settings/flags.js'
+import { allowOrigin, historyFlag, messagebookFlag, secretFile, snapshotEvery } from '../settings/flags.js'
 import { chamberSite, godEnvironment } from '../settings/god.js'
 import { checkLaw } from '../settings/law-module.js'
 import { ISLAND, islandDir } from '../settings/priests.js'
 import { path, wholeNumber } from '../settings/readers.js'
+import { acceptSecrets, readSecrets, rightsFile } from '../settings/secrets.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import { onSignals } from '../signals.js'
 
@@ -34,6 +35,8 @@ const settings = {
   history: historyFlag,
   'snapshot-every': snapshotEvery,
   'secret-file': secretFile,
+  'accept-secrets': acceptSecrets,
+  rights: rightsFile,
   'allow-origin': allowOrigin,
   'no-restart': flag('do not restart priests that have ended'),
   'log-level': logLevel,
@@ -51,13 +54,13 @@ export const up = command({
     ['up --messagebook', 'with priests that record every message for audits'],
   ],
   run: async ({ values, json }) => {
-    const secret = secretFrom(values['secret-file'])
+    const secrets = await readSecrets(values)
     const log = await openStderrLog(values)
     if (values.law !== null) await checkLaw(values.law, log)
     ignoreStdoutErrors()
     const island = new Island({
       ...godEnvironment(),
-      ...secret,
+      ...secrets?.value.secrets,
       dir: values.dir,
       size: values.priests,
       port: values.port,
@@ -71,12 +74,14 @@ export const up = command({
       if (count === 1) void leave()
       else island.kill()
     })
+    const stopReadingSecrets = secrets?.follow(log, (files) => island.setSecrets(files.secrets))
     try {
       const ended = island.done.then(() => null)
       const founding = await Promise.race([island.raise(), ended])
       if (founding === null) return EXIT.DONE
       try {
-        if (await answered(island, secret, ended, log)) printReady(json, island, founding.parliament, values)
+        if (await answered(island, secrets?.value.secrets.secret, ended, log))
+          printReady(json, island, founding.parliament, values)
       } catch (error) {
         // Otherwise the priests would go on running without god.
         await island.giveUp()
@@ -87,6 +92,7 @@ export const up = command({
       return EXIT.DONE
     } finally {
       ignoreSignals()
+      stopReadingSecrets?.()
     }
   },
 })
@@ -119,6 +125,8 @@ const flagsOf = (values: Values<typeof settings>): string[] => [
   ...(values.messagebook === null ? [] : ['--messagebook', values.messagebook]),
   ...(values.law === null ? [] : ['--law', resolve(values.law)]),
   ...(values['secret-file'] === null ? [] : ['--secret-file', resolve(values['secret-file'])]),
+  ...(values['accept-secrets'] === null ? [] : ['--accept-secrets', resolve(values['accept-secrets'])]),
+  ...(values.rights === null ? [] : ['--rights', resolve(values.rights)]),
   ...values['allow-origin'].flatMap((origin) => ['--allow-origin', origin]),
 ]
 
@@ -129,11 +137,11 @@ const flagsOf = (values: Values<typeof settings>): string[] => [
  */
 async function answered(
   island: Island,
-  secret: { readonly secret?: string },
+  secret: string | undefined,
   ended: Promise<null>,
   log: Logger,
 ): Promise<true | null> {
-  const citizen = new Citizen({ ...secret, at: island.record.priests.flatMap(({ url }) => url ?? []), learn: false })
+  const citizen = new Citizen({ secret, at: island.record.priests.flatMap(({ url }) => url ?? []), learn: false })
   const inquiry = async (): Promise<true> => {
     for (let tries = 1; ; tries++) {
       try {

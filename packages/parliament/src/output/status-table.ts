@@ -156,6 +156,13 @@ export function fullStoreText(lines: readonly StatusLine[]): string | null {
   return `The store is ${store.usedPercent}% full${bytes}. At 100% writes and locks are refused: delete keys, or raise the limit with "parliament decree limit".`
 }
 
+/** Says where an old secret is still in use, while the secret is being changed; null where none is. */
+export function otherSecretsText(lines: readonly StatusLine[]): string | null {
+  const counts = lines.filter((line) => line.onOtherSecrets).map((line) => `${line.onOtherSecrets} at ${line.name}`)
+  if (counts.length === 0) return null
+  return `Connections that rest on another secret than the priest's own: ${counts.join(', ')}.`
+}
+
 /** Says whose state is not that of a majority, and what follows from it; null where all are. */
 export function disputeText(lines: readonly StatusLine[]): string | null {
   const names = lines.filter(({ snapshot }) => snapshot?.state === 'disputed').map(({ name }) => name)

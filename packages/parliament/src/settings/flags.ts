@@ -23,7 +23,7 @@ export const secretFile: Setting<string | null> = value<string | null>(
 )
 
 /** No secret is longer. A larger file is not the one that the user meant. */
-const SECRET_BYTES_MAX = 4_096
+export const SECRET_BYTES_MAX = 4_096
 
 /**
  * Reads the secret, without white space before and after it.
@@ -33,16 +33,8 @@ const SECRET_BYTES_MAX = 4_096
  */
 export function secretFrom(path: string | null): { readonly secret?: string } {
   if (path === null) return {}
-  const secret = secretFileText(path).trim()
-  const weakness = secretWeakness(secret)
-  if (weakness === null) return { secret }
-  const advice = 'write a secret into it, such as openssl rand -hex 32 prints'
-  throw new ParliamentError('USAGE', `the secret file ${path} ${weakness}: ${advice}`)
-}
-
-function secretFileText(path: string): string {
   try {
-    return fileText(fileBytes(path, SECRET_BYTES_MAX))
+    return { secret: secretIn(fileBytes(path, SECRET_BYTES_MAX)) }
   } catch (error) {
     const why =
       error instanceof RangeError
@@ -50,6 +42,17 @@ function secretFileText(path: string): string {
         : `cannot be read (${(error as NodeJS.ErrnoException).code}): name another with --secret-file, or make it readable`
     throw new ParliamentError('USAGE', `the secret file ${path} ${why}`, 'none', { cause: error })
   }
+}
+
+/**
+ * A file is one secret, however many lines it has: `openssl rand -base64 64` writes two.
+ * @throws RangeError which ends a sentence that begins with the name of the file
+ */
+export function secretIn(bytes: Uint8Array): string {
+  const secret = fileText(bytes).trim()
+  const weakness = secretWeakness(secret)
+  if (weakness === null) return secret
+  throw new RangeError(`${weakness}: write a secret into it, such as openssl rand -hex 32 prints`)
 }
 
 /** The flags of every command that listens. */

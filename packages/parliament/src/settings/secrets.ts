@@ -1,0 +1,152 @@
+import { dirname, resolve } from 'node:path'
+import { ACCEPTED_SECRETS_MAX, checkSecrets, ENTRY_SECRETS_MAX, entriesIn, type Secrets } from '@paxon/priest'
+import { ParliamentError } from '@paxon/wire'
+import { SECRET_BYTES_MAX, secretIn } from './flags.js'
+import { inputJson } from './json-input.js'
+import { path } from './readers.js'
+import { type Files, Reread } from './reread.js'
+import { value } from './settings.js'
+
+// The secrets of a process that listens: its own, those that it accepts too, and those of the rights.
+
+/** `--accept-secrets` of `god`, `priest` and `up`. */
+export const acceptSecrets = value<string | null>(
+  'a folder with more secrets that are accepted, one in each file, while the secret is being changed',
+  path,
+  { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null },
+)
+
+/** `--rights` of `priest` and `up`. */
+export const rightsFile = value<string | null>(
+  'a JSON file with secrets for clients that may only use some keys and locks',
+  path,
+  { env: 'PARLIAMENT_RIGHTS', defaultText: 'none', default: null },
+)
+
+/** A larger file is not the one that the user meant. */
+const RIGHTS_BYTES_MAX = 256 * 1024
+
+interface SecretValues {
+  readonly 'secret-file': string | null
+  readonly 'accept-secrets': string | null
+  readonly rights?: string | null
+  readonly law?: string | null
+}
+
+/** The secret that each file had when it could last be used, by its path. */
+type Texts = Readonly<Record<string, string>>
+
+export interface SecretFiles {
+  readonly secrets: Secrets & { readonly secret: string }
+  readonly ofFolder: Texts
+  readonly ofEntries: Texts
+}
+
+type Rights = Pick<SecretFiles, 'ofEntries'> & Pick<Secrets, 'rights'>
+
+/**
+ * Reads all files with secrets. When they are read again, one that cannot be used stays as it was, and the others
+ * count all the same: a mistake in the rights must not keep a stolen secret in force.
+ * @returns null where there is no secret
+ * @throws ParliamentError USAGE, which never shows what is in a file
+ */
+export async function readSecrets(values: SecretValues): Promise<Reread<SecretFiles> | null> {
+  const { 'secret-file': own, 'accept-secrets': folder, rights: file = null, law = null } = values
+  if (own === null && folder === null && file === null) return null
+  if (own === null)
+    throw usage(
+      `without a secret anybody may do everything, so ${file === null ? '--accept-secrets' : '--rights'} would protect nothing: give --secret-file FILE too`,
+    )
+  return await Reread.start<SecretFiles>('the secrets', async (files, before) => {
+    const secret = await orAsBefore(files, before?.secrets.secret, secretAt(files, 'the secret file', own))
+    const ofFolder = folder === null ? {} : await orAsBefore(files, before?.ofFolder, folderAt(files, folder, before))
+    const shared = { secret, acceptSecrets: Object.values(ofFolder) }
+    if (file === null) return { secrets: shared, ofFolder, ofEntries: {} }
+    const joined = ({ rights, ofEntries }: Rights): SecretFiles => {
+      const secrets = { ...shared, rights }
+      ofRightsFile(file, () => checkSecrets(secrets, law === null))
+      return { secrets, ofFolder, ofEntries }
+    }
+    try {
+      return joined(await rightsAt(files, file, before?.ofEntries ?? {}))
+    } catch (error) {
+      if (before === null || !(error instanceof ParliamentError)) throw error
+      files.skip(error.message)
+      return joined({ rights: before.secrets.rights, ofEntries: before.ofEntries })
+    }
+  })
+}
+
+const secretAt = (files: Files, what: string, file: string): Promise<string> =>
+  files.read(what, file, SECRET_BYTES_MAX, secretIn)
+
+/** An editor empties a file before it writes it. That must neither open the door nor shut it for all. */
+async function orAsBefore<T>(files: Files, before: T | undefined, reading: Promise<T>): Promise<T> {
+  try {
+    return await reading
+  } catch (error) {
+    if (before === undefined || !(error instanceof ParliamentError)) throw error
+    files.skip(error.message)
+    return before
+  }
+}
+
+async function folderAt(files: Files, folder: string, before: SecretFiles | null): Promise<Texts> {
+  const names = await files.namesIn('the folder of accepted secrets', folder)
+  if (names.length > ACCEPTED_SECRETS_MAX)
+    throw usage(
+      `the folder of accepted secrets ${folder} has ${names.length} files, and may have ${ACCEPTED_SECRETS_MAX}: remove old ones`,
+    )
+  const texts: Record<string, string> = {}
+  for (const file of names.map((name) => resolve(folder, name))) {
+    const text = await orAsBefore(files, before?.ofFolder[file] ?? null, secretAt(files, 'the accepted secret', file))
+    if (text !== null) texts[file] = text
+  }
+  return texts
+}
+
+async function rightsAt(files: Files, file: string, before: Texts): Promise<Rights> {
+  const json = await files.read('the rights file', file, RIGHTS_BYTES_MAX, inputJson)
+  const ofEntries: Record<string, string> = {}
+  const entries: [string, unknown][] = []
+  for (const [name, { secretFiles, ...prefixes }] of ofRightsFile(file, () => entriesIn(json, 'secretFiles'))) {
+    const secrets: string[] = []
+    for (const [at, given] of ofRightsFile(file, () => pathsIn(name, secretFiles)).entries()) {
+      const secretFile = resolve(dirname(file), given)
+      const reading = entrySecretAt(files, secretFile, `secret file ${at + 1} of the entry ${name} in ${file}`)
+      ofEntries[secretFile] = await orAsBefore(files, before[secretFile], reading)
+      secrets.push(ofEntries[secretFile])
+    }
+    entries.push([name, { ...prefixes, secrets }])
+  }
+  // `checkSecrets` looks at the prefixes.
+  return { rights: Object.fromEntries(entries) as Secrets['rights'], ofEntries }
+}
+
+/** An error does not show the path, since somebody may have written the secret itself in its place. */
+async function entrySecretAt(files: Files, file: string, what: string): Promise<string> {
+  try {
+    return await secretAt(files, '', file)
+  } catch (error) {
+    const { cause } = error as Error
+    if (cause instanceof RangeError) throw usage(`${what} ${cause.message}`)
+    const { code = 'no path' } = (cause ?? error) as NodeJS.ErrnoException
+    throw usage(`${what} cannot be read (${code}): check its path, which counts from the folder of the rights file`)
+  }
+}
+
+function pathsIn(name: string, given: unknown): readonly string[] {
+  const isPath = (each: unknown): each is string => typeof each === 'string' && each !== ''
+  if (Array.isArray(given) && given.length <= ENTRY_SECRETS_MAX && given.every(isPath)) return given
+  throw usage(`"secretFiles" of the entry ${name} must be a list of up to ${ENTRY_SECRETS_MAX} paths of files`)
+}
+
+function ofRightsFile<T>(file: string, check: () => T): T {
+  try {
+    return check()
+  } catch (error) {
+    throw error instanceof ParliamentError ? usage(`in the rights file ${file}, ${error.message}`) : error
+  }
+}
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)

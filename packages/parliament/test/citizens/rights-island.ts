@@ -1,0 +1,56 @@
+import type { Citizen, CitizenOptions } from '@paxon/citizen'
+import { AuthenticatedNetwork, MemoryNetwork, nodeMac } from '@paxon/messenger'
+import type { RightsEntry } from '@paxon/priest'
+import type { HostOptions } from '../../../priest/test/host.js'
+import { PORT } from '../../../priest/test/host.js'
+import { Island } from '../../../priest/test/island.js'
+import { TestCitizen } from '../../../priest/test/test-citizen.js'
+import { citizenOf } from './citizen.js'
+
+/** The secret of an entry, or with `shared` that of the parliament. */
+export const secretOf = (name: string): string => `open sesame for ${name}`
+export const SECRET = secretOf('shared')
+
+export type Prefixes = Readonly<Record<string, Omit<RightsEntry, 'secrets'>>>
+
+export const rightsOf = (prefixes: Prefixes): Record<string, RightsEntry> =>
+  Object.fromEntries(Object.entries(prefixes).map(([name, of]) => [name, { ...of, secrets: [secretOf(name)] }]))
+
+/** Three priests in memory with a secret and rights. */
+export class RightsIsland extends Island {
+  private readonly citizens: Citizen[] = []
+
+  static async with(prefixes: Prefixes, more: (name: string) => HostOptions = () => ({})): Promise<RightsIsland> {
+    const island = new RightsIsland('alpha', 'beta', 'gamma')
+    island.god(island.names, SECRET)
+    for (const name of island.names)
+      void island.host(name).start({ secret: SECRET, rights: rightsOf(prefixes), ...more(name) })
+    await island.until(() => island.names.every((name) => island.host(name).status.president !== null))
+    return island
+  }
+
+  /** The client library with the secret of an entry, at one priest. */
+  as(name: string, at = this.follower, more: Partial<CitizenOptions> = {}): Citizen {
+    const citizen = citizenOf(this, [at.name], { secret: secretOf(name), ...more })
+    this.citizens.push(citizen)
+    return citizen
+  }
+
+  /** A connection with that secret, over which a test sends any request. */
+  rawAs(name: string, at = this.follower, version = 3): TestCitizen {
+    const randomHex = (bytes: number) => 'ab'.repeat(bytes)
+    const options = { secret: secretOf(name), clock: this.clock, randomHex, mac: nodeMac }
+    const network = new AuthenticatedNetwork(new MemoryNetwork(this.hub, 'citizen'), options)
+    const citizen = new TestCitizen(this, at.name, PORT, network)
+    citizen.say({ type: 'hello', versions: [1, version], parliament: null, seen: 0 })
+    return citizen
+  }
+
+  setRights(prefixes: Prefixes): void {
+    for (const name of this.names) this.host(name).priest.setSecrets({ secret: SECRET, rights: rightsOf(prefixes) })
+  }
+
+  closeCitizens(): void {
+    for (const citizen of this.citizens) citizen.close()
+  }
+}
