@@ -24,6 +24,9 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   GOD_FOUND: 'alpha,beta,gamma',
   FOUND: 'alpha,beta,gamma',
   PARLIAMENT_NAME: 'parliament-0',
+  NAMESPACE: 'default',
+  PRIEST_ALLOW_PLAIN: 'true',
+  GOD_CHAMBER_TOKEN: '0123456789abcdef',
   CREDENTIALS_DIRECTORY: '/run/credentials/x',
 }
 const filled = (text: string) =>
@@ -57,18 +60,33 @@ function containerRuns(file: string, words: RegExp, variables: RegExp): Run[] {
 }
 
 const KUBERNETES = 'deploy/kubernetes/parliament.yaml'
+const KUBERNETES_TLS = 'deploy/kubernetes/parliament-tls.yaml'
+const COMPOSE_TLS = 'deploy/compose/compose.tls.yml'
+const COMPOSE_VARIABLES = /^ +(PARLIAMENT_\w+): (.*)$/gm
+const composeRuns = containerRuns('deploy/compose/compose.yml', /^ +command: (\[.*\])$/gm, COMPOSE_VARIABLES)
+const podRuns = (file: string) =>
+  containerRuns(
+    file,
+    /^ +args: (\[.*\])$/gm,
+    /- \{ name: (PARLIAMENT_\w+), value(?:: "?|From: .*fieldPath: )([^"}]+?)"? \}/g,
+  )
+
+/** Compose adds the variables that both services share, and then those of this one. */
+function withComposeTls({ file, words, env }: Run): Run {
+  const [shared = '', ...services] = read(COMPOSE_TLS).split(/^ {2}(?=\w+:$)/m)
+  const own = services.find((service) => service.startsWith(`${words[0]}:`))
+  return { file: `${COMPOSE_TLS} over ${file}`, words, env: { ...env, ...pairs(shared + own, COMPOSE_VARIABLES) } }
+}
+
+const tlsRuns = [...composeRuns.map(withComposeTls), ...podRuns(KUBERNETES_TLS)]
 const runs = [
   unitRun('deploy/systemd/parliament-priest@.service'),
   unitRun('deploy/systemd/parliament-god.service'),
-  ...containerRuns('deploy/compose/compose.yml', /^ +command: (\[.*\])$/gm, /^ +(PARLIAMENT_\w+): (.*)$/gm),
-  ...containerRuns(
-    KUBERNETES,
-    /^ +args: (\[.*\])$/gm,
-    /- \{ name: (PARLIAMENT_\w+), value(?:: "?|From: .*fieldPath: )([^"}]+?)"? \}/g,
-  ),
+  ...composeRuns,
+  ...podRuns(KUBERNETES),
 ]
 
-test.each(runs)(
+test.each([...runs, ...tlsRuns])(
   'the command $words of $file accepts its flags, and reads all of its variables',
   ({ file, words, env }) => {
     const [command = '', ...rest] = words
@@ -100,6 +118,25 @@ test('deploy/ runs a god and a priest in each of three ways', () => {
   expect(runs.map(({ words }) => words[0]).sort()).toEqual(['god', 'god', 'god', 'priest', 'priest', 'priest'])
 })
 
+test('with TLS all have their files, and the priests let in the page that god serves over https', () => {
+  const ofAll = (name: string) => tlsRuns.map(({ env }) => env[`PARLIAMENT_${name}`])
+  for (const name of ['TLS_CERT', 'TLS_KEY', 'TLS_CA']) expect(ofAll(name)).not.toContain(undefined)
+  const pages = ofAll('CHAMBER').filter((page) => page?.startsWith('https://'))
+  expect(pages).toHaveLength(2)
+  expect(ofAll('ALLOW_ORIGIN').filter(Boolean)).toEqual(pages)
+})
+
+test('the manifest with TLS has each line of the one without, so that all which holds for that holds for it', () => {
+  const linesOf = (file: string) =>
+    read(file)
+      .replaceAll(/wss:|\.\$\(NAMESPACE\)\.svc/g, (found) => (found === 'wss:' ? 'ws:' : ''))
+      .split('\n')
+      .filter((line) => !line.startsWith('#'))
+  const missing = linesOf(KUBERNETES)
+  for (const line of linesOf(KUBERNETES_TLS)) if (line === missing[0]) missing.shift()
+  expect(missing).toEqual([])
+})
+
 test('systemd restarts a priest without a limit, unless it has stopped for good', () => {
   const unit = read('deploy/systemd/parliament-priest@.service')
   expect(unit).toContain('\nStartLimitIntervalSec=0\n')
@@ -110,7 +147,9 @@ test('systemd restarts a priest without a limit, unless it has stopped for good'
 })
 
 test('deploy/compose reads no variable that shells set for other purposes, since these would beat .env', () => {
-  const names = new Set([...read('deploy/compose/compose.yml').matchAll(/\$\{(\w+)/g)].map(([, name]) => name))
+  const names = new Set(
+    [...`${read('deploy/compose/compose.yml')}${read(COMPOSE_TLS)}`.matchAll(/\$\{(\w+)/g)].map(([, name]) => name),
+  )
   expect([...names].filter((name) => !/^(?:PRIEST|GOD|PARLIAMENT)_/.test(name ?? ''))).toEqual([])
   // A shell on that host may have settings of the command line too.
   const settings: unknown[] = [god, priest].flatMap((command) =>

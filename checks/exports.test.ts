@@ -19,6 +19,7 @@ const OFFERED = `
   StepResults Stored Swapped TestParliament TestParliamentOptions TransactRequest TransactStep Transacted Updated
   WatchEvent WatchOptions Watched WebSocketNetwork WebSocketSettings addressesFrom commandGod endIsland getQuestion
   putBody readGetAnswer readIsland refound restore setPresence systemClock
+  TlsCertificates TlsOptions TlsTrust
 `
 const INTERNAL = `
   ANSWERS_BYTES_MAX Answer Answered BROKEN BallotNumber BodyJson BookFile BrokenLawError CLOSE_TIMEOUT_MS

@@ -130,6 +130,7 @@ spec:
           livenessProbe: { httpGet: { path: /live, port: 4700 }, periodSeconds: 5 }
           securityContext:
             { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
-          volumeMounts: [{ name: secret, mountPath: /secret, readOnly: true }]
+          volumeMounts:
+            - { name: secret, mountPath: /secret, readOnly: true }
       volumes:
         - { name: secret, secret: { secretName: parliament, defaultMode: 0440 } }

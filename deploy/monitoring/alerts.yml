@@ -78,3 +78,8 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} keeps refusing requests with {{ $labels.code }}."
+      - alert: PaxonCertificateEnds
+        expr: paxon_certificate_end_seconds - time() < 14 * 86400
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate at {{ $labels.instance }} has {{ $value | humanizeDuration }} left."

@@ -1,3 +1,4 @@
+import { learntAddress } from '@paxon/messenger'
 import { hideCredentials, listOf, nameValue, ParliamentError } from '@paxon/wire'
 import { LEARNT_MAX } from './limits.js'
 
@@ -71,7 +72,9 @@ export class AddressBook {
    * the addresses that were learnt before stay too.
    */
   learn(addresses: readonly string[], parliament: string, isUpToDate: boolean): void {
-    const learnt = addresses.filter((address) => isAddress(address) && !this.#given.includes(address))
+    const learnt = addresses
+      .map((address) => this.dialledAs(address))
+      .filter((address) => isAddress(address) && !this.#given.includes(address))
     if (learnt.length === 0) return
     const kept = isUpToDate || parliament !== this.#parliament ? [] : this.#learnt
     this.#learnt = [...new Set([...learnt, ...kept])].slice(0, LEARNT_MAX)
@@ -85,6 +88,11 @@ export class AddressBook {
    */
   parliamentOf(address: string): string | null {
     return this.#given.includes(address) ? null : this.#parliament
+  }
+
+  /** An address that a priest has named, as this citizen dials it. */
+  dialledAs(address: string): string {
+    return learntAddress(this.#given, address)
   }
 
   knows(address: string): boolean {

@@ -15,6 +15,8 @@ import {
   missingMacReason,
   platformMac,
   systemClock,
+  type TlsTrust,
+  trusting,
   WebSocketNetwork,
 } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
@@ -160,6 +162,7 @@ export class Citizen {
   readonly #lastSeen: LastSeen
   readonly #defaultLimits: CallLimits
   readonly #clock: Clock
+  readonly #tls: { set(tls: TlsTrust): void }
   readonly #lawCalls: LawCalls = {
     petition: (...call) => this.#petition(...call),
     inquiry: (...call) => this.#inquiry(...call),
@@ -187,7 +190,8 @@ export class Citizen {
     const { secret = null, randomHex = platformRandomHex } = options
     const lack = secret === null ? null : missingMacReason()
     if (lack !== null) throw new ParliamentError('USAGE', lack)
-    const inner = options.network ?? new WebSocketNetwork()
+    const inner = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
+    this.#tls = inner
     const network = new AuthenticatedNetwork(inner, { secret, clock, randomHex, mac: platformMac })
     const environment = { network, clock, chance, learn, followRestore, book, lastSeen: this.#lastSeen }
     this.#calls = new PendingCalls(environment)
@@ -626,6 +630,14 @@ export class Citizen {
           this.#calls.add(build(done), limits, fail)
         }),
     })
+  }
+
+  /**
+   * Exchanges the authorities that it trusts. Open connections stay.
+   * @throws ParliamentError `USAGE` if they cannot be read; nothing has changed then
+   */
+  setTls(tls: TlsTrust): void {
+    this.#tls.set(tls)
   }
 
   /**

@@ -1,4 +1,4 @@
-import { type Clock, type Network, type OptionNames, type Secret, warnOfIgnored } from '@paxon/messenger'
+import { type Clock, type Network, type OptionNames, type Secret, type TlsTrust, warnOfIgnored } from '@paxon/messenger'
 import {
   badRequest,
   checkMs,
@@ -53,6 +53,11 @@ export interface CitizenOptions {
    * included or not. It is never sent, only proved. Leave it out where the priests have none.
    */
   readonly secret?: Secret | undefined
+  /**
+   * For `wss://`: `{ ca }` is the content of a PEM file with the authorities to trust. Default: those that Node knows.
+   * If all addresses in `at` are `wss://`, the citizen makes no plain connection, whatever priests advertise.
+   */
+  readonly tls?: TlsTrust | undefined
   /** How connections are made. Default: WebSocket. Another network is for tests. */
   readonly network?: Network | undefined
   /** The clock for deadlines and pauses. Default: the system's. Another clock is for tests. */
@@ -101,6 +106,7 @@ const OF_CITIZEN: OptionNames<CitizenOptions> = {
   parliament: true,
   followRestore: true,
   secret: true,
+  tls: true,
   network: true,
   clock: true,
   chance: true,

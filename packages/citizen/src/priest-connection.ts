@@ -89,7 +89,7 @@ export class PriestConnection {
       { url, door: 'citizen', timeoutMs: connectMs, maxFrameBytes: PEER_FRAME_BYTES_MAX },
       (connection, failure) => {
         if (connection !== null) this.#greet(connection, welcomeMs)
-        else this.#end(codeOf(failure), textOf(failure) ?? `${url}: could not be reached`)
+        else this.#end(codeOf(failure), textOf(failure) ?? `${url}: could not be reached`, failure)
       },
     )
   }
@@ -269,11 +269,12 @@ export class PriestConnection {
     this.#end('UNREACHABLE', `${this.url}: ${why}`)
   }
 
-  #end(code: EndCode, message: string): void {
+  #end(code: EndCode, message: string, failure: DialFailure | null = null): void {
     if (this.#isOver) return
     this.#isOver = true
     this.#stopConnecting()
-    this.#owner.ended(this, new ParliamentError(code, code === 'WRONG_SECRET' ? withOption(message) : message))
+    const text = code === 'WRONG_SECRET' ? withOption(message) : message
+    this.#owner.ended(this, new ParliamentError(code, text, 'none', failure?.kind === 'tls' ? { cause: failure } : {}))
   }
 }
 

@@ -1,3 +1,4 @@
+import { isOfTls } from '@paxon/messenger'
 import { CITIZEN_VERSIONS, type ErrorCode, type ParliamentError } from '@paxon/wire'
 import type { AddressBook } from './addresses.js'
 import { fullError, wrongParliamentError } from './errors.js'
@@ -43,6 +44,8 @@ export class PriestSearch {
   #lastError: ParliamentError | null = null
   /** A priest has refused the citizen in each round since then, and none has let it in. */
   #refusal: { readonly why: ParliamentError; readonly since: number } | null = null
+  /** The last address at which TLS has failed, until it fails in another way or a priest lets the citizen in. */
+  #tlsFailure: { readonly url: string; readonly why: ParliamentError } | null = null
   #stopPause: (() => void) | null = null
 
   /** @param first from [0, 1): at which of the given addresses each round begins */
@@ -54,7 +57,7 @@ export class PriestSearch {
 
   /** Why no priest was found. A refusal says more than an address at which nobody answers. */
   get lastError(): ParliamentError | null {
-    return this.#refusal?.why ?? this.#lastError
+    return this.#refusal?.why ?? this.#tlsFailure?.why ?? this.#lastError
   }
 
   /** Whether a priest has ever let the citizen in. */
@@ -91,9 +94,11 @@ export class PriestSearch {
 
   /** The address of the president, unless this connection leads there or may lead there. */
   presidentUrl(from: PriestConnection, { name, priests }: Welcome, president: string | null): string | null {
-    const url = president === null || president === name ? undefined : priests[president]
+    const { book } = this.#options
+    const named = president === null || president === name ? undefined : priests[president]
+    const url = named === undefined ? undefined : book.dialledAs(named)
     // If several priests share one address, another connection to it could lead to any of them.
-    return url === undefined || url === from.url || !this.#options.book.knows(url) ? null : url
+    return url === undefined || url === from.url || !book.knows(url) ? null : url
   }
 
   /** The citizen has a priest that could serve it, so this connection may take as long as any. */
@@ -115,7 +120,7 @@ export class PriestSearch {
     const tookMs = this.#options.clock.now() - this.#dialledAt
     this.#connectMs = Math.min(CONNECT_MS_MAX, Math.max(CONNECT_MS_MIN, 2 * tookMs))
     this.#wasWelcome = true
-    this.#errors = this.#refusal = null
+    this.#errors = this.#refusal = this.#tlsFailure = null
   }
 
   /** Takes over the addresses that a priest names, in its first welcome or a later one, once its parliament is known. */
@@ -132,6 +137,8 @@ export class PriestSearch {
   /** A connection could not be made, or has ended. */
   failed({ url }: PriestConnection, why: ParliamentError): void {
     this.#lastError = why
+    if (isOfTls(why)) this.#tlsFailure = { url, why }
+    else if (this.#tlsFailure?.url === url) this.#tlsFailure = null
     this.#errors?.set(url, why)
   }
 
@@ -193,6 +200,8 @@ export class PriestSearch {
       const { why, since } = this.#refusal
       return !this.#wasWelcome || saidByAll(why.code) !== null || now - since >= REFUSED_MS ? why : null
     }
+    // Later on it waits, since somebody may be exchanging the certificates.
+    if (!this.#wasWelcome && errors.length > 0 && errors.every(isOfTls)) return this.lastError
     const full = this.#failedRounds < FULL_ROUNDS ? null : saidByAll('OVERLOADED')
     return full === null ? saidByAll('BAD_REQUEST') : fullError(full)
   }

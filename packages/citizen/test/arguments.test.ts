@@ -13,7 +13,7 @@ function setUp() {
 }
 
 /** A call that rejects for wrong arguments. One that gives values to a loop rejects when it is asked for the first. */
-type CallName = Exclude<keyof Citizen, 'close' | 'list' | 'mirror' | 'watch' | 'watchLock' | symbol>
+type CallName = Exclude<keyof Citizen, 'close' | 'setTls' | 'list' | 'mirror' | 'watch' | 'watchLock' | symbol>
 type Untyped = Readonly<
   Record<CallName, (...args: readonly unknown[]) => Promise<unknown> | AsyncIterableIterator<unknown>>
 >

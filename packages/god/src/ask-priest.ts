@@ -36,6 +36,8 @@ export interface PriestAnswer {
   readonly isAbsent: boolean
   /** Why the two sides could not prove the same secret to each other. */
   readonly secretError: string | null
+  /** Why a certificate was not accepted, or that only one side speaks TLS. */
+  readonly tlsError?: string
 }
 
 const NO_ANSWER: PriestAnswer = { welcome: null, reply: null, isAbsent: false, secretError: null }
@@ -52,6 +54,7 @@ export function askPriest(url: string, access: Access, question: PriestQuestion)
     const giveUp = network.dial(dial, (connection, failure) => {
       cancelTimeout()
       if (connection !== null) askAt(connection, url, clock, question, resolve)
+      else if (failure?.kind === 'tls') resolve({ ...NO_ANSWER, tlsError: failure.message })
       else resolve(failure?.kind === 'unproved' ? { ...NO_ANSWER, secretError: failure.message } : NO_ANSWER)
     })
     // The proof of the secret has a time of its own after that of the dial.

@@ -67,7 +67,7 @@ function fileAnswer(path: string, options: ChamberOptions): HttpAnswer | null {
 
 /** The page loads only what comes with it, and talks only to god and to the priests. */
 function headers(contentType: string, { facts }: ChamberOptions): Record<string, string> {
-  const priests = facts().priests.map(({ url }) => new URL(url).origin)
+  const priests = facts().priests.map(({ url }) => policySource(new URL(url)))
   const own = "script-src 'self'; style-src 'self'; img-src 'self'"
   return {
     'content-type': contentType,
@@ -78,6 +78,10 @@ function headers(contentType: string, { facts }: ChamberOptions): Record<string,
     'cache-control': 'no-store',
   }
 }
+
+/** A policy can name no IPv6 address, and no host with an underscore. Browsers would block these, so the port must do. */
+const policySource = ({ origin, protocol, hostname, port }: URL): string =>
+  /^[a-z0-9.-]+$/.test(hostname) ? origin : `${protocol}//*${port === '' ? '' : `:${port}`}`
 
 /**
  * The token is in the body, and browsers name the page that a request comes from. So another web page can neither send

@@ -8,6 +8,8 @@ import {
   type OptionNames,
   type Secret,
   systemClock,
+  type TlsTrust,
+  trusting,
   WebSocketNetwork,
   warnOfIgnored,
 } from '@paxon/messenger'
@@ -44,6 +46,8 @@ export interface GodCommand {
   readonly clock: Clock
   /** The secret that god asks for; none unless given. */
   readonly secret?: Secret | undefined
+  /** For `wss://`: the authorities to trust, as a citizen has them. */
+  readonly tls?: TlsTrust | undefined
   /** That many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
 }
@@ -55,7 +59,11 @@ export interface GodCommand {
  */
 export async function commandGod(options: GodCommand): Promise<void> {
   const { url, deadlineMs, reachMs = deadlineMs, clock, secret = null } = options
-  const network = new AuthenticatedNetwork(options.network, { ...options, secret, mac: nodeMac })
+  const network = new AuthenticatedNetwork(trusting(options.network, options.tls, clock), {
+    ...options,
+    secret,
+    mac: nodeMac,
+  })
   const dial = { url, door: 'god', timeoutMs: reachMs, maxFrameBytes: GOD_FRAME_BYTES_MAX } as const
   const endMs = clock.now() + deadlineMs
   return new Promise((resolve, reject) => {
@@ -65,6 +73,7 @@ export async function commandGod(options: GodCommand): Promise<void> {
       cancelTimeout()
       if (connection !== null) return sendCommand(connection, options, endMs - clock.now(), { resolve, reject })
       if (failure?.kind === 'unproved') return reject(wrongSecret(failure.message))
+      if (failure?.kind === 'tls') return reject(new ParliamentError('UNREACHABLE', failure.message))
       fail(`${failure?.message}`)
     })
     // `timeoutMs` is not enough: it allows the connection that long, and then the proof of the secret that long again.
@@ -129,6 +138,8 @@ export interface PresenceOptions {
   readonly present: boolean
   /** The secret that god asks for; none unless given. */
   readonly secret?: Secret | undefined
+  /** For `wss://`: the authorities to trust, as a citizen has them. */
+  readonly tls?: TlsTrust | undefined
   /** How long the call may take; default 5,000. */
   readonly deadlineMs?: number | undefined
   /** How long it may take to reach god, as a part of `deadlineMs`; all of it unless given. */
@@ -140,6 +151,7 @@ const PRESENCE_OPTIONS: OptionNames<PresenceOptions> = {
   name: true,
   present: true,
   secret: true,
+  tls: true,
   deadlineMs: true,
   reachMs: true,
 }

@@ -1,4 +1,12 @@
-import type { AuthenticatedNetwork, Clock, Connection, Listener } from '@paxon/messenger'
+import {
+  type AuthenticatedNetwork,
+  type Clock,
+  type Connection,
+  type Listener,
+  type TlsCertificates,
+  TlsNetwork,
+  type TlsOptions,
+} from '@paxon/messenger'
 import {
   type Address,
   ALPHA_DEFAULT,
@@ -73,6 +81,10 @@ export interface GodOptions extends GodAddress {
    * found a second parliament. So it first gives other priests time to connect, and warns while the roll has other names.
    */
   readonly isCautious?: boolean | undefined
+  /** `{ cert, key }`, as a priest has them; none unless given. {@link God.setTls} exchanges them. */
+  readonly tls?: TlsOptions | undefined
+  /** Addresses at which it is known to be reached. Its certificate must be for their hosts. */
+  readonly urls?: readonly string[] | undefined
   /** The most decrees that may be in progress at once. It is fixed at the founding. */
   readonly alpha?: number | undefined
   /** A random number in [0, 1). */
@@ -100,6 +112,7 @@ export class God {
   private readonly options: GodOptions
   /** Random for each start, so that priests can tell two gods apart. */
   private readonly id: string
+  private readonly tls: TlsNetwork
   private readonly founder: Founder
   private readonly presence: PresenceRequests
   private readonly links = new Map<Name, Link>()
@@ -128,6 +141,8 @@ export class God {
   constructor(options: GodOptions) {
     const { names, randomHex, alpha = ALPHA_DEFAULT } = options
     this.options = options
+    const { network, tls, clock, urls = [], logger } = options
+    this.tls = new TlsNetwork(network, tls, { clock, urls, warn: (fields, text) => logger.warn(fields, text) })
     this.id = randomHex(8)
     this.founder = new Founder({
       names,
@@ -157,8 +172,16 @@ export class God {
   }
 
   private get network(): AuthenticatedNetwork {
-    this.authenticated ??= godNetwork(this.options)
+    this.authenticated ??= godNetwork({ ...this.options, network: this.tls })
     return this.authenticated
+  }
+
+  /**
+   * Exchanges the certificate and its key. Open connections stay.
+   * @throws ParliamentError USAGE if they cannot be used; nothing has changed then
+   */
+  setTls(certificates: TlsCertificates): void {
+    this.tls.set(certificates)
   }
 
   /** The port that god listens on. */

@@ -53,6 +53,12 @@ test('the page may load what comes with it, and talk to god and the priests', ()
   expect(policy).toContain("frame-ancestors 'none'")
 })
 
+test('the policy names a priest with an IPv6 address by its port, since browsers ignore such an address in it', () => {
+  writeFileSync(join(folder, 'live.html'), '<!doctype html>')
+  const facts = () => ({ priests: [{ name: 'alpha', url: 'wss://[fd00::1]:4701' }], hasSecret: false, changes: [] })
+  expect(open({ facts }).pages.onGet('/')?.headers?.['content-security-policy']).toContain("'self' wss://*:4701;")
+})
+
 test('no path leads out of the folder, or to other kinds of files', () => {
   const { pages } = open({ site })
   for (const path of ['/../secret.js', '/..%2fsecret.js', '//secret.js', '/secret.js', '/.', '/live', '/a.json', ''])

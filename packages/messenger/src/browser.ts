@@ -2,7 +2,10 @@
  * The package in browsers, which the condition `browser` of package.json names. Nothing here may import anything of
  * Node's.
  */
+import type { Clock } from './clocks.js'
 import type { WarnOfIgnored } from './ignored-options.js'
+import type { Network } from './network.js'
+import type { TlsTrust } from './tls/options.js'
 
 export { BrowserNetwork as WebSocketNetwork } from './browser/network.js'
 export * from './clocks.js'
@@ -21,6 +24,7 @@ export * from './secret/keyring.js'
 export * from './secret/network.js'
 export * from './secret/proofs.js'
 export { missingWebMacReason as missingMacReason, webMac as platformMac } from './secret/proofs.js'
+export * from './tls/options.js'
 export type { WebSocketSettings } from './websocket/options.js'
 
 /**
@@ -28,6 +32,26 @@ export type { WebSocketSettings } from './websocket/options.js'
  * @internal
  */
 export const warnOfIgnored: WarnOfIgnored = () => {}
+
+/**
+ * Makes the network of a client trust these authorities.
+ * @internal
+ */
+export type Trusting = (
+  inner: Network,
+  trust: TlsTrust | undefined,
+  clock: Clock,
+) => Network & { set(trust: TlsTrust): void }
+
+/**
+ * A page cannot choose whom its browser trusts.
+ * @internal
+ */
+export const trusting: Trusting = (inner) => ({
+  dial: (options, done) => inner.dial(options, done),
+  listen: (options, done) => inner.listen(options, done),
+  set() {},
+})
 
 /** What is used of a channel of `node:diagnostics_channel`. */
 export interface DiagnosticsChannel {

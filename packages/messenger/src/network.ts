@@ -1,4 +1,5 @@
 import type { HttpService } from './http-service.js'
+import type { ListenTls } from './tls/options.js'
 
 /** One frame, in parts that need not be joined before it is sent. */
 export type FrameParts = readonly Uint8Array[]
@@ -62,9 +63,10 @@ export interface Connection {
  * Why a connection could not be made. `refused`: the host answered that nothing listens at the port. `unreachable`:
  * there was no answer in time, or no such host. `rejected`: a server answered, and refused. `full`: it refused because
  * the door has as many connections as it may have. `unproved`: the two sides do not have the same secret.
+ * `tls`: a certificate was not accepted, or only one side speaks TLS.
  */
 export interface DialFailure {
-  readonly kind: 'refused' | 'unreachable' | 'rejected' | 'full' | 'unproved'
+  readonly kind: 'refused' | 'unreachable' | 'rejected' | 'full' | 'unproved' | 'tls'
   readonly message: string
 }
 
@@ -80,6 +82,8 @@ export interface DialOptions {
   readonly maxFrameBytes: number
   /** Letters and digits that the request names, see {@link Connection.nonce}. */
   readonly nonce?: string
+  /** The certificates of the authorities to trust for `wss://`, as PEM, in place of those that Node knows. */
+  readonly authorities?: readonly string[] | undefined
 }
 
 /** One endpoint of a listener: it receives all connections that dial its path, such as `/peer`. */
@@ -106,6 +110,8 @@ export interface ListenOptions {
   /** 0 for any free port. */
   readonly port: number
   readonly doors: Partial<Record<DoorName, Door>>
+  /** Only a real network has TLS. */
+  readonly tls?: ListenTls
   /** Answers GET requests such as `/live` and `/ready`. Null is answered with 404. */
   readonly onGet: (path: string) => HttpAnswer | null
   /** Asked before `onGet`, for answers that are not there at once. Only a real network serves them. */

@@ -88,6 +88,9 @@ export {
   type Network,
   type Secret,
   systemClock,
+  type TlsCertificates,
+  type TlsOptions,
+  type TlsTrust,
   WebSocketNetwork,
   type WebSocketSettings,
 } from '@paxon/messenger'

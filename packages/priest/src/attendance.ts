@@ -136,4 +136,5 @@ const WHY: Readonly<Record<DialFailure['kind'], Absence['why']>> = {
   unproved: 'another secret',
   rejected: 'rejected',
   full: 'rejected',
+  tls: 'unreachable',
 }

@@ -7,9 +7,11 @@ import {
   type Network,
   nodeMac,
   systemClock,
+  TlsNetwork,
   WebSocketNetwork,
 } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
+import { advertised } from './listener.js'
 import type { Log } from './logging/log.js'
 import type { PriestOptions } from './priest-options.js'
 
@@ -60,6 +62,13 @@ export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Envi
   residentBytes: residentBytesReader(),
   pid: process.pid,
 })
+
+/** The network of the environment, with the priest's certificates. @throws ParliamentError if they cannot be used */
+export function tlsNetworkOf({ network, clock }: Environment, options: PriestOptions, log: Log): TlsNetwork {
+  // An address that cannot be read is refused when the priest enters.
+  const urls = Object.values(advertised(options, 1)).filter((url) => URL.canParse(url))
+  return new TlsNetwork(network, options.tls, { clock, urls, warn: (fields, text) => log.warn(fields, text) })
+}
 
 /**
  * The same environment with a network whose connections prove the parliament's secret first.

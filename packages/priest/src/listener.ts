@@ -1,4 +1,4 @@
-import type { Door, HttpAnswer, Listener, Network } from '@paxon/messenger'
+import { type Door, type HttpAnswer, type Listener, type Network, withTls } from '@paxon/messenger'
 import type { Address, Name } from '@paxon/synod'
 import { CLOSE, HELLO_BYTES_MAX, hideCredentials, isAddress, ParliamentError } from '@paxon/wire'
 import type { PriestOptions } from './priest-options.js'
@@ -8,6 +8,7 @@ export interface PriestListenerOptions {
   readonly me: Name
   readonly network: Network
   readonly options: PriestOptions
+  readonly requiresTls: boolean
   readonly citizen: Door
   /** Null while no peer may connect. */
   readonly peer: () => Pick<Door, 'onConnection'> | null
@@ -34,10 +35,9 @@ export class PriestListener {
 
   /** Where peers and citizens find this priest. */
   get address(): Address {
-    const { listen, advertise, advertiseCitizens } = this.options.options
-    const host = listen?.host ?? LOOPBACK
-    const url = `ws://${host.includes(':') ? `[${host}]` : host}:${this.port}`
-    return { peer: normalized(advertise ?? url), citizens: normalized(advertiseCitizens ?? url) }
+    const { peer, citizens } = advertised(this.options.options, this.port)
+    // Those who do not require TLS themselves dial an address as it is written.
+    return this.options.requiresTls ? { peer: withTls(peer), citizens: withTls(citizens) } : { peer, citizens }
   }
 
   /**
@@ -83,6 +83,13 @@ export class PriestListener {
     if (this.listener === null) done()
     else this.listener.close(done)
   }
+}
+
+/** Where the options say that peers and citizens find a priest that listens at this port. */
+export function advertised({ listen, advertise, advertiseCitizens }: PriestOptions, port: number): Address {
+  const host = listen?.host ?? LOOPBACK
+  const url = `ws://${host.includes(':') ? `[${host}]` : host}:${port}`
+  return { peer: normalized(advertise ?? url), citizens: normalized(advertiseCitizens ?? url) }
 }
 
 /** An address in the only form that citizens accept: a host in lower case, always a port, no slash at the end. */

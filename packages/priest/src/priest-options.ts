@@ -1,5 +1,5 @@
 import { KeyValueLaw, type Law } from '@paxon/law'
-import { type OptionNames, type Secret, warnOfIgnored } from '@paxon/messenger'
+import { type OptionNames, type Secret, type TlsOptions, warnOfIgnored } from '@paxon/messenger'
 import type { Bounds, Timing } from '@paxon/synod'
 import { badRequest, checkOptions, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import type { Environment } from './environment.js'
@@ -29,6 +29,11 @@ export interface PriestOptions extends Omit<Secrets, 'secret'> {
    * content of the secret's file, since white space around it does not count.
    */
   readonly secret?: Secret | undefined
+  /**
+   * `{ cert, key, ca }`, each the content of a PEM file; none unless given. With a certificate the priest advertises
+   * `wss://` and makes no plain connection, unless `allowPlain` is true. {@link Priest.setTls} exchanges the three.
+   */
+  readonly tls?: TlsOptions | undefined
   /** Allow other machines to connect although there is no secret. */
   readonly insecure?: boolean | undefined
   /** Default: a free port of 127.0.0.1. Port 0: a free one. */
@@ -77,6 +82,7 @@ const ALL_OPTIONS: OptionNames<PriestOptions> = {
   secret: true,
   acceptSecrets: true,
   rights: true,
+  tls: true,
   insecure: true,
   listen: true,
   advertise: true,

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { FIRST_LEVEL, isBuiltInLaw, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
 import { isTemporaryError, type Ledger, type Opened, type OpenOptions, openLedger } from '@paxon/ledger'
-import { Messenger, warnOfIgnored } from '@paxon/messenger'
+import { Messenger, type TlsCertificates, type TlsNetwork, warnOfIgnored } from '@paxon/messenger'
 import {
   birthOf,
   type Founding,
@@ -22,7 +22,7 @@ import {
   type PeerHello,
   type PriestStatus,
 } from '@paxon/wire'
-import { type Environment, nodeEnvironment, withSecret } from './environment.js'
+import { type Environment, nodeEnvironment, tlsNetworkOf, withSecret } from './environment.js'
 import { GodClient } from './founding/god-client.js'
 import { NoSnapshotError } from './law/restore-law.js'
 import { PriestListener } from './listener.js'
@@ -89,6 +89,7 @@ export class Priest {
 
   private readonly options: PriestOptions
   private readonly environment: Environment
+  private readonly tls: TlsNetwork
   private readonly log: Log
   private readonly law: Law
   /** Tells peers this run of the priest from earlier ones. */
@@ -130,14 +131,17 @@ export class Priest {
    * @throws RangeError: the name is invalid
    * @throws ParliamentError BAD_REQUEST: another option is of the wrong type, or misspelt
    * @throws ParliamentError USAGE: the secret is weak, or is missing although other machines can connect; the law is
-   * none, or another priest's; `acceptSecrets` or `rights` are not as {@link setSecrets} needs them
+   * none, or another priest's; `acceptSecrets` or `rights` are not as {@link setSecrets} needs them; the certificates
+   * cannot be used
    */
   constructor(given: PriestOptions) {
     const options = priestOptionsFrom(given)
     this.options = options
     this.name = nameOf(options.name)
     this.log = options.log ?? silentLog
-    const environment = withSecret(options.environment ?? nodeEnvironment(), options, this.log)
+    const outside = options.environment ?? nodeEnvironment()
+    this.tls = tlsNetworkOf(outside, options, this.log)
+    const environment = withSecret({ ...outside, network: this.tls }, options, this.log)
     this.environment = environment
     this.access = new Access(environment.network.keyring, options.law === undefined || isBuiltInLaw(options.law))
     if (options.acceptSecrets !== undefined || options.rights !== undefined)
@@ -171,6 +175,7 @@ export class Priest {
       me: this.name,
       network: this.environment.network,
       options,
+      requiresTls: this.tls.isRequired,
       citizen: this.door,
       peer: () => this.parts?.messenger.door ?? null,
       health: () => this.health(),
@@ -343,6 +348,15 @@ export class Priest {
     logPresence(this.log, present)
   }
 
+  /**
+   * Exchanges the certificate with its key, the authorities, or both. What is left out stays, and so do open connections.
+   * @throws ParliamentError USAGE if they cannot be used; nothing has changed then
+   * @example priest.setTls({ cert: readFileSync('alpha.crt'), key: readFileSync('alpha.key') })
+   */
+  setTls(certificates: TlsCertificates): void {
+    this.tls.set(certificates)
+  }
+
   status(): PriestStatus {
     return statusOf({
       name: this.name,
@@ -362,7 +376,8 @@ export class Priest {
   /** The text of `GET /metrics`, in the format of Prometheus. */
   metrics(): Promise<string> {
     const { counts, member, door } = this
-    return metricsText({ status: this.status(), health: this.health(), counts, member, citizens: door.size })
+    const facts = { counts, member, citizens: door.size, certificateEndsAt: this.tls.endsAt }
+    return metricsText({ ...facts, status: this.status(), health: this.health() })
   }
 
   /** As the law knows this priest, or before there is a law, as its ledger does. */

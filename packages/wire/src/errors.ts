@@ -112,10 +112,11 @@ export const CLOSE = {
 
 /**
  * A text to be quoted in an error. Of an address, the user name, the password and the token of the chamber page that it
- * may hold are hidden. Characters that cannot be seen, such as a line end, are written as escapes.
+ * may hold are hidden, and so is PEM, which may be a key. Characters that cannot be seen, such as a line end, are
+ * written as escapes.
  */
 export const hideCredentials = (given: string): string =>
-  showInvisible(given.replace(/^(.*?\/\/)?.*@/s, '$1********@').replace(/([#?&]token=).*/s, '$1********'))
+  showInvisible(given.replace(/^(.*?\/\/)?.*@/s, '$1********@').replace(/([#?&]token=|-----BEGIN ).*/s, '$1********'))
 
 /** @example showInvisible('ws://alpha:4701\r') // → 'ws://alpha:4701\\r' */
 export const showInvisible = (text: string): string =>

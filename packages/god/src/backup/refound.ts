@@ -20,7 +20,14 @@ import {
   type SnapshotInfo,
   snapshotsIn,
 } from '@paxon/ledger'
-import { type OptionNames, systemClock, WebSocketNetwork, warnOfIgnored } from '@paxon/messenger'
+import {
+  type OptionNames,
+  systemClock,
+  type TlsTrust,
+  trusting,
+  WebSocketNetwork,
+  warnOfIgnored,
+} from '@paxon/messenger'
 import { birthOf, type Founding, type Name, nameOf, OLIVE_DAY, Roll, type SeatSet } from '@paxon/synod'
 import { badRequest, definedOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import type { Access } from '../ask-priest.js'
@@ -42,12 +49,15 @@ export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterO
   readonly folders: readonly string[]
   /** The law that the old parliament kept; keys and values unless given. */
   readonly law?: Law | undefined
+  /** The authorities to trust when it looks whether priests of the old parliament still run. */
+  readonly tls?: TlsTrust | undefined
 }
 
 const OPTIONS: OptionNames<RefoundOptions> = {
   folders: true,
   law: true,
   secret: true,
+  tls: true,
   network: true,
   clock: true,
   ...ISLAND_OPTIONS,
@@ -95,11 +105,12 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     throw badRequest(`law is ${nameValue(given.law)}: give an instance of the law that the old parliament kept.`)
   const options = { ...nodeIslandWriter(), network: new WebSocketNetwork(), clock: systemClock, ...definedOf(given) }
   const { disk } = options
+  const access = { ...options, network: trusting(options.network, given.tls, options.clock) }
   const remains = folders.flatMap((folder) => remainsIn(disk, resolve(folder)))
   const { founding } = oneParliament(remains)
   const law = lawOf(founding, given.law)
   const { executor, rolls, ...found } = carryOutAll(disk, founding, law, remains)
-  const running = await requireNoMajorityRunning(founding.parliament, rolls, remains, options)
+  const running = await requireNoMajorityRunning(founding.parliament, rolls, remains, access)
   if (executor.level < SNAPSHOTS_LEVEL)
     executor.apply(found.decree + 1, encodeEnvelope({ kind: 'raise', level: SNAPSHOTS_LEVEL }))
   let bytes = 0

@@ -119,14 +119,19 @@ export interface RunningPriest {
 /**
  * The priest of a parliament that listens at an address; null where none does.
  * @param known who was there last. A priest that was made absent does not say who it is
- * @throws ParliamentError USAGE when it has another secret
+ * @throws ParliamentError USAGE when it has another secret, or cannot be asked because of TLS
  */
 export async function priestAt(
   url: string,
   known: { readonly name: Name; readonly parliament: string },
   access: Access,
 ): Promise<RunningPriest | null> {
-  const { welcome, isAbsent, secretError } = await askForParliament(url, access)
+  const { welcome, isAbsent, secretError, tlsError } = await askForParliament(url, access)
+  if (tlsError !== undefined)
+    throw new ParliamentError(
+      'USAGE',
+      `something runs where a priest of this parliament was, and has to be asked or ended first: ${tlsError}`,
+    )
   if (secretError !== null)
     throw new ParliamentError(
       'USAGE',

@@ -16,6 +16,8 @@ import {
   NETWORK_CLOSE,
   POST_BYTES_MAX,
 } from '../network.js'
+import { acceptTls } from '../tls/accept.js'
+import { REQUIRES_TLS } from '../tls/options.js'
 import { WebSocketConnection } from './connection.js'
 import { serveHttp } from './http-exchange.js'
 import type { WebSocketSettings } from './options.js'
@@ -30,6 +32,8 @@ const HEADER_BYTES_MAX = 64 * 1024
  * closed. All clients that a priest may have can connect at once.
  */
 export const SPARE_SOCKETS = 1_024
+
+const PLAIN_TEXT = { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }
 
 /** A door with its open connections. */
 interface OpenDoor {
@@ -65,6 +69,7 @@ export function listenForWebSockets(
   server.maxConnections = maxConnections
   const { http } = options
   const serve = http && serveHttp(server, http, settings.allowOrigins, (socket) => spareSockets.delete(socket))
+  const tls = options.tls && acceptTls(server, options.tls, settings.requestTimeoutMs, onSecured)
   server.on('connection', onSocket)
   server.on('request', onRequest)
   server.on('upgrade', onUpgrade)
@@ -99,6 +104,7 @@ export function listenForWebSockets(
     cancelCheck()
     server.close(() => closed())
     server.closeAllConnections()
+    tls?.close()
     for (const { connections } of doors.values()) {
       for (const connection of connections) connection.close(NETWORK_CLOSE.GOING_AWAY, 'the listener was closed')
     }
@@ -112,13 +118,18 @@ export function listenForWebSockets(
     if (spareSockets.size > SPARE_SOCKETS) oldest?.destroy()
   }
 
+  function onSecured(socket: Socket, secured: Socket): void {
+    spareSockets.delete(socket)
+    onSocket(secured)
+  }
+
   function onRequest(request: IncomingMessage, response: ServerResponse): void {
+    if (tls?.refuses(request, false)) return void response.writeHead(400, PLAIN_TEXT).end(`${REQUIRES_TLS}\n`)
     if (serve?.(request, response)) return
     const allow = options.onPost === undefined ? 'GET' : 'GET, POST'
     const answer = (given: HttpAnswer | null) => {
       const { status, body, headers = {} } = given ?? { status: 404, body: 'not found\n' }
-      const usual = { 'content-type': 'text/plain; charset=utf-8', allow, connection: 'close' }
-      response.writeHead(status, { ...usual, ...headers })
+      response.writeHead(status, { ...PLAIN_TEXT, allow, ...headers })
       response.end(body)
     }
     const later = request.method === 'GET' ? options.onGetLater?.(pathOf(request)) : null
@@ -130,6 +141,7 @@ export function listenForWebSockets(
   }
 
   function onUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    if (tls?.refuses(request, true)) return reject(socket, `400 ${REQUIRES_TLS}`)
     const open = doors.get(pathOf(request))
     if (open === undefined) {
       reject(socket, statusLine(404))

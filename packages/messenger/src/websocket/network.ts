@@ -1,6 +1,5 @@
 import type { ClientRequestArgs } from 'node:http'
-import { isIP, type Socket } from 'node:net'
-import { connect as connectSecurely } from 'node:tls'
+import type { Socket } from 'node:net'
 import { definedOf, type Optional, SUBPROTOCOL } from '@paxon/wire'
 import WebSocket from 'ws'
 import { limitExchange, systemClock } from '../clocks.js'
@@ -15,6 +14,8 @@ import {
   type ListenOptions,
   type Network,
 } from '../network.js'
+import { dialTls, tlsFailureText } from '../tls/dial.js'
+import { REQUIRES_TLS } from '../tls/options.js'
 import { connectToHost, type DialError } from './connect.js'
 import { WebSocketConnection } from './connection.js'
 import { dialInTurn } from './dial-queue.js'
@@ -73,21 +74,23 @@ function dialWebSocket(
   })
   webSocket.once('unexpected-response', (_request, response) => {
     const status = `${response.statusCode} ${response.statusMessage}`
-    fail(status === FULL ? 'full' : 'rejected', status)
+    if (response.statusMessage === REQUIRES_TLS) fail('tls', REQUIRES_TLS)
+    else fail(status === FULL ? 'full' : 'rejected', status)
   })
   // terminate() causes an error too, and an error that nobody handles would end the process.
-  webSocket.on('error', (error: DialError) => fail(kindOf(error), textOf(error)))
+  webSocket.on('error', (error: DialError) => {
+    const ofTls = tlsFailureText(error)
+    if (ofTls === null) fail(kindOf(error), error.errors?.map(({ message }) => message).join(', ') ?? error.message)
+    else fail('tls', ofTls)
+  })
   return giveUp
 
   /** Node's HTTP client calls this, and waits for the socket. */
   function connect(to: ClientRequestArgs, connected: (error: Error | null, socket?: Socket) => void): void {
     const host = String(to.host)
-    const isSecure = url.startsWith('wss:')
-    const secured = (socket: Socket) =>
-      connectSecurely({ ...(to as object), path: undefined, socket, servername: isIP(host) === 0 ? host : '' })
     stopConnecting = connectToHost(host, Number(to.port), (error, socket) => {
       if (socket === null) connected(error)
-      else connected(null, isSecure ? secured(socket) : socket)
+      else connected(null, url.startsWith('wss:') ? dialTls(socket, host, options.authorities) : socket)
     })
   }
   function settle(): boolean {
@@ -125,13 +128,3 @@ function kindOf(error: DialError): DialFailure['kind'] {
   if ((error.errors ?? [error]).some(({ code }) => code === 'ECONNREFUSED')) return 'refused'
   return error.code === undefined || error.code.startsWith('HPE_') ? 'rejected' : 'unreachable'
 }
-
-function textOf(error: DialError): string {
-  const text = error.errors?.map(({ message }) => message).join(', ') ?? error.message
-  return UNKNOWN_AUTHORITY.test(error.code ?? '')
-    ? `${text}: start this program with NODE_EXTRA_CA_CERTS=FILE, which has the certificate of its authority`
-    : text
-}
-
-/** The codes of OpenSSL for a certificate whose authority Node does not know. */
-const UNKNOWN_AUTHORITY = /SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)/

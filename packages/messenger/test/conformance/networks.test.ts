@@ -9,9 +9,11 @@ import {
   type Network,
   nodeMac,
   systemClock,
+  TlsNetwork,
   WebSocketNetwork,
   webMac,
 } from '../../src/index.js'
+import { Authority } from '../tls/authority.js'
 import { loopbackSetting, type Setting } from './scene.js'
 import { networkConformance } from './suite.js'
 
@@ -52,6 +54,15 @@ networkConformance('WebSocket, with a secret proved by a browser,', () =>
     dialler: withSecret(new WebSocketNetwork(), webMac),
   }),
 )
+
+const authority = new Authority()
+const tls = { ...authority.issue(), ca: authority.cert, allowPlain: true }
+
+networkConformance('WebSocket, with TLS and a secret,', async () => {
+  const network = withSecret(new TlsNetwork(new WebSocketNetwork(), tls, { clock: systemClock }))
+  const setting = await loopbackSetting({ host: network, dialler: network })
+  return { ...setting, url: (port) => `wss://127.0.0.1:${port}` }
+})
 
 /** ws has everything that a page's WebSocket has, though its types say more. */
 const pageSockets = WebSocket as unknown as BrowserSocketClass

@@ -6,28 +6,9 @@ import { WebSocketServer } from 'ws'
 import { WebSocketNetwork } from '../../src/index.js'
 import { DIALS_AT_ONCE } from '../../src/websocket/dial-queue.js'
 import { dial, inTime, openPort, reach } from '../conformance/port.js'
+import { Authority } from '../tls/authority.js'
 
 const network = new WebSocketNetwork()
-
-/** A certificate for 127.0.0.1 that signs itself, for this test only. */
-const CERTIFICATE = `-----BEGIN CERTIFICATE-----
-MIIBjzCCATagAwIBAgIUOwR/b9lAj8wIZmlCyG5bnYdPjwkwCgYIKoZIzj0EAwIw
-FDESMBAGA1UEAwwJbG9jYWxob3N0MCAXDTI2MTIyNDA2MTM0N1oYDzIxMjYxMTMw
-MDYxMzQ3WjAUMRIwEAYDVQQDDAlsb2NhbGhvc3QwWTATBgcqhkjOPQIBBggqhkjO
-PQMBBwNCAAQP9GvO4Qr/Z+g8+7oEt4Ug/l2425IUmDTIaii6aIKlmCpn0L8WisyZ
-VJ6CuPLICjZrpVrLNICxVFJ/JDFu7QL9o2QwYjAdBgNVHQ4EFgQUmBtaZDYB9+/j
-IfSAwZTb3dShyKAwHwYDVR0jBBgwFoAUmBtaZDYB9+/jIfSAwZTb3dShyKAwDwYD
-VR0TAQH/BAUwAwEB/zAPBgNVHREECDAGhwR/AAABMAoGCCqGSM49BAMCA0cAMEQC
-ICUy+BKfjQH7/ubO9h5bVwPOWsczQJddTPQfFvReQ2fOAiAEEdzV7vyxmUiZw7iH
-az3bPscn1mE2ETgCSOrNBIBjDQ==
------END CERTIFICATE-----
-`
-const KEY = `-----BEGIN PRIVATE KEY-----
-MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgPubgS5FPKCoNZRFJ
-27Wdt7t/gPO5gMM9w7eHJylrQDahRANCAAQP9GvO4Qr/Z+g8+7oEt4Ug/l2425IU
-mDTIaii6aIKlmCpn0L8WisyZVJ6CuPLICjZrpVrLNICxVFJ/JDFu7QL9
------END PRIVATE KEY-----
-`
 
 describe('a dial', () => {
   const servers: TcpServer[] = []
@@ -67,7 +48,7 @@ describe('a dial', () => {
   })
 
   test('to a certificate whose authority is not known names the variable that makes it known', async () => {
-    const url = await addressOf(createTlsServer({ key: KEY, cert: CERTIFICATE }))
+    const url = await addressOf(createTlsServer(new Authority().issue()))
     expect(await dial(network, url.replace('ws:', 'wss:'))).toMatchObject({
       message: expect.stringMatching(/certificate.*NODE_EXTRA_CA_CERTS/),
     })

@@ -4,6 +4,7 @@ import { openStderrLog } from '../output/logger.js'
 import { EXIT, print } from '../output/print.js'
 import { secretFrom } from '../settings/flags.js'
 import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'
+import { tlsFilesFrom } from '../settings/tls.js'
 
 export const down = command({
   usage: 'down',
@@ -18,8 +19,9 @@ export const down = command({
     const environment = { ...godEnvironment(), ...secretFrom(values['secret-file']) }
     const gods = givenGods({ values, origins })
     if (gods !== null) {
+      const { tls } = await tlsFilesFrom(values)
       await tryGodsInTurn(gods, values.deadline, (url, deadlines) =>
-        commandGod({ ...environment, ...deadlines, url, command: 'down' }),
+        commandGod({ ...environment, ...deadlines, tls, url, command: 'down' }),
       )
     } else await endIsland({ ...environment, dir: values.dir, deadlineMs: values.deadline, logger: log })
     print(json, { event: 'down' }, 'all have left')

@@ -1,4 +1,5 @@
 import { chamberPages, God, ISLAND_PORT, type Pages } from '@paxon/god'
+import { withTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { cleanText, ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
@@ -9,6 +10,7 @@ import { chamberSite, godEnvironment } from '../settings/god.js'
 import { type HostPort, hostPort, hostPortText, names } from '../settings/readers.js'
 import { acceptSecrets, readSecrets } from '../settings/secrets.js'
 import { list, type Settings, type Values, value } from '../settings/settings.js'
+import { tlsFilesFrom, tlsSettings } from '../settings/tls.js'
 import { onSignals } from '../signals.js'
 
 const settings = {
@@ -23,7 +25,7 @@ const settings = {
     { env: 'PARLIAMENT_FOUND', default: null },
   ),
   chamber: value<string | null>(
-    'serve the chamber page to browsers that open it at this address, http://HOST:PORT. Priests need it as --allow-origin',
+    'serve the chamber page to browsers that open it at this address: https://HOST:PORT, or http:// for 127.0.0.1. Priests need it as --allow-origin',
     originFrom,
     { env: 'PARLIAMENT_CHAMBER', defaultText: 'no page', default: null },
   ),
@@ -34,6 +36,7 @@ const settings = {
   ),
   ...listenerSettings,
   'accept-secrets': acceptSecrets,
+  ...tlsSettings,
   'log-level': logLevel,
   'log-format': stderrLogFormat,
 } satisfies Settings
@@ -45,22 +48,28 @@ function tokenFrom(given: string): string {
   return text
 }
 
+const requiresTls = (values: Values<typeof settings>): boolean => values['tls-cert'] !== null && !values['allow-plain']
+
+const servesHttps = (values: Values<typeof settings>): boolean =>
+  values['tls-cert'] !== null && values.chamber?.startsWith('https:') === true
+
 /** What god's port serves besides its health check. Processes on other machines can only be made absent. */
-function pagesOf(
-  { chamber: origin, 'chamber-token': token }: Values<typeof settings>,
-  god: () => God,
-  hasSecret: boolean,
-): { readonly pages?: Pages } {
+function pagesOf(values: Values<typeof settings>, god: () => God, hasSecret: boolean): { readonly pages?: Pages } {
+  const { chamber: origin, 'chamber-token': token } = values
   const site = chamberSite()
   if (origin === null) return {}
   if (site === undefined)
     throw new ParliamentError('USAGE', '--chamber: the page was not built: run "node scripts/build-chamber.js"')
+  if (requiresTls(values) && !servesHttps(values))
+    throw new ParliamentError('USAGE', `--chamber is ${origin}, and god requires TLS: write it with https://`)
+  // A browser makes no plain connection from such a page.
+  const dialled = (url: string) => (servesHttps(values) ? withTls(url) : url)
   const pages = chamberPages({
     site,
     token,
     origin: () => origin,
     facts: () => ({
-      priests: [...god().citizenAddresses].map(([name, url]) => ({ name, url })).sort(byName),
+      priests: [...god().citizenAddresses].map(([name, url]) => ({ name, url: dialled(url) })).sort(byName),
       hasSecret,
       changes: ['absent', 'back'],
     }),
@@ -85,16 +94,20 @@ export const god = command({
     const { listen, found } = values
     refuseExposure(values)
     const secrets = await readSecrets(values)
+    const tlsFiles = await tlsFilesFrom(values)
     const log = await openStderrLog(values)
     ignoreStdoutErrors()
     let ignoreSignals = () => {}
     let stopReadingSecrets: (() => void) | undefined
+    let stopRereadingTls = () => {}
     const done = new Promise<number>((resolve, reject) => {
       const god = new God({
         ...godEnvironment(),
         ...listen,
         ...secrets?.value.secrets,
         ...pagesOf(values, () => god, secrets !== null),
+        tls: tlsFiles.tls,
+        urls: servesHttps(values) ? [String(values.chamber)] : [],
         names: found ?? [],
         isCautious: true,
         logger: log,
@@ -113,8 +126,9 @@ export const god = command({
       const end = () => god.close().then(() => resolve(EXIT.DONE), reject)
       ignoreSignals = onSignals(() => end())
       stopReadingSecrets = secrets?.follow(log, (files) => god.setSecrets(files.secrets))
+      stopRereadingTls = tlsFiles.follow(log, (certificates) => god.setTls(certificates))
       const printListening = () => {
-        const url = `ws://${hostPortText({ host: listen.host, port: god.port })}`
+        const url = `${requiresTls(values) ? 'wss' : 'ws'}://${hostPortText({ host: listen.host, port: god.port })}`
         print(json, { event: 'listening', god: url }, `god listens at ${url}`)
       }
       god.enter().then(printListening, reject)
@@ -122,6 +136,7 @@ export const god = command({
     return await done.finally(() => {
       ignoreSignals()
       stopReadingSecrets?.()
+      stopRereadingTls()
     })
   },
 })

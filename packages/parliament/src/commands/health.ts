@@ -7,6 +7,7 @@ import { countdown, secretFile } from '../settings/flags.js'
 import { at, dir, type PriestAddresses, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
+import { tlsCa, tlsFilesFrom } from '../settings/tls.js'
 import { accessWith, askStatus, statusIn, surveyPriests } from './survey.js'
 
 /** The part of the deadline in which a priest has to answer, and afterwards to carry out the decree. */
@@ -20,6 +21,7 @@ const settings = {
   at,
   dir,
   'secret-file': secretFile,
+  'tls-ca': tlsCa,
   deadline: value('how long it may take; a priest that needs over a fifth of it is absent or lags', duration, {
     defaultText: '5s',
     default: 5_000,
@@ -38,7 +40,7 @@ export const health = command({
     const leftMs = countdown(values.deadline)
     const answerMs = Math.ceil(values.deadline * ANSWER_SHARE)
     const addresses = await priestAddresses(values)
-    const access = accessWith(values['secret-file'])
+    const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls)
     const urls = await priestsToTry(addresses, access, answerMs)
     if (addresses.guessed) sayGuessed()
     const trial = await passDecree(urls, addresses, access, () => leftMs() - answerMs)

@@ -5,6 +5,7 @@ import { EXIT, print } from '../output/print.js'
 import { secretFrom } from '../settings/flags.js'
 import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'
 import { priestArgument } from '../settings/readers.js'
+import { tlsFilesFrom } from '../settings/tls.js'
 
 const presence = (what: 'absent' | 'present', describe: string) =>
   command({
@@ -15,10 +16,11 @@ const presence = (what: 'absent' | 'present', describe: string) =>
     examples: [[`${what} beta`, `make beta ${what}`]],
     run: async ({ values, origins, args: { name = '' }, json }) => {
       const secret = secretFrom(values['secret-file'])
+      const { tls } = await tlsFilesFrom(values)
       const priest = priestArgument(name)
       const gods = givenGods({ values, origins }) ?? [godOf(values.dir)]
       await tryGodsInTurn(gods, values.deadline, (god, deadlines) =>
-        setPresence({ ...secret, ...deadlines, god, name: priest, present: what === 'present' }),
+        setPresence({ ...secret, ...deadlines, tls, god, name: priest, present: what === 'present' }),
       )
       print(json, { name, present: what === 'present' }, `${name} is ${what}`)
       return EXIT.DONE

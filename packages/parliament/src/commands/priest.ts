@@ -23,6 +23,7 @@ import { type HostPort, hostPort, hostPortText, isWildcard, name, path, url, url
 import type { Reread } from '../settings/reread.js'
 import { acceptSecrets, readSecrets, rightsFile, type SecretFiles } from '../settings/secrets.js'
 import { flag, list, type Settings, type Values, value } from '../settings/settings.js'
+import { tlsFilesFrom, tlsSettings } from '../settings/tls.js'
 import { onSignals } from '../signals.js'
 
 const settings = {
@@ -58,6 +59,7 @@ const settings = {
   ...listenerSettings,
   'accept-secrets': acceptSecrets,
   rights: rightsFile,
+  ...tlsSettings,
   'allow-origin': allowOrigin,
   resume: flag('start although it stopped because of an error (STOPPED.json)'),
   'print-config': flag('show each setting and where it came from, and exit'),
@@ -101,6 +103,7 @@ async function runPriest(
   values: Values<typeof settings> & { readonly name: Name },
   secrets: Reread<SecretFiles> | null,
 ): Promise<number> {
+  const tlsFiles = await tlsFilesFrom(values)
   const { log, flush } = await openLog(values, { priest: values.name }, values['log-file'])
   // The priest does not depend on stdout. Only a law may print there.
   ignoreStdoutErrors()
@@ -123,6 +126,7 @@ async function runPriest(
     god: values.god,
     listen: values.listen,
     resume: values.resume,
+    tls: tlsFiles.tls,
     insecure: values.insecure,
     log,
     stoppedNote,
@@ -141,6 +145,7 @@ async function runPriest(
     void priest.leave() // `priest.done` settles then.
   })
   const stopReadingSecrets = secrets?.follow(log, (files) => priest.setSecrets(files.secrets))
+  const stopRereadingTls = tlsFiles.follow(log, (certificates) => priest.setTls(certificates))
   const togglePresence = () => priest.setPresent(!priest.status().present)
   process.on('SIGUSR2', togglePresence)
   try {
@@ -155,6 +160,7 @@ async function runPriest(
     log.fatal({ event: 'ended', exit: code }, why.includes('--resume') ? why : `${why}: ${adviceFor(code)}`)
     return code
   } finally {
+    stopRereadingTls()
     flush()
     ignoreSignals()
     stopReadingSecrets?.()

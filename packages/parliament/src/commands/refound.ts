@@ -8,6 +8,7 @@ import { lawFrom } from '../settings/law-module.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import { path } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
+import { tlsCa, tlsFilesFrom } from '../settings/tls.js'
 
 const settings = {
   dir: islandDir,
@@ -18,6 +19,7 @@ const settings = {
     default: null,
   }),
   'secret-file': secretFile,
+  'tls-ca': tlsCa,
 } satisfies Settings
 
 export const refound = command({
@@ -33,6 +35,7 @@ export const refound = command({
     const { dir, priests } = values
     const refounded = await refoundIsland({
       ...secretFrom(values['secret-file']),
+      tls: (await tlsFilesFrom(values)).tls,
       folders: all,
       dir,
       endLeases: values['end-leases'],

@@ -19,6 +19,7 @@ import { countdown, secretFile } from '../settings/flags.js'
 import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { tlsCa, tlsFilesFrom, warningsOnStderr } from '../settings/tls.js'
 import { accessWith, askStatus, type StatusLine, surveyPriests } from './survey.js'
 
 const ANSWER_MS = 1_000
@@ -30,6 +31,7 @@ const settings = {
   at,
   dir,
   'secret-file': secretFile,
+  'tls-ca': tlsCa,
   deadline: value<number | null>('how long to wait for answers', duration, {
     defaultText: '1s for each priest',
     default: null,
@@ -48,7 +50,9 @@ export const status = command({
   ],
   run: async ({ values, json }) => {
     const addresses = await priestAddresses(values)
-    const access = accessWith(values['secret-file'])
+    const tlsFiles = await tlsFilesFrom(values)
+    const access = accessWith(values['secret-file'], tlsFiles.tls)
+    if (values.watch) tlsFiles.follow(warningsOnStderr, (tls) => access.network.set(tls))
     const asTable = !json && process.stdout.isTTY
     const redraws = asTable && values.watch
     if (redraws) printText(CLEAR)

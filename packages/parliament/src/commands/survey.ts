@@ -1,8 +1,10 @@
 import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
+import { learntAddress, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import { secretFrom } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
+import { warningsOnStderr } from '../settings/tls.js'
 
 // Finds all priests of a parliament, starting from a few addresses, and asks each for its status.
 
@@ -51,7 +53,9 @@ export async function survey(
     reached.set(`${parliament} ${status.name} ${status.url}`, { ...status, absent: !status.present, parliament })
     const isReached = (name: string) =>
       [...reached.values()].some((line) => line.name === name && line.parliament === parliament)
-    const others = Object.entries(priests).filter(([name]) => !isReached(name))
+    const others = Object.entries(priests)
+      .filter(([name]) => !isReached(name))
+      .map(([name, named]) => [name, learntAddress(addresses.urls, named)] as const)
     for (const [name, otherUrl] of others) expected.set(otherUrl, { parliament, name })
     await Promise.all(others.map(([, otherUrl]) => visit(otherUrl)))
   }
@@ -122,7 +126,12 @@ export interface StatusAnswer {
   readonly priests: Readonly<Record<string, string>>
 }
 
-export const accessWith = (secretFile: string | null): Access => ({ ...godEnvironment(), ...secretFrom(secretFile) })
+/** If TLS fails, stderr says why: the line of such a priest only says that it cannot be reached. */
+export function accessWith(secretFile: string | null, tls: TlsOptions): Access & { readonly network: TlsNetwork } {
+  const environment = godEnvironment()
+  const network = new TlsNetwork(environment.network, tls, { clock: systemClock, warn: warningsOnStderr.warn })
+  return { ...environment, network, ...secretFrom(secretFile) }
+}
 
 /** @param parliament priests of any other parliament refuse to answer; null: any may answer */
 export const askStatus = (url: string, parliament: string | null, access: Access, leftMs: () => number) =>

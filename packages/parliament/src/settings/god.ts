@@ -9,6 +9,7 @@ import { countdown, deadline, secretFile } from './flags.js'
 import { islandDir } from './priests.js'
 import { urls } from './readers.js'
 import { list, type Resolved, type Settings } from './settings.js'
+import { tlsCa } from './tls.js'
 
 /** What god, and commands to god, need of this machine. */
 export const godEnvironment = () => ({
@@ -33,6 +34,7 @@ export const godSettings = {
     default: null,
   }),
   'secret-file': secretFile,
+  'tls-ca': tlsCa,
   deadline,
 } satisfies Settings
 

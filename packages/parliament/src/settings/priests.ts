@@ -1,12 +1,14 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
+import { isOfTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { ParliamentError, shellWord } from '@paxon/wire'
 import { onSignals } from '../signals.js'
 import { deadline, secretFile, secretFrom } from './flags.js'
 import { names, path, urls } from './readers.js'
 import { flag, list, type Setting, type Settings, type Values, value } from './settings.js'
+import { tlsCa, tlsFilesFrom, warningsOnStderr } from './tls.js'
 
 // Where a command finds the priests, and how it talks to them as a citizen.
 
@@ -125,6 +127,7 @@ export const citizenSettings = {
   at,
   dir,
   'secret-file': secretFile,
+  'tls-ca': tlsCa,
   deadline,
 } satisfies Settings
 
@@ -138,13 +141,16 @@ export async function asCitizen<T>(
   act: (citizen: Citizen, signal: AbortSignal, onServed: () => void) => Promise<T>,
 ): Promise<T> {
   const { urls, guessed, folder, parliament } = await priestAddresses(values)
+  const tlsFiles = await tlsFilesFrom(values)
   const options = {
     ...secretFrom(values['secret-file']),
     ...(parliament === null ? {} : { parliament }),
+    tls: tlsFiles.tls,
     at: urls,
     deadlineMs: values.deadline,
   }
   const citizen = new Citizen(options)
+  const stopRereading = tlsFiles.follow(warningsOnStderr, (tls) => citizen.setTls(tls))
   const noMoreWaiting = explainWaiting(options, guessed ? 'the default ports' : urls.join(', '))
   const interrupt = new AbortController()
   const ignoreSignals = onSignals(() => interrupt.abort(), ['SIGINT', 'SIGTERM'])
@@ -154,13 +160,14 @@ export async function asCitizen<T>(
     return result
   } catch (error) {
     if (!(error instanceof ParliamentError)) throw error
-    if (guessed && error.outcome === 'none' && error.code === 'UNREACHABLE') throw noPriestFound()
+    if (guessed && error.outcome === 'none' && error.code === 'UNREACHABLE' && !isOfTls(error)) throw noPriestFound()
     if (guessed) sayGuessed()
     if (error.outcome !== 'none') throw error
     if (folder !== null && error.code === 'WRONG_PARLIAMENT') throw otherIslandFound(folder)
     throw error
   } finally {
     noMoreWaiting()
+    stopRereading()
     citizen.close()
     ignoreSignals()
   }

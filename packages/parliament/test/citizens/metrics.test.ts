@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
+import { Authority } from '../../../messenger/test/tls/authority.js'
 import { metricsPage } from '../../../priest/src/metrics/metrics.js'
 import type { Host } from '../../../priest/test/host.js'
 import { Island } from '../../../priest/test/island.js'
@@ -22,7 +23,8 @@ test('a priest without a parliament has metrics, and leaves out what it does not
 })
 
 test('the metrics tell what citizens do, with no key, value or name of a lock, and the manual lists them', async () => {
-  const island = await Island.founded(...NAMES)
+  const tls = new Authority().issue({ names: NAMES.map((name) => `DNS:${name}`).join() })
+  const island = await Island.foundedWith({ tls: { ...tls, allowPlain: true } }, ...NAMES)
   const { president, follower } = island
   for (const name of NAMES) island.host(name).disk.capacityBytes = 2 ** 30
   await island.pass(1_000)

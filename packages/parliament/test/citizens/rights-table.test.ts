@@ -38,7 +38,7 @@ const atEachLevel = (call: (citizen: Citizen, options: object) => Promise<unknow
 const NEVER = { key: 'a/none', is: 'never' }
 
 /** A call of the library that is missing here does not compile, and fails the last test. */
-const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close'>, readonly Row[]>> = {
+const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls'>, readonly Row[]>> = {
   put: [
     ['a key', 'to write', (c) => c.put('a/k', '1')],
     ['a key that expires', 'to write', (c) => c.put('a/k', '1', { ttlMs: 60_000 })],

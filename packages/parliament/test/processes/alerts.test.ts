@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Citizen } from '@paxon/citizen'
+import { Authority } from '../../../messenger/test/tls/authority.js'
 import type { Host, HostOptions } from '../../../priest/test/host.js'
 import { Island } from '../../../priest/test/island.js'
 import { samplesOf } from '../../../priest/test/scrape.js'
@@ -58,8 +59,14 @@ function wrongLaw(): TwistedLaw {
 }
 let twists = 0
 
+const certifiedFor = (days: number) => (): HostOptions => {
+  const names = NAMES.map((name) => `DNS:${name}`).join()
+  return { tls: { ...new Authority().issue({ names, to: days }), allowPlain: true } }
+}
+
 const CAUSES: readonly Cause[] = [
-  { what: 'writes pass', fires: [], again: write },
+  { what: 'writes pass', fires: [], options: certifiedFor(15), again: write },
+  { what: 'certificates end in 13 days', fires: ['PaxonCertificateEnds'], options: certifiedFor(13) },
   {
     what: 'each priest is restarted once, as in an upgrade',
     fires: [],
@@ -186,8 +193,11 @@ async function scrapeAll(island: Island): Promise<Map<string, number>> {
   const all = new Map<string, number>()
   for (const host of hostsOf(island)) {
     const samples = host.isUp ? { ...samplesOf(await host.priest.metrics()), up: 1 } : { up: 0 }
-    for (const [series, value] of Object.entries(samples))
-      all.set(series.replace(/\{|$/, `{job="paxon",instance="${host.name}",`).replace(/,$/, '}'), value)
+    for (const [series, value] of Object.entries(samples)) {
+      // The time of promtool begins in 1970.
+      const shifted = series === 'paxon_certificate_end_seconds' ? value - Date.now() / 1_000 : value
+      all.set(series.replace(/\{|$/, `{job="paxon",instance="${host.name}",`).replace(/,$/, '}'), shifted)
+    }
   }
   return all
 }

@@ -14,6 +14,8 @@ export interface MetricsFacts {
   readonly member: Member | null
   /** How many are connected. */
   readonly citizens: number
+  /** In ms of the time of day; null without a certificate. */
+  readonly certificateEndsAt: number | null
 }
 
 /**
@@ -23,7 +25,7 @@ export interface MetricsFacts {
 export const metricsText = (facts: MetricsFacts): Promise<string> =>
   textOf([...ofParliament(facts), ...ofCitizens(facts), ...ofStorage(facts), ...processMetrics(facts.status.rss)])
 
-function ofParliament({ status, health, counts, member }: MetricsFacts): Metric[] {
+function ofParliament({ status, health, counts, member, certificateEndsAt: end }: MetricsFacts): Metric[] {
   const { name, president, seats, law, roll } = status
   return [
     gauge('paxon_presides', member?.core.presides === true, 'Whether this priest is the president.'),
@@ -49,6 +51,7 @@ function ofParliament({ status, health, counts, member }: MetricsFacts): Metric[
     gauge('paxon_law_answers', law && law.state === 'good', 'Whether its law may answer citizens.'),
     gauge('paxon_feature_level', status.level, 'The feature level of the parliament.'),
     gauge('paxon_feature_level_supported', status.latestLevel, 'The highest feature level of its release.'),
+    gauge('paxon_certificate_end_seconds', end && end / 1_000, 'When its certificate or an authority ends, Unix time.'),
     histogram('paxon_loop_stall_seconds', counts.stalls, 'Times in which it was paused or busy for over 150 ms.'),
   ]
 }

@@ -1,0 +1,92 @@
+// Measures the throughput with TLS against that without, and fails if it is under 0.7 of it.
+// node bench/tls.js [ROUNDS] [SECONDS of each turn]
+//
+// Two parliaments of three processes each, with a secret and one client, are loaded in turn.
+import { execFileSync, spawn } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { fileURLToPath } from 'node:url'
+import { Citizen } from '../packages/citizen/dist/index.js'
+import { load, startCpuClock } from './measure.js'
+import { median } from './report.js'
+
+const COMMAND = fileURLToPath(new URL('../packages/parliament/bin/parliament.js', import.meta.url))
+const MAKE_CERTIFICATES = fileURLToPath(new URL('../deploy/make-certificates.sh', import.meta.url))
+const NAMES = ['alpha', 'beta', 'gamma']
+const IN_FLIGHT = [1, 64, 256]
+const WARM_UP_SECONDS = 5
+const RATIO_MIN = 0.7
+
+const [rounds = 20, seconds = 0.5] = process.argv.slice(2).map(Number)
+const dir = mkdtempSync(join(tmpdir(), 'parliament-tls-'))
+const secret = randomBytes(32).toString('hex')
+const children = []
+const citizens = []
+try {
+  writeFileSync(join(dir, 'secret'), secret)
+  execFileSync(MAKE_CERTIFICATES, [dir, 'all'])
+  const [cert, key, ca] = ['tls.crt', 'tls.key', 'ca.crt'].map((name) => join(dir, 'all', name))
+  const plain = await found('plain', [], {})
+  const tls = await found('tls', ['--tls-cert', cert, '--tls-key', key, '--tls-ca', ca], { ca: readFileSync(ca) })
+  for (const { citizen } of [plain, tls]) await load([citizen], 64, WARM_UP_SECONDS)
+  console.log(`medians of ${rounds} rounds of ${seconds} s; the ratios are TLS : plain`)
+  for (const inFlight of IN_FLIGHT) await compare(plain, tls, inFlight)
+} finally {
+  for (const citizen of citizens) citizen.close()
+  await Promise.all(children.map((child) => child.kill() && once(child, 'exit')))
+  rmSync(dir, { recursive: true, force: true })
+}
+
+/** @returns {Promise<{ pid: number, url: string }>} once the process listens */
+function start(...words) {
+  const common = ['--listen', '127.0.0.1:0', '--secret-file', join(dir, 'secret'), '--json']
+  const child = spawn(process.execPath, [COMMAND, ...words, ...common], { stdio: ['ignore', 'pipe', 'ignore'] })
+  children.push(child)
+  return new Promise((resolve, reject) => {
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      const { event, god, citizens, error } = JSON.parse(line)
+      if (event === 'listening') resolve({ pid: child.pid, url: god ?? citizens })
+      else if (error !== undefined) reject(new Error(error.message))
+    })
+    child.once('close', (code) => reject(new Error(`parliament ${words[0]} has ended with ${code}`)))
+  })
+}
+
+async function found(folder, flags, tls) {
+  const god = await start('god', '--found', NAMES.join(), ...flags)
+  const priest = (name) => start('priest', '--name', name, '--dir', join(dir, folder), '--god', god.url, ...flags)
+  const priests = await Promise.all(NAMES.map(priest))
+  const citizen = new Citizen({ at: priests.map(({ url }) => url), secret, tls, deadlineMs: 30_000 })
+  citizens.push(citizen)
+  await citizen.put('founded', 'yes')
+  return { citizen, pids: priests.map(({ pid }) => pid) }
+}
+
+async function turn({ citizen, pids }, inFlight) {
+  const cpuUs = startCpuClock(pids)
+  const { perSecond, decrees } = await load([citizen], inFlight, seconds)
+  return { perSecond, cpuUs: (cpuUs() ?? Number.NaN) / decrees }
+}
+
+async function compare(plain, tls, inFlight) {
+  const all = []
+  for (let round = 0; round < rounds; round++) {
+    // Each goes first as often as the other, so a machine that gets slower or faster favours neither.
+    const turns = new Map()
+    for (const side of round % 2 === 0 ? [plain, tls] : [tls, plain]) turns.set(side, await turn(side, inFlight))
+    all.push(turns)
+  }
+  const perSecond = (side) => Math.round(median(all.map((turns) => turns.get(side).perSecond))).toLocaleString('en-US')
+  const ratio = (figure) => median(all.map((turns) => turns.get(tls)[figure] / turns.get(plain)[figure]))
+  const isMissed = ratio('perSecond') < RATIO_MIN
+  if (isMissed) process.exitCode = 1
+  console.log(
+    `${String(inFlight).padStart(3)} in flight: ${perSecond(tls)} against ${perSecond(plain)} writes a second, ` +
+      `ratio ${ratio('perSecond').toFixed(2)}${isMissed ? `, under ${RATIO_MIN}` : ''}; ` +
+      `CPU time a write ${ratio('cpuUs').toFixed(2)}`,
+  )
+}

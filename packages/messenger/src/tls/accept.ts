@@ -1,0 +1,118 @@
+import type { IncomingMessage, Server } from 'node:http'
+import type { Socket } from 'node:net'
+import { createServer, type TLSSocket } from 'node:tls'
+import type { ListenTls } from './options.js'
+
+/** The first byte of a handshake. That of an HTTP request is a letter. */
+const HANDSHAKE = 0x16
+
+/** Probes and Prometheus ask for these, and are rarely given an authority. They show no key and no value. */
+const ALSO_PLAIN = /^\/(?:live|ready|metrics)(?:\?|$)/
+
+export interface Acceptor {
+  /** Whether a request must be refused because it came without TLS. That is reported. */
+  refuses(request: IncomingMessage, isUpgrade: boolean): boolean
+  /** Ends the connections that the HTTP server does not know yet. */
+  close(): void
+}
+
+/**
+ * Lets an HTTP server serve TLS and plain connections at one port. It goes on listening itself, since a server that is
+ * only handed its sockets enforces none of its time limits. To be called before others listen for `connection`.
+ *
+ * @param limitMs how long a client may take until its handshake is complete
+ * @param onSecured from now on the requests of this connection come from another socket
+ */
+export function acceptTls(
+  server: Server,
+  tls: ListenTls,
+  limitMs: number,
+  onSecured: (socket: Socket, secured: TLSSocket) => void,
+): Acceptor {
+  const httpListeners = server.listeners('connection')
+  let identity = tls.identity()
+  const tlsServer = createServer(identity)
+  /** By both of their ends, since nothing else leads from a socket of TLS to the one below it. */
+  const arrivals = new Map<string, Arrival>()
+
+  server.removeAllListeners('connection').on('connection', arrived)
+  tlsServer.on('secureConnection', (secured) => {
+    const arrival = arrivals.get(endsOf(secured))
+    if (arrival === undefined) return void secured.destroy()
+    onSecured(arrival.socket, secured)
+    arrival.serve(secured)
+  })
+  tlsServer.on('tlsClientError', ({ reason }: Error & { readonly reason?: string }, secured) => {
+    if (reason !== undefined) arrivals.get(endsOf(secured))?.fail(`its handshake was refused (${reason})`)
+    secured.destroy()
+  })
+  return { refuses, close }
+
+  function arrived(socket: Socket): void {
+    const ends = endsOf(socket)
+    const remote = remoteOf(socket)
+    let isHandshaking = false
+    const end = () => {
+      isHandshaking = false
+      clearTimeout(late)
+      socket.off('close', brokenOff)
+      if (arrivals.get(ends) === arrival) arrivals.delete(ends)
+    }
+    const arrival: Arrival = {
+      socket,
+      end,
+      serve(served) {
+        end()
+        for (const listener of httpListeners) listener.call(server, served)
+      },
+      fail(why) {
+        // A probe that only connects has done nothing wrong.
+        if (isHandshaking) tls.onFailure(remote, why)
+        end()
+        socket.destroy()
+      },
+    }
+    const brokenOff = () => arrival.fail('it broke off its handshake, perhaps because it refuses this certificate')
+    const late = setTimeout(() => arrival.fail(`its handshake took more than ${limitMs} ms`), limitMs)
+    arrivals.set(ends, arrival)
+    socket.on('error', () => {}).once('close', brokenOff)
+    socket.once('readable', () => {
+      const first: Buffer | null = socket.read()
+      if (first === null) return void socket.destroy()
+      socket.unshift(first)
+      if (first[0] !== HANDSHAKE) return arrival.serve(socket)
+      isHandshaking = true
+      if (identity !== tls.identity()) {
+        identity = tls.identity()
+        tlsServer.setSecureContext(identity)
+      }
+      tlsServer.emit('connection', socket)
+    })
+  }
+
+  function refuses({ socket, method, url = '' }: IncomingMessage, isUpgrade: boolean): boolean {
+    if (tls.allowsPlain || 'encrypted' in socket) return false
+    if (!isUpgrade && method === 'GET' && ALSO_PLAIN.test(url)) return false
+    tls.onFailure(remoteOf(socket), 'it came without TLS, and was told to use wss:// or https://')
+    return true
+  }
+
+  function close(): void {
+    for (const { end, socket } of arrivals.values()) {
+      end()
+      socket.destroy()
+    }
+  }
+}
+
+/** A connection that has sent nothing yet, or is in its handshake. */
+interface Arrival {
+  readonly socket: Socket
+  /** Gives it to the HTTP server. */
+  serve(socket: Socket): void
+  fail(why: string): void
+  end(): void
+}
+
+const remoteOf = (socket: Socket): string => `${socket.remoteAddress}:${socket.remotePort}`
+const endsOf = (socket: Socket): string => `${remoteOf(socket)} ${socket.localAddress}`

@@ -1,0 +1,51 @@
+import { isIP, type Socket } from 'node:net'
+import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
+import { showInvisible } from '@paxon/wire'
+
+/** Making a context reads all of its authorities, which takes longer than a handshake. */
+const contexts = new WeakMap<readonly string[], SecureContext>()
+
+/** Begins TLS over a socket that is connected to this host. */
+export function dialTls(socket: Socket, host: string, authorities: readonly string[] | undefined): TLSSocket {
+  return connect({
+    socket: socket.setNoDelay(),
+    host,
+    servername: isIP(host) === 0 ? host : '',
+    // Also with NODE_TLS_REJECT_UNAUTHORIZED=0. The proof of the secret is not bound to the connection, so whoever
+    // stood in between could pass it on, and then write as a priest.
+    rejectUnauthorized: true,
+    ...(authorities === undefined ? {} : { secureContext: contextOf(authorities) }),
+  })
+}
+
+function contextOf(authorities: readonly string[]): SecureContext {
+  const context = contexts.get(authorities) ?? createSecureContext({ ca: [...authorities] })
+  contexts.set(authorities, context)
+  return context
+}
+
+interface TlsError extends Error {
+  readonly code?: string
+  readonly reason?: string
+}
+
+const CAUSE_LENGTH_MAX = 300
+
+/** Why a handshake has failed and what to do; null for an error that has nothing to do with TLS. */
+export function tlsFailureText({ code = '', reason, message }: TlsError): string | null {
+  // The other side chooses the names in it. The messages of OpenSSL have numbers that differ each time.
+  const cause = showInvisible((reason ?? openSslReason(message) ?? message).slice(0, CAUSE_LENGTH_MAX))
+  if (/wrong version number|packet length too long/.test(cause))
+    return 'this port has no TLS: start its process with --tls-cert and --tls-key, or dial it with ws://'
+  if (code === 'CERT_HAS_EXPIRED') return 'its certificate, or that of an authority, has expired: renew it'
+  if (code === 'CERT_NOT_YET_VALID') return 'its certificate is not valid yet: compare the clocks of both machines'
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return `its certificate is for another name (${cause.trim()}): dial a name that it has, or give it another`
+  if (/SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)|CERT_SIGNATURE_FAILURE/.test(code))
+    return `its certificate is from an unknown authority (${cause}): ${NAME_THE_AUTHORITY}`
+  return /^(?:EPROTO|ERR_(?:SSL|TLS)_)|CERT|INVALID_(?:CA|PURPOSE)/.test(code) ? `TLS has failed (${cause})` : null
+}
+
+const NAME_THE_AUTHORITY = 'name that one with --tls-ca FILE, the option tls.ca, or NODE_EXTRA_CA_CERTS=FILE'
+
+const openSslReason = (message: string): string | undefined => /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1]

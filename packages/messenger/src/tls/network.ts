@@ -1,0 +1,162 @@
+import { checkOptions, definedOf, ParliamentError } from '@paxon/wire'
+import type { Clock } from '../clocks.js'
+import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.js'
+import { type Credentials, credentialsFrom } from './credentials.js'
+import { type TlsCertificates, type TlsIdentity, type TlsOptions, type TlsTrust, withTls } from './options.js'
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+/** From so long before the end of its certificate, a listener warns once a day. */
+export const END_WARNING_MS = 14 * DAY_MS
+/** So many failures are logged in this time, of dials and of accepted connections each, and none of them twice. */
+export const FAILURES_LOGGED_MAX = 64
+export const FAILURES_MS = 600_000
+
+/** The process whose connections these are. */
+export interface TlsOwner {
+  readonly clock: Clock
+  /** The addresses at which others are told to reach it. Its certificate must be for their hosts. */
+  readonly urls?: readonly string[]
+  readonly warn?: (fields: Readonly<Record<string, unknown>>, text: string) => void
+}
+
+/**
+ * A network that dials and listens with the certificates that are in force (docs/TLS.md). Without any it works like the
+ * network that it wraps, and still reports the dials that fail because of TLS.
+ */
+export class TlsNetwork implements Network {
+  readonly #inner: Network
+  readonly #owner: TlsOwner
+  #options: TlsOptions
+  #credentials: Credentials
+  readonly #failedDials: Failures
+  readonly #failedArrivals: Failures
+  #warnedOfEndAt = Number.NEGATIVE_INFINITY
+
+  /** @throws ParliamentError USAGE for certificates that cannot be used; BAD_REQUEST for a misspelt option */
+  constructor(inner: Network, options: TlsOptions | undefined, owner: TlsOwner) {
+    this.#inner = inner
+    this.#owner = owner
+    this.#options = checked(options || {})
+    this.#credentials = credentialsFrom(this.#options, owner.urls ?? [], this.#wallNow())
+    this.#failedDials = new Failures(owner.clock)
+    this.#failedArrivals = new Failures(owner.clock)
+  }
+
+  /** Whether plain connections are neither accepted nor made. */
+  get isRequired(): boolean {
+    return this.#credentials.identity !== null && this.#options.allowPlain !== true
+  }
+
+  /** When the first of the certificate and its authorities ends, in ms of the time of day; null without one. */
+  get endsAt(): number | null {
+    return this.#credentials.endsAt
+  }
+
+  /**
+   * Exchanges what is given, for new connections. Open ones stay.
+   * @throws ParliamentError as the constructor does; nothing has changed then
+   */
+  set(certificates: TlsCertificates): void {
+    const { cert, key, ca } = checked(certificates)
+    if (this.#credentials.identity === null && (cert ?? key) !== undefined)
+      throw new ParliamentError('USAGE', 'there is no certificate to exchange: give tls.cert and tls.key at the start')
+    const options = { ...this.#options, ...definedOf({ cert, key, ca }) }
+    this.#credentials = credentialsFrom(options, this.#owner.urls ?? [], this.#wallNow())
+    this.#options = options
+    this.#warnedOfEndAt = Number.NEGATIVE_INFINITY
+    this.#warnOfEnd()
+  }
+
+  dial(options: DialOptions, done: (connection: Connection | null, failure: DialFailure | null) => void): () => void {
+    const url = this.isRequired ? withTls(options.url) : options.url
+    const { authorities } = this.#credentials
+    return this.#inner.dial({ ...options, url, authorities }, (connection, failure) => {
+      if (failure?.kind === 'tls' && this.#failedDials.isNew(failure.message))
+        this.#owner.warn?.({ event: 'tls failed', url, why: failure.message }, `cannot connect to ${failure.message}`)
+      done(connection, failure)
+    })
+  }
+
+  listen(options: ListenOptions, done: (listener: Listener | null, error: ListenError | null) => void): void {
+    const first = this.#credentials.identity
+    if (first === null) return this.#inner.listen(options, done)
+    const tls = {
+      identity: (): TlsIdentity => this.#credentials.identity ?? first,
+      allowsPlain: !this.isRequired,
+      onFailure: (remote: string, why: string) => {
+        if (this.#failedArrivals.isNew(`${remote.replace(/:\d+$/, '')} ${why}`))
+          this.#owner.warn?.({ event: 'tls failed', remote, why }, `a connection from ${remote} has failed: ${why}`)
+      },
+    }
+    this.#inner.listen({ ...options, tls }, (listener, error) => done(listener && this.#watchingEnd(listener), error))
+  }
+
+  #watchingEnd(listener: Listener): Listener {
+    let cancel = () => {}
+    const look = () => {
+      this.#warnOfEnd()
+      cancel = this.#owner.clock.after(HOUR_MS, look)
+    }
+    look()
+    return {
+      port: listener.port,
+      close: (done) => {
+        cancel()
+        listener.close(done)
+      },
+    }
+  }
+
+  #warnOfEnd(): void {
+    const { endsAt } = this
+    const now = this.#wallNow()
+    if (endsAt === null || endsAt - now > END_WARNING_MS || now - this.#warnedOfEndAt < DAY_MS) return
+    this.#warnedOfEndAt = now
+    const end = new Date(endsAt).toISOString()
+    const what = `its certificate, or that of its authority, ${now > endsAt ? 'has ended' : 'ends'} on ${end}`
+    this.#owner.warn?.({ event: 'certificate ends', end }, `${what}: renew it, since nobody can connect after that`)
+  }
+
+  #wallNow(): number {
+    return this.#owner.clock.wallNow?.() ?? Date.now()
+  }
+}
+
+const OPTIONS = ['cert', 'key', 'ca', 'allowPlain', 'origins']
+
+/** Any other field is refused: whoever writes `rejectUnauthorized` or `pfx` relies on it. */
+function checked(options: TlsOptions): TlsOptions {
+  checkOptions('the options of TLS', options, OPTIONS)
+  if (Object.keys(definedOf(options)).every((name) => OPTIONS.includes(name))) return options
+  const why = 'tls may have only cert, key, ca and allowPlain, and the check of certificates cannot be switched off.'
+  throw new ParliamentError('BAD_REQUEST', why)
+}
+
+/** A client shows no certificate. It may be given the options of a priest in the same program all the same. */
+export function onlyTrust(trust: TlsTrust | undefined): TlsOptions {
+  const { ca, origins } = checked(trust || {})
+  return { ca, origins }
+}
+
+/** Keeps a dial that is repeated, or a stranger with many addresses, from filling the log. */
+class Failures {
+  readonly #clock: Clock
+  readonly #known = new Set<string>()
+  #forgetAt = Number.NEGATIVE_INFINITY
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  isNew(failure: string): boolean {
+    const now = this.#clock.now()
+    if (now >= this.#forgetAt) {
+      this.#known.clear()
+      this.#forgetAt = now + FAILURES_MS
+    }
+    if (this.#known.has(failure) || this.#known.size >= FAILURES_LOGGED_MAX) return false
+    this.#known.add(failure)
+    return true
+  }
+}

@@ -1,0 +1,88 @@
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import { fileText, ParliamentError } from '@paxon/wire'
+import type { Pem } from './options.js'
+
+// Reads PEM as people save it. No error shows any of it, since a key may be where a certificate was meant.
+
+/** The most that a certificate with its chain, a key, or a list of authorities may have. All public ones have 220 KB. */
+export const PEM_BYTES_MAX = 1024 * 1024
+
+/** @param origin begins the sentence */
+export const unusable = (origin: string, why: string): ParliamentError =>
+  new ParliamentError('USAGE', `${origin} ${why}`)
+
+/** @returns at least one, in the order of the text @throws ParliamentError USAGE */
+export function certificatesIn(pem: Pem, origin: string): [X509Certificate, ...X509Certificate[]] {
+  const blocks = blocksIn(pem, origin)
+  const [first, ...others] = blocks
+    .filter(({ label }) => label === 'CERTIFICATE')
+    .map(({ text }, index) => {
+      try {
+        return new X509Certificate(text)
+      } catch {
+        throw unusable(origin, `has a damaged certificate, number ${index + 1}: copy the file again`)
+      }
+    })
+  if (first === undefined) throw lacking('certificate', blocks, origin)
+  return [first, ...others]
+}
+
+/** @throws ParliamentError USAGE */
+export function privateKeyIn(pem: Pem, origin: string): KeyObject {
+  const blocks = blocksIn(pem, origin)
+  const block = blocks.find(({ label }) => label.endsWith('PRIVATE KEY'))
+  if (block === undefined) throw lacking('private key', blocks, origin)
+  // The older format says so in a header, and base64 has no comma.
+  if (block.label.startsWith('ENCRYPTED') || block.text.includes(',ENCRYPTED'))
+    throw unusable(origin, 'has a key with a passphrase: remove that with "openssl pkey -in FILE -out NEW"')
+  try {
+    return createPrivateKey(block.text)
+  } catch {
+    throw unusable(origin, 'has a key that is damaged or of an unknown kind: copy the file again, or make another key')
+  }
+}
+
+interface Block {
+  readonly label: string
+  /** From BEGIN to END, as OpenSSL reads it. */
+  readonly text: string
+}
+
+function lacking(what: string, [other]: readonly Block[], origin: string): ParliamentError {
+  if (other !== undefined)
+    return unusable(origin, `has no ${what}, but a block "${other.label}": check that it is the right file`)
+  return unusable(origin, `has no ${what}: give the content of a PEM file, which has a line with -----BEGIN`)
+}
+
+/** What stands between blocks is left out, such as the attributes that a conversion from PKCS #12 writes. */
+function blocksIn(pem: Pem, origin: string): Block[] {
+  const [, ...parts] = textOf(pem, origin).split('-----BEGIN ')
+  return parts.map((part) => {
+    const [, label, body] = /^([A-Z0-9 ]{1,40})-----(.*?)-----END \1-----/s.exec(part) ?? []
+    if (label === undefined || body === undefined)
+      throw unusable(origin, 'is cut off, since a BEGIN has no END: copy the file again')
+    // Variables of the environment often have their line ends as \n, or as spaces.
+    const lines = body.split(/\s|\\[rn]/).filter((line) => line !== '')
+    return { label, text: `-----BEGIN ${label}-----\n${lines.join('\n')}\n-----END ${label}-----\n` }
+  })
+}
+
+/** How DER begins: a sequence, with a length that is no printable character. */
+const isBinary = (bytes: Uint8Array): boolean => bytes[0] === 0x30 && ((bytes[1] ?? 0) >= 0x80 || bytes[2] === 0x02)
+
+function textOf(pem: Pem, origin: string): string {
+  if (typeof pem !== 'string' && !ArrayBuffer.isView(pem))
+    throw unusable(origin, 'is neither text nor bytes: give the content of a PEM file')
+  if (pem.length > PEM_BYTES_MAX)
+    throw unusable(origin, `has more than ${PEM_BYTES_MAX} bytes: check that it is the right file`)
+  if (typeof pem === 'string') return pem
+  if (isBinary(pem))
+    throw unusable(origin, 'is binary, as DER and PKCS #12 are: convert it to PEM with openssl x509, pkey or pkcs12')
+  try {
+    return fileText(pem)
+  } catch {
+    // The blocks are ASCII, whatever code page the names between them have.
+    if (!pem.includes(0)) return Buffer.from(pem).toString('latin1')
+    throw unusable(origin, 'is not text, or is UTF-16 without a byte order mark: save it as UTF-8')
+  }
+}
