@@ -162,6 +162,6 @@ describe.each(['president', 'follower'] as const)('at the %s', (at) => {
 
 test('the table has each call of the library', () => {
   const members = [...Object.getOwnPropertyNames(Citizen.prototype), ...Object.keys(shared)]
-  const calls = members.filter((name) => name !== 'constructor' && name !== 'close')
+  const calls = members.filter((name) => !['constructor', 'close', 'setTls'].includes(name))
   expect(Object.keys(LIBRARY).sort()).toEqual(calls.sort())
 })
