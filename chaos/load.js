@@ -74,11 +74,17 @@ export class Load {
    * @param {readonly string[]} urls of all priests. Each citizen tries another one first, and some know only one.
    * @param {HistoryFile} history
    * @param {import('./random.js').Random} random
-   * @param {{ pauseMs?: number, keySuffix?: string, secret?: string, patienceMs?: number }} options `pauseMs`: the
-   *   longest pause before the next call; `keySuffix`: makes the keys differ from those of an earlier load;
+   * @param {{ pauseMs?: number, keySuffix?: string, secret?: string, patienceMs?: number, Client?: Function }} options
+   *   `pauseMs`: the longest pause before the next call; `keySuffix`: makes the keys differ from those of an earlier
+   *   load; `Client`: a class in the place of `Citizen`;
    *   `patienceMs`: all citizens have this deadline and use any priest, so that no call has a reason to fail
    */
-  constructor(urls, history, random, { pauseMs = PAUSE_MS, keySuffix = '', patienceMs, ...options } = {}) {
+  constructor(
+    urls,
+    history,
+    random,
+    { pauseMs = PAUSE_MS, keySuffix = '', patienceMs, Client = Citizen, ...options } = {},
+  ) {
     this.#keySuffix = keySuffix
     this.#sharedKeys = KEYS.map((key) => `${key}${keySuffix}`)
     this.#keys = new Set(this.#sharedKeys)
@@ -91,7 +97,7 @@ export class Load {
       const first = place % urls.length
       const knowsOnePriest = patienceMs === undefined && place < urls.length
       const deadlineMs = patienceMs ?? (place % 8 === 7 ? SHORT_DEADLINE_MS : undefined)
-      const citizen = new Citizen({
+      const citizen = new Client({
         at: knowsOnePriest ? urls[first] : [...urls.slice(first), ...urls.slice(0, first)],
         learn: !knowsOnePriest,
         ...options,

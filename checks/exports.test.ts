@@ -18,6 +18,7 @@ const OFFERED = `
   PriestStatus Proposed Put PutOptions RefoundOptions Refounded Refusal RestoreOptions Restored Secret StepResult
   StepResults Stored Swapped TestParliament TestParliamentOptions TransactRequest TransactStep Transacted Updated
   WatchEvent WatchOptions Watched WebSocketNetwork WebSocketSettings addressesFrom commandGod endIsland getQuestion
+  httpDoor
   putBody readGetAnswer readIsland refound restore setPresence systemClock
   TlsCertificates TlsOptions TlsTrust
 `

@@ -25,6 +25,7 @@ import { readBackup } from './backup.js'
 import type { Answer, Operation, RollReply, RollRequest } from './call.js'
 import { wholeMsOf } from './deadline.js'
 import { closedError } from './errors.js'
+import { HandedLeases } from './handed-leases.js'
 import { LastSeen } from './last-seen.js'
 import { decode, encode, type LawCalls, type Stored, storedIn } from './law-calls.js'
 import { type Lease, type LeaseOptions, Leases, leaseWishFrom } from './leases.js'
@@ -488,6 +489,16 @@ export class Citizen {
    */
   watchLock(name: string, options?: Pick<WatchOptions, 'signal'>): AsyncIterableIterator<LockEvent, undefined> {
     return this.#watches.watchLock(name, options)
+  }
+
+  /**
+   * Leases and locks for the callers of the door for HTTP.
+   * @internal
+   */
+  static handed(citizen: Citizen): HandedLeases {
+    const locksOver = (leases: Leases) =>
+      new Locks(citizen.#lawCalls, citizen.#clock, leases, (name, limits) => citizen.watchLock(name, limits))
+    return new HandedLeases(citizen.#lawCalls, citizen.#clock, locksOver)
   }
 
   /**

@@ -64,7 +64,7 @@ const RENEWED_AFTER = 1 / 4
 /** Leases of which this part is over are renewed along with others. */
 const RENEWED_ALONG_AFTER = 1 / 6
 /** A lease counts as lost when this part is over. The rest is for the program to stop, and for clocks that differ. */
-const LOST_AFTER = 4 / 5
+export const LOST_AFTER = 4 / 5
 /** An idle lease is given up when this part is over. */
 const IDLE_UNTIL = 1 / 2
 /**

@@ -37,7 +37,8 @@ export interface HttpExchange {
   read(onPart: (part: Uint8Array) => void, onEnd: () => void): void
   /** Begins the answer. @param headers names and values in turn */
   begin(status: number, headers: string[]): void
-  /** @param onWritten called when the network has taken the bytes */
-  write(body: Uint8Array | string, onWritten?: () => void): void
+  /** False means that too much is buffered: wait for the next drain before writing more. */
+  write(body: Uint8Array | string): boolean
+  onceDrained(call: () => void): void
   end(body?: Uint8Array | string): void
 }

@@ -1,9 +1,10 @@
 /** The package in Node: all that browsers have, with Node's own sockets, HMAC, warnings and channels in their place. */
 import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
+import { doorKeyText } from '@paxon/wire'
 import type { DiagnosticsChannel, Trusting } from './browser.js'
 import { warningOnce } from './ignored-options.js'
-import type { Mac } from './secret/proofs.js'
+import { type Mac, type Secret, secretText } from './secret/proofs.js'
 import { onlyTrust, TlsNetwork } from './tls/network.js'
 
 export * from './browser.js'
@@ -16,6 +17,15 @@ export const trusting: Trusting = (inner, trust, clock) => new TlsNetwork(inner,
 
 export const nodeMac: Mac = (key, bytes, done) => done(createHmac('sha256', key).update(bytes).digest())
 export { nodeMac as platformMac }
+
+export const HTTP_DOOR = 'http'
+
+/**
+ * What requests over HTTP show instead of the secret: the key of their door. It travels with each request, and
+ * whoever reads it in the log of a proxy can open no other door with it.
+ */
+export const httpToken = (secret: Secret): string =>
+  createHmac('sha256', secretText(secret)).update(doorKeyText(HTTP_DOOR)).digest('hex')
 
 /** @internal */
 export const diagnosticsChannel = (name: string): DiagnosticsChannel => channel(name)

@@ -90,6 +90,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/lock.js')).lock,
   },
   {
+    usage: 'token',
+    describe: 'print the token for requests over HTTP',
+    load: async () => (await import('./commands/token.js')).token,
+  },
+  {
     usage: 'status',
     describe: 'show each priest: its role, its president, and how many decrees it has',
     load: async () => (await import('./commands/status.js')).status,

@@ -30,6 +30,7 @@ export {
   restore,
   setPresence,
 } from '@paxon/god'
+export { httpDoor } from '@paxon/http'
 export { type BookForm, type Here, type Log, Priest, type PriestOptions } from '@paxon/priest'
 export { TestParliament, type TestParliamentOptions } from '@paxon/simulator'
 

@@ -1,5 +1,6 @@
 export { type Environment, nodeEnvironment } from './environment.js'
 export * from './founding/god-link.js'
+export type { Bearer, HttpCounts, HttpDoor, HttpHost } from './http-host.js'
 export * from './logging/log.js'
 export * from './loop.js'
 export type { BookFile } from './messagebook/book-file.js'

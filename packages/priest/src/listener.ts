@@ -1,4 +1,4 @@
-import { type Door, type HttpAnswer, type Listener, type Network, withTls } from '@paxon/messenger'
+import { type Door, type HttpAnswer, type HttpService, type Listener, type Network, withTls } from '@paxon/messenger'
 import type { Address, Name } from '@paxon/synod'
 import { CLOSE, HELLO_BYTES_MAX, hideCredentials, isAddress, ParliamentError } from '@paxon/wire'
 import type { PriestOptions } from './priest-options.js'
@@ -14,12 +14,13 @@ export interface PriestListenerOptions {
   readonly peer: () => Pick<Door, 'onConnection'> | null
   readonly health: () => Health
   readonly metrics: () => Promise<HttpAnswer>
+  readonly http: HttpService | undefined
 }
 
 const LOOPBACK = '127.0.0.1'
 const PEER_DOOR = { maxFrameBytes: 16 * 1024 * 1024, maxConnections: 128 }
 
-/** The one port of a priest, for peers, citizens, and GET requests about its health and metrics. */
+/** The one port of a priest, for peers, citizens, HTTP, and GET requests about its health and metrics. */
 export class PriestListener {
   private readonly options: PriestListenerOptions
   private listener: Listener | null = null
@@ -45,7 +46,7 @@ export class PriestListener {
    * keep it
    */
   async open(): Promise<void> {
-    const { me, network, options, citizen } = this.options
+    const { me, network, options, citizen, http } = this.options
     const { address } = this
     for (const url of [address.peer, address.citizens])
       if (!isAddress({ peer: url, citizens: url }))
@@ -72,7 +73,7 @@ export class PriestListener {
     const onGet = (path: string) => answerHealth(path, this.options.health())
     const onGetLater = (path: string) => (path === '/metrics' ? this.options.metrics() : null)
     this.listener = await new Promise((resolve, reject) => {
-      network.listen({ host, port, doors: { peer, citizen }, onGet, onGetLater }, (listener, error) => {
+      network.listen({ host, port, doors: { peer, citizen }, onGet, onGetLater, http }, (listener, error) => {
         if (listener !== null) resolve(listener)
         else reject(portError(host, port, error))
       })

@@ -3,6 +3,7 @@ import { type OptionNames, type Secret, type TlsOptions, warnOfIgnored } from '@
 import type { Bounds, Timing } from '@paxon/synod'
 import { badRequest, checkOptions, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import type { Environment } from './environment.js'
+import type { HttpDoor, HttpHost } from './http-host.js'
 import type { Log } from './logging/log.js'
 import type { BookFile } from './messagebook/book-file.js'
 import type { BookForm } from './messagebook/decree-writer.js'
@@ -44,6 +45,8 @@ export interface PriestOptions extends Omit<Secrets, 'secret'> {
    */
   readonly advertise?: string | undefined
   readonly advertiseCitizens?: string | undefined
+  /** With `httpDoor` the priest also answers HTTP at its port (docs/HTTP.md). Default: it does not. */
+  readonly http?: ((host: HttpHost) => HttpDoor) | undefined
   /** Default: the built-in key-value law. Each `Priest` needs a new one, also when it follows one of the same name. */
   readonly law?: Law | undefined
   readonly log?: Log | undefined
@@ -75,7 +78,7 @@ export interface PriestOptions extends Omit<Secrets, 'secret'> {
   readonly latestLevel?: number | undefined
 }
 
-const ALL_OPTIONS: OptionNames<PriestOptions> = {
+const ALL_OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   name: true,
   dir: true,
   god: true,
@@ -124,7 +127,10 @@ const OPTIONS = [
  */
 export function priestOptionsFrom(options: PriestOptions): PriestOptions {
   checkOptions('the options of a priest', options, OPTIONS)
-  warnOfIgnored('a Priest', options, ALL_OPTIONS)
+  const { http, ...others } = options
+  // Programs may hand over settings of their own under that name, which a priest ignores.
+  const usable = typeof http === 'function' ? options : others
+  warnOfIgnored('a Priest', options, typeof http === 'function' ? { ...ALL_OPTIONS, http: true } : ALL_OPTIONS)
   const { name, dir, listen, messagebook, history } = options
   const god: unknown = options.god ?? []
   if (typeof name !== 'string') throw badRequest(`name is ${nameValue(name)}: give this priest's name, such as alpha.`)
@@ -140,7 +146,7 @@ export function priestOptionsFrom(options: PriestOptions): PriestOptions {
     throw badRequest(`god has ${nameValue(text)}: give addresses such as ws://god:4700.`)
   })
   // WebSockets also take http://, and without any scheme an address would never answer.
-  return { ...options, god: gods.map((url) => (/^[a-z]+:\/\//i.test(url) ? url : `ws://${url}`)) }
+  return { ...usable, god: gods.map((url) => (/^[a-z]+:\/\//i.test(url) ? url : `ws://${url}`)) }
 }
 
 /** Node also takes a port as text. */

@@ -24,9 +24,11 @@ import {
 } from '@paxon/wire'
 import { type Environment, nodeEnvironment, tlsNetworkOf, withSecret } from './environment.js'
 import { GodClient } from './founding/god-client.js'
+import type { HttpDoor, HttpHost } from './http-host.js'
 import { NoSnapshotError } from './law/restore-law.js'
 import { PriestListener } from './listener.js'
 import { FaultLog } from './logging/fault-log.js'
+import { httpLog } from './logging/http-log.js'
 import { type Log, silentLog } from './logging/log.js'
 import { logMember, logPresence } from './logging/member-log.js'
 import { RefusalLog } from './logging/refusal-log.js'
@@ -41,6 +43,7 @@ import { type Life, lifeOf } from './requests/forwarding.js'
 import { type Here, reachableHere } from './requests/here.js'
 import { Access } from './rights/access.js'
 import type { Secrets } from './rights/secrets.js'
+import { Tokens } from './rights/tokens.js'
 import { SNAPSHOTS } from './snapshots/parts.js'
 import { HISTORY_BYTES, SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapshots.js'
 import { type Health, notReadyReason, statusOf } from './status.js'
@@ -103,6 +106,7 @@ export class Priest {
   private readonly knownBatches = new KnownBatches()
   private readonly counts = new Counts()
   private readonly door: CitizensDoor
+  private readonly http: HttpDoor | undefined
   private readonly listener: PriestListener
   private readonly completion = new Completion()
   /** `closing`: everything was sent and written, and the last sync has not ended. */
@@ -171,7 +175,9 @@ export class Priest {
       onReply: () => this.scheduleFlush(),
       onFault: (remote, reason) => this.faultLog.add({ peer: null, remote, by: 'us', ...reason }),
     })
+    this.http = options.http?.(this.httpHost())
     this.listener = new PriestListener({
+      http: this.http,
       me: this.name,
       network: this.environment.network,
       options,
@@ -334,7 +340,11 @@ export class Priest {
     // enter() closes what it has opened so far.
     if (state === 'opening') return this.done
     if (member === null) this.close()
-    else member.loop.post({ type: 'Leave', all: options.all === true })
+    else {
+      const leave = () => member.loop.post({ type: 'Leave', all: options.all === true })
+      if (this.http === undefined) leave()
+      else this.http.finish(leave)
+    }
     return this.done
   }
 
@@ -376,8 +386,25 @@ export class Priest {
   /** The text of `GET /metrics`, in the format of Prometheus. */
   metrics(): Promise<string> {
     const { counts, member, door } = this
-    const facts = { counts, member, citizens: door.size, certificateEndsAt: this.tls.endsAt }
+    const facts = { counts, member, citizens: door.size, certificateEndsAt: this.tls.endsAt, http: this.http?.counts }
     return metricsText({ ...facts, status: this.status(), health: this.health() })
+  }
+
+  private httpHost(): HttpHost {
+    const { clock, endOfTurn } = this.environment
+    const tokens = new Tokens(this.access)
+    return {
+      name: this.name,
+      clock,
+      endOfTurn,
+      hasSecret: tokens.areNeeded,
+      bearerOf: (token) => tokens.bearerOf(token),
+      hereAs: (entry) => this.hereAs(entry),
+      urls: () => Object.values(this.address),
+      isInTouch: () =>
+        this.present && this.member?.lawKeeper.state === 'good' && this.member.core.presidentName !== null,
+      ...httpLog(this.log, clock),
+    }
   }
 
   /** As the law knows this priest, or before there is a law, as its ledger does. */
@@ -631,6 +658,7 @@ export class Priest {
     this.door.closeAll(CLOSE.GOING, `${this.name} leaves`)
     this.parts?.snapshots.stop()
     for (const here of this.reachable.values()) here.close()
+    this.http?.close()
     this.parts?.messenger.close()
     this.faultLog.close()
     this.refusalLog.close()

@@ -6,7 +6,7 @@ import type { HttpConnection, HttpExchange, HttpService } from '../http-service.
  * An idle connection is closed after this time. Proxies keep theirs for a minute, and have to close first: they would
  * not know what has come of a request that they sent at that moment.
  */
-const KEEP_ALIVE_MS = 75_000
+const HTTP_IDLE_MS = 75_000
 
 /**
  * Prepares a server for a service.
@@ -21,7 +21,7 @@ export function serveHttp(
 ): (request: IncomingMessage, response: ServerResponse) => boolean {
   server.maxConnections += service.maxConnections
   server.requestTimeout = Math.max(server.requestTimeout, service.requestTimeoutMs)
-  server.keepAliveTimeout = KEEP_ALIVE_MS
+  server.keepAliveTimeout = HTTP_IDLE_MS
   const connections = new WeakMap<Socket, HttpConnection>()
   return (request, response) => {
     if (request.url?.startsWith(service.prefix) !== true) return false
@@ -45,7 +45,7 @@ function connectionOver(socket: Socket, onKept: (socket: Socket) => void): HttpC
     },
     keep() {
       // Nothing is sent to a request that waits, so only the kernel can notice that its machine has gone.
-      socket.setKeepAlive(true, KEEP_ALIVE_MS)
+      socket.setKeepAlive(true, HTTP_IDLE_MS)
       onKept(socket)
     },
     terminate: () => void socket.destroy(),
@@ -86,8 +86,12 @@ class NodeExchange implements HttpExchange {
     this.response.writeHead(status, headers)
   }
 
-  write(body: Uint8Array | string, onWritten?: () => void): void {
-    this.response.write(body, onWritten)
+  write(body: Uint8Array | string): boolean {
+    return this.response.write(body)
+  }
+
+  onceDrained(call: () => void): void {
+    this.response.once('drain', call)
   }
 
   end(body?: Uint8Array | string): void {

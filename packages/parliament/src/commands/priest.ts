@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import { httpDoor } from '@paxon/http'
 import { isTemporaryError } from '@paxon/ledger'
 import { WebSocketNetwork } from '@paxon/messenger'
 import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest, stoppedFile } from '@paxon/priest'
@@ -130,6 +131,7 @@ async function runPriest(
     insecure: values.insecure,
     log,
     stoppedNote,
+    http: httpDoor,
     history: historyFrom(values.history),
     snapshotIntervals: { decrees: values['snapshot-every'] },
     environment: nodeEnvironment(new WebSocketNetwork({ allowOrigins: values['allow-origin'] })),

@@ -78,7 +78,10 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
   const listed = [...page.matchAll(/^\| (`(?:paxon|process|nodejs)_.*?) \|/gm)].flatMap(([, cell = '']) =>
     [...cell.matchAll(/`(\w+)/g)].map(([, name]) => name),
   )
-  expect(listed.sort()).toEqual([...text.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name).sort())
+  // These priests have no door for HTTP, whose own tests compare its metrics with the page.
+  expect(listed.filter((name) => !name?.startsWith('paxon_http_')).sort()).toEqual(
+    [...text.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name).sort(),
+  )
 })
 
 test('a killed president raises the changes of president by one, and takes a seat away', async () => {

@@ -1,5 +1,6 @@
 import type { Clock, HttpAnswer } from '@paxon/messenger'
 import { isChangeWaiting, type PriestStatus } from '@paxon/wire'
+import type { HttpCounts } from '../http-host.js'
 import type { Member } from '../member.js'
 import type { Health } from '../status.js'
 import type { Counts } from './counts.js'
@@ -16,6 +17,8 @@ export interface MetricsFacts {
   readonly citizens: number
   /** In ms of the time of day; null without a certificate. */
   readonly certificateEndsAt: number | null
+  /** Undefined without a door for HTTP. */
+  readonly http: HttpCounts | undefined
 }
 
 /**
@@ -23,7 +26,13 @@ export interface MetricsFacts {
  * a hanging disk, or counted the keys, would stop the heartbeats. Anybody may read them, so no label comes from a client.
  */
 export const metricsText = (facts: MetricsFacts): Promise<string> =>
-  textOf([...ofParliament(facts), ...ofCitizens(facts), ...ofStorage(facts), ...processMetrics(facts.status.rss)])
+  textOf([
+    ...ofParliament(facts),
+    ...ofCitizens(facts),
+    ...ofHttp(facts),
+    ...ofStorage(facts),
+    ...processMetrics(facts.status.rss),
+  ])
 
 function ofParliament({ status, health, counts, member, certificateEndsAt: end }: MetricsFacts): Metric[] {
   const { name, president, seats, law, roll } = status
@@ -76,6 +85,14 @@ function ofCitizens({ status: { store }, counts, member, citizens }: MetricsFact
     gauge('paxon_memory_used_bytes', store?.usedBytes, 'Memory that keys, values, leases and locks take.'),
     gauge('paxon_memory_limit_bytes', store?.limitBytes, 'The memory that they may take, if a limit was decreed.'),
     gauge('paxon_store_used_ratio', store && store.usedPercent / 100, 'How near the store is to its nearest limit.'),
+  ]
+}
+
+function ofHttp({ http }: MetricsFacts): Metric[] {
+  return [
+    gauge('paxon_http_connections', http?.connections, 'Connections over HTTP that were let in.'),
+    gauge('paxon_http_streams', http?.streams, 'Watches over HTTP.'),
+    counterBy('paxon_http_answers_total', 'status', http?.answers ?? {}, 'Answers to requests over HTTP.'),
   ]
 }
 

@@ -1,0 +1,58 @@
+import { ParliamentError } from '../packages/citizen/dist/index.js'
+
+/**
+ * A client that has nothing but `fetch`, and follows docs/HTTP.md. It has the calls of a `Citizen` that a load uses.
+ * Each call is one request. After a failure the next one goes to another priest.
+ */
+export class HttpClient {
+  #urls
+  #deadlineMs
+  #seen = 0
+
+  /** @param {{ at: string | readonly string[], deadlineMs?: number }} options */
+  constructor({ at, deadlineMs }) {
+    this.#urls = [at].flat().map((url) => url.replace(/^ws/, 'http'))
+    this.#deadlineMs = deadlineMs
+  }
+
+  put(key, value) {
+    return this.#send('PUT', `keys/${key}?deadlineMs=${this.#deadlineMs ?? 10_000}`, value)
+  }
+
+  get(key, { level }) {
+    // Another priest knows nothing of what this client has seen.
+    return this.call('get', level === 'local' ? { key, level, atLeast: this.#seen } : { key, level })
+  }
+
+  delete(key) {
+    return this.call('delete', { key })
+  }
+
+  cas(key, change) {
+    return this.call('cas', { key, ...change })
+  }
+
+  close() {}
+
+  /** @throws ParliamentError with the outcome that the status stands for */
+  call(route, given) {
+    return this.#send('POST', route, JSON.stringify({ deadlineMs: this.#deadlineMs, ...given }))
+  }
+
+  async #send(method, path, body) {
+    const [url] = this.#urls
+    const failure = (code, message, outcome) => {
+      if (this.#urls[0] === url) this.#urls.push(this.#urls.shift())
+      return new ParliamentError(code, message, outcome)
+    }
+    const { status, json } = await fetch(`${url}/v1/${path}`, { method, body })
+      .then(async (answer) => ({ status: answer.status, json: await answer.json() }))
+      .catch(({ message, cause }) => {
+        throw failure('UNREACHABLE', message, cause?.code === 'ECONNREFUSED' ? 'none' : 'unknown')
+      })
+    if (![200, 409, 410, 503, 504].includes(status)) throw new Error(`${path}: ${status} ${JSON.stringify(json)}`)
+    if (status !== 200) throw failure(json.error.code, json.error.message, status === 504 ? 'unknown' : 'none')
+    this.#seen = Math.max(this.#seen, json.decree ?? 0)
+    return json
+  }
+}

@@ -1,0 +1,45 @@
+import { isIP } from 'node:net'
+import type { HttpExchange } from '@paxon/messenger'
+import type { Bearer, HttpHost } from '@paxon/priest'
+import { quoted } from '@paxon/wire'
+import { HttpError } from './statuses.js'
+
+// Who may come in. All of this is decided by the headers, before the body is read.
+
+/**
+ * Any web page can post to its visitor's machine. It can also read the answers, if it points a name of its own at
+ * 127.0.0.1: then a GET has no `Origin`, and only `Host` gives it away. Where there is a secret, the page lacks the token.
+ * @throws HttpError 403
+ */
+export function refuseForeignPages(exchange: HttpExchange, host: HttpHost): void {
+  if (!exchange.isOriginAllowed) {
+    const origin = quoted(exchange.header('origin') ?? '')
+    throw new HttpError(403, 'FORBIDDEN', `Pages of ${origin} are not allowed: start the priest with --allow-origin.`)
+  }
+  if (host.hasSecret) return
+  const name = hostNameIn(exchange.header('host') ?? 'localhost')
+  if (name === 'localhost' || isIP(name) !== 0 || host.urls().some((url) => hostNameIn(new URL(url).host) === name))
+    return
+  const advice = 'use its IP address, advertise that name, or give the parliament a secret'
+  throw new HttpError(403, 'FORBIDDEN', `Without a secret the priest does not answer as ${quoted(name)}: ${advice}.`)
+}
+
+/** Without the port, the brackets of IPv6 and the dot at the end. */
+const hostNameIn = (authority: string): string =>
+  authority
+    .replace(/\.?(?::\d*)?$/, '')
+    .replace(/^\[(.*)\]$/, '$1')
+    .toLowerCase()
+
+/** @throws HttpError 401, which never shows the token */
+export function bearerOf(exchange: HttpExchange, host: HttpHost): Bearer {
+  // Other kinds of `Authorization` are meant for a proxy.
+  const token = /^bearer +(.+)$/i.exec(exchange.header('authorization') ?? '')?.[1]
+  const bearer = host.bearerOf(token)
+  if (bearer !== null) return bearer
+  const advice = 'send "Authorization: Bearer TOKEN" with what "parliament token --secret-file FILE" prints'
+  const why = host.hasSecret
+    ? `${token === undefined ? 'The request has no token' : 'The token is not accepted'}: ${advice}.`
+    : 'The request has a token, and the priest has no secret: leave the token out, or give the parliament its secret.'
+  throw new HttpError(401, 'WRONG_SECRET', why, ['www-authenticate', 'Bearer'])
+}

@@ -1,0 +1,149 @@
+import { Citizen } from '@paxon/citizen'
+import type { HttpExchange } from '@paxon/messenger'
+import type { HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
+import { ParliamentError } from '@paxon/wire'
+import { bearerOf, refuseForeignPages } from './admission.js'
+import { Callers } from './callers.js'
+import { HTTP_LIMITS, type HttpLimits } from './limits.js'
+import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
+import { OPENAPI_PATH, openApiText } from './openapi.js'
+import { bodyBytesMax } from './route.js'
+import { routeOf, wrongMethod } from './routes.js'
+import { ERROR_STATUSES, HttpError } from './statuses.js'
+import { Streams } from './streams.js'
+
+/**
+ * Lets a priest answer HTTP at its port, below `/v1/` (docs/HTTP.md).
+ * @example const priest = new Priest({ name: 'alpha', dir: './island', http: httpDoor })
+ */
+export const httpDoor = (host: HttpHost): HttpDoor => new Door(host, HTTP_LIMITS)
+
+/** What a browser asks before it lets a page of another origin send a token. */
+const PREFLIGHT_HEADERS = Object.entries({
+  'access-control-allow-methods': 'GET, PUT, DELETE, POST',
+  'access-control-allow-headers': 'authorization, content-type',
+  'access-control-max-age': '600',
+}).flat()
+
+/** Lets requests in, and gives each to its route, with a citizen that has the rights of its token. */
+export class Door implements HttpDoor {
+  readonly prefix = '/v1/'
+  readonly maxConnections: number
+  readonly requestTimeoutMs: number
+  private readonly host: HttpHost
+  private readonly limits: HttpLimits
+  private readonly context: RequestContext
+  private readonly streams: Streams
+  /** By the entry of the rights. With one for each request, 10,000 of these would end all other clients' sessions. */
+  private readonly citizens = new Map<string | null, Citizen>()
+  /** Also those whose callers have gone, while their calls go on. */
+  private readonly open = new Set<OpenRequest>()
+  private turn: Promise<void> | null = null
+  /** Null until the priest leaves. */
+  private onFinished: (() => void) | null = null
+
+  constructor(host: HttpHost, limits: HttpLimits) {
+    this.host = host
+    this.limits = limits
+    this.maxConnections = limits.connectionsMax
+    // The headers may have taken as long as the body may.
+    this.requestTimeoutMs = 3 * limits.bodyMs
+    const answers = Object.fromEntries([200, ...Object.keys(ERROR_STATUSES)].map((status) => [status, 0]))
+    this.context = { clock: host.clock, callers: new Callers(limits), bodyMs: limits.bodyMs, answers }
+    this.streams = new Streams(host, limits)
+  }
+
+  get counts(): HttpCounts {
+    const { callers, answers } = this.context
+    return { connections: callers.size, streams: this.streams.size, answers }
+  }
+
+  onExchange(exchange: HttpExchange): void {
+    const request = new OpenRequest(exchange, this.context)
+    this.open.add(request)
+    const ended = () => {
+      request.release()
+      this.open.delete(request)
+      if (this.open.size === 0) this.onFinished?.()
+    }
+    this.serve(request).then(ended, (error) => {
+      this.refuse(request, error)
+      ended()
+    })
+  }
+
+  finish(done: () => void): void {
+    const cancelTimer = this.host.clock.after(this.limits.finishMs, () => this.onFinished?.())
+    this.onFinished = () => {
+      cancelTimer()
+      this.onFinished = () => {}
+      done()
+    }
+    for (const request of this.open) request.stop(this.leavingError())
+    if (this.open.size === 0) this.onFinished()
+  }
+
+  close(): void {
+    this.onFinished ??= () => {}
+    for (const request of this.open) request.stop(this.leavingError())
+    for (const citizen of this.citizens.values()) citizen.close()
+  }
+
+  private async serve(request: OpenRequest): Promise<void> {
+    const { exchange } = request
+    const { method, target } = exchange
+    // It would be carried out beside the one before, and so perhaps earlier.
+    if (request.isEarly)
+      throw new ParliamentError('OVERLOADED', 'Send a request only when the one before on its connection is answered.')
+    refuseForeignPages(exchange, this.host)
+    if (method === 'OPTIONS' && exchange.header('origin') !== undefined)
+      return request.answer(200, TEXT_TYPE, '', PREFLIGHT_HEADERS)
+    const mark = target.indexOf('?')
+    const path = mark < 0 ? target : target.slice(0, mark)
+    if (path === OPENAPI_PATH) {
+      if (method !== 'GET') throw wrongMethod(method, path, 'GET')
+      return request.answer(200, JSON_TYPE, openApiText())
+    }
+    const bearer = bearerOf(exchange, this.host)
+    if (this.onFinished !== null) throw this.leavingError()
+    this.context.callers.admit(request.caller, bearer)
+    const { route, key } = routeOf(method, path)
+    const body = await request.body(bodyBytesMax(route))
+    await this.endOfTurn()
+    if (this.onFinished !== null) throw this.leavingError()
+    const query = mark < 0 ? '' : target.slice(mark + 1)
+    await route.serve({ citizen: this.citizenOf(bearer.entry), request, streams: this.streams, key, query, body })
+  }
+
+  /** The requests that arrive together are called together, so that they share a frame, a batch and a sync. */
+  private endOfTurn(): Promise<void> {
+    this.turn ??= new Promise((resolve) =>
+      this.host.endOfTurn(() => {
+        this.turn = null
+        resolve()
+      }),
+    )
+    return this.turn
+  }
+
+  private citizenOf(entry: string | null): Citizen {
+    const citizen =
+      this.citizens.get(entry) ?? new Citizen({ at: { here: this.host.hereAs(entry) }, clock: this.host.clock })
+    this.citizens.set(entry, citizen)
+    return citizen
+  }
+
+  /** A mistake of the door must not end the priest, whose own state it cannot have touched. */
+  private refuse(request: OpenRequest, error: unknown): void {
+    const { host } = this
+    if (error instanceof HttpError && (error.status === 401 || error.status === 403))
+      host.onTurnedAway(request.exchange.connection.remote, error.message)
+    if (error instanceof ParliamentError) return request.refuse(error)
+    host.onBroken(error)
+    request.refuse(new HttpError(500, 'INVARIANT_BROKEN', `The request has met a bug: see the log of ${host.name}.`))
+  }
+
+  private leavingError(): ParliamentError {
+    return new ParliamentError('UNREACHABLE', `${this.host.name} leaves: ask another priest.`)
+  }
+}

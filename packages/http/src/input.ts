@@ -1,0 +1,115 @@
+import { isUtf8 } from 'node:buffer'
+import { badRequest, encodingOf, nameValue, quoted, showInvisible } from '@paxon/wire'
+import * as z from 'zod'
+import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from './limits.js'
+
+// From the bytes of a request to checked arguments. Each function throws a ParliamentError BAD_REQUEST.
+
+/** Decodes a part of a URL once. Node gives the bytes that were sent unescaped as characters of Latin-1. */
+export function unescaped(what: string, text: string): string {
+  try {
+    return decodeURIComponent(text.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`))
+  } catch {
+    throw badRequest(`${what} is no UTF-8 in the encoding of URLs: write a percent sign as %25.`)
+  }
+}
+
+/** The arguments in a query. Its texts become numbers where the schema has numbers. */
+export function queryFields(query: string, { shape }: z.ZodObject): Record<string, unknown> {
+  if (query === '') return {}
+  const fields = new Map<string, unknown>()
+  for (const pair of query.split('&', JSON_VALUES_MAX)) {
+    if (pair === '') continue
+    const [name = '', text = ''] = pair
+      .split(/=(.*)/s, 2)
+      .map((part) => unescaped('The query', part.replaceAll('+', ' ')))
+    if (fields.has(name)) throw badRequest(`The query has ${quoted(name)} twice.`)
+    const field: unknown = shape[name]
+    const isNumber = field instanceof z.ZodOptional && field.unwrap() instanceof z.ZodNumber && /^-?\d+$/.test(text)
+    fields.set(name, isNumber ? Number(text) : text)
+  }
+  return Object.fromEntries(fields)
+}
+
+/** The text of a body, with every character that it has: also a byte order mark belongs to a value. */
+export function bodyText(body: Buffer): string {
+  if (isUtf8(body)) return body.toString()
+  const cause = encodingOf(body) === 'utf-8' ? 'no UTF-8' : 'UTF-16'
+  throw badRequest(`The body is ${cause}: send text as UTF-8, and other bytes as base64.`)
+}
+
+/** An empty body stands for no arguments. */
+export function bodyJson(body: Buffer): unknown {
+  const text = bodyText(body).replace(/^\uFEFF/, '')
+  if (text === '') return {}
+  refuseExcess(text)
+  try {
+    return JSON.parse(text)
+  } catch (error) {
+    throw badRequest(`The body is no JSON: ${showInvisible((error as Error).message)}.`)
+  }
+}
+
+/** Looks at the text before it is parsed, since a million brackets would take the parser a hundred MB. */
+function refuseExcess(json: string): void {
+  let depth = 0
+  let values = 0
+  for (let at = 0; at < json.length; at++) {
+    const char = json[at]
+    if (char === '"') {
+      for (at++; at < json.length && json[at] !== '"'; at++) if (json[at] === '\\') at++
+    } else if (char === ']' || char === '}') depth -= 1
+    else if (char === ',' || char === '[' || char === '{') {
+      if (char !== ',' && ++depth > JSON_DEPTH_MAX)
+        throw badRequest(`The body is nested more than ${JSON_DEPTH_MAX} deep.`)
+      if (++values > JSON_VALUES_MAX) throw badRequest(`The body has more than ${JSON_VALUES_MAX} values.`)
+    }
+  }
+}
+
+/** @param what names all arguments together: `The body` */
+export function checked<Schema extends z.ZodType>(what: string, schema: Schema, given: unknown): z.output<Schema> {
+  const result = schema.safeParse(given)
+  if (result.success) return result.data
+  throw badRequest(`${objection(what, given, result.error.issues, [])}.`)
+}
+
+type Issues = readonly z.core.$ZodIssue[]
+
+/** Tells one issue. An unknown field comes first, since it is often the misspelling of one that is missing. */
+function objection(what: string, all: unknown, issues: Issues, within: readonly PropertyKey[]): string {
+  const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]
+  const path = [...within, ...(issue?.path ?? [])]
+  const place = path.length === 0 ? what : z.core.toDotPath(path)
+  const given = path.reduce<unknown>((part, name) => Reflect.get(Object(part), name), all)
+  const is = `${place} is ${given === undefined ? 'missing' : nameValue(given)}`
+  switch (issue?.code) {
+    case 'unrecognized_keys':
+      return `${place} has the unknown field ${quoted(issue.keys[0] ?? '')}: /v1/openapi.json lists the known ones`
+    case 'invalid_union':
+      return objection(what, all, issue.errors.toSorted((a, b) => weightOf(a) - weightOf(b))[0] ?? [], path)
+    case 'invalid_type':
+      return `${is}, and must be ${TYPE_NAMES[issue.expected] ?? issue.expected}`
+    case 'invalid_value':
+      return `${is}, and must be ${issue.values.join(' or ')}`
+    case 'too_small':
+      return `${is}, and must be at least ${issue.minimum}`
+    case 'too_big':
+      return `${is}, and must be at most ${issue.maximum}`
+    default:
+      return `${is}: ${issue?.message}`
+  }
+}
+
+/** How far a value is from one kind of step or condition. The kind that knows most of its fields was meant. */
+const weightOf = (issues: Issues): number =>
+  issues.reduce((sum, issue) => sum + (issue.code === 'unrecognized_keys' ? 10 * issue.keys.length : 1), 0)
+
+const TYPE_NAMES: Readonly<Record<string, string>> = {
+  string: 'a text',
+  number: 'a number',
+  int: 'a whole number',
+  boolean: 'true or false',
+  array: 'a list',
+  object: 'an object',
+}

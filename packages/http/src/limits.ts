@@ -1,0 +1,35 @@
+/** The limits of the door. Each is in docs/LIMITS.md. */
+
+const MIB = 1024 * 1024
+
+export const HTTP_LIMITS = {
+  /** Connections that have shown a token, or need none. */
+  connectionsMax: 1_024,
+  /** The time for a body, from the end of its headers. */
+  bodyMs: 10_000,
+  /** The bodies of all requests that have no answer yet. */
+  bodiesBytesMax: 32 * MIB,
+  /** Answers that all callers together have not read. */
+  unreadBytesMax: 64 * MIB,
+  /** Streams for which changes are gathered while their readers are behind. The library keeps 4 MiB for each. */
+  stalledStreamsMax: 4,
+  /** A stream ends when the priest has heard no president for so long. */
+  outOfTouchMs: 2_000,
+  /** How long a priest that leaves waits for open requests. */
+  finishMs: 500,
+}
+export type HttpLimits = typeof HTTP_LIMITS
+
+/** A body of JSON. The largest value fits also if all that is not ASCII is written as `\uXXXX`, as Python does. */
+export const JSON_BYTES_MAX = 4 * MIB
+/** A transaction is 3 deep. */
+export const JSON_DEPTH_MAX = 8
+/** A transaction has up to 128 steps with 4 fields each. A parsed value takes far more memory than its text. */
+export const JSON_VALUES_MAX = 4_096
+
+/**
+ * The rest of a body that was refused is read and dropped, for this time and up to this size. Many clients read the
+ * answer only when they have sent all, and would see a broken connection instead of the reason.
+ */
+export const LINGER_MS = 2_000
+export const LINGER_BYTES_MAX = 16 * MIB

@@ -1,0 +1,214 @@
+import type { Clock, HttpExchange } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import type { Caller, Callers } from './callers.js'
+import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js'
+import { errorJson, HttpError, statusOf } from './statuses.js'
+
+export const JSON_TYPE = 'application/json'
+export const TEXT_TYPE = 'text/plain; charset=utf-8'
+export const LINES_TYPE = 'application/x-ndjson'
+
+/** Values are what users have written. No browser may take one for a page or a script, and no cache may keep one. */
+const USUAL_HEADERS = Object.entries({
+  'cache-control': 'no-store',
+  'x-content-type-options': 'nosniff',
+  'content-security-policy': "default-src 'none'; sandbox",
+  'cross-origin-resource-policy': 'same-origin',
+}).flat()
+
+/** A longer text is written as bytes, which wait outside of the heap, and are counted as what they are. */
+const TEXT_CHARS_MAX = 16_384
+const NO_BODY = Buffer.alloc(0)
+
+export interface RequestContext {
+  readonly clock: Clock
+  readonly callers: Callers
+  readonly bodyMs: number
+  /** By their status. */
+  readonly answers: Record<number, number>
+}
+
+/** One request, from its headers to the end of its answer. */
+export class OpenRequest {
+  readonly exchange: HttpExchange
+  readonly caller: Caller
+  /** It was sent before the answer to the request before it. */
+  readonly isEarly: boolean
+  private readonly context: RequestContext
+  private isBodyUnread: boolean
+  private bodyBytes = 0
+  private stopping: AbortController | null = null
+  private isGone = false
+  private isStream = false
+  /** Ends the reading of the body, with its timer. */
+  private stopReading: (why: ParliamentError) => void = () => {}
+
+  constructor(exchange: HttpExchange, context: RequestContext) {
+    this.exchange = exchange
+    this.context = context
+    this.caller = context.callers.of(exchange.connection)
+    this.isEarly = this.caller.request !== null
+    this.caller.request ??= this
+    this.isBodyUnread = this.announcedBytes > 0 || exchange.header('transfer-encoding') !== undefined
+  }
+
+  /** Aborts when the caller has gone or the priest leaves. It is made on demand, since few requests wait for long. */
+  get signal(): AbortSignal {
+    this.stopping ??= new AbortController()
+    if (this.isGone) this.stopping.abort(callerGoneError())
+    return this.stopping.signal
+  }
+
+  /** Ends the request if it waits for a lock or is a stream. */
+  stop(why: ParliamentError): void {
+    this.stopping ??= new AbortController()
+    this.stopping.abort(why)
+  }
+
+  callerGone(): void {
+    this.isGone = true
+    const why = callerGoneError()
+    this.stopReading(why)
+    this.stopping?.abort(why)
+  }
+
+  /** Its bytes count among those of all bodies until {@link release}. @throws ParliamentError, also in its promise */
+  body(bytesMax: number): Promise<Buffer> | Buffer {
+    if (!this.isBodyUnread) return NO_BODY
+    const tooLarge = () => new ParliamentError('TOO_LARGE', `The body may have ${bytesMax} bytes, and has more.`)
+    if (this.announcedBytes > bytesMax) throw tooLarge()
+    if ((this.exchange.header('content-encoding') ?? 'identity') !== 'identity')
+      throw new HttpError(415, 'BAD_REQUEST', 'The body has a Content-Encoding: send it as it is.')
+    const { clock, callers, bodyMs } = this.context
+    return new Promise((resolve, reject) => {
+      // One buffer that doubles: a list of parts would take a hundred times the size of a body that comes byte by byte.
+      let body: Buffer | null = NO_BODY
+      const cancelTimer = clock.after(bodyMs, () =>
+        this.stopReading(new HttpError(408, 'BAD_REQUEST', `The body has not arrived in ${bodyMs} ms.`)),
+      )
+      this.stopReading = (why) => {
+        body = null
+        cancelTimer()
+        reject(why)
+      }
+      const onPart = (part: Uint8Array) => {
+        if (body === null) return
+        const at = this.bodyBytes
+        if (at + part.length > bytesMax) return this.stopReading(tooLarge())
+        if (!callers.takeRoom(part.length)) return this.stopReading(noRoomError())
+        this.bodyBytes += part.length
+        if (this.bodyBytes > body.length) body = Buffer.concat([body], Math.max(this.bodyBytes, 2 * at))
+        body.set(part, at)
+      }
+      this.exchange.read(onPart, () => {
+        if (body === null) return
+        cancelTimer()
+        this.isBodyUnread = false
+        resolve(body.subarray(0, this.bodyBytes))
+        body = null
+      })
+    })
+  }
+
+  /** The call has ended, and nothing refers to the body any more. */
+  release(): void {
+    this.context.callers.takeRoom(-this.bodyBytes)
+    this.bodyBytes = 0
+  }
+
+  json(value: unknown): void {
+    this.answer(200, JSON_TYPE, lineOf(value))
+  }
+
+  /** A call that was aborted is answered with the reason. A stream that has begun gets the error as its last line. */
+  refuse(given: ParliamentError): void {
+    const error: ParliamentError = given.code === 'ABORTED' ? (this.stopping?.signal.reason ?? given) : given
+    if (this.isStream) return this.exchange.end(lineOf({ kind: 'error', ...errorJson(error) }))
+    this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), error instanceof HttpError ? error.headers : [])
+  }
+
+  /** @param headers names and values in turn */
+  answer(status: number, type: string, text: string, headers: readonly string[] = []): void {
+    if (this.isGone) return
+    const { exchange, caller } = this
+    const body = bytesIfLong(text)
+    const closes = this.isBodyUnread || this.isEarly || caller.admitted === null
+    this.begin(status, type, ['content-length', String(Buffer.byteLength(body)), ...headers], closes)
+    if (this.isBodyUnread && !this.isEarly) return this.linger(body)
+    exchange.end(body)
+    if (!closes) caller.request = null
+    this.context.callers.written(caller)
+  }
+
+  /** Begins an answer of lines. Its connection ends with it. */
+  beginStream(): void {
+    this.isStream = true
+    // nginx would gather the lines otherwise.
+    this.begin(200, LINES_TYPE, ['x-accel-buffering', 'no'], true)
+    this.exchange.write('')
+  }
+
+  /** @returns false if the reader has to catch up first, see {@link drained} */
+  writeLine(value: unknown): boolean {
+    const hasRoom = this.exchange.write(bytesIfLong(lineOf(value)))
+    // Node hands what was written to the kernel at the end of the present call.
+    if (!hasRoom) process.nextTick(() => this.context.callers.written(this.caller))
+    return hasRoom
+  }
+
+  /** Resolves when the network has taken all lines, or the signal aborts. */
+  drained(): Promise<void> {
+    const { signal } = this
+    return new Promise((resolve) => {
+      const done = () => {
+        signal.removeEventListener('abort', done)
+        resolve()
+      }
+      if (signal.aborted) return resolve()
+      signal.addEventListener('abort', done)
+      this.exchange.onceDrained(done)
+    })
+  }
+
+  private get announcedBytes(): number {
+    return Number(this.exchange.header('content-length') ?? 0)
+  }
+
+  private begin(status: number, type: string, own: readonly string[], closes: boolean): void {
+    const { exchange } = this
+    const { answers } = this.context
+    answers[status] = (answers[status] ?? 0) + 1
+    const headers = ['content-type', type, ...own, ...USUAL_HEADERS]
+    const origin = exchange.header('origin')
+    if (origin !== undefined && exchange.isOriginAllowed)
+      headers.push('access-control-allow-origin', origin, 'access-control-expose-headers', '*')
+    if (closes) headers.push('connection', 'close')
+    exchange.begin(status, headers)
+  }
+
+  /** Sends the whole answer, and closes the connection when the caller has stopped sending. */
+  private linger(body: Uint8Array | string): void {
+    const { exchange } = this
+    exchange.write(body)
+    const cancelTimer = this.context.clock.after(LINGER_MS, () => exchange.connection.terminate())
+    this.stopReading = cancelTimer
+    let dropped = 0
+    const drop = (part: Uint8Array) => {
+      dropped += part.length
+      if (dropped > LINGER_BYTES_MAX) exchange.connection.terminate()
+    }
+    exchange.read(drop, () => {
+      cancelTimer()
+      exchange.end()
+    })
+  }
+}
+
+const lineOf = (value: unknown): string => `${JSON.stringify(value)}\n`
+
+const bytesIfLong = (text: string): Buffer | string => (text.length > TEXT_CHARS_MAX ? Buffer.from(text) : text)
+
+const callerGoneError = () => new ParliamentError('ABORTED', 'The caller has closed its connection.', 'none')
+
+const noRoomError = () =>
+  new ParliamentError('OVERLOADED', 'The bodies of other requests take all the room: try again after a pause.')

@@ -1,0 +1,62 @@
+import * as z from 'zod'
+import { JSON_TYPE, TEXT_TYPE } from './open-request.js'
+import { KEY_PATH, type Route } from './route.js'
+import { GET_HEADERS, ROUTES } from './routes.js'
+import * as s from './schemas.js'
+import { ERROR_STATUSES } from './statuses.js'
+
+export const OPENAPI_PATH = '/v1/openapi.json'
+
+let text: string | null = null
+
+/** The description of all routes in OpenAPI 3.1, made from the schemas that check their requests. */
+export function openApiText(): string {
+  text ??= `${JSON.stringify(description())}\n`
+  return text
+}
+
+function description(): object {
+  const paths: Record<string, Record<string, object>> = {}
+  for (const route of ROUTES) paths[route.path] = { ...paths[route.path], [route.method.toLowerCase()]: callOf(route) }
+  const statuses = Object.entries(ERROR_STATUSES).map(([status, meaning]) => `- ${status}: ${meaning}`)
+  return {
+    openapi: '3.1.0',
+    info: { title: 'paxon', version: '1', description: 'Keys, locks and leases of a parliament, at any priest.' },
+    servers: [{ url: '/' }],
+    // A parliament without a secret asks for no token.
+    security: [{ token: [] }, {}],
+    paths,
+    components: {
+      securitySchemes: { token: { type: 'http', scheme: 'bearer', description: 'What `parliament token` prints.' } },
+      responses: { Failure: { description: statuses.join('\n'), content: contentOf(JSON_TYPE, s.failure) } },
+    },
+  }
+}
+
+function callOf({ method, path, id, summary, takes, bodyType, gives, answerType }: Route): object {
+  const inPath = path === KEY_PATH ? [{ name: 'key', in: 'path', required: true, schema: jsonSchemaOf(s.key) }] : []
+  const fields: Record<string, z.ZodType> = method === 'POST' ? {} : takes.shape
+  const inQuery = Object.entries(fields).map(([name, field]) => ({ name, in: 'query', schema: jsonSchemaOf(field) }))
+  const body = bodyType && { required: true, content: contentOf(bodyType, bodyType === JSON_TYPE ? takes : s.value) }
+  const done = { description: 'Done.', content: contentOf(answerType, gives) }
+  const headers = Object.fromEntries(Object.values(GET_HEADERS).map((name) => [name, { schema: { type: 'integer' } }]))
+  const missing = { description: 'The key does not exist.', headers }
+  return {
+    operationId: id,
+    summary,
+    parameters: [...inPath, ...inQuery],
+    ...(body === null ? {} : { requestBody: body }),
+    responses: {
+      ...(answerType === TEXT_TYPE ? { 200: { ...done, headers }, 404: missing } : { 200: done }),
+      default: { $ref: '#/components/responses/Failure' },
+    },
+  }
+}
+
+const contentOf = (type: string, schema: z.ZodType) => ({ [type.replace(/;.*/, '')]: { schema: jsonSchemaOf(schema) } })
+
+/** As for input, so that a result may have more fields than it names: later releases add some. */
+function jsonSchemaOf(schema: z.ZodType): object {
+  const { $schema: _, ...json } = z.toJSONSchema(schema, { io: 'input' })
+  return json
+}

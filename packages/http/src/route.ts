@@ -1,0 +1,68 @@
+import type { Citizen } from '@paxon/citizen'
+import { VALUE_BYTES_MAX } from '@paxon/law'
+import { badRequest } from '@paxon/wire'
+import type * as z from 'zod'
+import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
+import { JSON_BYTES_MAX } from './limits.js'
+import { JSON_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
+import type { Streams } from './streams.js'
+
+export const KEY_PATH = '/v1/keys/{key}'
+
+/** What a route takes and gives, and how it is served. The OpenAPI description is made of the same. */
+export interface Route {
+  readonly method: 'GET' | 'PUT' | 'DELETE' | 'POST'
+  readonly path: string
+  /** The name of the call in generated clients. */
+  readonly id: string
+  readonly summary: string
+  /** In the body of a POST, and otherwise in the query. */
+  readonly takes: z.ZodObject
+  /** The type of the body, if it has one. */
+  readonly bodyType: typeof JSON_TYPE | typeof TEXT_TYPE | null
+  readonly gives: z.ZodType
+  readonly answerType: string
+  /** Answers the request. @throws ParliamentError, which becomes the answer */
+  serve(call: RouteCall): Promise<void>
+}
+
+/** A request that was let in. */
+export interface RouteCall {
+  readonly citizen: Citizen
+  readonly request: OpenRequest
+  readonly streams: Streams
+  /** As they were sent. */
+  readonly key: string
+  readonly query: string
+  readonly body: Buffer
+}
+
+export const bodyBytesMax = ({ bodyType }: Route): number =>
+  bodyType === null ? 0 : bodyType === JSON_TYPE ? JSON_BYTES_MAX : VALUE_BYTES_MAX
+
+/** `POST /v1/ID`, with arguments and result as JSON. */
+export function post<Takes extends z.ZodObject, Gives extends z.ZodType>(
+  id: string,
+  { summary, takes, gives }: { readonly summary: string; readonly takes: Takes; readonly gives: Gives },
+  run: (citizen: Citizen, given: z.output<Takes>, request: OpenRequest) => Promise<z.output<Gives>>,
+): Route {
+  const serve = async ({ citizen, request, query, body }: RouteCall) => {
+    if (query !== '') throw badRequest(`/v1/${id} has no query: its arguments are JSON in the body.`)
+    request.json(await run(citizen, checked('The body', takes, bodyJson(body)), request))
+  }
+  const path = `/v1/${id}`
+  return { method: 'POST', path, id, summary, takes, bodyType: JSON_TYPE, gives, answerType: JSON_TYPE, serve }
+}
+
+/** A route with its arguments in the URL, which answers by itself. The body of a PUT is a value. */
+export function byUrl<Takes extends z.ZodObject>(
+  route: Omit<Route, 'serve' | 'bodyType'> & { readonly takes: Takes },
+  run: (call: RouteCall, given: z.output<Takes>, texts: { key: string; value: string }) => Promise<void>,
+): Route {
+  const { takes, method } = route
+  const serve = (call: RouteCall) => {
+    const texts = { key: unescaped('The key', call.key), value: bodyText(call.body) }
+    return run(call, checked('The query', takes, queryFields(call.query, takes)), texts)
+  }
+  return { ...route, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }
+}

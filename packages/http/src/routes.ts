@@ -1,0 +1,294 @@
+import { type CasChange, Citizen, type Watched } from '@paxon/citizen'
+import { badRequest, definedOf, quoted } from '@paxon/wire'
+import * as z from 'zod'
+import { JSON_TYPE, LINES_TYPE, TEXT_TYPE } from './open-request.js'
+import { byUrl, KEY_PATH, post, type Route } from './route.js'
+import * as s from './schemas.js'
+import { HttpError } from './statuses.js'
+import { writeAll } from './streams.js'
+
+const { key, value, decree, version, lease, token, ofCall, ofRead, ofWrite } = s
+const written = z.object({ decree, version })
+const deleted = z.object({ decree, deleted: z.boolean() })
+
+/** The headers with which `GET /v1/keys/KEY` tells the other fields of the result of `get`. */
+export const GET_HEADERS = {
+  decree: 'paxon-decree',
+  version: 'paxon-version',
+  ttlMs: 'paxon-ttl-ms',
+  lease: 'paxon-lease',
+} as const
+
+/** The library would ignore the time to live, with a warning that only the priest's process sees. */
+function withOneEnd<T extends { lease?: number | undefined; ttlMs?: number | undefined }>(given: T): T {
+  if (given.lease === undefined || given.ttlMs === undefined) return given
+  throw badRequest('Both lease and ttlMs are given: a key ends either with a lease or after a time.')
+}
+
+const OF_KEYS: readonly Route[] = [
+  byUrl(
+    {
+      method: 'GET',
+      path: KEY_PATH,
+      id: 'getValue',
+      summary: 'Reads a value, which is the body of the answer. A missing key is 404 with an empty body.',
+      takes: z.strictObject(ofRead),
+      gives: value,
+      answerType: TEXT_TYPE,
+    },
+    async ({ citizen, request }, options, { key }) => {
+      const got = await citizen.get(key, options)
+      const headers: string[] = []
+      for (const [field, header] of Object.entries(GET_HEADERS)) {
+        const number: unknown = Reflect.get(got, field)
+        if (typeof number === 'number') headers.push(header, String(number))
+      }
+      request.answer(got.value === null ? 404 : 200, TEXT_TYPE, got.value ?? '', headers)
+    },
+  ),
+  byUrl(
+    {
+      method: 'PUT',
+      path: KEY_PATH,
+      id: 'putValue',
+      summary: 'Writes the body as the value of a key.',
+      takes: z.strictObject({ ...ofWrite, ...ofCall }),
+      gives: written,
+      answerType: JSON_TYPE,
+    },
+    // The library has a faster way for a put without options.
+    async ({ citizen, request, query }, options, { key, value }) =>
+      request.json(await citizen.put(key, value, query === '' ? undefined : withOneEnd(options))),
+  ),
+  byUrl(
+    {
+      method: 'DELETE',
+      path: KEY_PATH,
+      id: 'deleteValue',
+      summary: 'Deletes a key. It is no error if it does not exist.',
+      takes: z.strictObject(ofCall),
+      gives: deleted,
+      answerType: JSON_TYPE,
+    },
+    async ({ citizen, request }, options, { key }) => request.json(await citizen.delete(key, options)),
+  ),
+  post(
+    'get',
+    {
+      summary: 'Reads a value. Value and version are null if the key does not exist.',
+      takes: z.strictObject({ key, ...ofRead }),
+      gives: z.object({ decree, ...s.stored, lease: lease.optional(), by: s.by }),
+    },
+    (citizen, { key, ...options }) => citizen.get(key, options),
+  ),
+  post(
+    'put',
+    { summary: 'Writes a value.', takes: z.strictObject({ key, value, ...ofWrite, ...ofCall }), gives: written },
+    (citizen, { key, value, ...options }) => citizen.put(key, value, withOneEnd(options)),
+  ),
+  post(
+    'delete',
+    { summary: 'Deletes a key.', takes: z.strictObject({ key, ...ofCall }), gives: deleted },
+    (citizen, { key, ...options }) => citizen.delete(key, options),
+  ),
+  post(
+    'cas',
+    {
+      summary: 'Writes "to" if a condition holds, which is one of "if", "ifVersion" and "ifAbsent".',
+      takes: z.strictObject({
+        key,
+        to: value,
+        if: value.optional(),
+        ifVersion: version.optional(),
+        ifAbsent: z.literal(true).optional(),
+        ...ofWrite,
+        ...ofCall,
+      }),
+      gives: z.object({ decree, ok: z.boolean(), ...s.stored }),
+    },
+    (citizen, { key, deadlineMs, ...change }) =>
+      citizen.cas(key, definedOf(withOneEnd(change)) as CasChange, { deadlineMs }),
+  ),
+  post(
+    'increment',
+    {
+      summary: 'Adds to a whole number. A key that does not exist counts as 0.',
+      takes: z.strictObject({ key, ...s.ofIncrement, ...ofCall }),
+      gives: z.object({ decree, ...s.incremented }),
+    },
+    (citizen, { key, ...options }) => citizen.increment(key, options),
+  ),
+  post(
+    'transact',
+    {
+      summary: 'Carries out "then" if all conditions in "if" hold, and otherwise "else", in one decree.',
+      takes: z.strictObject({
+        if: z.array(s.condition).optional(),
+        then: z.array(s.step),
+        else: z.array(s.step).optional(),
+        ...ofCall,
+      }),
+      gives: z.object({ ok: z.boolean(), decree, results: s.listOf(s.stepResult) }),
+    },
+    (citizen, { deadlineMs, ...transaction }) => citizen.transact(transaction, { deadlineMs }),
+  ),
+  post(
+    'list',
+    {
+      summary: 'Reads one page of keys. All pages show the state as of the decree of the first.',
+      takes: z.strictObject({
+        prefix: z.string().optional(),
+        from: key.optional(),
+        to: key.optional().describe('Only keys before this one.'),
+        after: z.string().optional().describe('The "next" of the page before.'),
+        limit: z.int().min(1).optional(),
+        values: z.boolean().optional().describe('With false only keys and versions are read.'),
+        ...ofRead,
+        level: ofRead.level.unwrap().exclude(['decree']).optional(),
+      }),
+      gives: z.object({
+        decree,
+        entries: s.listOf(z.object({ key, value: value.optional(), version })),
+        next: z.string().nullable(),
+      }),
+    },
+    (citizen, { prefix, from, to, ...options }) => citizen.page({ prefix, from, to }, options),
+  ),
+  byUrl(
+    {
+      method: 'GET',
+      path: '/v1/watch',
+      id: 'watch',
+      summary: 'Follows one key or one prefix, with a line of JSON for each event.',
+      takes: z.strictObject({
+        key: key.optional(),
+        prefix: z.string().optional(),
+        after: decree.optional().describe('Go on after this decree. Without it the state comes first.'),
+        ...ofCall,
+      }),
+      gives: s.watchLine,
+      answerType: LINES_TYPE,
+    },
+    ({ citizen, request, streams }, { after, deadlineMs, ...what }) =>
+      streams.serve(request, citizen, what as Watched, { after, deadlineMs }),
+  ),
+]
+
+const OF_LOCKS: readonly Route[] = [
+  post(
+    'lock',
+    {
+      summary: 'Takes a lock with a lease of its own. Renew that lease to keep the lock, and end it to give it back.',
+      takes: z.strictObject({
+        name: s.lockName,
+        ttlMs: s.leaseTtlMs,
+        waitMs: s.count.optional().describe('How long to wait for others. Default: as long as the request is open.'),
+        mode: s.mode.optional().describe('With "shared" the lock is held together with other readers.'),
+        permits: s.permits.optional(),
+        value: z.string().optional().describe('A text that others see, such as the address of the holder.'),
+        ...ofCall,
+      }),
+      gives: z.object({ token, lease, validMs: s.validMs }),
+    },
+    (citizen, { name, ...options }, { signal }) => Citizen.handed(citizen).lock(name, { ...options, signal }),
+  ),
+  post(
+    'lease',
+    {
+      summary: 'Begins a lease. Keys that are written with it are deleted when it ends.',
+      takes: z.strictObject({ ttlMs: s.leaseTtlMs, ...ofCall }),
+      gives: z.object({ lease, validMs: s.validMs }),
+    },
+    (citizen, options) => Citizen.handed(citizen).lease(options),
+  ),
+  post(
+    'renew',
+    {
+      summary: 'Renews a lease. The caller may rely on it for four fifths of its TTL from when it sent this request.',
+      takes: z.strictObject({
+        lease,
+        token: token.optional().describe('The answer is 410 unless the lease holds a lock with this token.'),
+        ...ofCall,
+      }),
+      gives: z.object({ decree, locks: s.listOf(z.object({ name: s.lockName, token })) }),
+    },
+    (citizen, { lease, token, ...options }) => Citizen.handed(citizen).renew(lease, token, options),
+  ),
+  post(
+    'end',
+    {
+      summary: 'Ends a lease, which frees its lock and deletes its keys.',
+      takes: z.strictObject({ lease, ...ofCall }),
+      gives: z.object({ decree, ended: z.boolean().describe('False if it had ended before.') }),
+    },
+    (citizen, { lease, ...options }) => Citizen.handed(citizen).end(lease, options),
+  ),
+  post(
+    'lockStatus',
+    {
+      summary: 'Tells who holds a lock, and who waits for it.',
+      takes: z.strictObject({ name: s.lockName, ...ofRead }),
+      gives: z.object({
+        decree,
+        by: s.by,
+        permits: s.permits.nullable(),
+        holders: s.listOf(s.holder),
+        waiting: s.listOf(z.string()),
+        waitingCount: s.count.nullable(),
+        moreMayWait: z.boolean(),
+      }),
+    },
+    (citizen, { name, ...options }) => citizen.lockStatus(name, options),
+  ),
+  byUrl(
+    {
+      method: 'GET',
+      path: '/v1/locks',
+      id: 'locks',
+      summary: 'Lists the locks that somebody holds or waits for, as of one decree, with a line of JSON for each.',
+      takes: z.strictObject({ prefix: z.string().optional(), ...ofCall }),
+      gives: s.lockLine,
+      answerType: LINES_TYPE,
+    },
+    ({ citizen, request }, { prefix, deadlineMs }) =>
+      writeAll(request, citizen.listLocks({ prefix }, { deadlineMs, signal: request.signal })),
+  ),
+  post(
+    'unlock',
+    {
+      summary: 'Takes a lock from a holder that is gone. One that still runs gets no time to stop.',
+      takes: z.strictObject({
+        name: s.lockName,
+        token,
+        lease: lease.optional().describe('That of the holder, where several readers have the token.'),
+        all: z.boolean().optional().describe('Instead of "lease": all readers with the token.'),
+        ...ofCall,
+      }),
+      gives: z.object({ decree, freed: s.count.describe('From how many holders the lock was taken.') }),
+    },
+    (citizen, { name, deadlineMs, ...whose }) => citizen.freeLock(name, whose, { deadlineMs }),
+  ),
+]
+
+/** All calls of the door. docs/HTTP.md lists them. */
+export const ROUTES: readonly Route[] = [...OF_KEYS, ...OF_LOCKS]
+
+const KEYS = KEY_PATH.replace('{key}', '')
+const BY_PATH = new Map(ROUTES.map(({ path }) => [path, ROUTES.filter((route) => route.path === path)]))
+
+/**
+ * @returns the route, and the key in its path. That is never tidied, so `a//b` and `a/../b` are keys.
+ * @throws HttpError 404, 405
+ */
+export function routeOf(method: string, path: string): { readonly route: Route; readonly key: string } {
+  const hasKey = path.startsWith(KEYS)
+  const routes = BY_PATH.get(hasKey ? KEY_PATH : path)
+  if (routes === undefined)
+    throw new HttpError(404, 'BAD_REQUEST', `There is no route ${quoted(path)}: /v1/openapi.json lists all.`)
+  const route = routes.find((each) => each.method === method)
+  if (route === undefined) throw wrongMethod(method, path, routes.map((each) => each.method).join(', '))
+  return { route, key: hasKey ? path.slice(KEYS.length) : '' }
+}
+
+export const wrongMethod = (method: string, path: string, allowed: string): HttpError =>
+  new HttpError(405, 'BAD_REQUEST', `${quoted(path)} has no ${method}: use ${allowed}.`, ['allow', allowed])

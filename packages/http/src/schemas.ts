@@ -1,0 +1,104 @@
+import { KEY_TTL_MS_MAX, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, PERMITS_MAX } from '@paxon/law'
+import { ERROR_CODES, LEVELS } from '@paxon/wire'
+import * as z from 'zod'
+
+/**
+ * What several routes take and give. The schemas of requests check types and refuse unknown fields; sizes and
+ * combinations are checked by the library. Those of results only describe, and the compiler holds the routes to them.
+ */
+
+const whole = (least: number) => z.int().min(least)
+
+export const key = z.string().describe('1 to 1,024 bytes of UTF-8.')
+export const value = z.string().describe('At most 1 MiB of UTF-8.')
+export const decree = whole(0).describe('The number of the decree, or of the last one that the answer includes.')
+export const version = whole(1).describe('The number of the decree that wrote the value.')
+export const lease = whole(1).describe('The number of a lease.')
+export const token = whole(1).describe('The fencing token of a lock. Later holders have higher ones.')
+export const lockName = z.string().describe('The name of a lock, 1 to 1,024 bytes.')
+export const by = z.string().describe('The name of the priest that answered.')
+export const count = whole(0)
+export const permits = whole(1).max(PERMITS_MAX).describe('How many may hold the lock at the same time.')
+export const validMs = count.describe('How long the caller may rely on it, counted from when it sent this request.')
+export const leaseTtlMs = whole(LEASE_TTL_MS_MIN)
+  .max(LEASE_TTL_MS_MAX)
+  .optional()
+  .describe('The lease ends when it is not renewed for this time. Default 10,000.')
+
+export const ofCall = { deadlineMs: whole(1).optional().describe('How long the priest tries. Default 10,000.') }
+export const ofRead = {
+  level: z.enum(LEVELS).optional().describe('How recent the answer must be. Default linearizable.'),
+  atLeast: decree.optional().describe('The answer includes this decree.'),
+  ...ofCall,
+}
+const keyTtlMs = whole(1).max(KEY_TTL_MS_MAX).optional()
+export const ofWrite = {
+  lease: lease.optional().describe('The key is deleted when this lease ends.'),
+  ttlMs: keyTtlMs.describe('The key is deleted after this time, and never before.'),
+}
+export const ofIncrement = {
+  by: z.int().optional().describe('Default 1.'),
+  ttlMs: keyTtlMs.describe('If this creates the key, it is deleted after this time.'),
+}
+
+const leftMs = count.optional().describe('What is left of the time to live of the key, if it has one.')
+export const stored = { value: value.nullable(), version: version.nullable(), ttlMs: leftMs }
+export const incremented = { value: z.int(), version, ttlMs: leftMs }
+
+export const mode = z.enum(['exclusive', 'shared'])
+export const waiter = z.object({ lease, value: z.string(), mode })
+export const holder = z.object({ token, ...waiter.shape, heldMs: count })
+
+export const condition = z.union([
+  z.strictObject({ key, is: value.nullable() }),
+  z.strictObject({ key, version }),
+  z.strictObject({ held: lockName, token }),
+])
+
+export const step = z.union([
+  z.strictObject({ put: key, value, ...ofWrite, keepTtl: z.boolean().optional() }),
+  z.strictObject({ increment: key, ...ofIncrement }),
+  z.strictObject({ delete: key }),
+  z.strictObject({ deletePrefix: key }),
+  z.strictObject({ get: key }),
+])
+
+export const stepResult = z.union([
+  z.object({ version }),
+  z.object({ deleted: z.boolean() }),
+  z.object({ deleted: count, more: z.boolean() }),
+  z.object(stored),
+  z.object(incremented),
+])
+
+/** A list in a result. */
+export const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).readonly()
+
+export const failure = z.object({
+  error: z.object({
+    code: z.enum(Object.keys(ERROR_CODES)),
+    message: z.string(),
+    outcome: z.enum(['none', 'unknown']),
+  }),
+})
+
+/** The last line of a stream that could not go on. */
+const errorLine = z.object({ kind: z.literal('error'), ...failure.shape })
+
+export const lockLine = z.union([
+  z.object({ name: lockName, holders: listOf(holder), waiting: listOf(waiter) }),
+  errorLine,
+])
+
+export const watchLine = z.union([
+  z.object({
+    kind: z.literal('state'),
+    decree,
+    entries: listOf(z.object({ key, value, version })),
+    first: z.boolean().describe('A state begins: forget what you knew.'),
+    more: z.boolean().describe('More of this state follows.'),
+  }),
+  z.object({ kind: z.literal('change'), decree, changes: listOf(z.object({ key, value: value.nullable(), version })) }),
+  z.object({ kind: z.literal('seen'), decree }),
+  errorLine,
+])

@@ -1,0 +1,54 @@
+import { type ErrorCode, ParliamentError } from '@paxon/wire'
+
+/** The statuses of errors, with what each means. */
+export const ERROR_STATUSES = {
+  400: 'An argument or the body is wrong.',
+  401: 'The token is missing, or is not accepted.',
+  403: 'The token has no right to do this, or the origin or the host is not allowed.',
+  404: 'There is no such route.',
+  405: 'The route has another method.',
+  408: 'The body did not arrive in time.',
+  409: 'Others have held the lock for waitMs.',
+  410: 'The lease has ended, or the state of a list is not kept any more.',
+  413: 'The body, a key or a value is too large.',
+  415: 'The body is compressed.',
+  422: 'The law has refused it, and nothing has changed.',
+  500: 'The door has failed, which is a bug. The outcome is unknown.',
+  503: 'It could not be done now, and nothing has changed. It may be sent again.',
+  504: 'The outcome is unknown: the write may have happened, or may still happen.',
+} as const
+export type ErrorStatus = keyof typeof ERROR_STATUSES
+
+/** Errors for which another attempt is of no use. */
+const STATUS_OF_CODE: Partial<Record<ErrorCode, ErrorStatus>> = {
+  BAD_REQUEST: 400,
+  WRONG_SECRET: 401,
+  FORBIDDEN: 403,
+  LOCKED: 409,
+  LEASE_ENDED: 410,
+  STATE_GONE: 410,
+  TOO_LARGE: 413,
+  REFUSED_BY_LAW: 422,
+}
+
+/** An error for which HTTP has a status of its own. */
+export class HttpError extends ParliamentError {
+  readonly status: ErrorStatus
+  /** Names and values in turn. */
+  readonly headers: readonly string[]
+
+  constructor(status: ErrorStatus, code: ErrorCode, message: string, headers: readonly string[] = []) {
+    super(code, message)
+    this.status = status
+    this.headers = headers
+  }
+}
+
+/** The outcome comes before the code: proxies and clients repeat a request after a 503 without reading its body. */
+export function statusOf(error: ParliamentError): ErrorStatus {
+  if (error instanceof HttpError) return error.status
+  return error.outcome === 'unknown' ? 504 : (STATUS_OF_CODE[error.code] ?? 503)
+}
+
+/** As the command line prints it with `--json`. */
+export const errorJson = ({ code, message, outcome }: ParliamentError) => ({ error: { code, message, outcome } })

@@ -1,0 +1,139 @@
+import type { Citizen, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
+import type { HttpHost } from '@paxon/priest'
+import { badRequest, ParliamentError } from '@paxon/wire'
+import type { HttpLimits } from './limits.js'
+import type { OpenRequest } from './open-request.js'
+
+/** How often the door looks whether its priest hears a president, while it has streams, ms. */
+const LOOK_MS = 100
+/** A reader is behind if it has not taken what was written within this time, ms. */
+const STALL_MS = 50
+
+type Events = AsyncIterableIterator<WatchEvent, undefined>
+
+/** The watches of the door. Each is written only as fast as it is read. */
+export class Streams {
+  private readonly host: HttpHost
+  private readonly limits: HttpLimits
+  private readonly open = new Set<OpenRequest>()
+  /** The watches whose readers are behind, in the order in which they fell behind. */
+  private readonly stalled = new Set<Events>()
+  private cancelLook: () => void = () => {}
+
+  constructor(host: HttpHost, limits: HttpLimits) {
+    this.host = host
+    this.limits = limits
+  }
+
+  get size(): number {
+    return this.open.size
+  }
+
+  /** @throws ParliamentError why the stream has not begun, or has ended */
+  async serve(request: OpenRequest, citizen: Citizen, what: Watched, options: WatchOptions): Promise<void> {
+    const { signal } = request
+    const watch = (after: number | undefined) => citizen.watch(what, { ...options, after, signal })
+    // This checks the arguments. Nothing is watched before the first event is asked for.
+    let events = watch(options.after)
+    await tryOut(citizen, what, options)
+    signal.throwIfAborted()
+    request.beginStream()
+    if (this.open.size === 0) this.look(this.host.clock.now())
+    this.open.add(request)
+    try {
+      for (let place = options.after; !signal.aborted; events = watch(place)) {
+        const reached = await this.writeEvents(request, events, place)
+        place = reached === 'long state' ? await writeState(request, citizen, what) : reached
+      }
+      throw signal.reason
+    } finally {
+      this.open.delete(request)
+      if (this.open.size === 0) this.cancelLook()
+    }
+  }
+
+  /** Writes events until their watch ends. @returns the decree after which the next watch has to go on */
+  private async writeEvents(request: OpenRequest, events: Events, after: number | undefined) {
+    let place = after
+    for await (const event of events) {
+      if (event.kind === 'state' && event.more) return 'long state'
+      place = event.decree
+      if (request.writeLine(event)) continue
+      const cancelStall = this.host.clock.after(STALL_MS, () => this.stall(events))
+      await request.drained()
+      cancelStall()
+      this.stalled.delete(events)
+    }
+    return place
+  }
+
+  /**
+   * The library gathers changes for a watch that is not read, and a thousand such watches would fill the heap. So only
+   * a few go on. The others begin again when their readers have caught up, from the changes that the priest keeps.
+   */
+  private stall(events: Events): void {
+    this.stalled.add(events)
+    const [oldest] = this.stalled
+    if (oldest === undefined || this.stalled.size <= this.limits.stalledStreamsMax) return
+    this.stalled.delete(oldest)
+    void oldest.return?.()
+  }
+
+  /** The door cannot ask another priest, so a reader would take the silence of this one for no change. */
+  private look(inTouchAt: number): void {
+    const { host } = this
+    const { outOfTouchMs } = this.limits
+    this.cancelLook = host.clock.after(LOOK_MS, () => {
+      const now = host.clock.now()
+      const isInTouch = host.isInTouch()
+      this.look(isInTouch ? now : inTouchAt)
+      if (isInTouch || now - inTouchAt < outOfTouchMs) return
+      const why = `${host.name} has heard no president for ${outOfTouchMs} ms: go on at another priest, with "after".`
+      for (const request of this.open) request.stop(new ParliamentError('NO_PRESIDENT', why))
+    })
+  }
+}
+
+/** Answers with a line for each item. The first one is read before the status is sent, since it may fail. */
+export async function writeAll(request: OpenRequest, items: AsyncIterator<unknown, undefined>): Promise<void> {
+  let next = await items.next()
+  request.beginStream()
+  for (; !next.done; next = await items.next()) {
+    if (!request.writeLine(next.value)) await request.drained()
+    request.signal.throwIfAborted()
+  }
+  request.exchange.end()
+}
+
+/**
+ * Writes a long state from the pages of a list, for which no changes are gathered meanwhile. A watch that was ended in
+ * the middle of its state would have to begin again, and slow readers might never get to the end.
+ * @returns the decree of the state; undefined if the priest has not kept it for long enough
+ */
+async function writeState(request: OpenRequest, citizen: Citizen, what: Watched): Promise<number | undefined> {
+  const { signal } = request
+  try {
+    for (let after: string | undefined; ; ) {
+      const { decree, entries, next } = await citizen.page({ prefix: what.prefix }, { level: 'local', after, signal })
+      const event: WatchEvent = { kind: 'state', decree, entries, first: after === undefined, more: next !== null }
+      if (!request.writeLine(event)) await request.drained()
+      if (next === null) return decree
+      after = next
+    }
+  } catch (error) {
+    if (error instanceof ParliamentError && error.code === 'STATE_GONE') return undefined
+    throw error
+  }
+}
+
+/**
+ * Reads once what is to be watched, since the status has to be sent before the first event, which may take seconds.
+ * @throws ParliamentError what the watch would fail with
+ */
+async function tryOut(citizen: Citizen, what: Watched, { after = 0, deadlineMs }: WatchOptions): Promise<void> {
+  const { decree } =
+    what.key === undefined
+      ? await citizen.page({ prefix: what.prefix }, { limit: 1, values: false, deadlineMs })
+      : await citizen.get(what.key, { deadlineMs })
+  if (after > decree) throw badRequest(`after is ${after}, and the parliament has only come to decree ${decree}.`)
+}

@@ -1,0 +1,142 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { VALUE_BYTES_MAX } from '@paxon/law'
+import { KEY_PATH } from '../src/route.js'
+import { ROUTES } from '../src/routes.js'
+import { ERROR_STATUSES } from '../src/statuses.js'
+import { HttpIsland, head, refused } from './http-island.js'
+
+let island: HttpIsland
+beforeAll(async () => {
+  island = await HttpIsland.start()
+})
+afterAll(() => island.stop())
+
+test('the value of a key is the body of PUT and GET, and a missing key is 404', async () => {
+  const { json: put } = await island.ask('/v1/keys/colour', { method: 'PUT', body: 'blue' })
+  expect(put).toEqual({ decree: put.version, version: expect.any(Number) })
+  const got = await island.ask('/v1/keys/colour')
+  expect(got).toMatchObject({ status: 200, text: 'blue' })
+  expect(got.headers.get('paxon-version')).toBe(String(put.version))
+  expect(await island.ask('/v1/keys/colour', { method: 'DELETE' })).toMatchObject({ json: { deleted: true } })
+  const missing = await island.ask('/v1/keys/colour?level=local')
+  expect(missing).toMatchObject({ status: 404, text: '' })
+  expect(Number(missing.headers.get('paxon-decree'))).toBeGreaterThan(put.decree)
+})
+
+test.each([
+  ['empty', ''],
+  ['with a byte order mark and line ends', '\uFEFFa\r\nb\n'],
+  ['of the largest size', 'é'.repeat(VALUE_BYTES_MAX / 2)],
+])('a value that is %s comes back as it was', async (_, body) => {
+  expect(await island.ask('/v1/keys/exact', { method: 'PUT', body })).toMatchObject({ status: 200 })
+  expect((await island.ask('/v1/keys/exact')).text === body).toBe(true)
+})
+
+test('the largest value fits into JSON that is all ASCII, as Python writes it', async () => {
+  const body = `{"key":"exact","value":"${'\\u00e9'.repeat(VALUE_BYTES_MAX / 2)}"}`
+  expect(await island.ask('/v1/put', { method: 'POST', body })).toMatchObject({ status: 200 })
+})
+
+test.each([
+  ['a//b', 'a//b'],
+  ['/a/../b/./', '/a/../b/./'],
+  ['a%2Fb%252F+%3F', 'a/b%2F+?'],
+  ['gr%C3%BCn', 'grün'],
+  ['__proto__', '__proto__'],
+])('the path %s is the key %s', async (path, key) => {
+  const raw = await island.raw(`${head(`PUT /v1/keys/${path}`, 'content-length: 1')}1`)
+  await raw.gets('"version"')
+  expect(await island.citizen().get(key)).toMatchObject({ value: '1' })
+})
+
+test('calls have the arguments and results of the library', async () => {
+  const { version } = await island.call('put', { key: 'a', value: 'one' })
+  expect(await island.call('get', { key: 'a', atLeast: version })).toEqual(await island.citizen().get('a'))
+  expect(await island.call('cas', { key: 'a', if: 'no', to: 'two' })).toMatchObject({
+    ok: false,
+    value: 'one',
+    version,
+  })
+  expect(await island.call('cas', { key: 'a', ifVersion: version, to: 'two' })).toMatchObject({ ok: true })
+  expect(await island.call('cas', { key: 'a', ifAbsent: true, to: 'three' })).toMatchObject({ ok: false })
+  const steps = [{ get: 'a' }, { put: 'b', value: '' }, { delete: 'a' }, { deletePrefix: 'none/' }]
+  const { decree, ...done } = await island.call('transact', { if: [{ key: 'b', is: null }], then: steps })
+  expect(done).toMatchObject({
+    ok: true,
+    results: [{ value: 'two' }, { version: decree }, { deleted: true }, { deleted: 0, more: false }],
+  })
+  expect(await island.call('delete', { key: 'a' })).toMatchObject({ deleted: false })
+  expect(await island.call('get', { key: 'a' })).toMatchObject({ value: null, version: null })
+})
+
+test('keys get a time to live or a lease, and counters count', async () => {
+  await island.ask('/v1/keys/brief?ttlMs=600000', { method: 'PUT', body: 'a' })
+  expect(Number((await island.ask('/v1/keys/brief')).headers.get('paxon-ttl-ms'))).toBeGreaterThan(0)
+  await island.call('cas', { key: 'once', ifAbsent: true, to: '', ttlMs: 600_000 })
+  expect(await island.call('get', { key: 'once' })).toMatchObject({ ttlMs: expect.any(Number) })
+  const { lease } = await island.call('lease', { ttlMs: 600_000 })
+  await island.call('put', { key: 'leased', value: '', lease })
+  expect((await island.ask('/v1/keys/leased')).headers.get('paxon-lease')).toBe(String(lease))
+  expect(await island.call('increment', { key: 'count', by: -5, ttlMs: 600_000 })).toMatchObject({ value: -5 })
+  expect(await island.call('transact', { then: [{ increment: 'count' }] })).toMatchObject({ results: [{ value: -4 }] })
+  expect(await island.post('increment', { key: 'brief' })).toMatchObject(refused(422, 'REFUSED_BY_LAW'))
+})
+
+test('list gives one page and its next, all as of one decree', async () => {
+  for (const key of ['l/1', 'l/2', 'l/3']) await island.call('put', { key, value: 'old' })
+  const first = await island.call('list', { prefix: 'l/', limit: 2, values: false })
+  expect(first.entries).toEqual(['l/1', 'l/2'].map((key) => ({ key, version: expect.any(Number) })))
+  await island.call('put', { key: 'l/3', value: 'new' })
+  expect(await island.call('list', { prefix: 'l/', after: first.next })).toMatchObject({
+    decree: first.decree,
+    entries: [{ key: 'l/3', value: 'old' }],
+    next: null,
+  })
+  expect(await island.post('list', { after: 'alpha/1/l/2' })).toMatchObject(refused(410, 'STATE_GONE'))
+})
+
+test('all requests share one citizen and one session', async () => {
+  await island.call('put', { key: 'n', value: '' })
+  const before = await island.metric('paxon_citizens')
+  const sessions = await island.metric('paxon_requests_total{kind="session"}')
+  const answers = Number(await island.metric('paxon_http_answers_total{status="200"}'))
+  await Promise.all(Array.from({ length: 50 }, (_, i) => island.call('put', { key: 'n', value: String(i) })))
+  expect(await island.metric('paxon_citizens')).toBe(before)
+  expect(await island.metric('paxon_requests_total{kind="session"}')).toBe(sessions)
+  expect(await island.metric('paxon_http_answers_total{status="200"}')).toBe(answers + 50)
+})
+
+test('a read of a decree that has not passed holds nobody else up', async () => {
+  const stuck = island.post('get', { key: 'n', atLeast: 1_000_000, deadlineMs: 300 })
+  await island.call('put', { key: 'n', value: 'on' })
+  expect(await stuck).toMatchObject(refused(503, 'BEHIND'))
+  expect(await island.call('get', { key: 'n' })).toMatchObject({ value: 'on' })
+})
+
+test('a write that is proposed and not answered in time is 504', async () => {
+  await island.call('put', { key: 'late', value: 'before' })
+  let goOn = () => {}
+  island.disksGoOn = new Promise((resolve) => {
+    goOn = resolve
+  })
+  const answer = await island.post('put', { key: 'late', value: 'after', deadlineMs: 1_000 })
+  goOn()
+  expect(answer).toMatchObject(refused(504, 'OUTCOME_UNKNOWN', /./, 'unknown'))
+})
+
+test('the manual lists the routes, statuses and metrics of the door', async () => {
+  const page = (name: string) => readFileSync(join(__dirname, '../../../docs', `${name}.md`), 'utf8')
+  const routes = ROUTES.map(({ method, path }) => `${method} ${path === KEY_PATH ? '/v1/keys/KEY' : path}`)
+  expect(page('HTTP').match(/(?<=^\| `)[A-Z]+ \/[^`]+/gm)).toEqual(routes)
+  expect(page('ERRORS').match(/(?<=^\| )\d{3}(?= \|)/gm)).toEqual(Object.keys(ERROR_STATUSES))
+  const metricsIn = (text: string) => new Set(text.match(/paxon_http_\w+/g))
+  expect(metricsIn(page('MONITORING'))).toEqual(metricsIn(await island.priest.metrics()))
+})
+
+test('a priest without the option has no door', async () => {
+  const plain = await HttpIsland.start({ priest: { http: undefined } })
+  expect(await plain.ask('/v1/keys/a')).toMatchObject({ status: 404, text: 'not found\n' })
+  expect(await plain.priest.metrics()).not.toContain('paxon_http')
+  await plain.stop()
+})

@@ -1,0 +1,89 @@
+import { eventually } from '../../../parliament/test/processes/eventually.js'
+import { HttpIsland, linesOf, refused } from '../http-island.js'
+
+let island: HttpIsland
+afterEach(() => island.stop())
+
+test('a watch is a line for each event, goes on after a decree, and ends with its connection', async () => {
+  island = await HttpIsland.start()
+  const { decree } = await island.call('put', { key: 'a b/1', value: 'one' })
+  const lines = linesOf(await island.open('/v1/watch?prefix=a+b%2F'))
+  expect((await lines.next()).value).toEqual({
+    kind: 'state',
+    decree,
+    entries: [{ key: 'a b/1', value: 'one', version: decree }],
+    first: true,
+    more: false,
+  })
+  const { version } = await island.call('put', { key: 'a b/2', value: 'two\nlines' })
+  const change = { kind: 'change', decree: version, changes: [{ key: 'a b/2', value: 'two\nlines', version }] }
+  const nextChange = async (from: typeof lines) => {
+    for await (const line of from) if (line.kind !== 'seen') return line
+  }
+  expect(await nextChange(lines)).toEqual(change)
+  expect(await nextChange(linesOf(await island.open(`/v1/watch?key=a%20b/2&after=${decree}`)))).toEqual(change)
+  await island.metricBecomes('paxon_http_streams', 0)
+  await island.metricBecomes('paxon_watches', 0)
+})
+
+test('readers that are behind have no changes gathered for them, and miss nothing when they read on', async () => {
+  island = await HttpIsland.start({ limits: { stalledStreamsMax: 0 } })
+  const citizen = island.citizen()
+  const value = 'v'.repeat(400_000)
+  for (const key of ['1', '2', '3', '4']) await citizen.put(key, value)
+  const lines = linesOf(await island.open('/v1/watch?prefix='))
+  const seen = new Map<string, number>()
+  const readTo = async (decree: number) => {
+    for (let line = (await lines.next()).value; ; line = (await lines.next()).value) {
+      if (line.first) seen.clear()
+      for (const { key, version } of line.entries ?? line.changes ?? []) seen.set(key, version)
+      if (line.decree >= decree && !line.more) return
+    }
+  }
+  await readTo(0)
+  expect(seen.size).toBe(4)
+  await island.metricBecomes('paxon_watches', 1)
+  let written = 0
+  await eventually('the end of the watch', async () => {
+    await citizen.put(`more/${written++}`, written < 40 ? value : '')
+    return (await island.metric('paxon_watches')) === 0 || null
+  })
+  expect(await island.metric('paxon_http_streams')).toBe(1)
+  await readTo((await citizen.put('last', '')).decree)
+  const all = new Map<string, number>()
+  for await (const { key, version } of citizen.list({}, { values: false })) all.set(key, version)
+  expect(Object.fromEntries(seen)).toEqual(Object.fromEntries(all))
+})
+
+test('without a president a stream ends, and calls are 503', async () => {
+  island = await HttpIsland.start({ priests: 2, limits: { outOfTouchMs: 200 } })
+  await island.call('put', { key: 'k', value: '' })
+  const lines = linesOf(await island.open('/v1/watch?key=k'))
+  island.priests[1]?.setPresent(false)
+  let last: unknown
+  for await (const line of lines) last = line
+  expect(last).toMatchObject({ kind: 'error', error: { code: 'NO_PRESIDENT' } })
+  expect(await island.post('get', { key: 'k', deadlineMs: 200 })).toMatchObject({
+    status: 503,
+    json: { error: { outcome: 'none' } },
+  })
+  expect(await island.ask('/v1/watch?key=k&deadlineMs=200')).toMatchObject({ status: 503 })
+  expect(await island.ask('/v1/keys/k?level=local')).toMatchObject({ status: 200, text: '' })
+})
+
+test('a priest that leaves ends its streams, and takes those who wait for a lock out of its queue', async () => {
+  island = await HttpIsland.start({ priests: 3, limits: { finishMs: 1_400 } })
+  const citizen = island.citizen(island.priests[1])
+  await citizen.acquire('l', { ttlMs: 600_000 })
+  const waiting = island.post('lock', { name: 'l', ttlMs: 600_000 })
+  const waitersBecome = (count: number) =>
+    eventually('the queue', async () => (await citizen.lockStatus('l')).waiting.length === count || null)
+  await waitersBecome(1)
+  const lines = linesOf(await island.open('/v1/watch?key=k'))
+  await island.priest.leave()
+  expect(await waiting).toMatchObject(refused(503, 'UNREACHABLE'))
+  let last: unknown
+  for await (const line of lines) last = line
+  expect(last).toMatchObject({ kind: 'error', error: { code: 'UNREACHABLE' } })
+  await waitersBecome(0)
+})

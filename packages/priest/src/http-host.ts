@@ -1,0 +1,58 @@
+import type { Clock, HttpService } from '@paxon/messenger'
+import type { Here } from './requests/here.js'
+
+/**
+ * Between a priest and its door for HTTP. The door is a client of the priest, so it lies in a package above this one,
+ * and is given to a priest as the option `http`.
+ */
+
+/** What the door may ask of its priest. */
+export interface HttpHost {
+  readonly name: string
+  readonly clock: Clock
+  readonly endOfTurn: (call: () => void) => void
+  /** Whether requests need a token. */
+  readonly hasSecret: boolean
+  /**
+   * Whom a token belongs to now; null if it is not accepted.
+   * @param token undefined for a request without one
+   */
+  bearerOf(token: string | undefined): Bearer | null
+  /** How a citizen with the rights of that entry reaches the priest. */
+  hereAs(entry: string | null): Here
+  /** The addresses that the priest advertises. */
+  urls(): readonly string[]
+  /** Whether it hears a president, and its law may answer. */
+  isInTouch(): boolean
+  /** A request was refused for its token, its origin or its host. */
+  onTurnedAway(remote: string, reason: string): void
+  /** A request has caused an exception, which is a bug. */
+  onBroken(error: unknown): void
+}
+
+/** Those who show the token of one secret. */
+export interface Bearer {
+  /** The entry of the rights; null for all rights. */
+  readonly entry: string | null
+  /**
+   * A connection rests on this token from now on.
+   * @param end called when the secret is no longer accepted, or the prefixes of its entry change
+   * @returns to be called when the connection has ended, or shows another token
+   */
+  hold(end: () => void): () => void
+}
+
+/** What a priest asks of its door. */
+export interface HttpDoor extends HttpService {
+  readonly counts: HttpCounts
+  /** The priest is about to leave. Takes no more requests, and calls back soon, when the open ones are answered. */
+  finish(done: () => void): void
+  close(): void
+}
+
+export interface HttpCounts {
+  readonly connections: number
+  readonly streams: number
+  /** By their status. */
+  readonly answers: Readonly<Record<string, number>>
+}

@@ -1,0 +1,24 @@
+import type { Clock } from '@paxon/messenger'
+import type { HttpHost } from '../http-host.js'
+import { Allowance } from './allowance.js'
+import type { Log } from './log.js'
+
+/** Anybody can cause these lines, so there are only so many at once, and then one after each pause. */
+const AT_ONCE = 10
+const PAUSE_MS = 10_000
+
+/** What a priest logs of its door for HTTP. */
+export function httpLog(log: Log, clock: Clock): Pick<HttpHost, 'onTurnedAway' | 'onBroken'> {
+  const refusals = new Allowance(AT_ONCE, PAUSE_MS)
+  const failures = new Allowance(AT_ONCE, PAUSE_MS)
+  return {
+    onTurnedAway(remote, reason) {
+      if (!refusals.take(clock.now())) return
+      log.warn({ event: 'turned away', door: 'http', remote, reason }, `refused a request from ${remote}: ${reason}`)
+    },
+    onBroken(error) {
+      if (!failures.take(clock.now())) return
+      log.error({ event: 'request failed', err: error }, `a request over HTTP has failed, which is a bug: ${error}`)
+    },
+  }
+}

@@ -1,0 +1,58 @@
+import { createHash } from 'node:crypto'
+import { type AcceptedSecret, HTTP_DOOR, hexOf } from '@paxon/messenger'
+import type { Bearer } from '../http-host.js'
+import type { Access } from './access.js'
+
+/** Where there is no secret, whoever shows no token has all rights for ever. */
+const ANYBODY: Bearer = { entry: null, hold: () => () => {} }
+
+/** Which of the secrets that are accepted now a token of HTTP belongs to. */
+export class Tokens {
+  private readonly access: Access
+  /** By the hash of the token, so that the time of a lookup says nothing of how near a guess was. */
+  private readonly byHash = new Map<string, Bearer>()
+  /** For each connection of an entry: closes it if the prefixes of the entry are not what they were. */
+  private readonly checks = new Set<() => void>()
+
+  constructor(access: Access) {
+    this.access = access
+    this.read()
+    access.onChange(() => {
+      this.read()
+      for (const check of [...this.checks]) check()
+    })
+  }
+
+  get areNeeded(): boolean {
+    return this.byHash.size > 0
+  }
+
+  bearerOf(token: string | undefined): Bearer | null {
+    if (token === undefined) return this.areNeeded ? null : ANYBODY
+    return this.byHash.get(hashOf(token)) ?? null
+  }
+
+  private read(): void {
+    this.byHash.clear()
+    // In Node the key is there within the call.
+    for (const secret of this.access.secrets)
+      secret.proofs.keyOf(HTTP_DOOR, (key) =>
+        this.byHash.set(hashOf(hexOf(key)), { entry: secret.name, hold: (end) => this.hold(secret, end) }),
+      )
+  }
+
+  private hold(secret: AcceptedSecret, end: () => void): () => void {
+    const { name } = secret
+    const release = secret.hold(end)
+    if (name === null) return release
+    const rights = this.access.rightsOf(name)
+    const check = () => this.access.rightsOf(name) === rights || end()
+    this.checks.add(check)
+    return () => {
+      release()
+      this.checks.delete(check)
+    }
+  }
+}
+
+const hashOf = (token: string): string => createHash('sha256').update(token).digest('base64')
