@@ -286,9 +286,14 @@ const NOT_JSON = 'not a JSON object in UTF-8'
 const NO_OPERATION = 'not an operation of this law'
 /** Each level answers an operation that it does not know as the first release with that level does. */
 function unknownOperation(level: number): Reason {
-  const later = level === FIRST_LEVEL ? '' : level === 2 ? ', limit' : ', limit, transact, lease, end, lock, unlock'
-  return `${NO_OPERATION}: "op" is none of put, delete, cas${later}`
+  return `${NO_OPERATION}: "op" is none of ${OPS_BY_LEVEL.slice(0, level).join(', ')}`
 }
+const OPS_BY_LEVEL = [
+  'put, delete, cas',
+  'limit',
+  'transact, lease, end, lock, unlock',
+  'transact2, share, steal, free',
+]
 const tangled = (level: number): Reason =>
   `its JSON is over ${SHORT_JSON_BYTES} bytes long and has more than ${valuesMax(level)} values`
 const BAD_CONDITION =

@@ -83,7 +83,8 @@ describe('a planted bug is found:', () => {
     jest.spyOn(KeyValueLaw.prototype, 'sweep').mockImplementation(function (this: KeyValueLaw, number, time, isFirst) {
       return sweep.call(this, number, 2 * time, isFirst)
     })
-    const { why } = await simulate({ seed: withWriters, changePlan: only({}) })
+    const busy = (plan: Plan) => ({ ...only({})(plan), writers: plan.writers.map((one) => ({ ...one, thinkMs: 40 })) })
+    const { why } = await simulate({ seed: withWriters, changePlan: busy })
     expect(why).toMatch(/sweeps t\/\S+ [\d.]+ ms after it was written for/)
   })
 
