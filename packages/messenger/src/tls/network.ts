@@ -38,7 +38,8 @@ export class TlsNetwork implements Network {
     this.#inner = inner
     this.#owner = owner
     this.#options = checked(options || {})
-    this.#credentials = credentialsFrom(this.#options, owner.urls ?? [], this.#wallNow())
+    // Only certificates need the date, and a simulated run has none.
+    this.#credentials = credentialsFrom(this.#options, owner.urls ?? [], options ? this.#wallNow() : 0)
     this.#failedDials = new Failures(owner.clock)
     this.#failedArrivals = new Failures(owner.clock)
   }
