@@ -38,8 +38,7 @@ export class TlsNetwork implements Network {
     this.#inner = inner
     this.#owner = owner
     this.#options = checked(options || {})
-    // Only certificates need the date, and a simulated run has none.
-    this.#credentials = credentialsFrom(this.#options, owner.urls ?? [], options ? this.#wallNow() : 0)
+    this.#credentials = credentialsFrom(this.#options, owner.urls ?? [], this.#wallNow())
     this.#failedDials = new Failures(owner.clock)
     this.#failedArrivals = new Failures(owner.clock)
   }

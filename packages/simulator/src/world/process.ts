@@ -48,6 +48,7 @@ export class SimulatedProcess {
   }
 
   readonly clock: Clock = {
+    wallNow: () => this.clock.now(),
     now: () => this.scheduler.now * this.rate,
     after: (ms, call) => {
       let isCancelled = false
