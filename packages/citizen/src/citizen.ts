@@ -79,6 +79,7 @@ import { type Change, type Updated, Updates } from './updates.js'
 import type { Mirror } from './watches/mirror.js'
 import { type LockEvent, type WatchEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
 import { WatchFeed } from './watches/watch-feed.js'
+import { WebLockManager, type WebLocks } from './web-locks.js'
 import {
   type CasChange,
   cas,
@@ -173,6 +174,8 @@ export class Citizen {
   readonly #locks: Locks
   readonly #updates: Updates
   readonly #watches: Watches
+  readonly #randomHex: (bytes: number) => string
+  #webLocks: WebLocks | null = null
   #disposed: Promise<void> | null = null
 
   /**
@@ -205,9 +208,10 @@ export class Citizen {
       lastSeen: () => this.#lastSeen.decree,
     })
     this.#clock = clock
+    this.#randomHex = randomHex
     this.#updates = new Updates(this, this.#lawCalls, clock, chance)
     this.#leases = new Leases(this.#lawCalls, clock, (lease, lock) => this.#locks.unclaimed(lease, lock))
-    this.#locks = new Locks(this.#lawCalls, clock, this.#leases, (name, limits) => this.watchLock(name, limits))
+    this.#locks = new Locks(this.#lawCalls, clock, this.#leases, this.#watches)
   }
 
   /**
@@ -385,6 +389,22 @@ export class Citizen {
   }
 
   /**
+   * The same locks through the Web Locks API: code that was written for `navigator.locks` runs unchanged, and its locks
+   * hold for all machines. Requests and queries reach the parliament in the order of the calls.
+   * @example await citizen.locks.request('printer', { ifAvailable: true }, (lock) => console.log(lock?.token ?? 'busy'))
+   */
+  get locks(): WebLocks {
+    this.#webLocks ??= new WebLockManager({
+      locks: this.#locks,
+      list: (what) => this.listLocks(what),
+      clock: this.#clock,
+      deadlineMs: this.#defaultLimits.deadlineMs,
+      clientId: this.#randomHex(16),
+    })
+    return this.#webLocks
+  }
+
+  /**
    * Follows who holds a lock, for example who leads: first the present holder, then each new one, and null while there
    * is none. To stand for election, call {@link lock} with a `value` that says who you are.
    * @param options `signal` ends the loop without an error
@@ -496,8 +516,7 @@ export class Citizen {
    * @internal
    */
   static handed(citizen: Citizen): HandedLeases {
-    const locksOver = (leases: Leases) =>
-      new Locks(citizen.#lawCalls, citizen.#clock, leases, (name, limits) => citizen.watchLock(name, limits))
+    const locksOver = (leases: Leases) => new Locks(citizen.#lawCalls, citizen.#clock, leases, citizen.#watches)
     return new HandedLeases(citizen.#lawCalls, citizen.#clock, locksOver)
   }
 

@@ -72,6 +72,10 @@ export const wrongParliamentError = (url: string, theirs: string | null, ours: s
 export const leaseLostError = (why: string): ParliamentError =>
   new ParliamentError('LEASE_ENDED', `The lease is lost, and all that was held by it: ${why}.`)
 
+/** The reason of an aborted signal, where the lease goes on. */
+export const lockTakenError = (): ParliamentError =>
+  new ParliamentError('LEASE_ENDED', 'Somebody else has freed the lock, or stolen it.')
+
 export const ttlTooShortError = (ttlMs: number): ParliamentError =>
   new ParliamentError(
     'LEASE_ENDED',

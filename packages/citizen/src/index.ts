@@ -16,4 +16,5 @@ export type { StepResult, StepResults, Transacted, TransactRequest, TransactStep
 export type { Updated } from './updates.js'
 export type { Mirror, MirrorChange } from './watches/mirror.js'
 export type { LockEvent, WatchEvent, Watched, WatchOptions } from './watches/watch.js'
+export type { WebLock, WebLockInfo, WebLockOptions, WebLocks } from './web-locks.js'
 export type { CasChange, Incremented, IncrementOptions, KeyTtl, PutOptions, Swapped } from './writes.js'

@@ -5,6 +5,7 @@ import {
   LEASE_TTL_MS_MIN,
   leaseBody,
   RENEWED_MAX,
+  type RenewedLease,
   readEndAnswer,
   readLeaseAnswer,
   readRenewAnswer,
@@ -53,8 +54,13 @@ export interface LeaseOptions extends CallOptions {
 export interface Claim {
   /** A renewal has shown that the lease holds the lock. */
   held(token: number): void
-  /** A renewal has shown that the lease does not hold the lock as of this decree. */
-  notHeld(decree: number): void
+  /**
+   * A renewal has shown that the lease does not hold the lock as of this decree.
+   * @param isQueued whether it waits for the lock; undefined where the parliament does not tell
+   */
+  notHeld(decree: number, isQueued: boolean | undefined): void
+  /** This decree has taken the lock from all who held it before. */
+  stolen(decree: number): void
   /** The lease is lost, and everything with it. */
   lost(why: ParliamentError): void
 }
@@ -96,7 +102,7 @@ export class Leases {
   constructor(calls: LawCalls, clock: Clock, onUnclaimed: (lease: KeptLease, lock: string) => void) {
     this.#calls = calls
     this.#clock = clock
-    this.#alarm = new SharedTimer(clock, () => this.check())
+    this.#alarm = new SharedTimer(clock, () => this.#checkAll())
     this.#onUnclaimed = onUnclaimed
   }
 
@@ -117,7 +123,7 @@ export class Leases {
       // The answer may have taken longer than the lease. Nobody has relied on it yet, so another one does no harm.
       if (this.#ageOf(lease) >= LOST_AFTER * ttlMs) continue
       this.#kept.add(lease)
-      this.check()
+      this.check(lease)
       return lease
     }
     throw ttlTooShortError(ttlMs)
@@ -150,18 +156,39 @@ export class Leases {
   /** Renews the lease again, if it is due. It may have been idle. */
   use(lease: KeptLease): void {
     lease.isIdle = false
-    this.check()
+    this.check(lease)
+  }
+
+  /** Tells the claims of all leases to a lock that this decree has stolen it. */
+  stolen(lock: string, decree: number): void {
+    for (const { claims } of [...this.#kept]) claims.get(lock)?.stolen(decree)
   }
 
   /**
-   * Finds what is lost by now, and renews what is due. Call it before you rely on a lease: if the process stood still,
-   * its timer is late.
+   * Finds out whether a lease is lost by now, and renews it if it is due. Call it before you rely on a lease: if the
+   * process stood still, its timer is late. It looks at other leases only if they can be renewed along with this one, so
+   * that a grant costs the same however many wait.
    */
-  check(): void {
+  check(lease: KeptLease): void {
+    if (!this.#kept.has(lease)) return
+    const isDue = this.#check([lease])
+    if (isDue) this.#checkAll()
+  }
+
+  #checkAll(): void {
+    if (!this.#check(this.#kept)) return
+    const now = this.#clock.now()
+    const isNearlyDue = ({ askedAt, ttlMs, isIdle }: KeptLease) =>
+      !isIdle && now - askedAt >= RENEWED_ALONG_AFTER * ttlMs
+    void this.#renew([...this.#kept].filter(isNearlyDue))
+  }
+
+  /** Finds which of these are lost, and sets the alarm for the others. @returns whether one is due for a renewal */
+  #check(leases: Iterable<KeptLease>): boolean {
     let isAnyDue = false
     const now = this.#clock.now()
     let next = Number.POSITIVE_INFINITY
-    for (const lease of this.#kept) {
+    for (const lease of leases) {
       const { ttlMs } = lease
       const age = this.#ageOf(lease)
       if (age >= (lease.isIdle ? IDLE_UNTIL : LOST_AFTER) * ttlMs) {
@@ -171,13 +198,9 @@ export class Leases {
       if (now - lease.askedAt >= RENEWED_AFTER * ttlMs && !lease.isIdle) isAnyDue = true
       next = Math.min(next, LOST_AFTER * ttlMs - age, ttlMs / CHECKS, CHECK_MS_MAX)
     }
-    if (isAnyDue) {
-      const isNearlyDue = ({ askedAt, ttlMs, isIdle }: KeptLease) =>
-        !isIdle && now - askedAt >= RENEWED_ALONG_AFTER * ttlMs
-      void this.#renew([...this.#kept].filter(isNearlyDue))
-    }
     // With less than a ms, rounding could set the alarm to the present time again and again.
     if (next < Number.POSITIVE_INFINITY) this.#alarm.setBy(now + Math.max(1, next))
+    return isAnyDue
   }
 
   /** No lease can be renewed any more. */
@@ -208,7 +231,7 @@ export class Leases {
       if (answered === 0) break
       rest = rest.slice(answered)
     }
-    this.check()
+    this.#checkAll()
   }
 
   /** @returns how many of the leases were answered for */
@@ -217,7 +240,7 @@ export class Leases {
     const ids = leases.map(({ id }) => id)
     try {
       return await this.#calls.inquiry(
-        () => encode(() => renewQuestion(ids), {}),
+        () => encode(() => renewQuestion(ids, true), {}),
         { deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) },
         ({ decree, body }) => {
           const answers = decode(readRenewAnswer, body, 'none').leases
@@ -225,7 +248,7 @@ export class Leases {
             const lease = leases[at]
             if (lease === undefined) continue
             if (answer === null) this.ended(lease)
-            else this.#renewed(lease, sentAt, answer.locks, decree)
+            else this.#renewed(lease, sentAt, answer, decree)
           }
           return answers.length
         },
@@ -236,13 +259,13 @@ export class Leases {
     }
   }
 
-  #renewed(lease: KeptLease, sentAt: Moment, locks: readonly { lock: string; token: number }[], decree: number): void {
+  #renewed(lease: KeptLease, sentAt: Moment, { locks, queues }: RenewedLease, decree: number): void {
     if (!this.#kept.has(lease)) return
     if (sentAt.now > lease.renewedAt.now) lease.renewedAt = sentAt
     const held = new Map(locks.map(({ lock, token }) => [lock, token]))
     for (const [lock, claim] of lease.claims) {
       const token = held.get(lock)
-      if (token === undefined) claim.notHeld(decree)
+      if (token === undefined) claim.notHeld(decree, queues?.includes(lock))
       else claim.held(token)
     }
     for (const lock of held.keys()) if (!lease.claims.has(lock)) this.#onUnclaimed(lease, lock)
@@ -265,7 +288,7 @@ export class KeptLease implements Lease {
   readonly claims = new Map<string, Claim>()
   /** Nobody uses the lease at present. It is not renewed then. */
   isIdle = false
-  /** A decree about one of its locks may still pass, so it takes no other lock. */
+  /** It takes no other lock, and ends with its last one: as when a decree about one of its locks may still pass. */
   isInDoubt = false
   /** When the last renewal was sent that was answered. */
   renewedAt: Moment

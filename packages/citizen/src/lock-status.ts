@@ -165,7 +165,7 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
   const leases = holders.filter((holder) => holder.token === token).map((holder) => holder.lease)
   if (leases.length > 1 && !all)
     throw badRequest(
-      `${leases.length} readers hold the lock ${quoted(name)} with the token ${token}: name the lease of one, or all of them.`,
+      `${leases.length} readers hold the lock ${quoted(name)} with the token ${token}: name one with the option \`lease\`, or give the option \`all\`.`,
     )
   const ends = await Promise.allSettled(leases.map(free))
   const results = ends.flatMap((end) => (end.status === 'fulfilled' ? [end.value] : []))

@@ -2,15 +2,16 @@
 import { lockBody, readLockAnswer, readUnlockAnswer, shareBody, stealBody, unlockBody } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, nameValue, type ParliamentError } from '@paxon/wire'
-import { stepOf } from './deadline.js'
-import { abortedError, leaseLostError, lockedError, lockLostError, ttlTooShortError } from './errors.js'
+import type { Turn } from './call-order.js'
+import { limitsIn, stepOf } from './deadline.js'
+import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from './errors.js'
 import { decode, encode, type LawCalls } from './law-calls.js'
 import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases } from './leases.js'
 import { DEADLINE_MS, DEADLINE_MS_MAX } from './limits.js'
 import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-options.js'
 import { type CallOptions, checkOptionsOf } from './options.js'
 import { onAbort } from './pending-calls.js'
-import type { LockEvent } from './watches/watch.js'
+import type { LockEvent, Watches } from './watches/watch.js'
 
 /** A lock that this program holds. */
 export interface HeldLock {
@@ -22,6 +23,7 @@ export interface HeldLock {
   readonly token: number
   /**
    * Aborts when the lock is lost or may soon be, a fifth of `ttlMs` before somebody else can get it. Stop working then.
+   * If somebody frees or steals the lock, it only aborts afterwards, with the next renewal at the latest.
    * This is final. `signal.reason` is a `ParliamentError` that says why.
    */
   readonly signal: AbortSignal
@@ -42,11 +44,14 @@ export interface Leader {
   readonly token: number
 }
 
-/** Tells who holds a lock, now and each time that this changes, until the signal aborts. */
-export type WatchLock = (name: string, options: CallOptions) => AsyncIterableIterator<LockEvent, undefined>
+type LockWatches = Pick<Watches, 'watchLock' | 'watchPlace'>
+type LockEvents = AsyncIterableIterator<LockEvent, undefined>
 
-/** How an attempt has failed that is made again. Only in the second case is it known that others held the lock. */
-type Loss = 'lease lost' | 'lease lost behind others'
+/**
+ * How an attempt has failed that is made again. Only in the second case is it known that others held the lock. In the
+ * third the lock was granted and taken away again before the caller had it.
+ */
+type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
 
 /**
  * The locks of a citizen.
@@ -58,26 +63,35 @@ export class Locks {
   readonly #calls: LawCalls
   readonly #clock: Clock
   readonly #leases: Leases
-  readonly #watch: WatchLock
+  readonly #watches: LockWatches
+  /** The leases that a request may join, the oldest first. */
   readonly #shared = new Set<SharedLease>()
 
-  constructor(calls: LawCalls, clock: Clock, leases: Leases, watch: WatchLock) {
+  constructor(calls: LawCalls, clock: Clock, leases: Leases, watches: LockWatches) {
     this.#calls = calls
     this.#clock = clock
     this.#leases = leases
-    this.#watch = watch
+    this.#watches = watches
   }
 
   /** @returns null if others held the lock for `waitMs` */
   async acquire(name: string, options?: LockOptions): Promise<HeldLock | null> {
-    const wish = wishFrom(name, options)
+    return await this.take(wishFrom(name, options))
+  }
+
+  /**
+   * @param turn the law is asked in this turn, which ends with its answer. If the wish is aborted, this then settles
+   * only when the lease has left the lock, so that later calls can wait for that.
+   */
+  async take(wish: Wish, turn?: Turn): Promise<HeldLock | null> {
     const giveUpAt = this.#clock.now() + wish.waitMs
     // With its lease the place in the queue is lost too, so this begins anew. A lease that was idle may have ended
     // without notice, so there is another attempt also if nobody wants to wait.
     for (let attempts = 1, shortLived = 0; ; attempts++) {
       const begunAt = this.#clock.now()
-      const outcome = await this.#try(wish, giveUpAt)
-      if (outcome !== 'lease lost' && outcome !== 'lease lost behind others') return outcome
+      const outcome = await this.#try(wish, giveUpAt, turn)
+      if (typeof outcome !== 'string') return outcome
+      if (outcome === 'taken away') continue
       const now = this.#clock.now()
       const isOver = attempts > 1 && now >= giveUpAt
       if (isOver && outcome === 'lease lost behind others') return null
@@ -106,11 +120,11 @@ export class Locks {
 
   /** Gives each holder of the lock as soon as it is known, and null while there is none. */
   leaders(name: string, options: CallOptions = {}): AsyncIterableIterator<Leader | null, undefined> {
-    let watched: ReturnType<WatchLock> | null = null
+    let watched: LockEvents | null = null
     const leaders = leadersAmong(() => {
       checkLockName(name)
       checkOptionsOf('leaders', options)
-      watched = this.#watch(name, { signal: options.signal, deadlineMs: options.deadlineMs })
+      watched = this.#watches.watchLock(name, limitsIn(options))
       return watched
     })
     // A generator only ends when it gets something, which may never happen while the same program leads.
@@ -129,7 +143,7 @@ export class Locks {
   }
 
   /** Asks for the lock once, and waits until it is granted. */
-  async #try(wish: Wish, giveUpAt: number): Promise<HeldLock | null | Loss> {
+  async #try(wish: Wish, giveUpAt: number, turn: Turn | undefined): Promise<HeldLock | null | Loss> {
     const { name, limits } = wish
     const { signal } = limits
     if (signal?.aborted) throw abortedError(signal, 'none')
@@ -137,14 +151,17 @@ export class Locks {
     const place = new Place(name, lease)
     lease.claims.set(name, place)
     this.#leases.use(lease)
-    // Nobody renews a lost lease, or tells its locks of the loss. It may have been lost since it was chosen.
-    if (lease.signal.aborted) {
-      this.#leave(shared, name)
-      return 'lease lost'
-    }
-    const waits = this.#clock.now() < giveUpAt
+    let waits: boolean
     try {
-      await this.#ask(wish, place, waits)
+      if (turn !== undefined) await abortable(turn.begun, signal)
+      // Nobody renews a lost lease, or tells its locks of the loss. It may have been lost since it was chosen.
+      if (lease.signal.aborted) {
+        this.#leave(shared, name)
+        return 'lease lost'
+      }
+      waits = this.#clock.now() < giveUpAt
+      // A request that was given up might pass after those that follow it.
+      await this.#ask(turn === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
     } catch (error) {
       const { code, outcome } = error as ParliamentError
       if (outcome === 'unknown') this.#freeLater(shared, lease, name)
@@ -153,9 +170,10 @@ export class Locks {
       this.#leases.ended(lease)
       return 'lease lost'
     }
+    turn?.end()
     if (place.token === null && waits) await this.#wait(place, giveUpAt - this.#clock.now(), signal)
     // The grant may be read after the process stood still for longer than the lease lives.
-    this.#leases.check()
+    this.#leases.check(lease)
     const release = () => this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), DEADLINE_MS))
     const { token } = place
     if (token !== null && !place.signal.aborted && !signal?.aborted) return new OwnLock(place, token, release)
@@ -163,9 +181,13 @@ export class Locks {
       this.#leave(shared, name)
       return null
     }
+    // A lease that has lost a lock so counts as ended in renewals over HTTP, so the next attempt gets another one.
+    if (place.isTaken) lease.isInDoubt = true
     // One decree leaves the queue, or gives the lock back if it was granted meanwhile.
     const released = release()
+    if (signal?.aborted && turn !== undefined) await released
     if (signal?.aborted) throw abortedError(signal, 'none')
+    if (place.isTaken) return 'taken away'
     if (place.signal.aborted) return token === null ? 'lease lost behind others' : 'lease lost'
     await released
     return null
@@ -183,6 +205,7 @@ export class Locks {
       const { token } = decode(readLockAnswer, answer, 'unknown')
       if (token === null) place.queuedIn = decree
       else place.grant(token)
+      if (op === 'steal' && token !== null) this.#leases.stolen(name, token)
     })
   }
 
@@ -204,20 +227,22 @@ export class Locks {
 
   async #follow(place: Place, signal: AbortSignal): Promise<void> {
     // Waiting has no deadline: with a long lease, the next renewal may be hours away.
-    for await (const { holders } of this.#watch(place.name, { signal, deadlineMs: DEADLINE_MS_MAX })) {
+    const events = this.#watches.watchPlace(place.name, place.lease.id, { signal, deadlineMs: DEADLINE_MS_MAX })
+    for await (const { decree, holders, isQueued } of events) {
       const mine = holders.find(({ lease }) => lease === place.lease.id)
-      if (mine !== undefined) place.held(mine.token)
+      if (mine === undefined) place.notHeld(decree, isQueued)
+      else place.held(mine.token)
     }
   }
 
   async #release(shared: SharedLease, place: Place, deadlineMs: number): Promise<boolean> {
     const { name, lease } = place
     // If the process stood still, the lock may be lost without a timer having said so.
-    this.#leases.check()
+    this.#leases.check(lease)
     const wasHeld = !place.signal.aborted
     place.isLeaving = true
     try {
-      return (await this.#unlock(lease, name, deadlineMs)) && wasHeld
+      return !place.isTaken && (await this.#unlock(lease, name, deadlineMs)) && wasHeld
     } catch {
       // The lock was held until the release began.
       this.#freeLater(shared, lease, name)
@@ -282,8 +307,15 @@ export class Locks {
     const shared = new SharedLease(ttlMs, until, this.#leases.begin(ttlMs, step))
     shared.opened.catch(() => this.#shared.delete(shared))
     shared.names.add(name)
-    this.#shared.add(shared)
+    this.#offer(shared)
     return { shared, isOwn: true }
+  }
+
+  /** Each who waits for the same lock has a lease of its own, and a request must not look at thousands of them. */
+  #offer(shared: SharedLease): void {
+    this.#shared.add(shared)
+    const [oldest] = this.#shared
+    if (this.#shared.size > OFFERED_MAX && oldest !== undefined) this.#shared.delete(oldest)
   }
 
   /** The lease has no place in the lock any more, as far as it is known. */
@@ -291,6 +323,7 @@ export class Locks {
     const { names, lease } = shared
     names.delete(name)
     lease?.claims.delete(name)
+    if (lease !== null) this.#offer(shared)
     if (names.size > 0 || lease === null) return
     lease.isIdle = true
     if (!lease.isInDoubt) return
@@ -301,7 +334,7 @@ export class Locks {
   }
 }
 
-async function* leadersAmong(watch: () => ReturnType<WatchLock>): AsyncGenerator<Leader | null, undefined> {
+async function* leadersAmong(watch: () => LockEvents): AsyncGenerator<Leader | null, undefined> {
   let last: number | null | undefined
   for await (const { holders } of watch()) {
     // In the order of their tokens.
@@ -323,6 +356,9 @@ const AGAIN_MS_MIN = 100
 
 /** The answer to a renewal names the locks of each lease, so it would become long with more. */
 const LOCKS_OF_LEASE_MAX = 100
+
+/** Among so many leases a request looks for one that it can join. */
+const OFFERED_MAX = 64
 
 /** A lease for locks. While it has no lock, it is not renewed. */
 class SharedLease {
@@ -365,6 +401,10 @@ class Place implements Claim {
   queuedIn = Number.POSITIVE_INFINITY
   token: number | null = null
   isLeaving = false
+  /** Somebody has freed or stolen the lock, so the lease has no place in it any more. */
+  isTaken = false
+  /** What was granted before this decree is known to be stolen. */
+  #stolenIn = 0
   readonly #loss = new AbortController()
   #settle: () => void = () => {}
 
@@ -382,6 +422,7 @@ class Place implements Claim {
 
   grant(token: number): void {
     this.token ??= token
+    if (this.token < this.#stolenIn) this.#taken()
     this.#settle()
   }
 
@@ -389,9 +430,19 @@ class Place implements Claim {
     if (token > this.queuedIn) this.grant(token)
   }
 
-  notHeld(decree: number): void {
-    if (this.token !== null && decree >= this.token && !this.isLeaving)
-      this.lost(leaseLostError('the parliament does not count this lock to it any more'))
+  notHeld(decree: number, isQueued: boolean | undefined): void {
+    if (this.token === null ? isQueued === false && decree >= this.queuedIn : decree >= this.token) this.#taken()
+  }
+
+  stolen(decree: number): void {
+    this.#stolenIn = Math.max(this.#stolenIn, decree)
+    if (this.token !== null && this.token < decree) this.#taken()
+  }
+
+  #taken(): void {
+    if (this.isLeaving) return
+    this.isTaken = true
+    this.lost(lockTakenError())
   }
 
   lost(why: ParliamentError): void {
@@ -408,11 +459,14 @@ class OwnLock implements HeldLock {
   readonly #release: () => Promise<boolean>
   #released: Promise<boolean> | null = null
 
-  constructor({ name, signal }: Place, token: number, release: () => Promise<boolean>) {
+  constructor(place: Place, token: number, release: () => Promise<boolean>) {
+    const { name, signal } = place
     this.name = name
     this.token = token
     this.signal = signal
     this.#release = release
+    // Work that was stolen from may never end, and its lease would be renewed for ever.
+    signal.addEventListener('abort', () => place.isTaken && this.release())
   }
 
   release(): Promise<boolean> {
@@ -425,9 +479,10 @@ class OwnLock implements HeldLock {
   }
 }
 
-/** Rejects with ABORTED as soon as the signal aborts, which must not have happened yet. */
+/** Rejects with ABORTED as soon as the signal aborts. */
 async function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return await promise
+  if (signal.aborted) throw abortedError(signal, 'none')
   let stopListening = () => {}
   const aborted = new Promise<never>((_, reject) => {
     stopListening = onAbort(signal, () => reject(abortedError(signal, 'none')))

@@ -13,7 +13,10 @@ function setUp() {
 }
 
 /** A call that rejects for wrong arguments. One that gives values to a loop rejects when it is asked for the first. */
-type CallName = Exclude<keyof Citizen, 'close' | 'setTls' | 'list' | 'mirror' | 'watch' | 'watchLock' | symbol>
+type CallName = Exclude<
+  keyof Citizen,
+  'close' | 'setTls' | 'list' | 'locks' | 'mirror' | 'watch' | 'watchLock' | symbol
+>
 type Untyped = Readonly<
   Record<CallName, (...args: readonly unknown[]) => Promise<unknown> | AsyncIterableIterator<unknown>>
 >
@@ -122,6 +125,16 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['acquire', ['l', { value: 5 }], /^value .*5/],
   ['leaders', [], /^name .*undefined/],
   ['leaders', [''], /^name .*empty/],
+  ['acquire', ['l', { mode: 'read' }], /^mode .*"read".*shared/],
+  ['acquire', ['l', { mode: 'shared', permits: 2 }], /^permits .*2.*mode/],
+  ['listLocks', ['jobs/'], /range .*"jobs\/".*prefix/],
+  ['listLocks', [{ name: 'l' }], /range .*"name".*prefix/],
+  ['freeLock', ['l'], /holder .*undefined/],
+  ['freeLock', ['l', { lease: 3 }], /^token .*undefined/],
+  ['freeLock', ['l', { token: '4' }], /^token .*"4"/],
+  ['freeLock', ['l', { token: 4, lease: 0 }], /^lease .*0/],
+  ['freeLock', ['l', { token: 4, all: 'false' }], /^all .*"false"/],
+  ['freeLock', ['l', { token: 4, lease: 3, all: true }], /lease and all/],
   ['lockStatus', [], /^name .*undefined/],
   ['lockStatus', [''], /^name .*empty/],
   ['page', [], /range .*undefined/],

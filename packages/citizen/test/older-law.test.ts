@@ -18,3 +18,14 @@ test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
   const { url } = new FakePriest(world, 'alpha', new FakeParliament(undefined, 1))
   expect(await failure(world, call(world.citizen({ at: url })))).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
 })
+
+test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
+  ['a shared lock', (citizen) => citizen.acquire('jobs', { mode: 'shared' })],
+  ['a steal', (citizen) => citizen.locks.request('jobs', { steal: true }, () => {})],
+  ['freeLock', (citizen) => citizen.freeLock('jobs', { token: 2, lease: 1 })],
+  ['listLocks', (citizen) => citizen.listLocks().next()],
+])('%s is a BAD_REQUEST where a law of feature level 3 refuses it', async (_name, call) => {
+  const world = new World()
+  const { url } = new FakePriest(world, 'alpha', new FakeParliament(undefined, 3))
+  expect(await failure(world, call(world.citizen({ at: url })))).toEqual({ code: 'BAD_REQUEST', outcome: 'none' })
+})

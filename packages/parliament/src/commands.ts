@@ -90,6 +90,16 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/lock.js')).lock,
   },
   {
+    usage: 'locks [prefix]',
+    describe: 'print who holds each lock and who waits for it',
+    load: async () => (await import('./commands/locks.js')).locks,
+  },
+  {
+    usage: 'unlock <name>',
+    describe: 'take a lock from a holder that is gone',
+    load: async () => (await import('./commands/locks.js')).unlock,
+  },
+  {
     usage: 'token',
     describe: 'print the token for requests over HTTP',
     load: async () => (await import('./commands/token.js')).token,
@@ -210,6 +220,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   increment: ['incr', 'incrby', 'inc', 'decr', 'decrement', 'count'],
   'decree transact': ['transact', 'txn', 'multi'],
   lock: ['flock', 'mutex', 'semaphore', 'elect'],
+  unlock: ['release', 'free', 'break'],
   backup: ['export', 'snapshot'],
   restore: ['import'],
   'decree propose': ['propose', 'apply', 'exec'],

@@ -62,6 +62,10 @@ export {
   type WatchEvent,
   type Watched,
   type WatchOptions,
+  type WebLock,
+  type WebLockInfo,
+  type WebLockOptions,
+  type WebLocks,
   type WhoseLock,
 } from '@paxon/citizen'
 export {

@@ -49,6 +49,12 @@ export interface LockEvent {
   readonly holders: readonly Pick<Holder, 'lease' | 'token' | 'value'>[]
 }
 
+/** The same for one who waits. Unless the priest is of an older release, `holders` has no other than its own lease. */
+export interface PlaceEvent extends LockEvent {
+  /** Whether the lease waits for the lock, where the priest tells it. */
+  readonly isQueued?: boolean | undefined
+}
+
 export interface WatchesOptions {
   readonly feed: WatchFeed
   readonly clock: Clock
@@ -100,6 +106,20 @@ export class Watches {
         size: 0,
         more: null,
       }),
+      change: (decree, body) => ({ decree, holders: JSON.parse(textOf(body)) }),
+      seen: () => null,
+    })
+  }
+
+  /** Tells of the place of one lease in a lock: how it is now, and when the lock is granted to it. */
+  watchPlace(lock: string, lease: number, options: CallOptions): AsyncIterableIterator<PlaceEvent, undefined> {
+    return this.#follow<PlaceEvent>({ lock, lease }, options, {
+      state: (decree, body) => {
+        const { holders, waiting, waitingCount } = decode(readLockState, body, 'none')
+        // Below feature level 4 the answer names the first who wait, whichever lease has asked.
+        const isQueued = waitingCount === undefined ? undefined : waiting.length > 0
+        return { event: { decree, holders, isQueued }, size: 0, more: null }
+      },
       change: (decree, body) => ({ decree, holders: JSON.parse(textOf(body)) }),
       seen: () => null,
     })

@@ -20,6 +20,7 @@ const settings = {
     default: null,
     defaultText: 'as long as it takes',
   }),
+  shared: flag('hold the lock as a reader: together with other readers, and with nobody else'),
   permits: value('how many may hold the lock at the same time', wholeNumber(1, PERMITS_MAX), {
     default: 1,
     defaultText: '1',
@@ -42,6 +43,7 @@ export const lock = command({
     ['lock jobs/nightly -- node job.js', 'on one machine at a time; PARLIAMENT_TOKEN is the fencing token'],
     ['lock jobs/nightly --wait 0s -- node job.js', 'only if nobody else runs it'],
     ['lock jobs/nightly --wait 0s --quiet -- node job.js', 'the same for cron, which mails all that is printed'],
+    ['lock catalogue --shared -- node report.js', 'beside other readers, but never beside a writer'],
     ['lock jobs/nightly --show', 'who holds the lock, since when, and who waits'],
   ],
   run: async (call) => {
@@ -49,6 +51,8 @@ export const lock = command({
     if (call.values.show) return await show(name, call)
     if (call.program.length === 0)
       throw new ParliamentError('USAGE', 'a command is missing: write it behind --, as in lock NAME -- node job.js')
+    if (call.values.shared && call.values.permits !== 1)
+      throw new ParliamentError('USAGE', '--shared and --permits exclude each other: give one')
     return await runLocked(name, call)
   },
 })
@@ -59,15 +63,16 @@ async function show(name: string, { values, json }: Call<typeof settings>): Prom
   return EXIT.DONE
 }
 
-function statusText(name: string, { holders, waiting, moreMayWait }: LockStatus): string {
+function statusText(name: string, { holders, waiting, waitingCount, moreMayWait }: LockStatus): string {
+  const more = waitingCount === null ? 'more may wait' : `${waitingCount - waiting.length} more wait`
   if (holders.length === 0) return `${shown(name)} is free`
   return [
     ...holders.map(
-      ({ value: who, token, heldMs }) =>
-        `${shown(name)} is held by ${shown(who) || 'somebody'} for ${Math.round(heldMs / 1_000)} s, token ${token}`,
+      ({ value: who, token, heldMs, mode }) =>
+        `${shown(name)} is ${mode === 'shared' ? 'shared' : 'held'} by ${shown(who) || 'somebody'} for ${Math.round(heldMs / 1_000)} s, token ${token}`,
     ),
     ...waiting.map((who) => `${shown(who) || 'somebody'} waits`),
-    ...(moreMayWait ? [`more may wait: only the first ${waiting.length} are shown`] : []),
+    ...(moreMayWait ? [`${more}: only the first ${waiting.length} are shown`] : []),
   ].join('\n')
 }
 
@@ -117,9 +122,10 @@ function acquire(
   citizen: Citizen,
   signal: AbortSignal,
 ): Promise<HeldLock | null> {
-  const { ttl: ttlMs, wait, permits, value: given } = values
+  const { ttl: ttlMs, wait, permits, shared, value: given } = values
+  const mode = shared ? 'shared' : 'exclusive'
   const who = given ?? `${hostname()}:${process.pid}`
-  return citizen.acquire(name, { ttlMs, permits, signal, value: who, waitMs: wait ?? undefined })
+  return citizen.acquire(name, { ttlMs, mode, permits, signal, value: who, waitMs: wait ?? undefined })
 }
 
 function sayLocked(name: string, { values, json }: Call<typeof settings>): number {

@@ -7,8 +7,8 @@ import { forCommandLine } from './advice.js'
 
 /**
  * 0: done. 1: certainly not done. 2: wrong use. 3: it is not known whether it was done. Only `get`, `put`, `delete`,
- * `cas` and `lock` have the next three, which all mean that nothing was done. 4: the key does not exist. 5: the
- * condition did not hold. 6: the parliament did not answer. Only `health` has 7: writes pass, but not all is well.
+ * `cas`, `lock` and `unlock` have the next three, which all mean that nothing was done. 4: the key does not exist. 5:
+ * the condition did not hold. 6: the parliament did not answer. Only `health` has 7: writes pass, but not all is well.
  */
 export const EXIT = {
   DONE: 0,

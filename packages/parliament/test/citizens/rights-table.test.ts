@@ -99,6 +99,11 @@ const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls
     ['a name', 'to write', (c) => c.lock('a/l', () => {})],
     ['as a reader', 'to write', (c) => c.lock('a/l', () => {}, { mode: 'shared' })],
   ],
+  locks: [
+    ['a steal', 'to write', (c) => c.locks.request('a/l', { steal: true }, () => {})],
+    ['a query of a prefix', 'to read', (c) => c.locks.query({ prefix: 'a/' })],
+    ['a query of all', 'all keys', (c) => c.locks.query()],
+  ],
   listLocks: [
     ['a prefix', 'to read', (c) => first(c.listLocks({ prefix: 'a/' }))],
     ['all', 'all keys', (c) => first(c.listLocks())],

@@ -71,6 +71,8 @@ const strict: never[] = [
 ]
 const isFound: 'a'[] extends Strict<{ a?: 1; b?: 1 | undefined }>[] ? true : false = true
 
+const standard: LockManager = citizen.locks
+
 const got = await citizen.get('k')
 if (got.value !== null) got.version satisfies number
 const { value, version } = await citizen.get('k')

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs'
-import { Citizen } from '@paxon/citizen'
+import { Citizen, type ListedLock } from '@paxon/citizen'
 import { leaseBody, lockBody } from '@paxon/law'
 import { isAlive } from './alive.js'
 import { eventually, soon } from './eventually.js'
@@ -61,9 +61,35 @@ test('--show says when more may wait than it names', async () => {
     await citizen.propose(lockBody('crowded', { lease, permits: 1, value: 'ada', wait: true }))
   }
   await Promise.all(Array.from({ length: 502 }, queueUp)).finally(() => citizen.close())
-  expect(await show('crowded')).toMatchObject({ moreMayWait: true })
+  expect(await show('crowded')).toMatchObject({ moreMayWait: true, waitingCount: 501 })
   const lines = (await terminal.run(['lock', 'crowded', '--show', ...at])).stdout.trim().split('\n')
   expect(lines.slice(1 + 500)).toEqual([expect.stringMatching(/more.*500/)])
+})
+
+test('readers run together; locks lists them, and unlock takes the lock from one of them or from all', async () => {
+  const citizen = await Citizen.connect({ at: at.filter((word) => word !== '--at') })
+  const writer = await citizen.acquire('shelf/a')
+  const read = (who: string) => hold('shelf/a', 'echo begin; exec sleep 60', '--shared', '--ttl', '10s', '--value', who)
+  const readers = [read('ada'), read('bob\tby')]
+  await eventually('both wait', async () => (await citizen.lockStatus('shelf/a')).waitingCount === 2 || null)
+  await writer.release().finally(() => citizen.close())
+  for (const reader of readers) await reader.line('begin')
+  const listed = (await terminal.json(['locks', 'shelf/', ...at])) as unknown as ListedLock[]
+  expect(listed).toMatchObject([{ name: 'shelf/a', holders: [{ mode: 'shared' }, { mode: 'shared' }], waiting: [] }])
+  const lines = (await terminal.run(['locks', 'shelf/', ...at])).stdout.trim().split('\n')
+  expect(lines.map((line) => line.split('\t').length)).toEqual([6, 6])
+
+  const { token, lease } = listed[0]?.holders[0] ?? {}
+  const unlock = (...flags: readonly string[]) => terminal.run(['unlock', 'shelf/a', ...at, ...flags])
+  expect((await unlock()).code).toBe(2)
+  expect(await unlock('--token', `${token}`)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/--lease.*--all/),
+  })
+  expect((await unlock('--token', `${token}`, '--lease', `${lease}`)).code).toBe(0)
+  expect((await unlock('--token', `${token}`, '--lease', `${lease}`)).code).toBe(5)
+  expect(JSON.parse((await unlock('--token', `${token}`, '--all', '--json')).stdout)).toMatchObject({ freed: 1 })
+  for (const reader of readers) expect((await end(reader)).code).toBe(3)
 })
 
 test('a signal is passed on to the command, and the lock is given back when it has ended', async () => {

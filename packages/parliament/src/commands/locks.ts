@@ -1,0 +1,88 @@
+import type { ListedLock } from '@paxon/citizen'
+import { withoutControls } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
+import { command } from '../command.js'
+import { EXIT, print, printLines, shown } from '../output/print.js'
+import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { utf8Argument, wholeNumber } from '../settings/readers.js'
+import { flag, type Settings, value } from '../settings/settings.js'
+
+// For whoever finds a lock stuck: `locks` shows its holder, and `unlock` takes it away.
+
+export const locks = command({
+  usage: 'locks [prefix]',
+  describe: 'print who holds each lock and who waits for it, all as of one decree',
+  settings: citizenSettings,
+  args: { prefix: 'only locks whose names begin with this text, UTF-8' },
+  examples: [
+    ['locks', 'a line for each holder and each waiter'],
+    ['locks jobs/ --json', 'a line for each lock'],
+  ],
+  run: async ({ values, args, json }) => {
+    const prefix = utf8Argument('the prefix', args.prefix ?? '', 'leave its last character out')
+    await asCitizen(values, async (citizen, signal) => {
+      for await (const lock of citizen.listLocks({ prefix }, { signal }))
+        await printLines(json ? [JSON.stringify(lock)] : linesOf(lock))
+    })
+    return EXIT.DONE
+  },
+})
+
+/** Any client chooses names and values, so tabs and line ends in them are escaped. */
+function linesOf({ name, holders, waiting }: ListedLock): string[] {
+  const line = (...parts: readonly string[]) => [name, ...parts].map((part) => withoutControls(part)).join('\t')
+  return [
+    ...holders.map(({ mode, token, lease, heldMs, value: who }) =>
+      line(`held for ${Math.round(heldMs / 1_000)} s`, mode, `token ${token}`, `lease ${lease}`, who),
+    ),
+    ...waiting.map(({ mode, lease, value: who }) => line('waited for', mode, 'no token', `lease ${lease}`, who)),
+  ]
+}
+
+const decreeNumber = wholeNumber(1, Number.MAX_SAFE_INTEGER)
+
+const unlockSettings = {
+  ...citizenSettings,
+  token: value<number | null>('the token of the holder, as "parliament locks" shows it', decreeNumber, {
+    default: null,
+    defaultText: 'none; it must be given',
+  }),
+  lease: value<number | null>('the lease of the holder, where several readers have the token', decreeNumber, {
+    default: null,
+    defaultText: 'that of the only holder',
+  }),
+  all: flag('take the lock from all readers that have the token'),
+} satisfies Settings
+
+export const unlock = command({
+  usage: 'unlock <name>',
+  describe:
+    'take a lock from a holder that is gone. One that still runs gets no time to stop: it works on until its next renewal',
+  settings: unlockSettings,
+  args: { name: 'the name of the lock, UTF-8' },
+  examples: [
+    [
+      'unlock jobs/nightly --token 417',
+      `the next in the queue gets it; exit code ${EXIT.NOT_MET} if nobody has this token`,
+    ],
+    ['unlock catalogue --token 417 --lease 409', 'one of several readers'],
+  ],
+  run: async ({ values, args, json }) => {
+    const name = utf8Argument('the name of the lock', args.name ?? '', 'copy it from "parliament locks"')
+    const { token, lease, all } = values
+    if (token === null)
+      throw new ParliamentError('USAGE', '--token is missing: "parliament locks" shows the token of each holder')
+    if (lease !== null && all) throw new ParliamentError('USAGE', '--lease and --all exclude each other: give one')
+    const result = await asCitizen(values, (citizen, signal) =>
+      citizen.freeLock(name, { token, lease: lease ?? undefined, all }, { signal }),
+    )
+    const { freed, decree } = result
+    const whose = `token ${token}${lease === null ? '' : ` and lease ${lease}`}`
+    if (freed > 0 || json)
+      print(json, result, `decree ${decree}: ${shown(name)} was taken from ${holdersText(freed)} with ${whose}`)
+    else process.stderr.write(`parliament: nobody holds ${shown(name)} with ${whose}: see parliament locks\n`)
+    return freed > 0 ? EXIT.DONE : EXIT.NOT_MET
+  },
+})
+
+const holdersText = (count: number): string => (count === 1 ? 'the holder' : `${count} holders`)
