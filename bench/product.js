@@ -19,9 +19,10 @@ export const isBuilt = (clone = REPOSITORY) => existsSync(citizenIn(clone))
  * @param {string} folder the island's folder, which must not exist yet
  * @param {string[]} flags further flags of `up`
  * @param {string} clone the clone whose command line and client library are used
+ * @param {string} [secret] that of the client
  * @returns {Promise<import('./measure.js').Side & { urls: Map<string, string> }>}
  */
-export async function startProduct(folder, flags = [], clone = REPOSITORY) {
+export async function startProduct(folder, flags = [], clone = REPOSITORY, secret = undefined) {
   const begin = performance.now()
   const up = spawn(process.execPath, [commandIn(clone), 'up', '--json', '--dir', folder, '--port', '0', ...flags], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -32,7 +33,7 @@ export async function startProduct(folder, flags = [], clone = REPOSITORY) {
     const { priests } = await ready(up)
     const readyMs = performance.now() - begin
     const { Citizen } = await import(pathToFileURL(citizenIn(clone)).href)
-    const connect = () => Citizen.connect({ at: priests.map((priest) => priest.url) })
+    const connect = () => Citizen.connect({ at: priests.map((priest) => priest.url), secret })
     const citizen = await connect()
     return {
       readyMs,

@@ -16,6 +16,9 @@ const LINES_MAX = 8
 /** A value may have a mebibyte. So much of a decree's text is kept. */
 const LETTERS_MAX = 160
 
+const LIMITED =
+  'No keys are shown: the page follows all of them, and the rights of this secret do not allow it to read them all.'
+
 export interface Passed {
   readonly number: number
   readonly text: string
@@ -126,8 +129,11 @@ export class Follower {
           if (event.kind === 'state' && event.more) break
         }
       } catch (error) {
-        this.unread = whyOf(error)
+        const isForbidden = error instanceof ParliamentError && error.code === 'FORBIDDEN'
+        this.unread = isForbidden ? LIMITED : whyOf(error)
         this.options.onChange()
+        // Each further attempt would be a refusal in the log of a priest.
+        if (isForbidden) return
         await pause(RETRY_MS)
       }
     }

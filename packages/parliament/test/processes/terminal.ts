@@ -48,6 +48,11 @@ export class Running {
     })
   }
 
+  /** How many lines on stdout contain this text. */
+  count(text: string): number {
+    return this.lines.filter((line) => line.includes(text)).length
+  }
+
   private async found(text: string): Promise<string> {
     for (;;) {
       const found = this.lines.find((line) => line.includes(text))
