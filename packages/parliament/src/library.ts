@@ -31,7 +31,15 @@ export {
   setPresence,
 } from '@paxon/god'
 export { httpDoor } from '@paxon/http'
-export { type BookForm, type Here, type Log, Priest, type PriestOptions } from '@paxon/priest'
+export {
+  type BookForm,
+  type Here,
+  type Log,
+  Priest,
+  type PriestOptions,
+  type RightsEntry,
+  type Secrets,
+} from '@paxon/priest'
 export { TestParliament, type TestParliamentOptions } from '@paxon/simulator'
 
 // What the manual does not offer. These stay because a release has exported them; add no name here.

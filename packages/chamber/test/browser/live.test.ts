@@ -170,6 +170,30 @@ inBrowser('the live page', isHere, (newPage) => {
     }
   })
 
+  test('a secret with limited rights is shown the priests, and told why it is shown no keys', async () => {
+    const limited = new Island()
+    const dir = mkdtempSync(join(tmpdir(), 'parliament-rights-'))
+    const [shared, billing] = ['f0'.repeat(16), 'b1'.repeat(16)]
+    writeFileSync(join(dir, 'secret'), shared)
+    writeFileSync(join(dir, 'billing'), billing)
+    writeFileSync(join(dir, 'rights'), JSON.stringify({ billing: { secretFiles: ['billing'], write: ['billing/'] } }))
+    try {
+      await limited.raise('--priests', '1', '--secret-file', join(dir, 'secret'), '--rights', join(dir, 'rights'))
+      await page.goto(String(limited.up.said[0]?.chamber))
+      await page.getByLabel('Secret').fill(billing)
+      await page.getByRole('button', { name: 'Open' }).click()
+      await page.locator('#caption', { hasText: 'presides' }).waitFor()
+      await page.locator('#decrees .why', { hasText: 'rights' }).waitFor()
+      await write('billing/plan', 'gold')
+      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual(['legislator', 0])
+    } finally {
+      limited.up.kill('SIGTERM')
+      await limited.up.end()
+      await limited.remove()
+      rmSync(dir, { recursive: true })
+    }
+  })
+
   test('no other web page changes a priest, even if it knows the token', async () => {
     const token = new URLSearchParams(new URL(address).hash.slice(1)).get('token')
     const { pid } = await island.becomes('beta', 'answers', () => true)

@@ -185,6 +185,23 @@ describe('with three priests', () => {
     expect(shop.closed?.code).toBe(CLOSE.GOING)
   })
 
+  test('the writes of an entry count once and its lock stays while the president is killed', async () => {
+    const { president, follower } = island
+    const billing = island.as('billing', follower)
+    const held = await settled(island, billing.acquire('billing/job', { ttlMs: 4_000 }))
+    const counted = Promise.all(Array.from({ length: 50 }, () => billing.increment('billing/count')))
+    await island.until(() => president.status.applied > held.token)
+    president.kill()
+    expect(
+      (await settled(island, counted))
+        .map(({ value }) => value)
+        .sort((a, b) => a - b)
+        .at(-1),
+    ).toBe(50)
+    await island.pass(5_000)
+    expect(held.signal.aborted).toBe(false)
+  })
+
   test('a priest that has only the secret of an entry gets no connection to the others', async () => {
     const { follower, president } = island
     follower.kill()

@@ -30,7 +30,7 @@ const CALLS = {
     event.catch(() => {})
     await fresh.get('billing/k')
     await citizen.put('billing/k', '5')
-    if (key !== 'cfg/k') await event
+    await event
   },
   limitMemory: () => citizen.limitMemory(2 ** 26),
   backup: () => citizen.backup().next(),
@@ -41,7 +41,7 @@ const outcomes = {}
 for (const [name, call] of Object.entries(CALLS)) {
   if (!(name.split(' ')[0] in citizen)) continue
   outcomes[name] = []
-  for (const key of ['billing/k', 'cfg/k', 'shop/k'])
+  for (const key of name === 'watch after' ? ['billing/k', 'shop/k'] : ['billing/k', 'cfg/k', 'shop/k'])
     outcomes[name].push(
       await call(key).then(
         () => 'allowed',

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process'
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
@@ -89,8 +89,11 @@ test('the secret is changed under load, one process after the other, and no call
   await forgotten.next()
   const ended = endOf(forgotten)
   await step((name) => {
-    write(`${name}.d/old`, OLD)
-    write(`${name}.d/new`, NEW)
+    // Both files appear at once, so that the process logs one change.
+    mkdirSync(terminal.path('both'))
+    write('both/old', OLD)
+    write('both/new', NEW)
+    renameSync(terminal.path('both'), terminal.path(`${name}.d`))
   })
   await step((name) => write(`${name}.secret`, NEW))
   await load.stop()
@@ -120,7 +123,8 @@ function outcomesOf(write: string, read: string): Record<string, string[]> {
     ...each('put,cas,delete,propose,transact,lock', [ok, noWrite, noWrite]),
     ...each('inquire,get linearizable,get decree,get local,get at-least,lockStatus,page', [ok, ok, noRead]),
     ...each('update', [ok, noWrite, noRead]),
-    ...each('watch,watch after', [ok, ok, noWrite]),
+    ...each('watch', [ok, ok, noWrite]),
+    ...each('watch after', [ok, noWrite]),
     ...each('limitMemory,backup', [noWrite, noWrite, noWrite]),
     ...each('status', [ok, ok, ok]),
   ])
@@ -130,7 +134,8 @@ test('a service gets rights while up runs, uses them with the library of each re
   write('secret', OLD)
   write('billing.secret', BILLING)
   write('rights.json', '{}')
-  const up = terminal.start(['up', '--port', '0', '--secret-file', 'secret', '--rights', 'rights.json', '--json'])
+  const files = ['--secret-file', 'secret', '--rights', 'rights.json']
+  const up = terminal.start(['up', '--port', '0', '--messagebook', '--snapshot-every', '40', ...files, '--json'])
   const { god, priests } = JSON.parse(await up.line('ready')) as { god: string; priests: { url: string }[] }
   const urls = priests.map(({ url }) => url)
   const logs = () => NAMES.map((name) => readFileSync(terminal.path('island', name, 'log.jsonl'), 'utf8'))
