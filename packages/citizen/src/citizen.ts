@@ -52,6 +52,7 @@ import {
   type WhoseLock,
 } from './lock-status.js'
 import { type HeldLock, type Leader, Locks } from './locks.js'
+import { deletePrefix, type PrefixDeleted, type PutAll, type PutAllOptions, putAll } from './many-keys.js'
 import {
   type CallOptions,
   type CitizenOptions,
@@ -267,6 +268,27 @@ export class Citizen {
     return this.#petition(body, options, ({ decree, body: answer }) => {
       return { decree, deleted: decode(readDeleteAnswer, answer, 'unknown').deleted }
     })
+  }
+
+  /**
+   * Writes any number of keys, each by a decree of its own, in no certain order. All are checked before the first is
+   * written. Use {@link transact} where others must see all of them or none.
+   * @param options `deadlineMs` is the time for each write
+   * @throws ParliamentError as {@link put}. If some keys are written by then, the outcome is `unknown`: call it again.
+   * @example const { written } = await citizen.putAll(Object.entries({ 'flags/dark': 'on', 'flags/beta': 'off' }))
+   */
+  putAll(entries: Iterable<readonly [key: string, value: string]>, options?: PutAllOptions): Promise<PutAll> {
+    return putAll((...call) => this.put(...call), entries, options)
+  }
+
+  /**
+   * Deletes all keys that begin with a text, which must not be empty. Each decree deletes up to 1,000.
+   * @param options `deadlineMs` is the time for each decree
+   * @throws ParliamentError as {@link put}. If some keys are deleted by then, the outcome is `unknown`: call it again.
+   * @example const { deleted } = await citizen.deletePrefix('flags/')
+   */
+  deletePrefix(prefix: string, options?: CallOptions): Promise<PrefixDeleted> {
+    return deletePrefix(this.#lawCalls, prefix, options)
   }
 
   /**

@@ -51,7 +51,7 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'delete <key>',
-    describe: 'delete a key',
+    describe: 'delete a key, or all keys with a prefix',
     load: async () => (await import('./commands/short.js')).remove,
   },
   {
@@ -78,6 +78,11 @@ export const COMMANDS: readonly Entry[] = [
     usage: 'list [prefix]',
     describe: 'print keys and their values, all as of one decree',
     load: async () => (await import('./commands/list.js')).list,
+  },
+  {
+    usage: 'import [file]',
+    describe: 'write all keys of a file: JSON, an env file, or an export of Consul',
+    load: async () => (await import('./commands/import.js')).importKeys,
   },
   {
     usage: 'watch <key>',
@@ -222,7 +227,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   lock: ['flock', 'mutex', 'semaphore', 'elect'],
   unlock: ['release', 'free', 'break'],
   backup: ['export', 'snapshot'],
-  restore: ['import'],
+  import: ['load'],
   'decree propose': ['propose', 'apply', 'exec'],
   'inquire --raw': ['query', 'ask'],
   list: ['ls', 'keys', 'scan', 'range'],

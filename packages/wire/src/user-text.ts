@@ -55,8 +55,15 @@ export function fileText(bytes: Uint8Array): string {
 
 /** Where a character of a text is, as editors count: `line 3, column 7`. */
 export function placeIn(text: string, offset: number): string {
-  const lines = text.slice(0, offset).split(/\r\n?|\n/)
-  return `line ${lines.length}, column ${(lines.at(-1)?.length ?? 0) + 1}`
+  // Not by splitting: a list of all lines may take many times the memory of the text.
+  let line = 1
+  let lineStart = 0
+  for (let at = 0; at < offset; at++) {
+    if (text[at] !== '\n' && text[at] !== '\r') continue
+    if (text[at] === '\r' || text[at - 1] !== '\r') line += 1
+    lineStart = at + 1
+  }
+  return `line ${line}, column ${offset - lineStart + 1}`
 }
 
 /** @throws RangeError as {@link fileText}, also where the text is not JSON: it says where */

@@ -3,7 +3,7 @@ import { BackupCheck, type BackupHead } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { writeBackupFile } from '../output/backup-target.js'
-import { EXIT, printPieces } from '../output/print.js'
+import { EXIT, printPieces, progressLine } from '../output/print.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { path } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
@@ -32,7 +32,7 @@ export const backup = command({
     process.exitCode = EXIT.NOT_DONE
     const { parliament, decree, bytes, digest } = await asCitizen(values, async (citizen, signal) => {
       const check = new BackupCheck()
-      const pieces = checkedPieces(citizen, signal, check, process.stderr.isTTY && !json ? showProgress : () => {})
+      const pieces = checkedPieces(citizen, signal, check, progressLine(json))
       await (file === null ? printPieces(pieces) : writeBackupFile(file, pieces))
       return check.finish()
     })
@@ -49,13 +49,10 @@ async function* checkedPieces(
   check: BackupCheck,
   show: (progress: string) => void,
 ): AsyncGenerator<Uint8Array, undefined> {
-  let shown = ''
   try {
     for await (const piece of citizen.backup({ signal })) {
       check.add(piece)
-      const progress = progressText(check.length, check.head)
-      if (progress !== shown) show(progress)
-      shown = progress
+      show(progressText(check.length, check.head))
       yield piece
     }
     check.finish()
@@ -72,8 +69,3 @@ const progressText = (arrived: number, head: BackupHead | null): string =>
   head === null
     ? ''
     : `backing up ${Math.ceil(head.bytes / 2 ** 20)} MiB: ${Math.floor((100 * arrived) / head.bytes)} %`
-
-/** Replaces the line of the cursor. */
-function showProgress(text: string): void {
-  process.stderr.write(`\r\x1b[K${text}`)
-}

@@ -68,17 +68,30 @@ const put = writing({
 
 const remove = writing({
   usage: 'delete <key>',
-  describe: 'delete a key',
-  settings: citizenSettings,
+  describe: 'delete a key, or all keys with a prefix',
+  // A config file may have a `prefix` for `watch`, which must not delete more keys.
+  settings: { ...citizenSettings, prefix: { ...flag('delete all keys that begin with <key>'), isFlagOnly: true } },
   args: { key: KEY },
-  examples: [['delete x', 'delete x']],
+  examples: [
+    ['delete x', 'delete x'],
+    ['delete old/ --prefix', 'delete all keys that begin with old/, however many there are'],
+  ],
   write: async ({ values, args: { key: word = '' } }) => {
     const key = keyArgument(word)
+    if (values.prefix) return await deletePrefix(values, key)
     const { decree, deleted } = await asCitizen(values, (citizen, signal) => citizen.delete(key, { signal }))
     const line = `decree ${decree}: ${shown(key)} ${deleted ? 'is deleted' : 'did not exist'}`
     return { result: { decree, result: { deleted } }, line, ok: true }
   },
 })
+
+async function deletePrefix(values: Values<typeof citizenSettings>, prefix: string): Promise<Written> {
+  if (prefix === '')
+    throw new ParliamentError('USAGE', 'an empty prefix would delete all keys: see whether a variable is not set')
+  const { decree, deleted } = await asCitizen(values, (citizen, signal) => citizen.deletePrefix(prefix, { signal }))
+  const line = `decree ${decree}: no key begins with ${shown(prefix)} any more, ${deleted} deleted`
+  return { result: { decree, result: { deleted } }, line, ok: true }
+}
 
 const casSettings = {
   ...citizenSettings,

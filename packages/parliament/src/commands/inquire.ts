@@ -61,7 +61,7 @@ async function inquireRaw({ values, args, json }: Call<typeof settings>): Promis
   return EXIT.DONE
 }
 
-const recencyOf = ({ level, decree }: Values<typeof readSettings>) => ({
+export const recencyOf = ({ level, decree }: Values<typeof readSettings>) => ({
   level: level ?? undefined,
   atLeast: decree ?? undefined,
 })

@@ -1,32 +1,63 @@
+import type { Got } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
 import { EXIT, isOutage, print, printFailure, printValue, shown } from '../output/print.js'
-import type { Settings } from '../settings/settings.js'
+import { asCitizen } from '../settings/priests.js'
+import { keyArgument } from '../settings/readers.js'
+import { flag, type Settings } from '../settings/settings.js'
 import { WRITES, type Write } from './decree.js'
-import { readKey, readSettings } from './inquire.js'
+import { readKey, readSettings, recencyOf } from './inquire.js'
 
 // Reads and writes for scripts: nothing but the value is printed where no person looks, and the exit code says whether
 // a key is absent, a condition did not hold, or the parliament did not answer.
 
+const getSettings = {
+  ...readSettings,
+  // In a config file, `wait` is the duration for `lock`.
+  wait: {
+    ...flag('wait until the key exists: as long as it takes, or until --deadline if that is given'),
+    isFlagOnly: true,
+  },
+} satisfies Settings
+
 export const get = command({
   usage: 'get <key>',
   describe: `print the value of a key alone, byte for byte. The exit code is ${EXIT.ABSENT} if the key does not exist`,
-  settings: readSettings,
+  settings: getSettings,
   args: { key: 'the key, UTF-8' },
   examples: [
     ['get x', 'the value of x, no older than this call'],
     ['get x > FILE', 'a file that was written with put x - < FILE'],
+    ['get x --wait --deadline 1m', 'wait up to a minute until somebody writes x'],
     ['get x --level local', 'from the priest that is asked, which may be behind'],
   ],
   run: (call) =>
     withExitCodes(call, async () => {
-      const { key, got } = await readKey(call)
+      const { key, got } = await (call.values.wait ? awaitKey(call) : readKey(call))
       if (call.json) print(true, got, '')
       else if (got.value !== null) printValue(got.value)
       else if (process.stdout.isTTY) process.stderr.write(`parliament: ${shown(key)} does not exist\n`)
       return got.value === null ? EXIT.ABSENT : EXIT.DONE
     }),
 })
+
+/** A watch only says when to read again. So the result is always that of a read, which a priest has answered. */
+async function awaitKey({ values, origins, args }: Call<typeof getSettings>): Promise<{ key: string; got: Got }> {
+  const key = keyArgument(args.key ?? '')
+  const isLimited = origins.deadline === '--deadline'
+  return await asCitizen(values, async (citizen, signal, onServed) => {
+    const late = isLimited ? AbortSignal.timeout(values.deadline) : new AbortController().signal
+    const options = { signal, ...recencyOf(values) }
+    let got = await citizen.get(key, options)
+    onServed()
+    while (got.value === null && !late.aborted) {
+      for await (const event of citizen.watch({ key }, { after: got.decree, signal: AbortSignal.any([signal, late]) }))
+        if (event.kind === 'change' || (event.kind === 'state' && event.entries.length > 0)) break
+      got = await citizen.get(key, options)
+    }
+    return { key, got }
+  })
+}
 
 const shortForm = ({ write, ...of }: Write, describe = of.describe): Command => ({
   ...of,

@@ -1,7 +1,9 @@
 import type { WatchEvent } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { EXIT, printLines, shown } from '../output/print.js'
+import { coalesced } from '../running/coalesce.js'
 import { CommandRunner } from '../running/command-runner.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { keyArgument, wholeNumber } from '../settings/readers.js'
@@ -15,6 +17,7 @@ const settings = {
     default: null,
     defaultText: 'begin with what there is',
   }),
+  coalesce: flag('run the command once for all changes that have waited for it'),
 } satisfies Settings
 
 export const watch = command({
@@ -26,15 +29,19 @@ export const watch = command({
   examples: [
     ['watch colour', 'a line for what it is, and one for each change'],
     ['watch cfg/ --prefix -- ./reload.sh', 'run a command at the start and for each change, one after the other'],
+    ['watch cfg/ --prefix --coalesce -- ./reload.sh', 'the same, but once for all that changed while it ran'],
     ['watch colour --after 17 --json', 'only changes after decree 17, each as JSON'],
   ],
-  run: async ({ values, args, program, json }) => {
+  run: async ({ values, origins, args, program, json }) => {
     const key = keyArgument(args.key ?? '')
+    if (values.coalesce && origins.coalesce === '--coalesce' && program.length === 0)
+      throw new ParliamentError('USAGE', '--coalesce is for a command: write one behind --, or leave the flag out')
     const what = values.prefix ? { prefix: key } : { key }
     const after = values.after ?? undefined
     await asCitizen(values, async (citizen, signal, onServed) => {
       const events = citizen.watch(what, { after, signal, deadlineMs: values.deadline })
-      if (program.length > 0) return await runForEach(events, program, signal, onServed)
+      if (program.length > 0)
+        return await runForEach(values.coalesce ? coalesced(events) : events, program, signal, onServed)
       for await (const event of events) {
         onServed()
         await printLines(json ? [JSON.stringify(event)] : linesOf(event, key))

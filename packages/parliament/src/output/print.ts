@@ -115,6 +115,19 @@ export function printAnswer(json: boolean, result: object, answer: Uint8Array): 
   else process.stdout.write(answer)
 }
 
+/**
+ * Shows progress in one line of stderr, if a person looks at it.
+ * @returns replaces the text of that line; the empty text removes it
+ */
+export function progressLine(json: boolean): (text: string) => void {
+  if (json || !process.stderr.isTTY) return () => {}
+  let last = ''
+  return (text) => {
+    if (text !== last) process.stderr.write(`\r\x1b[K${text}`)
+    last = text
+  }
+}
+
 export function printText(text: string): void {
   process.stdout.write(text)
 }

@@ -42,18 +42,27 @@ export function inputJson(bytes: Uint8Array): unknown {
           refuse(offset, `has the key ${quoted(key)} twice, in ${placeIn(text, first)} and`, 'remove one of them')
         open.at(-1)?.set(key, offset)
       },
-      onLiteralValue: (_value, offset, length) => {
-        if (WINDOWS_PATH.test(text.slice(offset, offset + length)))
-          refuse(offset, 'has a path with a control character', `${BACKSLASHES}; if you mean a line end, write \\u000a`)
-      },
+      onLiteralValue: (_value, offset, length) => refuseWindowsPath(text, offset, offset + length),
       onError: (code, offset) => {
-        const [at, what, advice] = mistake(printParseErrorCode(code), text, offset)
-        refuse(at, `is not JSON, since ${what}`, advice)
+        throw jsonMistake(printParseErrorCode(code), text, offset)
       },
     },
     { disallowComments: true },
   )
   return JSON.parse(text)
+}
+
+/** Checks the JSON value between two offsets. @throws RangeError as {@link inputJson} does */
+export function refuseWindowsPath(text: string, from: number, to: number): void {
+  if (!WINDOWS_PATH.test(text.slice(from, to))) return
+  const advice = `${BACKSLASHES}; if you mean a line end, write \\u000a`
+  throw new RangeError(`has a path with a control character in ${placeIn(text, from)}: ${advice}`)
+}
+
+/** The error of {@link inputJson} for what the parser has found at an offset. */
+export function jsonMistake(code: ReturnType<typeof printParseErrorCode>, text: string, offset: number): RangeError {
+  const [at, what, advice] = mistake(code, text, offset)
+  return new RangeError(`is not JSON, since ${what} in ${placeIn(text, at)}: ${advice}`)
 }
 
 /** Says what a person has done, where the parser says what it has expected. */

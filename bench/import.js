@@ -1,0 +1,80 @@
+// Measures `parliament import` beside the library's puts of as many new keys. It is to reach 0.5 of their rate.
+// node bench/import.js [KEYS] [ROUNDS]
+//
+// The time of an import is that of its whole process: starting, reading, checking and writing.
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
+import { Citizen } from '../packages/citizen/dist/index.js'
+import { VALUE } from './measure.js'
+import { startProduct } from './product.js'
+import { median } from './report.js'
+
+const PROGRAM = fileURLToPath(new URL('../packages/parliament/bin/parliament.js', import.meta.url))
+const PREFIX = 'bench/'
+const IN_FLIGHT = 256
+const GOAL = 0.5
+
+const [count = 100_000, rounds = 3] = process.argv.slice(2).map(Number)
+const keys = Array.from({ length: count }, (_, n) => `key-${n}`)
+const FILES = {
+  list: keys.map((key) => `${JSON.stringify({ key, value: VALUE, version: 1 })}\n`).join(''),
+  object: JSON.stringify(Object.fromEntries(keys.map((key) => [key, VALUE])), null, 2),
+  env: keys.map((key) => `${key}=${VALUE}\n`).join(''),
+  consul: JSON.stringify(
+    keys.map((key) => ({ key, flags: 0, value: btoa(VALUE) })),
+    null,
+    '\t',
+  ),
+}
+
+const dir = mkdtempSync(join(tmpdir(), 'parliament-import-'))
+const island = join(dir, 'island')
+const product = await startProduct(island)
+const citizen = new Citizen({ at: [...product.urls.values()] })
+try {
+  // V8 takes some seconds to optimize the code of the priests.
+  await rateOf(puts)
+  console.log(`${count} keys of ${VALUE.length} bytes, puts with ${IN_FLIGHT} in flight, medians of ${rounds} rounds`)
+  for (const [format, text] of Object.entries(FILES)) await compare(format, text)
+} finally {
+  citizen.close()
+  await product.stop()
+  rmSync(dir, { recursive: true, force: true })
+}
+
+async function compare(format, text) {
+  const file = join(dir, format)
+  writeFileSync(file, text)
+  const importing = () =>
+    promisify(execFile)(process.execPath, [PROGRAM, 'import', file, '--prefix', PREFIX, '--dir', island])
+  const rates = new Map([puts, importing].map((write) => [write, []]))
+  for (let round = 0; round < rounds; round++)
+    for (const write of round % 2 === 0 ? [puts, importing] : [importing, puts])
+      rates.get(write).push(await rateOf(write))
+  const [ofPuts, ofImport] = [...rates.values()].map((each) => Math.round(median(each)))
+  const ratio = ofImport / ofPuts
+  if (ratio < GOAL) process.exitCode = 1
+  console.log(`${format.padEnd(6)}  import ${ofImport} keys a second, puts ${ofPuts}: ${ratio.toFixed(2)}`)
+}
+
+async function puts() {
+  let next = 0
+  const writeInTurn = async () => {
+    while (next < count) await citizen.put(PREFIX + keys[next++], VALUE)
+  }
+  await Promise.all(Array.from({ length: IN_FLIGHT }, writeInTurn))
+}
+
+/** Keys a second. They are deleted afterwards, which also counts them. */
+async function rateOf(write) {
+  const begin = performance.now()
+  await write()
+  const seconds = (performance.now() - begin) / 1000
+  const { deleted } = await citizen.deletePrefix(PREFIX)
+  if (deleted !== count) throw new Error(`${deleted} of ${count} keys were written.`)
+  return count / seconds
+}

@@ -1,0 +1,70 @@
+import { withoutControls } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
+import { command } from '../command.js'
+import { FORMATS, type Format, readEntries } from '../importing/read-entries.js'
+import { EXIT, print, printLines, progressLine } from '../output/print.js'
+import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { oneOf, path, utf8Argument } from '../settings/readers.js'
+import { flag, readOrRefuse, type Settings, value } from '../settings/settings.js'
+
+// In a config file, `prefix` and `format` are the settings of `watch` and `ledger`.
+const settings = {
+  prefix: value<string | null>('a text to put before each key, such as app/', (given) => given, {
+    default: null,
+    isFlagOnly: true,
+  }),
+  format: value<Format | null>('list (what list --json prints), object (JSON), env or consul', oneOf(FORMATS), {
+    default: null,
+    defaultText: 'told from the text',
+    isFlagOnly: true,
+  }),
+  'dry-run': flag('check the file, and print its keys and values as list would; no parliament is asked'),
+  ...citizenSettings,
+} satisfies Settings
+
+export const importKeys = command({
+  usage: 'import [file]',
+  describe: 'write all keys of a file, after it has checked all of them. It can be repeated after an interruption',
+  settings,
+  args: { file: 'what list --json prints, a JSON object, an env file or an export of Consul; by default stdin' },
+  examples: [
+    ['import .env --prefix app/', 'PORT=80 becomes the key app/PORT'],
+    ['import flags.json --dry-run', 'show what {"dark":"on"} would write'],
+    ['import < keys.jsonl', 'what list --json has printed, or consul kv export'],
+  ],
+  run: async ({ values, args: { file: given = '-' }, json }) => {
+    const file = given === '-' ? null : readOrRefuse({ read: () => path(given) }, 'the file', [given])
+    if (file === null && process.stdin.isTTY)
+      throw new ParliamentError('USAGE', 'stdin is a terminal: name a file, or pipe the keys into the command')
+    if (values.prefix === '')
+      throw new ParliamentError('USAGE', '--prefix is empty: leave it out, or see whether a variable is not set')
+    const prefix = utf8Argument('--prefix', values.prefix ?? '', 'choose another one')
+    const entries = await readEntries(file, { format: values.format, prefix })
+    const keys = `${entries.size} ${entries.size === 1 ? 'key' : 'keys'}`
+    if (values['dry-run']) {
+      await printLines(linesOf(entries, json))
+      process.stderr.write(`parliament: ${keys} would be written\n`)
+      return EXIT.DONE
+    }
+    const show = progressLine(json)
+    const result = await asCitizen(values, async (citizen, signal, onServed) => {
+      const onProgress = (written: number) => {
+        if (written === 1) onServed()
+        show(`writing ${keys}: ${Math.floor((100 * written) / entries.size)} %`)
+      }
+      return await citizen.putAll(entries, { signal, onProgress }).finally(() => show(''))
+    })
+    const { decree, written } = result
+    print(
+      json,
+      { decree, result: { written } },
+      `wrote ${keys}${written === 0 ? '' : `, the last by decree ${decree}`}`,
+    )
+    return EXIT.DONE
+  },
+})
+
+function* linesOf(entries: ReadonlyMap<string, string>, json: boolean): Iterable<string> {
+  for (const [key, value] of entries)
+    yield json ? JSON.stringify({ key, value }) : `${withoutControls(key)}\t${withoutControls(value)}`
+}

@@ -1,0 +1,71 @@
+import { BODY_BYTES_MAX } from '@paxon/citizen'
+import { KEY_BYTES_MAX, putBody, VALUE_BYTES_MAX } from '@paxon/law'
+import { placeIn, quoted } from '@paxon/wire'
+
+/** The most keys of one import. All are in memory, since all are checked before the first is written. */
+export const IMPORT_KEYS_MAX = 1_000_000
+
+/** JSON needs up to six bytes for a code unit, so shorter values certainly fit into a decree. */
+const SHORT_CHARS = BODY_BYTES_MAX / 8
+
+/**
+ * The keys and values of a text that is being read. Each fault is a RangeError, which ends a sentence that begins with
+ * the name of the file. It quotes keys but no values, which may be secrets.
+ */
+export class Entries {
+  readonly text: string
+  readonly all = new Map<string, string>()
+  private readonly prefix: string
+  /** Where each key of `all` stands in the text, in the same order. */
+  private readonly offsets: number[] = []
+
+  /** @param prefix is put before each key */
+  constructor(text: string, prefix: string) {
+    this.text = text
+    this.prefix = prefix
+  }
+
+  add(name: string, value: string, offset: number): void {
+    const key = this.prefix + name
+    if (key === '') throw this.fault(offset, 'has an empty key', 'give it a name')
+    if (Buffer.byteLength(key) > KEY_BYTES_MAX)
+      throw this.fault(offset, `has the key ${quoted(key)} of more than ${KEY_BYTES_MAX} bytes`, 'shorten it')
+    if (/\p{Surrogate}/u.test(key))
+      throw this.fault(offset, 'has a key with half of a character (a lone surrogate)', 'complete or remove it')
+    if (value.length > SHORT_CHARS && !fits(key, value)) {
+      const limits = `a value may have ${VALUE_BYTES_MAX} bytes, and ${BODY_BYTES_MAX} as JSON together with its key`
+      throw this.fault(offset, `has too long a value for ${quoted(name)}`, limits)
+    }
+    if (this.all.has(key)) {
+      const first = placeIn(this.text, this.offsets[[...this.all.keys()].indexOf(key)] ?? 0)
+      throw this.fault(offset, `has the key ${quoted(name)} twice, in ${first} and`, 'remove one of them')
+    }
+    if (this.all.size === IMPORT_KEYS_MAX) throw tooManyKeys()
+    this.all.set(key, value)
+    this.offsets.push(offset)
+  }
+
+  fault(offset: number, what: string, advice: string): RangeError {
+    return new RangeError(`${what} in ${placeIn(this.text, offset)}: ${advice}`)
+  }
+}
+
+export const tooManyKeys = (): RangeError =>
+  new RangeError(`has more than ${IMPORT_KEYS_MAX} keys: import it in several parts`)
+
+const fits = (key: string, value: string): boolean =>
+  Buffer.byteLength(value) <= VALUE_BYTES_MAX && putBody(key, value).length <= BODY_BYTES_MAX
+
+/** Where a quotation ends; at or behind the end of the text if it does not. Only double marks have escapes. */
+export function closingAfter(text: string, opening: number, mark: string): number {
+  let at = opening + 1
+  while (at < text.length && text[at] !== mark) at += mark === '"' && text[at] === '\\' ? 2 : 1
+  return at
+}
+
+/** The end of what a sticky pattern matches from there on. */
+export function after(pattern: RegExp, text: string, at: number): number {
+  pattern.lastIndex = at
+  pattern.test(text)
+  return pattern.lastIndex
+}

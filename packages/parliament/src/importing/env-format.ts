@@ -1,0 +1,57 @@
+import { VALUE_BYTES_MAX } from '@paxon/law'
+import { quoted } from '@paxon/wire'
+import { after, closingAfter, type Entries } from './entries.js'
+
+// Reads files of environment variables. The usual libraries skip a broken line in silence, take the last of two equal
+// keys, and tell no places, so a part of the file could be lost unnoticed.
+
+/** What may stand between two entries. A file that was joined from several has byte order marks there too. */
+const BLANKS = /[\s\u200B-\u200D\u2060]*/y
+const REST_OF_LINE = /[^\r\n]*/y
+/** Up to the equals sign. */
+const NAME = /^(?:export\s+)?([^\s="'#“”‘’]+)\s*=/i
+const CLOSING: Readonly<Record<string, string>> = { '"': '"', "'": "'", '“': '”', '‘': '’' }
+/** Between double quotation marks. Any other backslash stays. */
+const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' }
+/** A drive, and then a single backslash that would be read as an escape, as in `C:\temp` and `C:\Users\tom`. */
+const WINDOWS_PATH = /^[A-Za-z]:\\(?!\\)(?:[nrt]|.*\\[nrt])/
+
+/** @throws RangeError as {@link Entries} does */
+export function readEnv(entries: Entries): void {
+  const { text } = entries
+  for (let at = after(BLANKS, text, 0); at < text.length; at = after(BLANKS, text, at))
+    at = text[at] === '#' ? after(REST_OF_LINE, text, at) : readEntry(entries, at)
+}
+
+/** @returns the end of its last line */
+function readEntry(entries: Entries, at: number): number {
+  const { text } = entries
+  const end = after(REST_OF_LINE, text, at)
+  const [head, name] = NAME.exec(text.slice(at, end)) ?? []
+  if (head === undefined || name === undefined) {
+    const orJson = entries.all.size === 0 ? '; JSON must begin with { or [, without a comment' : ''
+    throw entries.fault(at, 'has no NAME=value', `leave spaces out of the name, and begin a comment with #${orJson}`)
+  }
+  const rest = text.slice(at + head.length, end)
+  const opening = end - rest.trimStart().length
+  const mark = CLOSING[text.charAt(opening)]
+  if (mark === undefined) {
+    const comment = rest.search(/\s#/)
+    entries.add(name, (comment < 0 ? rest : rest.slice(0, comment)).trim(), at)
+    return end
+  }
+  const closing = closingAfter(text, opening, mark)
+  const lastEnd = after(REST_OF_LINE, text, Math.min(closing + 1, text.length))
+  if (closing >= text.length || !/^\s*(?:#|$)/.test(text.slice(closing + 1, lastEnd))) {
+    const advice = 'close the quotation mark, and write nothing but a comment behind it'
+    throw entries.fault(opening, `has a value for ${quoted(name)} that does not end with ${mark}`, advice)
+  }
+  const inner = text.slice(opening + 1, closing)
+  // It is too long whatever its escapes are, and to replace them would take much memory.
+  if (inner.length > 2 * VALUE_BYTES_MAX) entries.add(name, inner, at)
+  if (mark === '"' && WINDOWS_PATH.test(inner))
+    throw entries.fault(opening, 'has a path in which \\n, \\r or \\t is an escape', 'put it in single quotation marks')
+  const lines = inner.replace(/\r\n?/g, '\n')
+  entries.add(name, mark === '"' ? lines.replace(/\\(.)/g, (both, letter) => ESCAPES[letter] ?? both) : lines, at)
+  return lastEnd
+}

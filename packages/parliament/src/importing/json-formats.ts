@@ -1,0 +1,85 @@
+import { isUtf8 } from 'node:buffer'
+import { quoted } from '@paxon/wire'
+import { refuseWindowsPath } from '../settings/json-input.js'
+import type { Entries } from './entries.js'
+import { type Field, type FlatObject, FlatObjects, noText } from './flat-objects.js'
+
+// What the objects mean in the three formats that are JSON.
+
+export type JsonFormat = 'list' | 'object' | 'consul'
+
+/**
+ * @param given null to tell it from the first object
+ * @throws RangeError as {@link Entries} does
+ */
+export function readJson(entries: Entries, given: JsonFormat | null): void {
+  let format = given
+  for (const object of new FlatObjects(entries)) {
+    format ??= formatOf(entries, object)
+    if (format === 'object') addFields(entries, object)
+    else addRecord(entries, object, format)
+  }
+}
+
+/** A wrong guess would write wrong keys or values, so there is none. */
+function formatOf(entries: Entries, object: FlatObject): JsonFormat {
+  const has = (name: string) => fieldOf(object, name) !== undefined
+  const isNumber = (name: string) => typeof fieldOf(object, name)?.value === 'number'
+  if (has('key') && isNumber('flags')) return 'consul'
+  if (has('key') && (isNumber('version') || object.stands === 'in a row')) return 'list'
+  if (object.stands === 'in a list') {
+    const advice =
+      'give --format list if its objects have "key" and "value", or --format consul if the values are base64'
+    throw entries.fault(object.at, 'is a list whose format is not certain, with an object', advice)
+  }
+  if (!has('key') || !has('value')) return 'object'
+  const advice = 'give --format list if that is one key with its value, or --format object if these are two keys'
+  throw entries.fault(object.at, 'has the fields "key" and "value"', advice)
+}
+
+function addFields(entries: Entries, { fields, at, stands }: FlatObject): void {
+  if (stands !== 'alone') throw entries.fault(at, 'has more than the object', 'write one object only')
+  for (const field of fields) {
+    refuseWindowsPath(entries.text, field.from, field.to)
+    entries.add(field.name, textIn(entries, field, field.name), field.at)
+  }
+}
+
+/** An object with `key` and `value`. Its other fields, such as the version, belong to the store that it comes from. */
+function addRecord(entries: Entries, object: FlatObject, format: 'list' | 'consul'): void {
+  const only = (name: string): Field => {
+    const [field, second] = object.fields.filter((each) => each.name.toLowerCase() === name)
+    if (field === undefined)
+      throw entries.fault(object.at, `has no "${name}" in the object`, 'each needs a key and a value')
+    if (second !== undefined) throw entries.fault(second.at, `has a second "${name}"`, 'remove one of them')
+    return field
+  }
+  const key = textIn(entries, only('key'), 'key')
+  const value = only('value')
+  entries.add(key, format === 'list' ? textIn(entries, value, key) : base64In(entries, value, key), object.at)
+}
+
+/** Consul's HTTP interface writes the names with capitals. */
+const fieldOf = ({ fields }: FlatObject, name: string): Field | undefined =>
+  fields.find((field) => field.name.toLowerCase() === name)
+
+function textIn(entries: Entries, { value, from }: Field, key: string): string {
+  if (typeof value === 'string') return value
+  throw noText(entries, from, value === null ? 'null' : `a ${typeof value}`, key)
+}
+
+function base64In(entries: Entries, field: Field, key: string): string {
+  // Consul has null for an empty value.
+  const base64 = field.value === null ? '' : textIn(entries, field, key)
+  const bytes = Buffer.from(base64, 'base64')
+  // Node skips what is no base64.
+  if (bytes.toString('base64') !== base64)
+    throw entries.fault(
+      field.from,
+      `has no base64 for ${quoted(key)}`,
+      'give --format list if the values are plain texts',
+    )
+  if (isUtf8(bytes)) return bytes.toString()
+  const advice = 'values are texts, so remove it, or give --format list to keep all values as base64'
+  throw entries.fault(field.from, `has bytes that are not UTF-8 for ${quoted(key)}`, advice)
+}

@@ -1,0 +1,64 @@
+import { createReadStream, fstatSync } from 'node:fs'
+import { fileText, ParliamentError } from '@paxon/wire'
+import { Entries } from './entries.js'
+import { readEnv } from './env-format.js'
+import { readJson } from './json-formats.js'
+
+export const FORMATS = ['list', 'object', 'env', 'consul'] as const
+export type Format = (typeof FORMATS)[number]
+
+/** The most bytes of one import. */
+export const IMPORT_BYTES_MAX = 128 * 1024 * 1024
+
+interface Reading {
+  /** Null to tell it from the text. */
+  readonly format: Format | null
+  /** Is put before each key. */
+  readonly prefix: string
+}
+
+/**
+ * Reads and checks all keys and values of a file.
+ * @param file null for stdin
+ * @throws ParliamentError USAGE
+ */
+export async function readEntries(file: string | null, reading: Reading): Promise<ReadonlyMap<string, string>> {
+  try {
+    return entriesIn(await bytesOf(file), reading)
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    throw new ParliamentError('USAGE', `nothing was written, since ${file ?? 'stdin'} ${error.message}`)
+  }
+}
+
+/** @throws RangeError which ends a sentence that begins with the name of the file */
+export function entriesIn(bytes: Uint8Array, { format, prefix }: Reading): ReadonlyMap<string, string> {
+  const entries = new Entries(fileText(bytes), prefix)
+  const first = entries.text.trimStart().charAt(0)
+  // In a pipe this mostly means that the command before has failed.
+  if (first === '' && format !== 'list' && format !== 'env')
+    throw new RangeError('is empty: if it may have no keys, give --format list or --format env')
+  if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
+  else readJson(entries, format)
+  return entries.all
+}
+
+/** It stops at the limit, since a pipe may never end. @throws RangeError as {@link entriesIn} does */
+async function bytesOf(file: string | null): Promise<Uint8Array> {
+  // Node reads a folder as an empty stream.
+  if (file === null && fstatSync(0).isDirectory()) throw new RangeError('is a folder: name a file in it')
+  const parts: Buffer[] = []
+  let length = 0
+  try {
+    for await (const part of file === null ? process.stdin : createReadStream(file)) {
+      length += part.length
+      if (length > IMPORT_BYTES_MAX) break
+      parts.push(part)
+    }
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    throw new RangeError(`${code === 'ENOENT' ? 'does not exist' : `cannot be read (${code})`}: name another file`)
+  }
+  if (length <= IMPORT_BYTES_MAX) return Buffer.concat(parts)
+  throw new RangeError(`has more than ${IMPORT_BYTES_MAX / 2 ** 20} MiB: import it in several parts`)
+}

@@ -1,0 +1,68 @@
+import { setImmediate } from 'node:timers/promises'
+import type { Entry, KeyChange, WatchEvent } from '@paxon/citizen'
+
+/** A joined state is given in pieces again, since all of it may be longer than a string can be. */
+const PIECE_ENTRIES = 64
+
+/**
+ * Joins the events of a watch that have arrived by the time that the next one is asked for. Changes become one, with
+ * the last of each key. If a state is among them, they become a state, which includes the changes after it.
+ */
+export async function* coalesced(events: AsyncIterator<WatchEvent, undefined>): AsyncGenerator<WatchEvent, undefined> {
+  let joined = new Joined()
+  try {
+    for (;;) {
+      const next = events.next()
+      // An event that waits already comes before the next turn of the event loop.
+      if (joined.isWhole && (await Promise.race([next, setImmediate(null)])) === null) {
+        yield* joined.events()
+        joined = new Joined()
+      }
+      const { done, value } = await next
+      if (done) return
+      joined.add(value)
+    }
+  } finally {
+    await events.return?.()
+  }
+}
+
+class Joined {
+  /** There is something to tell, and no piece of a state is missing. */
+  isWhole = false
+  private isState = false
+  private decree = 0
+  private readonly last = new Map<string, KeyChange>()
+
+  add(event: WatchEvent): void {
+    if (event.kind === 'seen') return
+    if (event.kind === 'state' && event.first) {
+      this.isState = true
+      this.last.clear()
+    }
+    for (const change of event.kind === 'state' ? event.entries : event.changes) {
+      // So that changes stay in the order of their decrees.
+      this.last.delete(change.key)
+      this.last.set(change.key, change)
+    }
+    this.decree = event.decree
+    this.isWhole = event.kind === 'change' || !event.more
+  }
+
+  *events(): Iterable<WatchEvent> {
+    const { decree } = this
+    const changes = [...this.last.values()]
+    if (!this.isState) return yield { kind: 'change', decree, changes }
+    const entries = inOrderOfBytes(changes.filter((change): change is Entry => change.value !== null))
+    for (let at = 0; at === 0 || at < entries.length; at += PIECE_ENTRIES) {
+      const end = at + PIECE_ENTRIES
+      yield { kind: 'state', decree, entries: entries.slice(at, end), first: at === 0, more: end < entries.length }
+    }
+  }
+}
+
+const inOrderOfBytes = (entries: readonly Entry[]): Entry[] =>
+  entries
+    .map((entry) => ({ entry, bytes: Buffer.from(entry.key) }))
+    .sort((a, b) => a.bytes.compare(b.bytes))
+    .map(({ entry }) => entry)
