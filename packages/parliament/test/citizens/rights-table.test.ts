@@ -45,6 +45,11 @@ const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls
     ['a key that only begins like the prefix', 'all keys', (c) => c.put('a', '1')],
   ],
   delete: [['a key', 'to write', (c) => c.delete('a/k')]],
+  putAll: [['a key', 'to write', (c) => c.putAll([['a/k', '1']])]],
+  deletePrefix: [
+    ['a prefix', 'to write', (c) => c.deletePrefix('a/')],
+    ['a wider prefix', 'all keys', (c) => c.deletePrefix('a')],
+  ],
   cas: [['with a condition that fails', 'to write', (c) => c.cas('a/k', { if: 'never', to: '1' })]],
   update: [['a key', 'to write', (c) => c.update('a/k', () => '2')]],
   increment: [['a key', 'to write', (c) => c.increment('a/n')]],
