@@ -36,12 +36,17 @@ export function secretFrom(path: string | null): { readonly secret?: string } {
   try {
     return { secret: secretIn(fileBytes(path, SECRET_BYTES_MAX)) }
   } catch (error) {
-    const why =
-      error instanceof RangeError
-        ? error.message
-        : `cannot be read (${(error as NodeJS.ErrnoException).code}): name another with --secret-file, or make it readable`
-    throw new ParliamentError('USAGE', `the secret file ${path} ${why}`, 'none', { cause: error })
+    throw unusableSecretFile(path, error)
   }
+}
+
+/** @param cause what reading the file of `--secret-file`, or {@link secretIn}, has thrown */
+export function unusableSecretFile(path: string, cause: unknown): ParliamentError {
+  const why =
+    cause instanceof RangeError
+      ? cause.message
+      : `cannot be read (${(cause as NodeJS.ErrnoException).code}): name another with --secret-file, or make it readable`
+  return new ParliamentError('USAGE', `the secret file ${path} ${why}`, 'none', { cause })
 }
 
 /**

@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path'
 import { ACCEPTED_SECRETS_MAX, checkSecrets, ENTRY_SECRETS_MAX, entriesIn, type Secrets } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
-import { SECRET_BYTES_MAX, secretIn } from './flags.js'
+import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from './flags.js'
 import { inputJson } from './json-input.js'
 import { path } from './readers.js'
 import { type Files, Reread } from './reread.js'
@@ -58,7 +58,7 @@ export async function readSecrets(values: SecretValues): Promise<Reread<SecretFi
       `without a secret anybody may do everything, so ${file === null ? '--accept-secrets' : '--rights'} would protect nothing: give --secret-file FILE too`,
     )
   return await Reread.start<SecretFiles>('the secrets', async (files, before) => {
-    const secret = await orAsBefore(files, before?.secrets.secret, secretAt(files, 'the secret file', own))
+    const secret = await orAsBefore(files, before?.secrets.secret, ownSecretAt(files, own))
     const ofFolder = folder === null ? {} : await orAsBefore(files, before?.ofFolder, folderAt(files, folder, before))
     const shared = { secret, acceptSecrets: Object.values(ofFolder) }
     if (file === null) return { secrets: shared, ofFolder, ofEntries: {} }
@@ -79,6 +79,9 @@ export async function readSecrets(values: SecretValues): Promise<Reread<SecretFi
 
 const secretAt = (files: Files, what: string, file: string): Promise<string> =>
   files.read(what, file, SECRET_BYTES_MAX, secretIn)
+
+const ownSecretAt = (files: Files, file: string): Promise<string> =>
+  secretAt(files, '', file).catch((error: Error) => Promise.reject(unusableSecretFile(file, error.cause ?? error)))
 
 /** An editor empties a file before it writes it. That must neither open the door nor shut it for all. */
 async function orAsBefore<T>(files: Files, before: T | undefined, reading: Promise<T>): Promise<T> {
