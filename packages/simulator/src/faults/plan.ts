@@ -15,6 +15,8 @@ export interface Plan {
   readonly citizens: readonly CitizenPlan[]
   /** The secret that priests and citizens share; null for none. */
   readonly secret: string | null
+  /** Whether clients use an entry of the rights where they can, so that their sessions and leases have an owner. */
+  readonly usesRights: boolean
   /** The number of keys that citizens read and write. */
   readonly registers: number
   readonly counters: number
@@ -350,6 +352,13 @@ export function drawPlan(seed: number): Plan {
   return { ...special, ...drawRollChanges(special, chance), writers: drawWriters(special, chance) }
 }
 
+/** The secret of an entry that may write everything. */
+export const ENTRY_SECRET = 'open sesame for clients'
+
+/** The secret with which clients connect. Priests of an older release would keep rights from working. */
+export const clientSecretOf = ({ secret, usesRights, olderReleaseShare }: Plan): string | null =>
+  secret !== null && usesRights && olderReleaseShare === 0 ? ENTRY_SECRET : secret
+
 /** Everything but the special conditions. */
 function drawUsual(seed: number, chance: Chance): Plan {
   const names = NAMES.slice(0, drawPriests(chance.split('priests')))
@@ -361,6 +370,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     priests,
     rollChanges: null,
     secret: chance.split('secret').happens(1 / 3) ? 'open sesame, please' : null,
+    usesRights: chance.split('rights').happens(1 / 2),
     ...drawCitizens(names, chance.split('citizens')),
     largeValues: null,
     limits: null,

@@ -1,7 +1,7 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import type { CitizenPlan } from '../faults/plan.js'
+import { type CitizenPlan, clientSecretOf } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 import { callText, type Ended, type History, type Reply, type Wish } from './history.js'
 import type { World } from './hosts.js'
@@ -78,7 +78,7 @@ export class SimulatedCitizen {
 
   private connect(): Citizen {
     const chance = this.chance.split(`life ${this.instances}`)
-    const { secret } = this.world.plan
+    const secret = clientSecretOf(this.world.plan)
     return new Citizen({
       at: this.urls,
       learn: this.plan.learn,

@@ -17,7 +17,7 @@ import type { LeaseChecker } from '../checkers/leases.js'
 import type { Messagebooks } from '../checkers/messagebooks.js'
 import type { Monitor } from '../checkers/monitor.js'
 import { damagePage, damageSnapshot, LedgerCondition } from '../faults/ledger-faults.js'
-import type { DiskPlan, Plan, PriestPlan } from '../faults/plan.js'
+import { type DiskPlan, ENTRY_SECRET, type Plan, type PriestPlan } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
 import type { Chance } from './chance.js'
 import { type LargeValues, reportingKeyValueLaw, SimulatedLaw } from './law.js'
@@ -174,7 +174,9 @@ export class PriestHost {
       name: this.name,
       dir: DIR,
       god: this.plan.gods.map((god) => `ws://${god}:${GOD_PORT}`),
-      ...(plan.secret === null ? {} : { secret: plan.secret }),
+      ...(plan.secret === null
+        ? {}
+        : { secret: plan.secret, rights: { clients: { secrets: [ENTRY_SECRET], write: [''] } } }),
       listen: { host: this.name, port: PEER_PORT },
       insecure: true,
       law: this.law(),

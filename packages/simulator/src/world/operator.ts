@@ -49,7 +49,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     const at = site.hosts.map(({ name }) => name)
     const plan = { name: OPERATOR, at, learn: true, clockRate: 1, freezeEveryMs: null, freezeMs: [0, 0] } as const
     const urls = site.hosts.map(({ url }) => url)
-    super(world, plan, urls, chance)
+    super(world, plan, urls, chance, world.plan.secret)
     this.changes = changes
     this.site = site
   }

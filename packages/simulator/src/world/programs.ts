@@ -1,6 +1,6 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import type { HolderPlan } from '../faults/plan.js'
+import { clientSecretOf, type HolderPlan } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 import type { World } from './hosts.js'
 import { freezeNowAndThen, ProcessNetwork, SimulatedProcess } from './process.js'
@@ -20,13 +20,12 @@ export class SimulatedProgram<P extends ProgramPlan> {
   protected isFinished = false
 
   /** @param urls the addresses of the priests that it knows at first */
-  constructor(world: World, plan: P, urls: readonly string[], chance: Chance) {
+  constructor(world: World, plan: P, urls: readonly string[], chance: Chance, secret = clientSecretOf(world.plan)) {
     this.world = world
     this.plan = plan
     this.chance = chance
     this.process = new SimulatedProcess(world.scheduler, plan.clockRate, 0)
     world.links.addHost(plan.name)
-    const { secret } = world.plan
     this.citizen = new Citizen({
       at: urls,
       learn: plan.learn,
