@@ -216,8 +216,8 @@ export class Priest {
   }
 
   /**
-   * Replaces the options `secret`, `acceptSecrets` and `rights`, all three, while the priest runs. Connections that rest
-   * on a secret which is left out are closed, and so are those of an entry whose prefixes have changed.
+   * Replaces the options `secret`, `acceptSecrets` and `rights`, all three, while the priest runs. Connections that
+   * rest on a secret which is left out are closed, and so are those of an entry whose prefixes have changed.
    * @throws ParliamentError USAGE: a secret is weak or is that of two entries, an entry is malformed, or the priest was
    * made without a secret. Nothing has changed then
    * @example priest.setSecrets({ secret: newSecret, acceptSecrets: [oldSecret] })

@@ -139,7 +139,7 @@ export class KeyValueLaw implements Law {
 
   /**
    * @param time parliament time in ms
-   * @param asker the entry of the rights that asks, for which the leases of others have ended; null for the shared secret
+   * @param asker the entry of the rights that asks, for which others' leases have ended; null for the shared secret
    */
   apply(decree: Uint8Array, number: number, time = 0, asker: string | null = null): Uint8Array {
     const plain = readPlainPut(decree)

@@ -3,7 +3,7 @@ import { ParliamentError } from '@paxon/wire'
 import type { Rights } from './rights.js'
 import { checkSecrets, type Secrets } from './secrets.js'
 
-/** Who may come in at a priest, and with which rights. All its doors ask this, and it may change while they are open. */
+/** Who may come in at a priest, and with which rights. All its doors ask this, and it may change at any time. */
 export class Access {
   /** Whether the law is the key-value law, whose requests have keys. */
   readonly isBuiltIn: boolean

@@ -45,8 +45,8 @@ export function objectionTo(request: Request, rights: Rights, isBuiltIn: boolean
 }
 
 /**
- * An older citizen would take FORBIDDEN for a bad frame. Its watch with `after` reads the key `-`, and ends at any final
- * code but REFUSED_BY_LAW. For a write that code would deny that an earlier attempt may have passed.
+ * An older citizen would take FORBIDDEN for a bad frame. Its watch with `after` reads the key `-`, and ends at any
+ * final code but REFUSED_BY_LAW. For a write that code would deny that an earlier attempt may have passed.
  * @param version of the messages that the citizen speaks
  */
 export function forbidden({ type }: Request, { name }: Rights, objection: string, version: number): ParliamentError {
