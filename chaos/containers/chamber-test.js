@@ -14,20 +14,14 @@ const SEEN_MS_MAX = 20_000
  * @param {string} secret of the parliament
  */
 export async function testChamber(secret) {
-  const executablePath = process.env.CHROMIUM ?? `${spawnSync('which', BROWSERS).stdout}`.split('\n')[0]
-  if (executablePath === '') return console.log('  chamber: not opened, because there is no Chromium')
+  if (chromiumPath() === '') return console.log('  chamber: not opened, because there is no Chromium')
   const token = randomBytes(16).toString('hex')
   process.env.PARLIAMENT_CHAMBER_TOKEN = token
   await compose('up', '-d', '--no-deps', '--wait', 'god')
-  const browser = await chromium.launch({ executablePath, chromiumSandbox: false })
+  const browser = await launchChromium()
   try {
     const open = async (address) => {
-      const page = await (await browser.newContext()).newPage()
-      page.setDefaultTimeout(SEEN_MS_MAX)
-      await page.goto(address)
-      await page.getByLabel('Secret').fill(secret)
-      await page.getByRole('button', { name: 'Open' }).click()
-      await page.locator('#caption', { hasText: /presides in ballot \S+\./ }).waitFor()
+      const page = await openChamber(browser, address, secret)
       await page.locator('[data-priest=beta]').click()
       await page.locator('#menu', { hasText: 'beta' }).waitFor()
       return page
@@ -46,4 +40,21 @@ export async function testChamber(secret) {
   } finally {
     await browser.close()
   }
+}
+
+/** Empty where there is none. */
+export const chromiumPath = () => process.env.CHROMIUM ?? `${spawnSync('which', BROWSERS).stdout}`.split('\n')[0]
+
+export const launchChromium = (args = []) =>
+  chromium.launch({ executablePath: chromiumPath(), chromiumSandbox: false, args })
+
+/** Gives the page the secret, and waits until it shows who presides. */
+export async function openChamber(browser, address, secret) {
+  const page = await (await browser.newContext()).newPage()
+  page.setDefaultTimeout(SEEN_MS_MAX)
+  await page.goto(address)
+  await page.getByLabel('Secret').fill(secret)
+  await page.getByRole('button', { name: 'Open' }).click()
+  await page.locator('#caption', { hasText: /presides in ballot \S+\./ }).waitFor()
+  return page
 }

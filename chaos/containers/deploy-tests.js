@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { eventually } from '../parliament.js'
 import { docker, ROOT } from './docker.js'
+import { makeCertificate, testChamberWithTls } from './tls.js'
 
 /** Runs the files of deploy/ in containers that stand for hosts and pods. */
 const run = promisify(execFile)
@@ -13,6 +14,7 @@ const BACK_MS_MAX = 20_000
 const CHANGE_MS_MAX = 60_000
 
 const HOST_FILES = ['-f', 'deploy/compose/compose.yml', '-f', 'chaos/containers/three-hosts.yml']
+const TLS_FILES = ['-f', 'deploy/compose/compose.tls.yml', '-f', 'chaos/containers/published-ports.yml']
 const HOST_NETWORK = 'parliament-hosts'
 const HOSTS = [
   { name: 'alpha', host: 'host-a', address: '10.177.0.11', env: { COMPOSE_PROFILES: 'god' } },
@@ -25,11 +27,13 @@ const NEW_HOST = { name: 'delta', host: 'host-d', address: '10.177.0.14' }
  * Runs deploy/compose on three hosts, each of which is a container with its own address. The god that founds is on the
  * first. That host fails and comes back with another address under its old name; then it is needed for the majority,
  * because the second fails. A fourth host takes the seat of the second, and only the god of the third is left to help.
+ * From before the second fails, all have TLS.
  */
 export async function testThreeHosts() {
   const folder = mkdtempSync(join(tmpdir(), 'parliament-hosts-'))
   const secret = join(folder, 'secret')
   writeFileSync(secret, 'a secret for this run', { mode: 0o444 })
+  const files = [...HOST_FILES]
   const on = (host, ...words) => {
     const env = {
       PRIEST_NAME: host.name,
@@ -38,10 +42,11 @@ export async function testThreeHosts() {
       GOD_OTHERS: 'ws://host-c:4700',
       COMPOSE_PROFILES: '',
       ADDRESS: host.address,
+      PRIEST_TLS: join(folder, host.name),
       ...host.env,
     }
     const options = { cwd: ROOT, env: { ...process.env, ...env, PARLIAMENT_SECRET: secret } }
-    return run('docker', ['compose', '-p', host.host, ...HOST_FILES, ...words], options)
+    return run('docker', ['compose', '-p', host.host, ...files, ...words], options)
   }
   const [a, b, c] = HOSTS
   const put = async (host, value) => {
@@ -72,6 +77,20 @@ export async function testThreeHosts() {
     const moved = { ...a, address: '10.177.0.21' }
     await on(moved, 'up', '-d')
     await holds(moved, await put(c, 'host-a has another address'))
+    const folders = [...HOSTS, NEW_HOST].map(({ name, host }) => makeCertificate(folder, name, host))
+    files.push(...TLS_FILES)
+    await Promise.all([moved, b, c].map((host) => on(host, 'up', '-d')))
+    await put(b, 'with TLS')
+    await testChamberWithTls({
+      page: `https://${a.host}:4700`,
+      secret: readFileSync(secret, 'utf8'),
+      priests: HOSTS.map(({ name }) => name),
+      folders,
+      places: [[a.host, 4700], ...HOSTS.map(({ host }) => [host, 4701])].map(([host, port]) => [
+        `${host}:${port}`,
+        `${host}-priest-1`,
+      ]),
+    })
     await on(b, 'kill')
     console.log(
       `  three hosts: decree ${await put(moved, 'without host-b')} passed after host-a had got another address`,
@@ -100,6 +119,7 @@ async function changeRoll(container, ...words) {
 const POD_NETWORK = 'parliament-pods'
 const SECRET = 'parliament-pods-secret'
 const GOD = 'parliament-god'
+const DOMAIN = 'parliament.example.org'
 const PRIESTS = ['parliament-0', 'parliament-1', 'parliament-2']
 const NEWCOMERS = ['parliament-3', 'parliament-4']
 /** Writes a new secret with the owner and mode that `defaultMode` and `fsGroup` give it. */
@@ -109,43 +129,65 @@ const CREATE_SECRET =
 /**
  * Runs deploy/kubernetes without a cluster. Each pod is a container with the arguments, variables, user and mounts of
  * the manifest, in a network with the names that the services give. The priests found a parliament, and one pod is
- * replaced. Then they follow docs/DEPLOYMENT.md: god loses its names, and the parliament grows to five and shrinks again.
+ * replaced. Then all get the manifest with TLS, and follow docs/DEPLOYMENT.md: god loses its names, and the parliament
+ * grows to five and shrinks again.
  */
 export async function testKubernetes() {
+  const folder = mkdtempSync(join(tmpdir(), 'parliament-pods-'))
   try {
     await docker('network', 'create', POD_NETWORK)
     await runAsRoot(SECRET, '/secret', CREATE_SECRET)
-    await Promise.all(PRIESTS.map(startWithNewVolume))
-    await startPod(GOD, podOf('Deployment', GOD), GOD)
+    await Promise.all(PRIESTS.map((name) => startWithNewVolume(name)))
+    await startPod(GOD, podOf('Deployment', GOD))
     await probesAnswer(PRIESTS, READY)
     const [one, , three] = PRIESTS
     await docker('rm', '--force', three)
     await docker('exec', one, 'parliament', 'decree', 'put', 'x', 'without one pod')
-    await startPod(three, podOf('StatefulSet', three), `${three}.parliament`)
+    await startPod(three, podOf('StatefulSet', three))
     await probesAnswer([three], READY)
     const answer = await docker('exec', three, 'parliament', 'inquire', 'x')
     console.log(`  three pods of deploy/kubernetes: the third was replaced and answers: ${answer}`)
-    await growAndShrink()
+    await growAndShrink(makeCertificate(folder, 'pods', ...certifiedHosts()))
   } finally {
     await docker('rm', '--force', ...PRIESTS, ...NEWCOMERS, GOD).catch(() => {})
     await docker('volume', 'rm', SECRET, ...[...PRIESTS, ...NEWCOMERS].map((name) => `${name}-data`)).catch(() => {})
     await docker('network', 'rm', POD_NETWORK).catch(() => {})
+    rmSync(folder, { recursive: true, force: true })
   }
 }
 
-/** The disruption budget relies on this: a pod is ready only while it has a seat. */
-async function growAndShrink() {
+/** The hosts that the head of the manifest gives to the script for certificates. */
+const certifiedHosts = () =>
+  /make-certificates\.sh tls pods (.*)/.exec(manifest(true))[1].replaceAll("'", '').split(' ')
+
+/**
+ * The disruption budget relies on this: a pod is ready only while it has a seat.
+ * @param {string} tls the folder with the certificate
+ */
+async function growAndShrink(tls) {
   const [one] = PRIESTS
-  const god = podOf('Deployment', GOD)
+  const god = podOf('Deployment', GOD, tls)
   delete god.env.PARLIAMENT_FOUND
-  await docker('rm', '--force', GOD)
-  await Promise.all([startPod(GOD, god, GOD), ...NEWCOMERS.map(startWithNewVolume)])
+  await docker('rm', '--force', GOD, ...PRIESTS)
+  await Promise.all([
+    startPod(GOD, god),
+    ...PRIESTS.map((name) => startPod(name, podOf('StatefulSet', name, tls))),
+    ...NEWCOMERS.map((name) => startWithNewVolume(name, tls)),
+  ])
+  await probesAnswer(PRIESTS, READY)
   const areLearning = async () => {
     const { learners } = JSON.parse(await docker('exec', one, 'parliament', 'roll', '--json'))
     return NEWCOMERS.every((name) => learners.includes(name))
   }
   await eventually(areLearning, BACK_MS_MAX, 'The new pods did not become learners')
   await probesAnswer(NEWCOMERS, NOT_READY)
+  await testChamberWithTls({
+    page: god.env.PARLIAMENT_CHAMBER,
+    secret: await docker('exec', one, 'cat', '/secret/secret'),
+    priests: PRIESTS,
+    folders: [tls],
+    places: [[`god.${DOMAIN}:4700`, GOD], ...PRIESTS.map((name) => [`${name}.${DOMAIN}:4701`, name])],
+  })
   deepStrictEqual(await changeRoll(one, 'add', ...NEWCOMERS), [...PRIESTS, ...NEWCOMERS])
   await probesAnswer(NEWCOMERS, READY)
   deepStrictEqual(await changeRoll(one, 'remove', ...NEWCOMERS), PRIESTS)
@@ -154,9 +196,9 @@ async function growAndShrink() {
   console.log(`  five pods and three again: ${await docker('exec', one, 'parliament', 'health')}`)
 }
 
-async function startWithNewVolume(name) {
+async function startWithNewVolume(name, tls) {
   await runAsRoot(`${name}-data`, '/data', 'mkdir /data/lost+found; chown 0:1000 /data; chmod 2775 /data')
-  await startPod(name, podOf('StatefulSet', name), `${name}.parliament`)
+  await startPod(name, podOf('StatefulSet', name, tls))
 }
 
 const runAsRoot = (volume, path, script) =>
@@ -165,15 +207,20 @@ const runAsRoot = (volume, path, script) =>
     ...['--entrypoint', 'sh', 'paxon-parliament', '-c', script],
   )
 
-/** @param {string} name @param {Pod} pod @param {string} alias its name in the network */
-const startPod = (name, { args, env, user, mounts }, alias) =>
+/** The names that the services, and the user's own domain, give a pod. */
+const aliasesOf = (name) =>
+  name === GOD ? [GOD] : [`${name}.parliament`, `${name}.parliament.default.svc`, `${name}.${DOMAIN}`]
+
+/** @param {string} name @param {Pod} pod */
+const startPod = (name, { args, env, user, port, mounts, tls }) =>
   docker(
-    ...['run', '--detach', '--name', name, '--network', POD_NETWORK, '--network-alias', alias, '--user', user],
+    ...['run', '--detach', '--name', name, '--network', POD_NETWORK, '--user', user, '--publish', `127.0.0.1::${port}`],
+    ...aliasesOf(name).flatMap((alias) => ['--network-alias', alias]),
     ...['--read-only', '--cap-drop', 'ALL', '--security-opt', 'no-new-privileges'],
     ...Object.entries(env).flatMap(([key, value]) => ['--env', `${key}=${value}`]),
     ...Object.entries(mounts).flatMap(([volume, path]) => [
       '--volume',
-      volume === 'secret' ? `${SECRET}:${path}:ro` : `${name}-${volume}:${path}`,
+      { secret: `${SECRET}:${path}:ro`, tls: `${tls}:${path}:ro` }[volume] ?? `${name}-${volume}:${path}`,
     ]),
     'paxon-parliament',
     ...args,
@@ -194,13 +241,15 @@ async function probesAnswer(names, status) {
 /**
  * What the manifest says about a container. Each field is on a line of its own there, so no YAML parser is needed.
  *
- * @typedef {{ args: string[], env: Record<string, string>, user: string, mounts: Record<string, string> }} Pod
+ * @typedef {{ args: string[], env: Record<string, string>, user: string, port: string,
+ *   mounts: Record<string, string>, tls?: string }} Pod
  * @param {string} kind
  * @param {string} name of the pod
+ * @param {string} [tls] the folder with the certificate, for the manifest with TLS
  * @returns {Pod}
  */
-export function podOf(kind, name) {
-  const part = readFileSync(join(ROOT, 'deploy/kubernetes/parliament.yaml'), 'utf8')
+export function podOf(kind, name, tls) {
+  const part = manifest(tls !== undefined)
     .split(/^---$/m)
     .find((document) => document.includes(`\nkind: ${kind}\n`))
   const find = (pattern) => {
@@ -218,11 +267,17 @@ export function podOf(kind, name) {
     args: JSON.parse(find(/^ +args: (\[.*\])$/m)),
     env,
     user: `${find(/runAsUser: (\d+)/)}:${find(/runAsGroup: (\d+)/)}`,
+    port: find(/containerPort: (\d+)/),
     mounts: Object.fromEntries(mounts),
+    tls,
   }
 }
 
+const manifest = (hasTls) =>
+  readFileSync(join(ROOT, `deploy/kubernetes/parliament${hasTls ? '-tls' : ''}.yaml`), 'utf8')
+
 function fieldOf(field, name) {
+  if (field === 'metadata.namespace') return 'default'
   if (field !== 'metadata.name')
     throw new Error(`deploy/kubernetes uses the field ${field}, which this test does not know.`)
   return name

@@ -7,13 +7,16 @@
 #   kubectl create secret generic parliament-tls --from-file=tls/pods
 #   kubectl create secret generic parliament --from-literal=secret="$(openssl rand -hex 32)"
 #   kubectl apply -f parliament-tls.yaml
+#
+# Let god, parliament-0, parliament-1 and parliament-2 in your domain lead to the load balancers at the end of this
+# file. The priests advertise these names to clients, so `parliament health` needs them too:
+#
 #   kubectl exec parliament-0 -- parliament health
 #
 # Once that ends with 0, delete the line with PARLIAMENT_FOUND below, and apply the file again.
 #
-# Programs in the cluster connect to wss://parliament.default.svc:4701. For those outside, and for the page at
-# https://god.parliament.example.org:4700, let god, parliament-0, parliament-1 and parliament-2 in your domain lead to
-# the load balancers at the end of this file.
+# Programs in the cluster can begin at wss://parliament.default.svc:4701. The chamber page is at
+# https://god.parliament.example.org:4700, for browsers that trust tls/ca.crt.
 #
 # To renew the certificate, repeat the first command and this one. No pod has to restart.
 #
