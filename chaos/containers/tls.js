@@ -1,9 +1,15 @@
 import { execFileSync } from 'node:child_process'
 import { createHash, X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
 import { chmodSync, readFileSync } from 'node:fs'
+import { get } from 'node:https'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
+import { eventually } from '../parliament.js'
 import { chromiumPath, launchChromium, openChamber } from './chamber-test.js'
 import { docker, ROOT } from './docker.js'
+
+const MET_MS_MAX = 20_000
 
 /** Runs the script of deploy/, and lets the user of the containers read the key. @returns the folder to mount */
 export function makeCertificate(folder, name, ...hosts) {
@@ -21,9 +27,15 @@ export function makeCertificate(folder, name, ...hosts) {
  */
 export async function testChamberWithTls({ page: address, secret, priests, folders, places }) {
   if (chromiumPath() === '') return console.log('  chamber with TLS: not opened, because there is no Chromium')
-  const rules = []
-  for (const [place, container] of places)
-    rules.push(`MAP ${place} ${await docker('port', container, place.split(':')[1])}`)
+  const ports = new Map()
+  for (const [place, container] of places) ports.set(place, await docker('port', container, place.split(':')[1]))
+  // The page may connect only to the priests that god knew when it was loaded.
+  const knowsAll = async () => {
+    const known = await priestsKnownAt(ports.get(new URL(address).host), folders[0]).catch(() => [])
+    return priests.every((name) => known.includes(name))
+  }
+  await eventually(knowsAll, MET_MS_MAX, 'God did not meet all priests over TLS')
+  const rules = [...ports].map(([place, port]) => `MAP ${place} ${port}`)
   const browser = await launchChromium([
     '--no-proxy-server',
     `--host-resolver-rules=${[...rules, 'MAP * ~NOTFOUND'].join()}`,
@@ -31,12 +43,17 @@ export async function testChamberWithTls({ page: address, secret, priests, folde
   ])
   try {
     const page = await openChamber(browser, address, secret)
-    for (const name of priests)
-      await page.locator(`#priests [data-name=${name}]`, { hasText: /legislator|presid/ }).waitFor()
+    for (const name of priests) await page.locator(`#priests [data-name=${name}]`, { hasText: 'legislator' }).waitFor()
     console.log(`  chamber at ${address}: ${await page.locator('#caption').textContent()}`)
   } finally {
     await browser.close()
   }
+}
+
+async function priestsKnownAt(god, folder) {
+  const request = get(`https://${god}/parliament.json`, { ca: readFileSync(join(folder, 'ca.crt')) })
+  const [response] = await once(request, 'response')
+  return (await json(response)).priests.map(({ name }) => name)
 }
 
 function keyHashIn(folder) {

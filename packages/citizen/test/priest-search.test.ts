@@ -1,3 +1,4 @@
+import type { Network } from '@paxon/messenger'
 import { CLOSE } from '@paxon/wire'
 import type { Citizen, CitizenOptions } from '../src/index.js'
 import { FakeParliament, FakePriest, serving } from './fake-priest.js'
@@ -152,5 +153,52 @@ describe('a citizen that was given one address outlives all priests that it firs
     await world.pass(10)
     await call(world, citizen)
     expect(delta.asked('inquiry')).toHaveLength(1)
+  })
+})
+
+describe('where TLS fails', () => {
+  /** A citizen for which TLS fails at the addresses in `failing`. Nobody listens at beta's. */
+  function citizenWithTls(...names: string[]) {
+    const world = new World()
+    const alpha = new FakePriest(world, 'alpha', new FakeParliament(), { script: serving })
+    const at = names.map((name) => alpha.url.replace('alpha', name))
+    const failing = new Set([alpha.url])
+    const inner = world.network()
+    const network: Network = {
+      listen() {},
+      dial: (options, done) =>
+        failing.has(options.url)
+          ? world.after(0, () => done(null, { kind: 'tls', message: 'expired' }))
+          : inner.dial(options, done),
+    }
+    return { world, alpha, failing, citizen: world.citizen({ at, network }) }
+  }
+  const refusal = { code: 'UNREACHABLE', message: expect.stringContaining('expired') }
+
+  test('at all addresses of a new citizen, its call fails at once', async () => {
+    const { world, citizen } = citizenWithTls('alpha')
+    await expect(world.until(citizen.get('a'), 100)).rejects.toMatchObject(refusal)
+  })
+
+  test('and another address is dead, the call waits for that one, and then names the cause', async () => {
+    const { world, citizen } = citizenWithTls('alpha', 'beta')
+    await expect(world.until(citizen.get('a'))).rejects.toMatchObject(refusal)
+    expect(world.now()).toBeGreaterThanOrEqual(10_000)
+  })
+
+  test('after the citizen was connected, a watch waits until that is mended', async () => {
+    const { world, alpha, failing, citizen } = citizenWithTls('alpha')
+    failing.clear()
+    const events = citizen.watch(key)
+    await world.until(events.next())
+    failing.add(alpha.url)
+    alpha.kill()
+    let hasEnded = false
+    events.next().catch(() => {
+      hasEnded = true
+    })
+    await world.pass(30_000)
+    expect(hasEnded).toBe(false)
+    citizen.close()
   })
 })

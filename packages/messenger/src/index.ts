@@ -9,7 +9,6 @@ import { onlyTrust, TlsNetwork } from './tls/network.js'
 
 export * from './browser.js'
 export { TlsNetwork } from './tls/network.js'
-export { PEM_BYTES_MAX } from './tls/pem.js'
 export { WebSocketNetwork } from './websocket/network.js'
 
 /** @internal */

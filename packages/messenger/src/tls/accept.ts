@@ -72,7 +72,7 @@ export function acceptTls(
         socket.destroy()
       },
     }
-    const brokenOff = () => arrival.fail('it broke off its handshake, perhaps because it refuses this certificate')
+    const brokenOff = () => arrival.fail('it broke off its handshake: it has ended, or refuses this certificate')
     const late = setTimeout(() => arrival.fail(`its handshake took more than ${limitMs} ms`), limitMs)
     arrivals.set(ends, arrival)
     socket.on('error', () => {}).once('close', brokenOff)

@@ -1,11 +1,8 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { fileText, ParliamentError } from '@paxon/wire'
-import type { Pem } from './options.js'
+import { PEM_BYTES_MAX, type Pem } from './options.js'
 
 // Reads PEM as people save it. No error shows any of it, since a key may be where a certificate was meant.
-
-/** The most that a certificate with its chain, a key, or a list of authorities may have. All public ones have 220 KB. */
-export const PEM_BYTES_MAX = 1024 * 1024
 
 /** @param origin begins the sentence */
 export const unusable = (origin: string, why: string): ParliamentError =>

@@ -1,7 +1,10 @@
 import { execFile, execFileSync, spawnSync } from 'node:child_process'
 import { randomBytes, X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
 import { copyFileSync, cpSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { get } from 'node:https'
 import { dirname, join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { Citizen } from '@paxon/citizen'
 import type { PriestStatus } from '@paxon/wire'
@@ -9,7 +12,7 @@ import { Authority } from '../../../messenger/test/tls/authority.js'
 import { samplesOf } from '../../../priest/test/scrape.js'
 import { type Command, type Json, PROGRAM, run } from './command.js'
 import { ownEnvironment, runShort } from './command-server.js'
-import { DEADLINE_MS, eventually } from './eventually.js'
+import { DEADLINE_MS, eventually, soon } from './eventually.js'
 import { Island } from './island.js'
 import { Load } from './load.js'
 import { RecordingProxy } from './recording-proxy.js'
@@ -194,6 +197,29 @@ test('curl, openssl and the commands connect', async () => {
   const at = ['--at', `wss://${beta.at}`, ...withSecret, ...withCa]
   expect(await run('inquire', 'marked', ...at)).toMatchObject({ code: 0 })
   expect(await run('present', 'beta', '--god', `wss://${god.at}`, ...withSecret, ...withCa)).toMatchObject({ code: 0 })
+})
+
+test('the door for HTTP answers over https alone, also with a large value and a stream, and nothing is seen', async () => {
+  const token = `${(await run('token', ...withSecret)).said[0]?.token}`
+  const bearer = ['-H', `Authorization: Bearer ${token}`]
+  const value = randomBytes(100_000).toString('hex')
+  writeFileSync(file('value'), value)
+  capture()
+  const { decree } = JSON.parse(await curl('alpha', '/v1/keys/door', ...bearer, '-T', file('value')))
+  expect(await curl('beta', '/v1/keys/door', ...bearer)).toBe(value)
+  const options = { ca: readFileSync(file('clients.crt')), headers: { authorization: `Bearer ${token}` } }
+  const stream = get(`https://${beta.at}/v1/watch?key=door&after=${decree}`, options)
+  const [response] = await soon('the head of a stream', once(stream, 'response'))
+  const lines: string[] = []
+  createInterface({ input: response }).on('line', (line) => lines.push(line))
+  await client.put('door', 'streamed')
+  await eventually('the change', () => lines.find((line) => line.includes('streamed')) ?? null)
+  response.destroy()
+  expect(capture()).not.toMatch(new RegExp(`${token.slice(0, 16)}|${value.slice(0, 16)}|streamed`))
+
+  const plain = await fetch(`http://${alpha.at}/v1/keys/door`, { method: 'DELETE', headers: options.headers })
+  expect([plain.status, await plain.text()]).toEqual([400, expect.stringContaining('https://')])
+  expect(await client.get('door')).toMatchObject({ value: 'streamed' })
 })
 
 test.each([
