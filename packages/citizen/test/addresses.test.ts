@@ -116,3 +116,13 @@ describe('AddressBook', () => {
     expect(book.all()).toHaveLength(1 + 31)
   })
 })
+
+test('a citizen that was given only wss:// learns no plain address', () => {
+  const learntBeside = (...given: string[]) => {
+    const book = new AddressBook(given)
+    book.learn(['ws://alpha:1', 'ws://beta:1'], 'a'.repeat(32), true)
+    return book.all().slice(given.length)
+  }
+  expect(learntBeside('wss://alpha:1')).toEqual(['wss://beta:1'])
+  expect(learntBeside('wss://gamma:1', 'ws://alpha:1')).toEqual(['ws://beta:1'])
+})

@@ -7,6 +7,7 @@ import { runCommand } from '../src/command.js'
 import { absent } from '../src/commands/presence.js'
 import { status } from '../src/commands/status.js'
 import { up } from '../src/commands/up.js'
+import { COMMANDS } from '../src/commands.js'
 
 import { tryGodsInTurn } from '../src/settings/god.js'
 import { asCitizen } from '../src/settings/priests.js'
@@ -239,4 +240,11 @@ describe('the nearest name', () => {
       }),
     )
   })
+})
+
+test('each command that is given an address takes --tls-ca', async () => {
+  const all = (await Promise.all(COMMANDS.map(({ load }) => load()))).flat()
+  const dialling = all.filter(({ settings }) => 'at' in settings || 'god' in settings)
+  expect(dialling.length).toBeGreaterThan(10)
+  expect(dialling.filter(({ settings }) => !('tls-ca' in settings)).map(({ usage }) => usage)).toEqual([])
 })
