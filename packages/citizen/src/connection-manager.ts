@@ -1,14 +1,15 @@
 import { type CitizenReply, CLOSE, type ParliamentError } from '@paxon/wire'
 import { lateError, wrongParliamentError } from './errors.js'
-import { FIRST_TIMEOUT_MS, GRACE_MS, PRESIDENT_RETRY_MS, SWITCH_EVERY_MS } from './limits.js'
+import { FIRST_TIMEOUT_MS, GRACE_MS, PRESIDENT_RETRY_MS, PROBE_MS, SWITCH_EVERY_MS } from './limits.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from './priest-connection.js'
 import { PriestSearch, type SearchOptions } from './priest-search.js'
+import { Patience } from './probe.js'
 
 export interface ConnectionManagerOwner {
   /** There may be a connection now, or one that takes frames again, or it is time to look for one again. */
   ready(): void
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void
-  /** The connection has ended. Priests may have handed on what was sent on it, and will not answer. */
+  /** The connection has ended, or its priest is silent. That may have handed on what was sent, and will not answer. */
   lost(connection: PriestConnection, why: ParliamentError): void
   /** No priest has ever let this citizen in, and what they have said will not change soon. */
   rejected(why: ParliamentError): void
@@ -24,13 +25,14 @@ type Answered = Pick<Extract<CitizenReply, { type: 'answer' }>, 'parliament' | '
  * Chooses the priest that the citizen talks to. It keeps one connection while calls wait, preferably to the president,
  * and switches to another priest when this one cannot help. It first connects to the new priest and only then stops
  * using the old one, and calls that were sent to the old one are still answered there. Only if that takes long, and the
- * new priest cannot help either, are they given up there and sent again. At most one connection is being made, and one
- * is being left.
+ * new priest cannot help either, or if the old one is silent, are they sent again. At most one connection is being made,
+ * and one is being left.
  */
 export class ConnectionManager implements PriestConnectionOwner {
   readonly #options: SearchOptions
   readonly #owner: ConnectionManagerOwner
   readonly #search: PriestSearch
+  readonly #patience = new Patience(PROBE_MS)
   #current: PriestConnection | null = null
   /** The one that is being made. */
   #next: PriestConnection | null = null
@@ -165,9 +167,14 @@ export class ConnectionManager implements PriestConnectionOwner {
     this.#welcome = welcome
     if (previous !== null) {
       this.#previous = previous
-      this.#keepPreviousUntil = this.#options.clock.now() + FIRST_TIMEOUT_MS + GRACE_MS
-      if (previous.isIdle) this.idle(previous)
+      this.#keepPreviousUntil = this.#options.clock.now() + FIRST_TIMEOUT_MS + (previous.isSilent ? 0 : GRACE_MS)
+      if (previous.isSilent) this.#silent(previous)
+      else if (previous.isIdle) this.idle(previous)
     }
+    connection.probe(this.#patience, 'replies', {
+      silent: () => this.#silent(connection),
+      spoke: () => this.#spoke(connection),
+    })
     this.#search.learnFrom(connection, welcome)
     if (!wasToPresident) this.#goToPresident(welcome.president)
     this.#owner.ready()
@@ -189,9 +196,27 @@ export class ConnectionManager implements PriestConnectionOwner {
   }
 
   idle(connection: PriestConnection): void {
-    if (connection !== this.#previous) return
+    if (connection !== this.#previous || connection.isSilent) return
     this.#previous = null
     connection.close(CLOSE.GOING, SWITCHED)
+  }
+
+  /**
+   * Its calls go to the next priest as soon as there is one. The connection stays for a while, so that a false alarm is
+   * noticed. Until then the citizen does not move to the president, which the others may still take this one to be.
+   */
+  #silent(connection: PriestConnection): void {
+    const why = lateError(connection.url)
+    if (connection !== this.#previous) this.switchFrom(connection, false)
+    else if (this.#options.clock.now() < this.#keepPreviousUntil) this.#owner.lost(connection, why)
+    else this.drop(connection, why)
+  }
+
+  /** If that is soon, the alarm was false. */
+  #spoke(connection: PriestConnection): void {
+    const now = this.#options.clock.now()
+    if (connection === this.#current || now < this.#keepPreviousUntil) this.#patience.double(now)
+    if (connection.isIdle) this.idle(connection)
   }
 
   ended(connection: PriestConnection, why: ParliamentError): void {

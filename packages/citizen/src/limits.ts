@@ -77,6 +77,20 @@ export const FIRST_TIMEOUT_MS = 1_000
 /** A priest that answers later than this after its timeout has lost the request, or is gone. */
 export const GRACE_MS = 500
 /**
+ * After this much silence a citizen that waits for an answer asks its priest for the status. After as much again it sends
+ * its calls to another priest.
+ */
+export const PROBE_MS = 200
+/** The same for the connection of watches, on which silence is usual. */
+export const WATCH_PROBE_MS = 1_000
+/** Both double after each false alarm, up to this many times their length, and halve after each calm time. */
+export const PATIENCE_FACTOR_MAX = 8
+export const CALM_MS = 60_000
+/** While a frame of more than this size may be on its way to a priest, the priest cannot answer. */
+export const LARGE_FRAME_BYTES = 64 * 1024
+/** How fast such a frame travels at least: 1 Mbit/s. */
+export const SLOW_BYTES_PER_MS = 125
+/**
  * The most time that other calls get for the sake of one that is sent again because nothing was heard after it. A large
  * answer may be on its way: 1 MiB takes that long at 1 Mbit/s.
  */

@@ -17,6 +17,8 @@ import {
   ParliamentError,
   PEER_FRAME_BYTES_MAX,
 } from '@paxon/wire'
+import { LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from './limits.js'
+import { type Patience, Probe, type Probed, type ProbeOwner } from './probe.js'
 
 export type Hello = Extract<CitizenRequest, { type: 'hello' }>
 export type Welcome = Extract<CitizenReply, { type: 'welcome' }>
@@ -38,6 +40,9 @@ export interface PriestConnectionOwner {
   ended(connection: PriestConnection, why: ParliamentError): void
 }
 
+/** The id of the requests of a {@link Probe}. No call or watch gets as far. */
+const PROBE_ID = Number.MAX_SAFE_INTEGER
+
 export interface Environment {
   readonly network: Network
   readonly clock: Clock
@@ -48,10 +53,13 @@ export interface Environment {
  * keeps the times by which something must have been heard, so that a priest that hangs is noticed. Times are ms of the
  * clock.
  */
-export class PriestConnection {
+export class PriestConnection implements Probed {
   readonly url: string
   /** The version of the messages that both sides speak; 0 before the welcome. */
   version = 0
+  /** How long it took from dialling to the welcome. */
+  welcomeMs = 0
+  readonly #dialledAt: number
   readonly #clock: Clock
   readonly #hello: () => Hello
   readonly #owner: PriestConnectionOwner
@@ -66,6 +74,14 @@ export class PriestConnection {
   #extendedByCallsUntil = Number.NEGATIVE_INFINITY
   #extendedUntil = Number.NEGATIVE_INFINITY
   #majorityCallsUntil = Number.NEGATIVE_INFINITY
+  #probe: Probe | null = null
+  /** Whether something may arrive at any time, as for watches. Otherwise only replies are awaited. */
+  #isAlwaysAwaited = false
+  /** When the first frame was sent that nothing has arrived after; null for none. */
+  #sentAt: number | null = null
+  /** Until then a large frame may be on its way to the priest. */
+  #sendingUntil = Number.NEGATIVE_INFINITY
+  #receivedBytes = 0
   #isWelcome = false
   #isWritable = true
   #isOver = false
@@ -82,6 +98,7 @@ export class PriestConnection {
   ) {
     this.url = url
     this.#clock = clock
+    this.#dialledAt = clock.now()
     this.#hello = hello
     this.#owner = owner
     // Each connection looks the host name up again.
@@ -124,7 +141,9 @@ export class PriestConnection {
     if (extendsTimeouts) this.#extendingCalls -= 1
     if (this.#extendingCalls === 0) this.#extendedByCallsUntil = Number.NEGATIVE_INFINITY
     this.#callCount -= 1
-    if (this.#callCount === 0) this.#owner.idle(this)
+    if (this.#callCount > 0) return
+    this.#sendingUntil = Number.NEGATIVE_INFINITY
+    this.#owner.idle(this)
   }
 
   /**
@@ -161,7 +180,7 @@ export class PriestConnection {
     this.#extendedUntil = Math.max(this.#extendedUntil, until)
   }
 
-  /** When the last frame arrived. */
+  /** When the last frame arrived. The answers to a probe do not count: they only show that the process runs. */
   get heardAt(): number {
     return this.#heardAt
   }
@@ -180,21 +199,61 @@ export class PriestConnection {
 
   /** Sends one frame. Only after the welcome. */
   send(requests: readonly CitizenRequest[]): void {
-    if (this.#connection?.send(encodeRequests(requests)) === false) this.#isWritable = false
+    const frame = encodeRequests(requests)
+    const bytes = frame.reduce((sum, { length }) => sum + length, 0)
+    if (bytes > LARGE_FRAME_BYTES)
+      this.#sendingUntil = Math.max(this.#sendingUntil, this.#clock.now()) + bytes / SLOW_BYTES_PER_MS
+    if (this.#sentAt === null) {
+      this.#sentAt = this.#clock.now()
+      this.#probe?.expect(this.#sentAt)
+    }
+    if (this.#connection?.send(frame) === false) this.#isWritable = false
+  }
+
+  /** From now on the priest is asked for its status when it is silent. Only after the welcome. */
+  probe(patience: Patience, awaited: 'replies' | 'anything', owner: ProbeOwner): void {
+    this.#isAlwaysAwaited = awaited === 'anything'
+    this.#probe = new Probe(this, this.#clock, patience, owner)
+    if (this.#isAlwaysAwaited) this.#probe.expect(this.#clock.now())
+  }
+
+  /** Whether the priest has not answered a probe, and nothing has arrived since. */
+  get isSilent(): boolean {
+    return this.#probe?.isSilent === true
+  }
+
+  get silentSince(): number | null {
+    if (this.#isAlwaysAwaited) return this.#heardAt
+    if (this.#sentAt === null && this.#callCount === 0 && !this.isSilent) return null
+    return Math.max(this.#sentAt ?? this.#heardAt, this.#sendingUntil, this.timeoutsExtendedUntil)
+  }
+
+  hasProgress(): boolean {
+    const before = this.#receivedBytes
+    this.#receivedBytes = this.#connection?.receivedBytes ?? 0
+    return this.#receivedBytes > before
+  }
+
+  askForStatus(): void {
+    this.#connection?.send(encodeRequests([{ type: 'status', id: PROBE_ID }]))
   }
 
   /** Closes the connection with a code and a reason. The owner is not called any more. */
   close(code: number, reason: string): void {
-    this.#isOver = true
-    this.#stopConnecting()
+    this.#stop()
     this.#connection?.close(code, reason)
   }
 
   /** Cuts the connection to a priest that seems not to listen. The owner is not called any more. */
   terminate(): void {
+    this.#stop()
+    this.#connection?.terminate()
+  }
+
+  #stop(): void {
     this.#isOver = true
     this.#stopConnecting()
-    this.#connection?.terminate()
+    this.#probe?.stop()
   }
 
   #greet(connection: Connection, welcomeMs: number): void {
@@ -212,10 +271,17 @@ export class PriestConnection {
 
   #read(frame: Uint8Array): void {
     if (this.#isOver) return
-    this.#heardAt = this.#clock.now()
-    this.#replyDueAt = Number.POSITIVE_INFINITY
+    const now = this.#clock.now()
     const replies = this.#decode(frame)
     if (replies === null) return
+    this.#sentAt = null
+    this.hasProgress()
+    const told = replies.find((reply) => reply.type === 'status' && reply.id === PROBE_ID)
+    if (told === undefined || replies.length > 1) {
+      this.#heardAt = now
+      this.#replyDueAt = Number.POSITIVE_INFINITY
+    }
+    this.#probe?.heard(now, told?.type === 'status' ? told.status : null)
     if (this.#isWelcome) this.#readReplies(replies)
     else this.#readWelcome(replies)
   }
@@ -244,6 +310,7 @@ export class PriestConnection {
       )
     this.#isWelcome = true
     this.version = welcome.version
+    this.welcomeMs = this.#clock.now() - this.#dialledAt
     this.#stopConnecting()
     this.#owner.welcomed(this, welcome)
     if (rest.length > 0) this.#readReplies(rest)
@@ -271,8 +338,7 @@ export class PriestConnection {
 
   #end(code: EndCode, message: string, failure: DialFailure | null = null): void {
     if (this.#isOver) return
-    this.#isOver = true
-    this.#stopConnecting()
+    this.#stop()
     const text = code === 'WRONG_SECRET' ? withOption(message) : message
     this.#owner.ended(this, new ParliamentError(code, text, 'none', failure?.kind === 'tls' ? { cause: failure } : {}))
   }

@@ -1,6 +1,6 @@
 import type { CitizenRequest, ErrorCode } from '@paxon/wire'
 import type { Citizen } from '../src/index.js'
-import { errorReply, FakeParliament, FakePriest } from './fake-priest.js'
+import { errorReply, FakeParliament, FakePriest, type Script } from './fake-priest.js'
 import { World } from './world.js'
 
 /** Priests that do not answer, or too late, while no single call waits long enough to be overdue. */
@@ -19,6 +19,9 @@ async function atAlpha() {
   }
   return { world, alpha, beta, citizen, answer }
 }
+
+/** A priest whose process runs, and which answers no call. */
+const onlyStatus: Script = (request, priest) => (request.type === 'status' ? priest.answer(request) : null)
 
 const getWithin = (deadlineMs: number, world: World, citizen: Citizen) => world.until(citizen.get('a', { deadlineMs }))
 
@@ -41,7 +44,7 @@ test.each([
 
 test('a priest that is late gets nothing more, and is left as soon as there is something to ask', async () => {
   const { world, alpha, beta, citizen } = await atAlpha()
-  alpha.script = () => null
+  alpha.script = onlyStatus
   await expect(getWithin(1_000, world, citizen)).rejects.toMatchObject({ code: 'UNREACHABLE' })
   await world.pass(60_000)
   expect([world.pending, beta.met]).toEqual([0, 0])
@@ -60,9 +63,10 @@ test('a priest that hangs is left even if nothing more can be written to it', as
   expect(await getWithin(1_000, world, citizen)).toMatchObject({ by: 'beta' })
 })
 
-test('a priest that stops for a second is not left', async () => {
+test('a priest that takes a second for its answers is not left', async () => {
   const { world, alpha, beta, citizen, answer } = await atAlpha()
   alpha.script = (request) => {
+    if (request.type === 'status') return alpha.answer(request)
     world.after(1_000 - (world.now() % 1_000), () => answer(request))
     return null
   }
@@ -75,7 +79,7 @@ test.each([
   ['a priest is given up', 10_000],
 ])('when the citizen itself has stopped, what has arrived is read before %s', async (_, deadlineMs) => {
   const { world, alpha, beta, citizen, answer } = await atAlpha()
-  alpha.script = () => null
+  alpha.script = onlyStatus
   // The answer arrives at the time at which the alarm rings, and is read after it.
   const readAfter = Math.min(deadlineMs, 1_500)
   world.after(readAfter, () => answer(alpha.asked('inquiry')[0]))
@@ -91,7 +95,7 @@ test('when all priests are slow the citizen does not switch all the time', async
   const end = world.now() + 60_000
   while (world.now() < end) await getWithin(50, world, citizen).catch(() => {})
   expect(alpha.met + beta.met).toBeGreaterThan(10)
-  expect(alpha.met + beta.met).toBeLessThanOrEqual(41)
+  expect(alpha.met + beta.met).toBeLessThanOrEqual(61)
 })
 
 test.each<[ErrorCode, string]>([
@@ -102,7 +106,7 @@ test.each<[ErrorCode, string]>([
   const { world, alpha, citizen } = await atAlpha()
   alpha.script = (request) => {
     if (request.type === 'inquiry') world.after(request.left, () => alpha.say(errorReply(request.id, code)))
-    return null
+    return request.type === 'status' ? alpha.answer(request) : null
   }
   for (let i = 0; i < 3; i++) await getAndAbort(world, citizen).catch(() => {})
   alpha.script = (request) => alpha.answer(request)

@@ -50,7 +50,7 @@ test('UNREACHABLE if no priest serves the watch before the deadline; after that 
   expect(alpha?.asked('watch').at(-1)).toMatchObject({ after: 1 })
 })
 
-test('a priest that says nothing for 12 s is left for another', async () => {
+test('a priest that tells nothing but its status for 12 s is left for another', async () => {
   const { world, priests, citizen } = setUp(['alpha', 'beta'], serving)
   const events = citizen.watch(key)
   await world.until(events.next())

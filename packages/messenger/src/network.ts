@@ -27,6 +27,8 @@ export interface Connection {
    * out.
    */
   readonly bufferedBytes: number
+  /** How many bytes have arrived, also of a frame that is not complete. A web page cannot tell. */
+  readonly receivedBytes?: number | undefined
   /**
    * Sends one frame. Its parts must not be changed afterwards. False means that too much is buffered: this frame will
    * be sent, but wait for `onDrain` before sending more. A closed connection ignores the call.

@@ -6,14 +6,16 @@ import {
   type CitizenRequest,
   CLOSE,
   ParliamentError,
+  type PriestStatus,
   type Topic,
   WATCH_VERSION,
 } from '@paxon/wire'
 import { closedError, isFinal, lateError, wrongParliamentError } from '../errors.js'
-import { PRESIDENT_RETRY_MS, WATCH_IDLE_MS, WATCH_SILENCE_MS } from '../limits.js'
+import { PRESIDENT_RETRY_MS, WATCH_IDLE_MS, WATCH_PROBE_MS, WATCH_SILENCE_MS } from '../limits.js'
 import type { Moment } from '../moment.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from '../priest-connection.js'
 import { PriestSearch, type SearchOptions } from '../priest-search.js'
+import { Patience } from '../probe.js'
 import { Confirmations } from './confirmations.js'
 
 /** Somebody who follows a topic. */
@@ -48,8 +50,8 @@ interface Followed {
 
 /**
  * The connection over which everything arrives that a citizen watches. It is not the one for calls: that one prefers
- * the president, and any priest can serve watches. When a priest fails, or says for too long that nothing has changed,
- * the watches go on at another one, each from where it was.
+ * the president, and any priest can serve watches. When a priest fails, is silent, or hears no president while another
+ * one does, the watches go on at another one, each from where it was.
  */
 export class WatchFeed implements PriestConnectionOwner {
   readonly #options: SearchOptions
@@ -60,6 +62,11 @@ export class WatchFeed implements PriestConnectionOwner {
   #lastId = 0
   #connection: PriestConnection | null = null
   #welcome: Welcome | null = null
+  /** A connection that only finds out whether another priest hears a president. */
+  #scout: PriestConnection | null = null
+  /** How many statuses in a row have said that the priest hears none. */
+  #withoutPresident = 0
+  readonly #patience = new Patience(WATCH_PROBE_MS)
   /** When the present connection was made. */
   #since = 0
   #tryPresidentAt = Number.NEGATIVE_INFINITY
@@ -118,6 +125,14 @@ export class WatchFeed implements PriestConnectionOwner {
 
   welcomed(connection: PriestConnection, welcome: Welcome): void {
     const { parliament, version, name } = welcome
+    if (connection === this.#scout) {
+      const isBetter = welcome.president !== null && this.#search.mismatch(connection, welcome) === null
+      if (!isBetter || this.#withoutPresident === 0) return this.#stopScouting()
+      this.#connection?.close(CLOSE.GOING, 'moved to another priest')
+      this.#confirmations.stop()
+      this.#connection = connection
+      this.#scout = this.#welcome = null
+    }
     if (parliament === null)
       return this.#next(
         connection,
@@ -146,6 +161,33 @@ export class WatchFeed implements PriestConnectionOwner {
       connection.send(requests.slice(i, i + REQUESTS_PER_FRAME))
     this.#alarm.setBy(this.#since + WATCH_SILENCE_MS)
     this.#confirmations.start(connection, name)
+    this.#withoutPresident = 0
+    connection.probe(this.#patience, 'anything', {
+      silent: () => this.#silent(connection),
+      told: (status) => this.#told(connection, status),
+    })
+  }
+
+  /** A large frame may be the reason, so the next priest gets more time unless it shows that it is in touch. */
+  #silent(connection: PriestConnection): void {
+    this.#patience.double(this.#options.clock.now())
+    connection.terminate()
+    this.ended(connection, lateError(connection.url))
+  }
+
+  /** A status never moves the place of a watch: the priest's law may be ahead of the events that it has sent. */
+  #told({ url }: PriestConnection, { president }: PriestStatus): void {
+    this.#patience.reset()
+    this.#withoutPresident = president === null ? this.#withoutPresident + 1 : 0
+    if (this.#withoutPresident < 2 || this.#scout !== null || this.#followed.size === 0) return
+    // Each of the others is asked once. After that the whole parliament seems to be without one.
+    const other = this.#options.book.all().filter((each) => each !== url)[this.#withoutPresident - 2]
+    if (other !== undefined) this.#scout = this.#search.dial(other)
+  }
+
+  #stopScouting(): void {
+    this.#scout?.close(CLOSE.GOING, 'stays with its priest')
+    this.#scout = null
   }
 
   welcomedAgain(connection: PriestConnection, welcome: Welcome): void {
@@ -182,7 +224,9 @@ export class WatchFeed implements PriestConnectionOwner {
   idle(): void {}
 
   ended(connection: PriestConnection, why: ParliamentError): void {
+    if (connection === this.#scout) this.#scout = null
     if (connection !== this.#connection) return
+    this.#stopScouting()
     this.#connection = null
     this.#welcome = null
     this.#confirmations.stop()
@@ -195,6 +239,8 @@ export class WatchFeed implements PriestConnectionOwner {
       case 'seen':
         this.#saw(connection, reply.decree)
         this.#search.helped()
+        this.#patience.reset()
+        this.#withoutPresident = 0
         for (const { follower, askedAt } of this.#followed.values()) if (askedAt === null) follower.seen(reply.decree)
         return
       case 'watching':
@@ -288,8 +334,8 @@ export class WatchFeed implements PriestConnectionOwner {
   }
 
   /**
-   * A priest that hears a president says regularly that nothing was missed. One that is silent is frozen, or cut off
-   * from the majority. Another one may also be nearer to a decree that a watch waits for.
+   * A priest that hears a president says regularly that nothing was missed. One that only answers for its status is
+   * behind, or cut off from the majority. Another one may also be nearer to a decree that a watch waits for.
    */
   #check(): void {
     const { clock } = this.#options
@@ -308,6 +354,7 @@ export class WatchFeed implements PriestConnectionOwner {
   }
 
   #end(): void {
+    this.#stopScouting()
     this.#search.stop()
     this.#confirmations.stop()
     this.#stopIdle?.()

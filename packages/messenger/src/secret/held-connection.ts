@@ -35,6 +35,10 @@ export class HeldConnection implements Connection {
     return this.inner.bufferedBytes
   }
 
+  get receivedBytes(): number | undefined {
+    return this.inner.receivedBytes
+  }
+
   send(parts: FrameParts): boolean {
     return this.inner.send(parts)
   }

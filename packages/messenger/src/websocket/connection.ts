@@ -71,6 +71,10 @@ export class WebSocketConnection implements Connection {
     return this.webSocket.bufferedAmount
   }
 
+  get receivedBytes(): number {
+    return this.socket.bytesRead
+  }
+
   send(parts: FrameParts): boolean {
     if (this.webSocket.readyState !== WebSocket.OPEN) return true
     // The parts are joined: sending 60 parts as WebSocket fragments takes ten times as long as copying their 12 KB.

@@ -135,8 +135,8 @@ const NO_BYTES = new Uint8Array(0)
  * forwards their requests. A petition that would not pass before its deadline is refused before it is proposed.
  *
  * Each request gets exactly one reply: an answer, or an error that says whether the decree may still pass. The error
- * comes at the latest at the request's deadline (`expire`), when the link to the president is lost (`peerLost`), or
- * when this priest leaves (`end`).
+ * comes at the latest at the request's deadline (`expire`), when the link to the president is lost (`peerLost`) or
+ * another one presides, or when this priest leaves (`end`).
  */
 export class RequestTable {
   /** Marks the requests that this priest forwards as its own. */
@@ -146,6 +146,8 @@ export class RequestTable {
   /** Fires at the next deadline of a request, so that its citizen gets the error before it stops waiting. */
   private readonly deadlines: SharedTimer
   private hasDeadlinePassed = false
+  /** The last priest that was heard to preside. */
+  private president: Name | null = null
   private readonly batching: PetitionBatching
   private nextTag: Tag = 1
   private readonly nextUnique: () => number
@@ -292,6 +294,7 @@ export class RequestTable {
    */
   dispatch(): void {
     if (this.hasDeadlinePassed) this.expire(this.options.clock.now())
+    this.followPresident()
     const { localInquiries, postponed } = this
     this.localInquiries = []
     this.postponed = []
@@ -303,6 +306,17 @@ export class RequestTable {
     if (core.presides) return this.giveToCore()
     const president = core.presidentName
     if (president !== null && president !== me && carrier.isConnected(president)) this.forward(president)
+  }
+
+  /** A president that was replaced may be frozen, and then its link stays open while nothing is answered. */
+  private followPresident(): void {
+    const [before, { presidentName }] = [this.president, this.options.core]
+    if (presidentName === null || presidentName === before) return
+    this.president = presidentName
+    // The pages of a list are asked of the priest that keeps their state, whoever presides.
+    for (const request of this.byTag.values())
+      if (before !== null && request.forwardedTo === before && !('copy' in request.message && request.message.copy))
+        this.giveUp(request, `${presidentName} has replaced the president ${before}`)
   }
 
   /** Lets an inquiry wait for a later turn if this one has made too many answers, or if others wait before it. */
@@ -521,15 +535,18 @@ export class RequestTable {
     this.reply(request, { ...reply, id: request.message.id })
   }
 
-  /** The link to a priest is lost. Petitions that were forwarded to it may have passed; inquiries are asked again. */
+  /** The link to a priest is lost. */
   peerLost(name: Name): void {
-    for (const request of this.byTag.values()) {
-      if (request.forwardedTo !== name) continue
-      this.forget(request)
-      if (request.done) continue
-      if (!becomesDecree(request.message)) this.enqueueNow(request)
-      else this.fail(request, outcomeUnknown(`the link to the president ${name} broke; the decree may have passed`))
-    }
+    for (const request of this.byTag.values())
+      if (request.forwardedTo === name) this.giveUp(request, `the link to the president ${name} broke`)
+  }
+
+  /** Waits no longer for the reply to a forwarded request. A petition may have passed; an inquiry is asked again. */
+  private giveUp(request: PendingRequest, why: string): void {
+    this.forget(request)
+    if (request.done) return
+    if (becomesDecree(request.message)) this.fail(request, outcomeUnknown(`${why}; the decree may have passed`))
+    else this.enqueueNow(request)
   }
 
   /** Requests whose deadline has passed get an error that says whether the decree may still pass. */

@@ -65,7 +65,7 @@ export class Election {
       this.president.ballot !== null ||
       !(roll.has(me) || isRemoved) ||
       this.presidentWatch.awaitedBallot() !== null ||
-      now - this.presidentWatch.waitingSince < timing.electionMs * (1 + this.chance / 2)
+      now - this.presidentWatch.waitingSince < timing.electionMs * (1 + this.chance / 4)
     ) {
       this.asking = null
       return

@@ -1,0 +1,156 @@
+import type { Citizen } from '@paxon/citizen'
+import type { Host } from '../../../priest/test/host.js'
+import { Island } from '../../../priest/test/island.js'
+import { citizenOf, failure, said, settled } from './citizen.js'
+
+/** Priests that are frozen or cut off say nothing, and their connections stay open. */
+
+const NAMES = ['alpha', 'beta', 'gamma'] as const
+let island: Island
+beforeEach(async () => {
+  island = await Island.founded(...NAMES)
+})
+
+const running = (not: Host) => NAMES.map((name) => island.host(name)).filter((host) => host !== not)
+const first = (host: Host) => [host, ...running(host)].map(({ name }) => name)
+
+function isolate({ name }: Host, act: 'cut' | 'mend' = 'cut'): void {
+  for (const other of NAMES) {
+    island.hub[act](name, other)
+    island.hub[act](other, name)
+  }
+}
+
+async function timed(call: () => Promise<unknown>): Promise<number> {
+  const since = island.clock.now()
+  await settled(island, call())
+  return island.clock.now() - since
+}
+
+const statusesAskedOf = async ({ priest }: Host) =>
+  Number(/paxon_requests_total{kind="status"} (\d+)/.exec(await priest.metrics())?.[1])
+
+test('a frozen president delays 64 writes by less than a second, 15 times, and each write counts once', async () => {
+  const citizens = [citizenOf(island, NAMES, { learn: true }), citizenOf(island, first(island.follower))]
+  const count = () => Promise.all(citizens.flatMap((one) => Array.from({ length: 32 }, () => one.increment('n'))))
+  const delays: number[] = []
+  for (let round = 0; round < 15; round++) {
+    await settled(island, count())
+    await island.pass(50)
+    const { president } = island
+    president.freeze()
+    delays.push(await timed(count))
+    await island.pass(1_200)
+    president.thaw()
+    await island.until(() => president.status.president !== null && president.status.president !== president.name)
+  }
+  expect(delays.toSorted((a, b) => a - b)[7]).toBeLessThan(1_000)
+  expect(Math.max(...delays)).toBeLessThan(2_000)
+  expect(await settled(island, citizenOf(island, NAMES).get('n'))).toMatchObject({ value: `${15 * 2 * 64}` })
+})
+
+test('a frozen follower delays the calls that go through it by half a second', async () => {
+  const { follower } = island
+  const citizen = citizenOf(island, first(follower))
+  await settled(island, citizen.put('k', '1'))
+  follower.freeze()
+  expect(await timed(() => citizen.put('k', '2'))).toBeLessThan(500)
+})
+
+test('a write that has gone to a second priest is doubtful, since the first may wake up and propose it', async () => {
+  const { president, follower } = island
+  const citizen = citizenOf(island, [president.name, follower.name])
+  await settled(island, citizen.put('k', '1'))
+  president.freeze()
+  isolate(follower)
+  expect(await failure(island, citizen.put('k', '2', { deadlineMs: 1_400 }))).toEqual(
+    said('OUTCOME_UNKNOWN', 'unknown'),
+  )
+})
+
+test('a priest that answers for its status keeps the calls, however slow its disk is', async () => {
+  const { president } = island
+  const citizen = citizenOf(island, first(president))
+  await settled(island, citizen.put('k', '1'))
+  for (const name of NAMES) island.host(name).disk.hang()
+  const put = citizen.put('k', '2')
+  await island.pass(280)
+  expect(await statusesAskedOf(president)).toBe(1)
+  await island.pass(200)
+  for (const other of running(president)) expect(await other.priest.metrics()).toContain('paxon_citizens 0')
+  for (const name of NAMES) island.host(name).disk.release()
+  await settled(island, put)
+  const asked = await statusesAskedOf(president)
+  await island.pass(1_000)
+  expect(await statusesAskedOf(president)).toBe(asked)
+})
+
+test('after false alarms a citizen waits longer, so it does not send everything twice', async () => {
+  const citizen = citizenOf(island, first(island.president), { learn: true })
+  await settled(island, citizen.put('k', '0'))
+  const executions: number[] = []
+  for (let round = 0; round < 4; round++) {
+    const { president } = island
+    const before = president.status.applied
+    island.hub.cut('citizen', president.name)
+    const put = citizen.put('k', `${round}`)
+    await island.pass(500)
+    island.hub.mend('citizen', president.name)
+    await settled(island, put)
+    await island.pass(600)
+    executions.push(president.status.applied - before)
+    await settled(island, citizen.get('k'))
+    await island.pass(50)
+  }
+  expect(executions).toEqual([2, 1, 1, 1])
+})
+
+test('a priest is not left while a large frame may be on its way to it', async () => {
+  const { president } = island
+  const citizen = citizenOf(island, first(president))
+  await settled(island, citizen.put('k', '1'))
+  const before = president.status.applied
+  island.delayMs = (from, _, bytes) => (from === 'citizen' ? bytes / 125 : 0)
+  await settled(island, citizen.put('k', 'x'.repeat(100_000)))
+  await island.pass(1_000)
+  expect(president.status.applied).toBe(before + 1)
+})
+
+describe('a watch', () => {
+  async function watching(citizen: Citizen): Promise<(string | null)[]> {
+    const values: (string | null)[] = []
+    void (async () => {
+      for await (const event of citizen.watch({ key: 'k' })) {
+        if (event.kind === 'state') values.push('state')
+        if (event.kind === 'change') values.push(...event.changes.map(({ value }) => value))
+      }
+    })()
+    await island.until(() => values.length > 0)
+    return values
+  }
+
+  test.each<[string, (host: Host) => void]>([
+    ['frozen', (host) => host.freeze()],
+    ['cut off', isolate],
+  ])('at a priest that is %s goes on within 3 s', async (_, fault) => {
+    const { follower, president } = island
+    const values = await watching(citizenOf(island, first(follower)))
+    // The others keep the changes, as they do while anybody watches there.
+    for (const { name } of running(follower)) await watching(citizenOf(island, [name]))
+    await island.pass(900)
+    fault(follower)
+    await settled(island, citizenOf(island, [president.name]).put('k', 'after'))
+    await island.until(() => values.length > 1, 3_000)
+    expect(values).toEqual(['state', 'after'])
+  })
+
+  test('stays with its priest while no other one hears a president either', async () => {
+    const { follower } = island
+    await watching(citizenOf(island, first(follower)))
+    for (const name of NAMES) isolate(island.host(name))
+    await island.pass(6_500)
+    for (const other of running(follower))
+      expect(await other.priest.metrics()).toContain('paxon_requests_total{kind="watch"} 0')
+    expect(await follower.priest.metrics()).toContain('paxon_watches 1')
+  })
+})
