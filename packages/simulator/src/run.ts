@@ -55,7 +55,7 @@ const LEASES_END_MS = 2_000
 const WATCHERS = 2
 /**
  * The virtual time after the end of all faults within which watchers must have been told of all decrees: one may find
- * out only after 12 s that its priest is silent, and the next priest may need 5 s to say that nothing has changed.
+ * out only after 12 s that its priest is behind, and the next priest may need 5 s to say that nothing has changed.
  */
 const WATCHERS_MS = 40_000
 /** How many decrees must pass after the end of all faults. */
