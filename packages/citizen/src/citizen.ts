@@ -27,7 +27,7 @@ import { wholeMsOf } from './deadline.js'
 import { closedError } from './errors.js'
 import { HandedLeases } from './handed-leases.js'
 import { LastSeen } from './last-seen.js'
-import { decode, encode, type LawCalls, type Stored, storedIn } from './law-calls.js'
+import { decode, encode, type LawCalls, storedIn } from './law-calls.js'
 import { type Lease, type LeaseOptions, Leases, leaseWishFrom } from './leases.js'
 import { BODY_BYTES_MAX, DEADLINE_MS } from './limits.js'
 import {
@@ -67,6 +67,7 @@ import {
   withPriestHere,
 } from './options.js'
 import { type CallLimits, PendingCalls } from './pending-calls.js'
+import type { Deleted, Got, Inquired, MemoryLimited, Proposed, Put } from './results.js'
 import {
   type ChangeRollOptions,
   OF_ROLL_CHANGE,
@@ -93,59 +94,6 @@ import {
   type Swapped,
   versionIn,
 } from './writes.js'
-
-/** The result of `put`. */
-export interface Put {
-  /** The number of the decree that wrote the value. */
-  readonly decree: number
-  /** The new version of the key, for `cas` with `ifVersion`. It equals `decree`. */
-  readonly version: number
-}
-
-/** The result of `delete`. */
-export interface Deleted {
-  /** The number of the decree. */
-  readonly decree: number
-  /** Whether the key existed. */
-  readonly deleted: boolean
-}
-
-/** The result of `limitMemory`. */
-export interface MemoryLimited {
-  readonly decree: number
-  /** The limit that is in force, in bytes. */
-  readonly limit: number
-  /** The memory that all keys and values take, in bytes. */
-  readonly used: number
-}
-
-/** The result of `get`. */
-export type Got = Stored & {
-  /** The answer includes all decrees up to this number. Give it as `atLeast` to see at least this state elsewhere. */
-  readonly decree: number
-  /** The name of the priest that answered. */
-  readonly by: string
-  /** The id of the lease with which the key ends, if it has one. Parliaments below feature level 4 do not tell. */
-  readonly lease?: number
-}
-
-/** The result of `propose`. */
-export interface Proposed {
-  /** The number of the decree. A call that was retried gets that of its first execution. */
-  readonly decree: number
-  /** What the law answered. */
-  readonly answer: Uint8Array
-}
-
-/** The result of `inquire`. */
-export interface Inquired {
-  /** The answer includes all decrees up to this number. */
-  readonly decree: number
-  /** The name of the priest that answered. */
-  readonly by: string
-  /** What the law answered. */
-  readonly answer: Uint8Array
-}
 
 /**
  * A client of a parliament, for Node and browsers. It needs to reach one priest, and goes to another when that one

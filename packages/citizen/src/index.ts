@@ -12,6 +12,7 @@ export type { Freed, ListedLock, LockHolder, LockStatus, LockWaiter, WhoseLock }
 export type { HeldLock, Leader } from './locks.js'
 export type { PrefixDeleted, PutAll, PutAllOptions } from './many-keys.js'
 export type { CallOptions, CitizenOptions, InquiryOptions, PriestHere } from './options.js'
+export type { Deleted, Got, Inquired, MemoryLimited, Proposed, Put } from './results.js'
 export type { ChangeRollOptions, RollStatus, RollWish } from './roll.js'
 export type { StepResult, StepResults, Transacted, TransactRequest, TransactStep } from './transactions.js'
 export type { Updated } from './updates.js'

@@ -3,7 +3,7 @@ import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
 import { FORWARDED_BYTES_MAX } from '../../src/requests/overload.js'
-import { PetitionBatching } from '../../src/requests/request-table.js'
+import { PetitionBatching } from '../../src/requests/petition-batching.js'
 import {
   BETA,
   Bench,
