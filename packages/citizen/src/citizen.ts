@@ -113,7 +113,7 @@ export class Citizen {
   readonly #lastSeen: LastSeen
   readonly #defaultLimits: CallLimits
   readonly #clock: Clock
-  readonly #tls: { set(tls: TlsTrust): void }
+  readonly #tls: ReturnType<typeof trusting>
   readonly #lawCalls: LawCalls = {
     petition: (...call) => this.#petition(...call),
     inquiry: (...call) => this.#inquiry(...call),
@@ -143,9 +143,8 @@ export class Citizen {
     const { secret = null, randomHex = platformRandomHex } = options
     const lack = secret === null ? null : missingMacReason()
     if (lack !== null) throw new ParliamentError('USAGE', lack)
-    const inner = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
-    this.#tls = inner
-    const network = new AuthenticatedNetwork(inner, { secret, clock, randomHex, mac: platformMac })
+    this.#tls = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
+    const network = new AuthenticatedNetwork(this.#tls, { secret, clock, randomHex, mac: platformMac })
     const environment = { network, clock, chance, learn, followRestore, book, lastSeen: this.#lastSeen }
     this.#calls = new PendingCalls(environment)
     this.#watches = new Watches({
@@ -632,10 +631,7 @@ export class Citizen {
     })
   }
 
-  /**
-   * Exchanges the authorities that it trusts. Open connections stay.
-   * @throws ParliamentError `USAGE` if they cannot be read; nothing has changed then
-   */
+  /** Exchanges the authorities that new connections trust. @throws ParliamentError `USAGE`, and changes nothing then */
   setTls(tls: TlsTrust): void {
     this.#tls.set(tls)
   }
