@@ -30,7 +30,7 @@ const config: Config = {
   projects: [
     project('quick', '{packages/*/test,checks}/**/*.test.ts', [
       '/test/(?:processes|seeds|browser)/',
-      '/checks/(?:packed|installed)[./]',
+      '/checks/(?:packed|installed|openapi)[./]',
     ]),
     // Real processes, started and killed by the command line.
     project('processes', 'packages/*/test/processes/**/*.test.ts'),
@@ -38,8 +38,8 @@ const config: Config = {
     project('seeds', 'packages/*/test/seeds/**/*.test.ts'),
     // The chamber page in Chromium.
     project('browser', 'packages/*/test/browser/**/*.test.ts'),
-    // The packages as npm installs them.
-    project('packed', 'checks/{packed,installed}.test.ts'),
+    // The packages as npm installs them, and a client that a tool from npm generates.
+    project('packed', 'checks/{packed,installed,openapi}.test.ts'),
   ],
 }
 

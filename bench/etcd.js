@@ -16,7 +16,7 @@ const START_MS = 20_000
  *
  * @param {string} program path of `etcd`
  * @param {string} folder for the three data folders, which must not exist yet
- * @returns {Promise<import('./measure.js').Side>}
+ * @returns {Promise<import('./measure.js').Side & { url: string }>} `url`: that of the leader
  */
 export async function startEtcd(program, folder) {
   mkdirSync(folder)
@@ -52,6 +52,7 @@ export async function startEtcd(program, folder) {
     const readyMs = performance.now() - begin
     return {
       readyMs,
+      url: leader,
       pids: members.map((member) => member.pid),
       load: (inFlight, seconds) => load([client], inFlight, seconds),
       async gather(count) {

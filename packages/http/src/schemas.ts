@@ -64,11 +64,11 @@ export const step = z.union([
 ])
 
 export const stepResult = z.union([
+  z.object(incremented),
+  z.object(stored),
   z.object({ version }),
   z.object({ deleted: z.boolean() }),
   z.object({ deleted: count, more: z.boolean() }),
-  z.object(stored),
-  z.object(incremented),
 ])
 
 /** A list in a result. */

@@ -1,8 +1,11 @@
 import { Citizen } from '@paxon/citizen'
 import { getQuestion, putBody, stealBody, unlockBody } from '@paxon/law'
+import { httpToken } from '@paxon/messenger'
 import { LEVELS, type ParliamentError } from '@paxon/wire'
+import { ROUTES } from '../../../http/src/routes.js'
+import { HttpIsland } from '../../../http/test/http-island.js'
 import { settled } from './citizen.js'
-import { RightsIsland } from './rights-island.js'
+import { RightsIsland, rightsOf, SECRET, secretOf } from './rights-island.js'
 
 /** Every request against every kind of right. All keys and locks of the rows begin with `a/`. */
 
@@ -174,4 +177,78 @@ test('the table has each call of the library', () => {
   const members = [...Object.getOwnPropertyNames(Citizen.prototype), ...Object.keys(shared)]
   const calls = members.filter((name) => !['constructor', 'close', 'setTls'].includes(name))
   expect(Object.keys(LIBRARY).sort()).toEqual(calls.sort())
+})
+
+/** By the name of the route. A text is the rest of the URL, and anything else the body. */
+const HTTP: Readonly<Record<string, readonly (readonly [needs: keyof typeof ALLOWED, given: string | object])[]>> = {
+  putValue: [
+    ['to write', 'a/k?ttlMs=600000'],
+    ['all keys', '%61'],
+  ],
+  getValue: [['to read', 'a%2Fk?level=local']],
+  get: [['to read', { key: 'a/k' }]],
+  cas: [['to write', { key: 'a/k', if: 'never', to: '1' }]],
+  deleteValue: [['to write', 'a/k']],
+  put: [['to write', { key: 'a/k', value: '' }]],
+  delete: [['to write', { key: 'a/none' }]],
+  increment: [['to write', { key: 'a/n', ttlMs: 600_000 }]],
+  transact: [
+    ['to read', { if: [NEVER], then: [] }],
+    ['to write', { then: [{ increment: 'a/n' }, { get: 'a/n' }, { deletePrefix: 'a/x' }, { put: 'a/k', value: '' }] }],
+    ['all keys', { then: [], else: [{ get: 'z' }] }],
+  ],
+  list: [
+    ['to read', { prefix: 'a/' }],
+    ['all keys', {}],
+  ],
+  watch: [
+    ['to read', '?key=a/k'],
+    ['to read', '?prefix=a/&after=0'],
+    ['all keys', '?prefix=a'],
+  ],
+  lock: [['to write', { name: 'a/l', mode: 'shared', ttlMs: 600_000 }]],
+  lease: [['to write anywhere', {}]],
+  // The lease of another entry counts as ended.
+  renew: [['nothing', { lease: 1 }]],
+  end: [['nothing', { lease: 1 }]],
+  lockStatus: [['to read', { name: 'a/l' }]],
+  locks: [
+    ['to read', '?prefix=a/'],
+    ['all keys', ''],
+  ],
+  unlock: [['to write', { name: 'a/l', token: 1, lease: 1 }]],
+}
+
+describe('over HTTP', () => {
+  let door: HttpIsland
+  beforeAll(async () => {
+    door = await HttpIsland.start({ secret: SECRET, priest: { rights: rightsOf(PREFIXES) } })
+  })
+  afterAll(() => door.stop())
+  const rows = Object.entries(HTTP).flatMap(([id, rows]) => rows.map((row) => [id, ...row] as const))
+
+  test.each(rows)('%s needs %s: %j', async (id, needs, given) => {
+    const { method, path, gives, answerType } = ROUTES.find((route) => route.id === id) as (typeof ROUTES)[number]
+    const url = path.replace('{key}', '') + (typeof given === 'string' ? given : '')
+    const body = typeof given === 'string' ? null : JSON.stringify(given)
+    const found: Record<string, number> = {}
+    for (const name of HOLDERS) {
+      const headers = { authorization: `Bearer ${httpToken(secretOf(name))}` }
+      const answer = await door.open(url, { method, body, headers })
+      found[name] = answer.status
+      if (!answer.ok || answerType !== 'application/json') await answer.body?.cancel()
+      else {
+        // The description has each field of the result.
+        const result = await answer.json()
+        expect(gives.parse(result)).toEqual(result)
+      }
+    }
+    const allowed = id === 'renew' ? 410 : 200
+    const expected = HOLDERS.map((name) => [name, ALLOWED[needs].includes(name) ? allowed : 403])
+    expect(found).toEqual(Object.fromEntries(expected))
+  })
+
+  test('the table has each route', () => {
+    expect(Object.keys(HTTP).sort()).toEqual(ROUTES.map(({ id }) => id).sort())
+  })
 })
