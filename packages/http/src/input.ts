@@ -5,7 +5,7 @@ import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from './limits.js'
 
 // From the bytes of a request to checked arguments. Each function throws a ParliamentError BAD_REQUEST.
 
-/** Decodes a part of a URL once. Node gives the bytes that were sent unescaped as characters of Latin-1. */
+/** Decodes a part of a URL once. Older versions of Node let unescaped UTF-8 through, as characters of Latin-1. */
 export function unescaped(what: string, text: string): string {
   try {
     return decodeURIComponent(text.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`))
@@ -16,7 +16,6 @@ export function unescaped(what: string, text: string): string {
 
 /** The arguments in a query. Its texts become numbers where the schema has numbers. */
 export function queryFields(query: string, { shape }: z.ZodObject): Record<string, unknown> {
-  if (query === '') return {}
   const fields = new Map<string, unknown>()
   for (const pair of query.split('&', JSON_VALUES_MAX)) {
     if (pair === '') continue

@@ -54,15 +54,18 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType>(
   return { method: 'POST', path, id, summary, takes, bodyType: JSON_TYPE, gives, answerType: JSON_TYPE, serve }
 }
 
-/** A route with its arguments in the URL, which answers by itself. The body of a PUT is a value. */
+/**
+ * A route with its arguments in the URL, which answers by itself. The body of a PUT is a value. Without a query `run`
+ * gets no options, for which the library has a faster way.
+ */
 export function byUrl<Takes extends z.ZodObject>(
   route: Omit<Route, 'serve' | 'bodyType'> & { readonly takes: Takes },
-  run: (call: RouteCall, given: z.output<Takes>, texts: { key: string; value: string }) => Promise<void>,
+  run: (call: RouteCall, given: z.output<Takes> | undefined, texts: { key: string; value: string }) => Promise<void>,
 ): Route {
   const { takes, method } = route
   const serve = (call: RouteCall) => {
     const texts = { key: unescaped('The key', call.key), value: bodyText(call.body) }
-    return run(call, checked('The query', takes, queryFields(call.query, takes)), texts)
+    return run(call, call.query === '' ? undefined : checked('The query', takes, queryFields(call.query, takes)), texts)
   }
   return { ...route, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }
 }

@@ -18,6 +18,7 @@ export const GET_HEADERS = {
   ttlMs: 'paxon-ttl-ms',
   lease: 'paxon-lease',
 } as const
+const GET_FIELDS = Object.entries(GET_HEADERS)
 
 /** The library would ignore the time to live, with a warning that only the priest's process sees. */
 function withOneEnd<T extends { lease?: number | undefined; ttlMs?: number | undefined }>(given: T): T {
@@ -39,7 +40,7 @@ const OF_KEYS: readonly Route[] = [
     async ({ citizen, request }, options, { key }) => {
       const got = await citizen.get(key, options)
       const headers: string[] = []
-      for (const [field, header] of Object.entries(GET_HEADERS)) {
+      for (const [field, header] of GET_FIELDS) {
         const number: unknown = Reflect.get(got, field)
         if (typeof number === 'number') headers.push(header, String(number))
       }
@@ -56,9 +57,8 @@ const OF_KEYS: readonly Route[] = [
       gives: written,
       answerType: JSON_TYPE,
     },
-    // The library has a faster way for a put without options.
-    async ({ citizen, request, query }, options, { key, value }) =>
-      request.json(await citizen.put(key, value, query === '' ? undefined : withOneEnd(options))),
+    async ({ citizen, request }, options, { key, value }) =>
+      request.json(await citizen.put(key, value, options && withOneEnd(options))),
   ),
   byUrl(
     {
@@ -169,8 +169,10 @@ const OF_KEYS: readonly Route[] = [
       gives: s.watchLine,
       answerType: LINES_TYPE,
     },
-    ({ citizen, request, streams }, { after, deadlineMs, ...what }) =>
-      streams.serve(request, citizen, what as Watched, { after, deadlineMs }),
+    ({ citizen, request, streams }, given) => {
+      const { after, deadlineMs, ...what } = given ?? {}
+      return streams.serve(request, citizen, what as Watched, { after, deadlineMs })
+    },
   ),
 ]
 
@@ -250,8 +252,10 @@ const OF_LOCKS: readonly Route[] = [
       gives: s.lockLine,
       answerType: LINES_TYPE,
     },
-    ({ citizen, request }, { prefix, deadlineMs }) =>
-      writeAll(request, citizen.listLocks({ prefix }, { deadlineMs, signal: request.signal })),
+    ({ citizen, request }, given) => {
+      const { prefix, deadlineMs } = given ?? {}
+      return writeAll(request, citizen.listLocks({ prefix }, { deadlineMs, signal: request.signal }))
+    },
   ),
   post(
     'unlock',

@@ -54,17 +54,26 @@ export class Streams {
 
   /** Writes events until their watch ends. @returns the decree after which the next watch has to go on */
   private async writeEvents(request: OpenRequest, events: Events, after: number | undefined) {
-    let place = after
-    for await (const event of events) {
+    // No variable here has an event: a thousand streams would each keep their last one until the next.
+    const write = ({ done, value: event }: IteratorResult<WatchEvent, undefined>) => {
+      if (done) return 'ended'
       if (event.kind === 'state' && event.more) return 'long state'
-      place = event.decree
-      if (request.writeLine(event)) continue
+      return { decree: event.decree, hasRoom: request.writeLine(event) }
+    }
+    for (let place = after; ; ) {
+      const written = await events.next().then(write)
+      if (written === 'ended') return place
+      if (written === 'long state') {
+        await events.return?.()
+        return written
+      }
+      place = written.decree
+      if (written.hasRoom) continue
       const cancelStall = this.host.clock.after(STALL_MS, () => this.stall(events))
       await request.drained()
       cancelStall()
       this.stalled.delete(events)
     }
-    return place
   }
 
   /**

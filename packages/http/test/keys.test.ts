@@ -50,6 +50,14 @@ test.each([
   expect(await island.citizen().get(key)).toMatchObject({ value: '1' })
 })
 
+test('a client that offers HTTP/2, as that of Java does, is answered in HTTP/1.1', async () => {
+  const offer = ['connection: Upgrade, HTTP2-Settings', 'upgrade: h2c', 'http2-settings: AAMAAABk']
+  const raw = await island.raw(`${head('PUT /v1/keys/java', ...offer, 'content-length: 6')}coffee`)
+  await raw.gets('"version"')
+  raw.socket.write(head('GET /v1/keys/java', ...offer))
+  await raw.gets('coffee')
+})
+
 test('calls have the arguments and results of the library', async () => {
   const { version } = await island.call('put', { key: 'a', value: 'one' })
   expect(await island.call('get', { key: 'a', atLeast: version })).toEqual(await island.citizen().get('a'))

@@ -1,5 +1,6 @@
+import { memoryInUse } from '../../../../checks/memory.js'
 import { eventually } from '../../../parliament/test/processes/eventually.js'
-import { HttpIsland, linesOf, refused } from '../http-island.js'
+import { HttpIsland, head, linesOf, refused } from '../http-island.js'
 
 let island: HttpIsland
 afterEach(() => island.stop())
@@ -86,4 +87,17 @@ test('a priest that leaves ends its streams, and takes those who wait for a lock
   for await (const line of lines) last = line
   expect(last).toMatchObject({ kind: 'error', error: { code: 'UNREACHABLE' } })
   await waitersBecome(0)
+})
+
+test('a stream that waits does not keep its last event in memory', async () => {
+  island = await HttpIsland.start()
+  const [streams, bytes] = [40, 500_000]
+  await island.call('put', { key: 'k', value: 'v'.repeat(bytes) })
+  const before = memoryInUse().heapUsed
+  for (let i = 0; i < streams; i++) {
+    const raw = await island.raw(head('GET /v1/watch?key=k'))
+    await raw.gets('"more"')
+    raw.received = ''
+  }
+  expect(memoryInUse().heapUsed - before).toBeLessThan((streams * bytes) / 2)
 })

@@ -1,4 +1,4 @@
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
+import { IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HttpConnection, HttpExchange, HttpService } from '../http-service.js'
 
@@ -7,6 +7,25 @@ import type { HttpConnection, HttpExchange, HttpService } from '../http-service.
  * not know what has come of a request that they sent at that moment.
  */
 const HTTP_IDLE_MS = 75_000
+
+/**
+ * The class for the requests of a server. Java's client offers an upgrade to HTTP/2 with each request, and Node would
+ * treat those like the requests for a WebSocket. Version 20 has no option to decline.
+ */
+export function requestClassFor(service: HttpService | undefined): typeof IncomingMessage {
+  if (service === undefined) return IncomingMessage
+  return class extends IncomingMessage {
+    declare private offersUpgrade: boolean
+
+    get upgrade(): boolean {
+      return this.offersUpgrade && this.url?.startsWith(service.prefix) !== true
+    }
+
+    set upgrade(offers: boolean) {
+      this.offersUpgrade = offers
+    }
+  }
+}
 
 /**
  * Prepares a server for a service.

@@ -19,7 +19,7 @@ import {
 import { acceptTls } from '../tls/accept.js'
 import { REQUIRES_TLS } from '../tls/options.js'
 import { WebSocketConnection } from './connection.js'
-import { serveHttp } from './http-exchange.js'
+import { requestClassFor, serveHttp } from './http-exchange.js'
 import type { WebSocketSettings } from './options.js'
 
 /**
@@ -61,6 +61,7 @@ export function listenForWebSockets(
   }
 
   const server = createServer({
+    IncomingMessage: requestClassFor(options.http),
     maxHeaderSize: HEADER_BYTES_MAX,
     headersTimeout: settings.requestTimeoutMs,
     requestTimeout: settings.requestTimeoutMs,
