@@ -1,5 +1,10 @@
+import { systemClock } from '@paxon/messenger'
+import type { HttpHost } from '@paxon/priest'
 import { memoryInUse } from '../../../../checks/memory.js'
 import { eventually } from '../../../parliament/test/processes/eventually.js'
+import { HTTP_LIMITS } from '../../src/limits.js'
+import type { OpenRequest } from '../../src/open-request.js'
+import { Streams } from '../../src/streams.js'
 import { HttpIsland, head, linesOf, refused } from '../http-island.js'
 
 let island: HttpIsland
@@ -27,7 +32,33 @@ test('a watch is a line for each event, goes on after a decree, and ends with it
   await island.metricBecomes('paxon_watches', 0)
 })
 
-test('readers that are behind have no changes gathered for them, and miss nothing when they read on', async () => {
+test('no changes are gathered for a reader that is behind, and it goes on where it was', async () => {
+  island = await HttpIsland.start()
+  const citizen = island.citizen()
+  const host = { name: 'alpha', clock: systemClock, isInTouch: () => true } as HttpHost
+  const stop = new AbortController()
+  const kinds: string[] = []
+  let drain = () => {}
+  // Only the first line finds no room.
+  const request = {
+    signal: stop.signal,
+    beginStream: () => {},
+    writeLine: ({ kind }: { kind: string }) => kinds.push(kind) > 1,
+    drained: () => new Promise<void>((resolve) => (drain = resolve)),
+  } as unknown as OpenRequest
+  const served = new Streams(host, { ...HTTP_LIMITS, stalledStreamsMax: 0 }).serve(request, citizen, { key: 'k' }, {})
+  await eventually('the state', () => kinds[0] ?? null)
+  await island.metricBecomes('paxon_watches', 0)
+  await citizen.put('k', 'meanwhile')
+  expect(kinds).toEqual(['state'])
+  drain()
+  await eventually('the change', () => kinds.includes('change') || null)
+  expect(kinds.filter((kind) => kind !== 'seen')).toEqual(['state', 'change'])
+  stop.abort('gone')
+  await expect(served).rejects.toBe('gone')
+})
+
+test('a reader of a long state that falls far behind misses nothing', async () => {
   island = await HttpIsland.start({ limits: { stalledStreamsMax: 0 } })
   const citizen = island.citizen()
   const value = 'v'.repeat(400_000)
