@@ -150,7 +150,7 @@ class Run {
       return new SimulatedCitizen(this.world, of, at, this.history, lastRead, chance.split(of.name))
     }
     this.citizens = plan.citizens.map(citizen)
-    this.holders = (plan.leases?.holders ?? []).map((holder) => {
+    this.holders = (plan.leases === null ? [] : [...plan.leases.holders, ...plan.sharers]).map((holder) => {
       const at = urlsOf(holder.at, holder.learn)
       const { locks = 0 } = plan.leases ?? {}
       const Holder = holder.usesLibrary ? LibraryHolder : SimulatedHolder

@@ -13,14 +13,32 @@ interface Grant {
   readonly token: number
 }
 
+interface Place {
+  readonly lease: number
+  readonly value: string
+  readonly shared?: true
+}
 interface LockState {
-  readonly holders: readonly { readonly lease: number; readonly token: number }[]
-  readonly waiting: readonly { readonly lease: number }[]
+  readonly holders: readonly (Place & { readonly token: number })[]
+  readonly waiting: readonly Place[]
+}
+/** A holder as the decrees show it. */
+interface Granted extends Place {
+  /** The lock was freed or stolen. */
+  isTaken: boolean
+}
+/** What a decree asks for, as far as it matters here. */
+interface Asked {
+  readonly op?: string
+  readonly lock?: string
+  readonly lease?: number
+  readonly token?: number
 }
 
 /**
- * Judges leases and locks as their owners see them: no two hold a lock while both count themselves safe, no lease ends
- * while its owner counts itself safe, tokens rise, and those who wait get a lock in their order.
+ * Judges leases and locks as their owners see them: nobody but readers holds a lock together while both count
+ * themselves safe, unless it was taken from one of them; no lease ends while its owner counts itself safe; tokens rise;
+ * and those who wait get a lock in their order.
  */
 export class LeaseChecker {
   private readonly verdict: Verdict
@@ -28,6 +46,11 @@ export class LeaseChecker {
   private readonly grants = new Map<string, Grant[]>()
   private readonly leases = new Map<number, KnownLease>()
   private readonly renewals: { readonly of: KnownLease; readonly decree: number; readonly lives: boolean }[] = []
+  /** The locks that somebody has tried to free or steal. Only the decrees show whether that excuses what happened. */
+  private readonly contested = new Set<string>()
+  private readonly overlaps: (readonly [later: Grant, earlier: Grant])[] = []
+  /** Leases that were answered as ended while their owners counted them safe. */
+  private readonly endedEarly: { readonly of: KnownLease; readonly decree: number }[] = []
 
   constructor(verdict: Verdict) {
     this.verdict = verdict
@@ -36,6 +59,11 @@ export class LeaseChecker {
   /** How many locks were granted. */
   get grantCount(): number {
     return [...this.grants.values()].reduce((sum, { length }) => sum + length, 0)
+  }
+
+  /** Somebody is about to free or steal this lock. */
+  mayBeTaken(lock: string): void {
+    this.contested.add(lock)
   }
 
   begun(own: KnownLease): void {
@@ -56,38 +84,51 @@ export class LeaseChecker {
   /** An owner was told whether its lease lives, as of this decree. */
   renewed(of: KnownLease, decree: number, lives: boolean): void {
     this.renewals.push({ of, decree, lives })
-    if (!lives && of.isSafe) this.verdict.wrong(`lease ${of.lease} of ${of.owner} has ended, which was renewed in time`)
+    if (lives || !of.isSafe) return
+    if (this.contested.size > 0) this.endedEarly.push({ of, decree })
+    else this.verdict.wrong(endedEarlyText(of))
   }
 
   /** An owner was told that it holds this lock. */
   granted(to: OwnLease, lock: string, token: number): void {
     const before = this.grants.get(lock) ?? []
-    for (const other of before)
-      if (other.to.isSafe)
-        this.verdict.wrong(
-          `${to.owner} got ${lock} with token ${token}, while ${other.to.owner} holds it with token ${other.token}`,
-        )
-    this.grants.set(lock, [...before, { to, lock, token }])
+    const grant = { to, lock, token }
+    for (const other of before) {
+      if (!other.to.isSafe || (to.isReader && other.to.isReader)) continue
+      if (this.contested.has(lock)) this.overlaps.push([grant, other])
+      else this.verdict.wrong(overlapText(grant, other))
+    }
+    this.grants.set(lock, [...before, grant])
   }
 
   /** Compares what owners were told with the decrees. @param level the feature level of the founding */
   check(decrees: readonly Decree[], level: number): void {
-    const replay = new Replay(this.verdict, level, [...this.grants.keys()])
+    const replay = new Replay(this.verdict, level, [...new Set([...this.grants.keys(), ...this.contested])])
     for (const [index, decree] of decrees.entries()) replay.apply(index + 1, decree)
-    for (const { lock, token, to } of [...this.grants.values()].flat()) {
-      const lease = replay.grantedTo(lock, token)
-      if (lease === undefined || (to.lease !== null && lease !== to.lease))
+    for (const grant of [...this.grants.values()].flat())
+      if (replay.find(grant) === undefined)
         this.verdict.wrong(
-          `${to.owner} was told that it holds ${lock} with token ${token}, and the law did not grant it`,
+          `${grant.to.owner} was told that it holds ${grant.lock} with token ${grant.token}, and the law did not grant it`,
         )
-    }
+    // The later one may have heard of a grant that was taken from it long before.
+    for (const both of this.overlaps)
+      if (!both.some((grant) => replay.find(grant)?.isTaken)) this.verdict.wrong(overlapText(...both))
+    for (const { of, decree } of this.endedEarly)
+      if (!replay.wasDeprivedAt(of.lease, decree)) this.verdict.wrong(endedEarlyText(of))
+    // These owners renew as older clients do, which are told that a lease has ended once a lock was taken from it.
     for (const { of, decree, lives } of this.renewals)
-      if (lives !== replay.livedAt(of.lease, decree))
+      if (lives !== (replay.livedAt(of.lease, decree) && !replay.wasDeprivedAt(of.lease, decree)))
         this.verdict.wrong(`${of.owner} was told that lease ${of.lease} ${lives ? 'lives' : 'has ended'} at ${decree}`)
     const [left] = replay.living
     if (left !== undefined) this.verdict.wrong(`lease ${left} has not ended, although nobody renews it any more`)
   }
 }
+
+const overlapText = ({ to, lock, token }: Grant, other: Grant): string =>
+  `${to.owner} got ${lock} with token ${token}, while ${other.to.owner} holds it with token ${other.token}`
+
+const endedEarlyText = ({ lease, owner }: KnownLease): string =>
+  `lease ${lease} of ${owner} has ended, which was renewed in time`
 
 /** Carries all decrees out once more, and looks at each lock and lease after each of them. */
 class Replay {
@@ -97,7 +138,10 @@ class Replay {
   private readonly executor: LawExecutor
   private readonly states = new Map<string, LockState>()
   private readonly lastTokens = new Map<string, number>()
-  private readonly grants = new Map<string, number>()
+  /** By token and lock. */
+  private readonly grants = new Map<string, Granted[]>()
+  /** The first decree that took a lock from each lease. */
+  private readonly deprivedAt = new Map<number, number>()
   private readonly endedAt = new Map<number, number>()
 
   constructor(verdict: Verdict, level: number, locks: readonly string[]) {
@@ -106,8 +150,17 @@ class Replay {
     this.executor = new LawExecutor(new KeyValueLaw(), { seats: [], alpha: 1, level })
   }
 
-  grantedTo(lock: string, token: number): number | undefined {
-    return this.grants.get(`${token} ${lock}`)
+  /** The holder that an owner was told to be, if there was one. */
+  find({ to, lock, token }: Grant): Granted | undefined {
+    return this.grants
+      .get(`${token} ${lock}`)
+      ?.find(
+        ({ lease, value, shared }) => (to.lease ?? lease) === lease && (shared ? to.value === value : !to.isReader),
+      )
+  }
+
+  wasDeprivedAt(lease: number, decree: number): boolean {
+    return (this.deprivedAt.get(lease) ?? Number.POSITIVE_INFINITY) <= decree
   }
 
   livedAt(lease: number, decree: number): boolean {
@@ -118,40 +171,64 @@ class Replay {
     const outcome = this.executor.apply(number, decree)
     const envelope = decodeEnvelope(decree)
     if (envelope?.kind !== 'decree' && envelope?.kind !== 'expire') return
+    let asked: Asked = {}
     if (envelope.kind === 'decree' && outcome.kind === 'answered' && outcome.number === number) {
       const { lease } = readJson<{ lease?: number }>(outcome.bytes)
       if (lease === number) this.living.add(lease)
+      asked = readJson<Asked>(envelope.body)
     }
     if (this.living.size === 0) return
     const leases = [...this.living]
-    const { leases: now } = this.ask<{ leases: readonly unknown[] }>({ renew: leases })
+    const { leases: now } = this.ask<{ leases: readonly unknown[] }>({ renew: leases, queues: true })
     for (const [index, lease] of leases.entries()) {
       if (now[index] !== null) continue
       this.living.delete(lease)
       this.endedAt.set(lease, number)
     }
-    for (const lock of this.locks) this.look(lock, number)
+    for (const lock of this.locks) this.look(lock, number, asked.lock === lock ? asked : {})
   }
 
-  private look(lock: string, number: number): void {
+  private look(lock: string, number: number, asked: Asked): void {
     const before = this.states.get(lock) ?? { holders: [], waiting: [] }
     const now = this.ask<LockState>({ lock })
+    const { holders, waiting } = now
     this.states.set(lock, now)
-    if (now.holders.length > 1) this.verdict.wrong(`decree ${number} gives ${lock} to a second holder`)
-    for (const { lease } of [...now.holders, ...now.waiting])
+    const areReaders = holders.every(({ shared }) => shared)
+    if (holders.length > 1 && !areReaders) this.verdict.wrong(`decree ${number} gives ${lock} to a second holder`)
+    if (waiting[0] !== undefined && (holders.length === 0 || (areReaders && waiting[0].shared)))
+      this.verdict.wrong(`after decree ${number}, lease ${waiting[0].lease} waits for ${lock} and could have it`)
+    for (const { lease } of [...holders, ...waiting])
       if (!this.living.has(lease))
         this.verdict.wrong(`after decree ${number}, lease ${lease} has ended and has ${lock}`)
-    for (const { lease, token } of now.holders) {
-      if (before.holders.some((holder) => holder.token === token && holder.lease === lease)) continue
-      const last = this.lastTokens.get(lock) ?? 0
+    for (const holder of without(before.holders, holders)) this.lost(lock, holder, number, asked)
+    const hasLeft = (lease: number) => !this.living.has(lease) || (asked.op === 'unlock' && asked.lease === lease)
+    const queue = before.waiting.filter(({ lease }) => !hasLeft(lease))
+    const last = this.lastTokens.get(lock) ?? 0
+    for (const holder of without(holders, before.holders)) {
+      const { lease, token } = holder
       if (token !== number || token <= last)
         this.verdict.wrong(`decree ${number} grants ${lock} with token ${token}, after token ${last}`)
       this.lastTokens.set(lock, token)
-      this.grants.set(`${token} ${lock}`, lease)
-      const first = before.waiting.find((waiter) => this.living.has(waiter.lease))
+      const key = `${token} ${lock}`
+      this.grants.set(key, [...(this.grants.get(key) ?? []), { ...holder, isTaken: false }])
+      const first = asked.op === 'steal' && asked.lease === lease ? undefined : queue.shift()
       if (first !== undefined && first.lease !== lease)
         this.verdict.wrong(`decree ${number} grants ${lock} to lease ${lease}, and lease ${first.lease} was first`)
     }
+    const skipped = queue.find(({ lease }, at) => waiting[at]?.lease !== lease)
+    if (skipped !== undefined)
+      this.verdict.wrong(`decree ${number} takes from lease ${skipped.lease} its place in the queue of ${lock}`)
+  }
+
+  /** A holder does not have its lock any more, for which the decree must be a reason. */
+  private lost(lock: string, { lease, token }: LockState['holders'][number], number: number, asked: Asked): void {
+    if (!this.living.has(lease) || (asked.op === 'unlock' && asked.lease === lease)) return
+    const isNamed = asked.op === 'free' && asked.lease === lease && asked.token === token
+    if (!isNamed && asked.op !== 'steal')
+      return this.verdict.wrong(`decree ${number} takes ${lock} from lease ${lease}, which it does not name`)
+    const granted = this.grants.get(`${token} ${lock}`)?.find((each) => each.lease === lease)
+    if (granted !== undefined) granted.isTaken = true
+    if (!this.deprivedAt.has(lease)) this.deprivedAt.set(lease, number)
   }
 
   private ask<Answer>(question: object): Answer {
@@ -160,3 +237,6 @@ class Replay {
     return readJson<Answer>(answered.bytes)
   }
 }
+
+const without = (these: LockState['holders'], those: LockState['holders']): LockState['holders'] =>
+  these.filter(({ lease, token }) => !those.some((other) => other.lease === lease && other.token === token))

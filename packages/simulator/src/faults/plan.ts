@@ -28,6 +28,8 @@ export interface Plan {
   readonly leases: LeasesPlan | null
   /** Programs that write keys that expire, and counters. Only runs with leases have any, and nothing depends on them. */
   readonly writers: readonly WriterPlan[]
+  /** More holders of the same locks, which also share, steal and free them. Only runs with leases have any. */
+  readonly sharers: readonly HolderPlan[]
   /** Null if all laws answer alike. */
   readonly lawError: LawErrorPlan | null
   /** Null for the product's, which no run reaches: then no snapshot is saved, and no ledger is cut. */
@@ -142,6 +144,8 @@ export interface LeasesPlan {
 export interface HolderPlan extends Pick<CitizenPlan, 'name' | 'at' | 'learn'> {
   /** Whether the client library keeps its locks and leases. Otherwise it does so itself, and may forget them. */
   readonly usesLibrary: boolean
+  /** How likely it takes a lock as a reader, steals it, or frees a holder instead. Without this it does none of these. */
+  readonly shares?: { readonly read: number; readonly steal: number; readonly free: number }
   /** By how many milliseconds its clock advances in one virtual millisecond. */
   readonly clockRate: number
   readonly ttlMs: number
@@ -303,6 +307,7 @@ const PURPOSES = {
   snapshots: 'snapshots',
   rollChanges: 'roll',
   writers: 'writers',
+  sharers: 'sharers',
 } as const
 const VALUE_BYTES = [64 * 1024, 1024 * 1024] as const
 const BYTES_IN_ALL = [1024 * 1024, 5 * 1024 * 1024] as const
@@ -349,7 +354,12 @@ export function drawPlan(seed: number): Plan {
     ...drawReleases(chance),
     ...drawLeases(plan, chance),
   }
-  return { ...special, ...drawRollChanges(special, chance), writers: drawWriters(special, chance) }
+  return {
+    ...special,
+    ...drawRollChanges(special, chance),
+    writers: drawWriters(special, chance),
+    sharers: drawSharers(special, chance),
+  }
 }
 
 /** The secret of an entry that may write everything. */
@@ -376,6 +386,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     limits: null,
     leases: null,
     writers: [],
+    sharers: [],
     lawError: null,
     snapshots: null,
     olderReleaseShare: 0,
@@ -653,6 +664,16 @@ function drawWriters({ leases }: Plan, of: Chance): readonly WriterPlan[] {
       thinkMs: chance.logBetween(40, 1_500),
     }
   })
+}
+
+/** Each has the TTL of a holder, since a run waits for the end of those leases. */
+function drawSharers({ leases }: Plan, of: Chance): readonly HolderPlan[] {
+  const chance = of.split(PURPOSES.sharers)
+  const rarely = () => chance.pick([0, 0.05, 0.2])
+  const shares = { read: chance.pick([0, 0.5, 0.5, 0.9]), steal: rarely(), free: rarely() }
+  return (leases?.holders ?? [])
+    .slice(0, chance.pick([0, 1, 2, 3]))
+    .map((like, i) => ({ ...like, name: `s${i + 1}`, usesLibrary: true, shares }))
 }
 
 function drawHolder(who: Pick<HolderPlan, 'name' | 'at' | 'learn'>, chance: Chance): HolderPlan {

@@ -18,6 +18,10 @@ export interface OwnLease {
   /** Null where the client library does not tell it. */
   readonly lease: number | null
   readonly owner: string
+  /** It holds its lock as a reader. */
+  readonly isReader?: boolean
+  /** What it has asked for the lock with, where its token may be that of other readers too. */
+  readonly value?: string | undefined
   /** It has not given the lease up, and counts it as safe by its own clock. */
   readonly isSafe: boolean
 }

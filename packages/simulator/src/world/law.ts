@@ -132,7 +132,9 @@ export const readTotal = (answer: Uint8Array): number => Number(decoder.decode(a
 export function tokenOfBody(body: Uint8Array): string | null {
   const addition = readAddition(body)
   if (addition !== null) return addition.token
-  const { value, to } = JSON.parse(decoder.decode(body)) as { readonly value?: string; readonly to?: string }
+  const { op, value, to } = JSON.parse(decoder.decode(body)) as Partial<Record<'op' | 'value' | 'to', string>>
+  // The library asks again with the same value when it has lost a lease, and all steals of a citizen have one value.
+  if (op === 'share' || op === 'steal') return null
   const written = value ?? to
   return written === undefined || written === '' ? null : tokenOfValue(written)
 }

@@ -16,6 +16,7 @@ const TASKS = 3
  */
 export class LibraryHolder extends SimulatedProgram<HolderPlan> {
   private readonly locks: number
+  private uses = 0
 
   /** @param urls the addresses of the priests that it knows at first @param locks how many locks there are */
   constructor(world: World, plan: HolderPlan, urls: readonly string[], locks: number, chance: Chance) {
@@ -46,13 +47,37 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     const { plan, citizen } = this
     if (this.isFinished) return
     const lock = `lock${chance.integer(1, this.locks)}`
-    const wish = { ttlMs: plan.ttlMs, waitMs: chance.waitMs(plan.patienceMs) }
-    const held = await citizen.acquire(lock, wish).catch((error: unknown) => {
-      if (error instanceof ParliamentError) return null
-      throw error
-    })
+    const { shares, ttlMs } = plan
+    if (shares !== undefined && chance.happens(shares.free)) return await this.free(lock, chance)
+    if (shares !== undefined && chance.happens(shares.steal)) {
+      this.world.leases.mayBeTaken(lock)
+      await orNull(citizen.locks.request(lock, { steal: true, ttlMs }, (held) => this.hold(held, chance)))
+      return
+    }
+    const value = shares !== undefined && chance.happens(shares.read) ? `${plan.name}-${++this.uses}` : undefined
+    const mode = value === undefined ? 'exclusive' : 'shared'
+    const held = await orNull(citizen.acquire(lock, { ttlMs, waitMs: chance.waitMs(plan.patienceMs), mode, value }))
     if (held === null) return
-    const own = new LibraryLock(plan.name, held, this.process)
+    await this.hold(held, chance, value)
+    await held.release()
+  }
+
+  /** Takes the lock from one of its holders, which may have given it back by then. */
+  private async free(lock: string, chance: Chance): Promise<void> {
+    const { citizen } = this
+    const holders = (await orNull(citizen.lockStatus(lock)))?.holders ?? []
+    if (holders.length === 0) return
+    const { token, lease } = chance.pick(holders)
+    await this.pass(chance.waitMs(this.plan.thinkMs))
+    this.world.leases.mayBeTaken(lock)
+    await orNull(citizen.freeLock(lock, { token, lease }))
+  }
+
+  /** @param value that of a reader */
+  private async hold(held: Granted, chance: Chance, value?: string): Promise<void> {
+    const { plan } = this
+    const { name: lock } = held
+    const own = new LibraryLock(plan.name, held, this.process, value)
     this.world.leases.granted(own, lock, held.token)
     const { scheduler, trace } = this.world
     trace.log(scheduler.now, plan.name, `holds ${lock} with token ${held.token}, by the library`)
@@ -61,7 +86,6 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     })
     await this.pass(chance.waitMs(plan.holdMs))
     own.isReleased = true
-    await held.release()
   }
 
   private pass(ms: number): Promise<void> {
@@ -69,17 +93,30 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
   }
 }
 
+type Granted = Pick<HeldLock, 'name' | 'token' | 'signal'>
+
+/** Null where a call has failed, or a stolen lock was lost again. */
+const orNull = <T>(call: Promise<T>): Promise<T | null> =>
+  call.catch((error: unknown) => {
+    if (error instanceof ParliamentError || (error instanceof DOMException && error.name === 'AbortError')) return null
+    throw error
+  })
+
 /** A lock as a program sees it that stops working when its signal aborts. */
 class LibraryLock implements OwnLease {
   /** The library does not tell it. */
   readonly lease = null
   readonly owner: string
+  readonly isReader: boolean
+  readonly value: string | undefined
   isReleased = false
-  private readonly held: HeldLock
+  private readonly held: Granted
   private readonly process: SimulatedProcess
 
-  constructor(owner: string, held: HeldLock, process: SimulatedProcess) {
+  constructor(owner: string, held: Granted, process: SimulatedProcess, value: string | undefined) {
     this.owner = owner
+    this.isReader = value !== undefined
+    this.value = value
     this.held = held
     this.process = process
   }

@@ -1,9 +1,12 @@
 import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { LegislatorCore, noEffects, OwnSeat } from '@paxon/synod'
-import { KeyValueLaw } from '../../../law/src/index.js'
+import { type Holder, KeyValueLaw } from '../../../law/src/index.js'
+import { Leases } from '../../../law/src/key-value/leases.js'
+import { Locks } from '../../../law/src/key-value/locks.js'
 import { LeaseKeeper } from '../../../priest/src/requests/leases.js'
 import { RequestTable } from '../../../priest/src/requests/request-table.js'
 import { Sweeper } from '../../../priest/src/requests/sweeper.js'
+import type { HolderPlan } from '../../src/faults/plan.js'
 import { drawPlan, type Plan, simulate } from '../../src/index.js'
 import { firstFailure } from './first-failure.js'
 
@@ -91,6 +94,33 @@ describe('a planted bug is found:', () => {
   it('a president does not sweep', async () => {
     jest.spyOn(Sweeper.prototype, 'advance').mockImplementation(() => {})
     expect((await simulate({ seed: withWriters, changePlan: only({}) })).why).toContain('has not ended')
+  })
+
+  /** One lock, and programs that meet there often. */
+  function withSharers(shares: NonNullable<HolderPlan['shares']>) {
+    const seed = Array.from({ length: 100 }, (_, i) => i).find((each) => drawPlan(each).sharers.length > 1) ?? 0
+    const changePlan = (plan: Plan): Plan => ({
+      ...only({})(plan),
+      olderReleaseShare: 0,
+      writers: [],
+      leases: { locks: 1, holders: plan.leases?.holders.map((holder) => ({ ...holder, thinkMs: 3_600_000 })) ?? [] },
+      sharers: plan.sharers.map((sharer) => ({ ...sharer, thinkMs: 30, holdMs: 100, freezeEveryMs: null, shares })),
+    })
+    return simulate({ seed, changePlan })
+  }
+
+  it('a writer gets a lock beside readers', async () => {
+    const locks = Locks.prototype as unknown as { hasRoomFor(name: string, lock: { holders: Holder[] }): boolean }
+    jest.spyOn(locks, 'hasRoomFor').mockImplementation((_, { holders }) => holders.every(({ shared }) => shared))
+    expect((await withSharers({ read: 0.6, steal: 0, free: 0 })).why).toMatch(/got lock1 .* while .* holds it/)
+  })
+
+  it('freeing hits whoever holds the lock by then', async () => {
+    const { free } = Leases.prototype
+    jest.spyOn(Leases.prototype, 'free').mockImplementation(function (this: Leases, operation, now) {
+      return free.call(this, { ...operation, ...this.holdersOf(operation.lock)[0] }, now)
+    })
+    expect((await withSharers({ read: 0.5, steal: 0.1, free: 0.5 })).why).toContain('which it does not name')
   })
 
   it('a president answers renewals of leases and does not note them', async () => {
