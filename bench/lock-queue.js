@@ -17,10 +17,13 @@ const { values } = parseArgs({
     waiters: { type: 'string', default: '10000' },
     citizens: { type: 'string', default: '10' },
     seconds: { type: 'string', default: '5' },
+    'ttl-ms': { type: 'string', default: '10000' },
     rounds: { type: 'string', default: '3' },
   },
 })
 const [LONG, CITIZENS, SECONDS, ROUNDS] = [values.waiters, values.citizens, values.seconds, values.rounds].map(Number)
+/** A machine that is busy with other work needs a longer one, or the waiters lose their leases while they queue up. */
+const TTL_MS = Number(values['ttl-ms'])
 const SHORT = 10
 const GOAL = 0.5
 const PATIENCE_MS = 120_000
@@ -32,7 +35,7 @@ async function grantsPerSecond(at, name, waiters) {
   let grants = 0
   let isOver = false
   const contend = async (citizen) => {
-    while (!isOver) await citizen.lock(name, () => grants++)
+    while (!isOver) await citizen.lock(name, () => grants++, { ttlMs: TTL_MS })
   }
   const failed = Promise.all(Array.from({ length: waiters }, (_, i) => contend(citizens[i % CITIZENS])))
   try {

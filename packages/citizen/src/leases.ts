@@ -17,7 +17,7 @@ import { stepOf } from './deadline.js'
 import { closedError, leaseLostError, ttlTooShortError } from './errors.js'
 import { decode, encode, type LawCalls } from './law-calls.js'
 import { DEADLINE_MS_MAX, LEASE_TTL_MS } from './limits.js'
-import { type Moment, momentOf, msSince } from './moment.js'
+import { type Moment, momentOf, msBetween, msSince } from './moment.js'
 import { CALL_OPTIONS, type CallOptions, checkOptionsOf, OF_EVERY_CALL } from './options.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
@@ -165,14 +165,12 @@ export class Leases {
   }
 
   /**
-   * Finds out whether a lease is lost by now, and renews it if it is due. Call it before you rely on a lease: if the
-   * process stood still, its timer is late. It looks at other leases only if they can be renewed along with this one, so
-   * that a grant costs the same however many wait.
+   * Finds out whether a lease is lost by now. Call it before you rely on a lease: if the process stood still, its timer
+   * is late. It looks at no other lease, so that a grant costs the same however many wait. If this one is due, the alarm
+   * renews it together with all others that are due by then.
    */
   check(lease: KeptLease): void {
-    if (!this.#kept.has(lease)) return
-    const isDue = this.#check([lease])
-    if (isDue) this.#checkAll()
+    if (this.#kept.has(lease) && this.#check([lease])) this.#alarm.setBy(this.#clock.now())
   }
 
   #checkAll(): void {
@@ -186,11 +184,12 @@ export class Leases {
   /** Finds which of these are lost, and sets the alarm for the others. @returns whether one is due for a renewal */
   #check(leases: Iterable<KeptLease>): boolean {
     let isAnyDue = false
-    const now = this.#clock.now()
+    const moment = momentOf(this.#clock)
+    const { now } = moment
     let next = Number.POSITIVE_INFINITY
     for (const lease of leases) {
       const { ttlMs } = lease
-      const age = this.#ageOf(lease)
+      const age = msBetween(lease.renewedAt, moment)
       if (age >= (lease.isIdle ? IDLE_UNTIL : LOST_AFTER) * ttlMs) {
         this.#lose(lease, leaseLostError(`it could not be renewed for ${Math.round(age)} ms`))
         continue

@@ -12,7 +12,6 @@ export function momentOf(clock: Clock): Moment {
 }
 
 /** How long ago a moment was, by the clock that says it was longer ago. */
-export function msSince(moment: Moment, clock: Clock): number {
-  const { now, wall } = momentOf(clock)
-  return Math.max(now - moment.now, wall - moment.wall)
-}
+export const msSince = (moment: Moment, clock: Clock): number => msBetween(moment, momentOf(clock))
+
+export const msBetween = (from: Moment, to: Moment): number => Math.max(to.now - from.now, to.wall - from.wall)
