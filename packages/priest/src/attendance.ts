@@ -5,7 +5,6 @@ import {
   type Event,
   type Identity,
   type LegislatorCore,
-  type Message,
   type Name,
   type Seat,
   TIMING,
@@ -60,6 +59,8 @@ export class Attendance {
   private readonly silentMs: number
   private readonly peers = new Map<Name, Peer>()
   private tickedAt: number
+  /** False while a frame would change nothing, whoever it is from. Most frames come then. */
+  private isWaiting = false
 
   constructor(options: AttendanceOptions, now: number) {
     this.options = options
@@ -85,21 +86,31 @@ export class Attendance {
   }
 
   /** A frame has arrived. It may have no message of the protocol. */
-  heard(from: Identity, messages: readonly Message[]): void {
-    const peer = this.peers.get(from.name)
-    if (peer === undefined) return
-    for (const { type } of messages) if (type === 'Beat' || type === 'Failed') peer.presides = type === 'Beat'
-    peer.owedMs = peer.presides ? 0 : null
+  heard(from: Identity): void {
+    if (this.isWaiting) this.settle(from.name)
   }
 
   stepped(effects: Effects, event: Event, now: number): void {
     if (event.type === 'PeerMet') this.met(event.peer)
     else if (event.type === 'Tick') this.tick(now, event.lateMs)
+    else if (event.type === 'Received' && (event.message.type === 'Beat' || event.message.type === 'Failed'))
+      this.settle(event.from.name, event.message.type === 'Beat')
     for (const { to, message } of effects.now) {
       if (message.type !== 'Beat' && message.type !== 'Ask') continue
       const peer = this.peers.get(to)
       if (peer !== undefined) peer.owedMs ??= 0
+      this.isWaiting = true
     }
+  }
+
+  /** @param presides left out where that has not changed */
+  private settle(name: Name, presides?: boolean): void {
+    const peer = this.peers.get(name)
+    if (peer === undefined) return
+    peer.presides = presides ?? peer.presides
+    peer.owedMs = owedOnceHeard(peer)
+    this.isWaiting = false
+    for (const each of this.peers.values()) this.isWaiting ||= each.owedMs !== owedOnceHeard(each)
   }
 
   private met({ name, birth }: Identity): void {
@@ -113,7 +124,11 @@ export class Attendance {
   private tick(now: number, lateMs: number): void {
     const ms = now - this.tickedAt - lateMs
     this.tickedAt = now
-    for (const peer of this.peers.values()) if (peer.owedMs !== null) peer.owedMs += ms
+    for (const peer of this.peers.values()) {
+      if (peer.owedMs === null) continue
+      peer.owedMs += ms
+      this.isWaiting = true
+    }
   }
 
   private absenceOf({ name, birth }: Seat): Absence | null {
@@ -129,6 +144,8 @@ export class Attendance {
     return peer.birth === birth ? null : { name, why: 'no vote' }
   }
 }
+
+const owedOnceHeard = ({ presides }: Peer): number | null => (presides ? 0 : null)
 
 const WHY: Readonly<Record<DialFailure['kind'], Absence['why']>> = {
   refused: 'gone',

@@ -294,10 +294,7 @@ export class Member implements LoopListener, MemberFacts {
       endOfTurn: (call) => (options.door.isShared || this.loop.isLawBehind ? endOfTurn(call) : endOfCall(call)),
       listener: this,
       messagebook: this.messagebook,
-      onEffects: (effects, event, now) => {
-        this.attendance.stepped(effects, event, now)
-        story.stepped(effects, event, now)
-      },
+      onEffects: (effects, event, now) => story.stepped(effects, event, now),
       onBroken: options.onBroken,
     })
     this.requestTable.connect(this.loop)
@@ -343,7 +340,7 @@ export class Member implements LoopListener, MemberFacts {
 
   /** A frame from a peer: messages of the protocol, and parts for the law and the request table. @throws BadFrame */
   received(from: Identity, frame: PeerFrame): void {
-    this.attendance.heard(from, frame.messages)
+    this.attendance.heard(from)
     for (const message of frame.messages) this.receivedMessage(from, message)
     for (const part of frame.forwarded) {
       if (part[0] === DIGESTS) this.lawKeeper.receiveDigests(from.birth, decodeDigests(part))

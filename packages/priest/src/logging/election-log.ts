@@ -2,6 +2,7 @@ import {
   type Ballot,
   ballotText,
   type Effects,
+  type Event,
   forEachDecree,
   isOliveDay,
   type LastVote,
@@ -36,6 +37,8 @@ export class ElectionLog {
   private promised: Ballot | null = null
   /** The last ballot of each author that was refused because of the present promise. */
   private readonly refused = new Map<Name, Ballot>()
+  /** It has stood, and its ballot has no quorum yet. */
+  private isTrying = false
   private withQuorum: Ballot | null = null
   private takenOver: TakenOver = { runs: [], count: 0 }
 
@@ -44,7 +47,13 @@ export class ElectionLog {
     this.core = core
   }
 
-  stepped(effects: Effects): void {
+  stepped(effects: Effects, event: Event): void {
+    // Promises and refusals answer other messages than votes.
+    const mayAnswer = event.type === 'Received' && event.message.type !== 'Voted'
+    if (mayAnswer || this.isTrying || effects.notices.length > 0 || effects.takenOver.length > 0) this.read(effects)
+  }
+
+  private read(effects: Effects): void {
     for (const { message } of effects.afterSync) if (message.type === 'LastVote') this.promises(message, effects)
     for (const { message } of effects.now) if (message.type === 'Refused') this.refuses(message)
     for (const record of effects.writes)
@@ -52,6 +61,7 @@ export class ElectionLog {
     for (const run of effects.takenOver) this.takes(run)
     // Large decrees are taken over in many steps, which have one line together.
     for (const notice of effects.notices) {
+      if (notice.event === 'stood' || notice.event === 'resigned') this.isTrying = notice.event === 'stood'
       if (notice.event === 'presides') this.logTakenOver(notice.ballot)
       else if (notice.event === 'resigned' || notice.event === 'stood') this.endBallot()
     }
@@ -89,6 +99,7 @@ export class ElectionLog {
   private hasQuorum(ballot: Ballot, members: readonly Legislator[], from: number): void {
     if (sameBallot(ballot, this.withQuorum)) return
     this.withQuorum = ballot
+    this.isTrying = false
     const quorum = members.map(({ name }) => name)
     const seats = this.core.rollOf(from).seats.length
     this.log.info(

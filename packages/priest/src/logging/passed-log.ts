@@ -61,6 +61,8 @@ export class PassedLog {
   private readonly lines: Line[] = []
   /** The last of them, while it is a summary that takes more decrees. */
   private summary: Line | null = null
+  /** The votes since the last tick. They are counted together, before any line is written. */
+  private readonly uncounted: Event[] = []
 
   constructor(log: Log, core: PassedLog['core'], attendance: PassedLog['attendance'], isKeyValue: boolean) {
     this.log = log
@@ -69,15 +71,17 @@ export class PassedLog {
     this.isKeyValue = isKeyValue
   }
 
+  /** Instead of {@link stepped}, for a step that has received a vote and has no effects to read. */
+  received(vote: Event): void {
+    if (this.ballot === null) return
+    this.uncounted.push(vote)
+    this.passedTo = this.core.passedTo
+  }
+
   stepped({ notices, writes }: Effects, event: Event, now: number): void {
-    if (this.ballot !== null && event.type === 'Received' && event.message.type === 'Voted')
-      this.voted(event.from, event.message)
-    for (const notice of notices) {
-      if (notice.event !== 'stood' && notice.event !== 'resigned') continue
-      for (const line of this.lines.splice(0)) this.write(line)
-      this.summary = null
-      this.ballot = notice.event === 'stood' ? notice.ballot : null
-    }
+    if (this.ballot !== null && event.type === 'Received' && event.message.type === 'Voted') this.uncounted.push(event)
+    if (notices.length > 0 || event.type === 'Tick') this.countVotes()
+    if (notices.length > 0) this.noticed(notices)
     if (this.ballot === null) return
     this.passedTo = this.core.passedTo
     // A president votes for each decree in the step in which it proposes it.
@@ -86,9 +90,21 @@ export class PassedLog {
     if (event.type === 'Tick' && this.lines.length > 0) this.tick(now)
   }
 
+  private noticed(notices: Effects['notices']): void {
+    for (const notice of notices) {
+      if (notice.event !== 'stood' && notice.event !== 'resigned') continue
+      for (const line of this.lines.splice(0)) this.write(line)
+      this.summary = null
+      this.ballot = notice.event === 'stood' ? notice.ballot : null
+    }
+  }
+
   private proposed(run: Run, now: number): void {
     const roll = this.core.rollOf(run.from)
-    if (this.extendSummary(run.from, lastOf(run), roll, now)) return
+    if (!this.extendSummary(run.from, lastOf(run), roll, now)) this.addLines(run, roll, now)
+  }
+
+  private addLines(run: Run, roll: Roll, now: number): void {
     forEachDecree(run, (decree, from, to) => {
       if (this.extendSummary(from, to, roll, now)) return
       const kind = this.allowance.take(now) ? this.kindOf(decree) : null
@@ -105,6 +121,12 @@ export class PassedLog {
     summary.to = to
     summary.extendedAt = now
     return true
+  }
+
+  private countVotes(): void {
+    for (const event of this.uncounted)
+      if (event.type === 'Received' && event.message.type === 'Voted') this.voted(event.from, event.message)
+    this.uncounted.length = 0
   }
 
   private voted(who: Identity, { ballot, from, to }: Voted): void {

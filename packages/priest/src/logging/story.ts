@@ -21,7 +21,7 @@ interface StoryOptions {
 
 /**
  * Tells in the log what the parliament does. It reads the steps of the core and changes nothing: it sends no message,
- * sets no timer and draws no random number.
+ * sets no timer and draws no random number. The attendance, which it tells of, reads the same steps through it.
  */
 export class Story {
   private readonly options: StoryOptions
@@ -42,7 +42,24 @@ export class Story {
     this.debugLog = log.isLevelEnabled?.('debug') === true ? new DecreeDebugLog(log) : null
   }
 
+  /**
+   * Most of the steps in which a decree passes have nothing to tell, and are not read in full. With one write at a time
+   * they follow a wait, after which the processor's caches are cold: then any code is slow, whatever it does.
+   */
   stepped(effects: Effects, event: Event, now: number): void {
+    if (effects.now.length === 0 && effects.notices.length === 0 && this.debugLog === null) {
+      const type = event.type === 'Received' ? event.message.type : event.type
+      if (type === 'BeginBallot') return
+      if (effects.writes.length === 0) {
+        if (type === 'Synced' || type === 'Applied') return
+        if (type === 'Voted') return this.passedLog?.received(event)
+      }
+    }
+    this.read(effects, event, now)
+  }
+
+  private read(effects: Effects, event: Event, now: number): void {
+    this.options.attendance.stepped(effects, event, now)
     if (this.debugLog !== null) {
       logMessages(this.options.log, effects, event)
       this.debugLog.add(effects)
@@ -51,7 +68,7 @@ export class Story {
     if (event.type === 'PeerLost' || (event.type === 'Tick' && now >= this.nextCheckAt)) this.checkAttendance(now)
     this.obstacleLog.stepped(effects, event, now)
     this.passedLog?.stepped(effects, event, now)
-    this.electionLog.stepped(effects)
+    this.electionLog.stepped(effects, event)
   }
 
   private checkAttendance(now: number): void {

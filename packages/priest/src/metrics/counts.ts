@@ -35,6 +35,10 @@ export class Counts {
   /** The last ballot in which somebody was heard to preside. */
   private ballot: Ballot | null = null
 
+  requested(kind: RequestKind): void {
+    this.requests[kind] += 1
+  }
+
   /** @param ballot in which somebody presides now. The first one after a start is no change */
   tick(lateMs: number, ballot: Ballot | null): void {
     if (lateMs > STALL_MS) this.stalls.add(lateMs)

@@ -55,7 +55,7 @@ export interface DoorOptions {
   readonly watches: () => Watches | null
   /** What this priest still does before there is a request table; null if it belongs to no parliament. */
   readonly openingText: () => string | null
-  readonly counts: Pick<Counts, 'requests' | 'refused'>
+  readonly counts: Pick<Counts, 'requested' | 'refused'>
   readonly access: Pick<Access, 'isBuiltIn' | 'rightsOf' | 'onChange'>
   readonly onForbidden: (refusal: Refusal) => void
   /** Replies wait to be flushed, so a turn has to end. */
@@ -272,7 +272,7 @@ export class CitizensDoor implements Door {
 
   private receiveRequest(citizen: CitizenConnection, asked: Request): void {
     const { me, requestTable, now, status, counts } = this.options
-    counts.requests[asked.type] += 1
+    counts.requested(asked.type)
     const { rights } = citizen
     if (asked.type === 'status') {
       this.status ??= status()
