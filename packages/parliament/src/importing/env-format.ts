@@ -13,7 +13,7 @@ const NAME = /^(?:export\s+)?([^\s="'#“”‘’]+)\s*=/i
 const CLOSING: Readonly<Record<string, string>> = { '"': '"', "'": "'", '“': '”', '‘': '’' }
 /** Between double quotation marks. Any other backslash stays. */
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' }
-/** A drive, and then a single backslash that would be read as an escape, as in `C:\temp` and `C:\Users\tom`. */
+/** A drive, and then a single backslash that would be read as an escape, as in `C:\temp` and `D:\logs\new`. */
 const WINDOWS_PATH = /^[A-Za-z]:\\(?!\\)(?:[nrt]|.*\\[nrt])/
 
 /** @throws RangeError as {@link Entries} does */
