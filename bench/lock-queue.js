@@ -8,9 +8,9 @@ import { startProduct } from './product.js'
 import { quantile } from './report.js'
 
 /**
- * Measures how often a second one lock changes hands, with a short queue and with a long one. Each holder gives the lock
- * back at once and waits again, so the queue keeps its length. The long queue is to reach half of the short one's rate;
- * the exit code is 1 if it does not. `node bench/lock-queue.js` takes about a minute.
+ * Measures how often a second one lock changes hands, with a short queue and with a long one. Each holder gives the
+ * lock back at once and waits again, so the queue keeps its length. The long queue is to reach half of the short one's
+ * rate; the exit code is 1 if it does not. `node bench/lock-queue.js` takes about a minute.
  */
 const { values } = parseArgs({
   options: {

@@ -5,8 +5,8 @@ import { isMainThread, parentPort, Worker, workerData } from 'node:worker_thread
 
 /**
  * Runs the Web Platform Tests for Web Locks against `citizen.locks`. They are no part of this repository:
- * `node scripts/test-web-locks.js FOLDER` takes a folder with `web-locks/` and `resources/testharness.js`, such as a clone
- * of web-platform-tests/wpt, or `test/fixtures/wpt` of nodejs/node. It runs their code with the rights of its user.
+ * `node scripts/test-web-locks.js FOLDER` takes a folder with `web-locks/` and `resources/testharness.js`, such as a
+ * clone of web-platform-tests/wpt, or `test/fixtures/wpt` of nodejs/node. It runs their code with its user's rights.
  */
 
 /** Why a file, or a test whose name matches, cannot pass outside of a browser. */

@@ -360,7 +360,7 @@ export class Citizen {
   /**
    * The same locks through the Web Locks API: code that was written for `navigator.locks` runs unchanged, and its locks
    * hold for all machines. Requests and queries reach the parliament in the order of the calls.
-   * @example await citizen.locks.request('printer', { ifAvailable: true }, (lock) => console.log(lock?.token ?? 'busy'))
+   * @example await citizen.locks.request('printer', { ifAvailable: true }, (lock) => console.log(lock?.token))
    */
   get locks(): WebLocks {
     this.#webLocks ??= new WebLockManager({

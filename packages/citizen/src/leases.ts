@@ -81,6 +81,7 @@ export const BEGINNINGS_MAX = 3
 /** After the machine has slept, timers only go on. So the clocks are compared so often in the time of a lease. */
 const CHECKS = 10
 const CHECK_MS_MAX = 1_000
+const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
 
 /**
  * Keeps the leases of a citizen alive. One inquiry renews all that are due, so many leases cost little more than one.
@@ -96,6 +97,8 @@ export class Leases {
   /** Those whose end was asked for, and has no answer yet. */
   readonly #ending = new Set<KeptLease>()
   #isClosed = false
+  /** When all leases were last looked at. */
+  #checkedAt: Moment | null = null
   /** A renewal has shown that a lease holds a lock without a claim to it. */
   readonly #onUnclaimed: (lease: KeptLease, lock: string) => void
 
@@ -166,14 +169,16 @@ export class Leases {
 
   /**
    * Finds out whether a lease is lost by now. Call it before you rely on a lease: if the process stood still, its timer
-   * is late. It looks at no other lease, so that a grant costs the same however many wait. If this one is due, the alarm
-   * renews it together with all others that are due by then.
+   * is late. It goes through the other leases only now and then, so that a grant costs the same however many wait. If
+   * this one is due, the alarm renews it together with all others that are due by then.
    */
   check(lease: KeptLease): void {
-    if (this.#kept.has(lease) && this.#check([lease])) this.#alarm.setBy(this.#clock.now())
+    if (this.#checkedAt === null || msSince(this.#checkedAt, this.#clock) >= CHECK_MS_MIN) this.#checkAll()
+    else if (this.#kept.has(lease) && this.#check([lease])) this.#alarm.setBy(this.#clock.now())
   }
 
   #checkAll(): void {
+    this.#checkedAt = momentOf(this.#clock)
     if (!this.#check(this.#kept)) return
     const now = this.#clock.now()
     const isNearlyDue = ({ askedAt, ttlMs, isIdle }: KeptLease) =>

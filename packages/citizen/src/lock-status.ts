@@ -109,7 +109,7 @@ export function listLocks(
   what: { readonly prefix?: string | undefined } = {},
   options: CallOptions = {},
 ): AsyncGenerator<ListedLock, undefined> {
-  if (typeof what === 'string') throw badRequest(`The range of locks is ${nameValue(what)}: write it as { prefix: … }.`)
+  if (typeof what === 'string') throw badRequest(`The range of locks is ${nameValue(what)}: write { prefix: … }.`)
   checkKeys('the range of locks', what, ['prefix'])
   checkOptionsOf('listLocks', options)
   return locksAmong(placesOf(ask, what.prefix ?? '', { signal: options.signal, deadlineMs: options.deadlineMs }))

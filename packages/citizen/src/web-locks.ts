@@ -13,8 +13,8 @@ export interface WebLocks {
    * Calls back while this program holds the lock, and gives the lock back when the callback's promise has settled.
    * @returns what the callback returned
    * @throws DOMException `AbortError` as soon as the lock is lost, even if the callback succeeds later;
-   * `NotSupportedError` for options that exclude each other, and for a name that begins with `-`. `TypeError` for a wrong
-   * argument, the reason of an aborted `signal`, and a `ParliamentError` as `acquire`.
+   * `NotSupportedError` for options that exclude each other, and for a name that begins with `-`. `TypeError` for a
+   * wrong argument, the reason of an aborted `signal`, and a `ParliamentError` as `acquire`.
    */
   request<T>(name: string, callback: (lock: WebLock) => T): Promise<Awaited<T>>
   request<T>(

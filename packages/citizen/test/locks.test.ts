@@ -349,6 +349,14 @@ test('await using ends a lease and gives a lock back', async () => {
   expect(await isHeld(world, bob)).toBe(false)
 })
 
+test('after a sleep, a lock that was lost has aborted before the program is given another one', async () => {
+  const { world, ada } = setUp()
+  const short = await world.until(ada.acquire('short'))
+  await world.until(ada.acquire('long', { ttlMs: 100 * TTL }))
+  world.sleep(TTL)
+  expect(await world.until(ada.lock('other', () => short.signal.aborted, { ttlMs: 100 * TTL }))).toBe(true)
+})
+
 test('lockStatus says when it may have left out some who wait', async () => {
   const { world, ada, bob } = setUp()
   const queueUp = async () => {

@@ -183,7 +183,7 @@ export class Locks {
     return holders.length < this.permitsOf(name, lock)
   }
 
-  /** Where all give the same number of permits, that is it; otherwise the smallest one holds. Readers have their own. */
+  /** The smallest number of permits that was given holds. Those who wait do not lower that of readers. */
   private permitsOf(name: string, { holders, waiting }: Lock): number {
     if (holders[0]?.shared) return PERMITS_MAX
     let permits = waiting === 0 ? Number.POSITIVE_INFINITY : this.queues.leastPermits(name)

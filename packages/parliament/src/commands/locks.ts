@@ -57,7 +57,7 @@ const unlockSettings = {
 export const unlock = command({
   usage: 'unlock <name>',
   describe:
-    'take a lock from a holder that is gone. One that still runs gets no time to stop: it works on until its next renewal',
+    'take a lock from a holder that is gone. One that still runs gets no time to stop, and works on for a while',
   settings: unlockSettings,
   args: { name: 'the name of the lock, UTF-8' },
   examples: [

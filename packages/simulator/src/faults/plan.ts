@@ -144,7 +144,7 @@ export interface LeasesPlan {
 export interface HolderPlan extends Pick<CitizenPlan, 'name' | 'at' | 'learn'> {
   /** Whether the client library keeps its locks and leases. Otherwise it does so itself, and may forget them. */
   readonly usesLibrary: boolean
-  /** How likely it takes a lock as a reader, steals it, or frees a holder instead. Without this it does none of these. */
+  /** How likely it takes a lock as a reader, steals it, or frees a holder instead. By default it does none of these. */
   readonly shares?: { readonly read: number; readonly steal: number; readonly free: number }
   /** By how many milliseconds its clock advances in one virtual millisecond. */
   readonly clockRate: number
