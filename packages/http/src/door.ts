@@ -14,7 +14,8 @@ import { Streams } from './streams.js'
 
 /**
  * Lets a priest answer HTTP at its port, below `/v1/` (docs/HTTP.md).
- * @example const priest = new Priest({ name: 'alpha', dir: './island', http: httpDoor })
+ * @example const { Priest } = await import('paxon')
+ * await new Priest({ name: 'alpha', dir: './island', http: httpDoor }).enter()
  */
 export const httpDoor = (host: HttpHost): HttpDoor => new Door(host, HTTP_LIMITS)
 

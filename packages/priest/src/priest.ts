@@ -220,7 +220,8 @@ export class Priest {
    * rest on a secret which is left out are closed, and so are those of an entry whose prefixes have changed.
    * @throws ParliamentError USAGE: a secret is weak or is that of two entries, an entry is malformed, or the priest was
    * made without a secret. Nothing has changed then
-   * @example priest.setSecrets({ secret: newSecret, acceptSecrets: [oldSecret] })
+   * @example const { NEW_SECRET = '', OLD_SECRET = '' } = process.env
+   * priest.setSecrets({ secret: NEW_SECRET, acceptSecrets: [OLD_SECRET] })
    */
   setSecrets(secrets: Secrets): void {
     checkOptions('the secrets of a priest', secrets, ['secret', 'acceptSecrets', 'rights'])
