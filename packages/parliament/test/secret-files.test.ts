@@ -120,6 +120,12 @@ test('a file that cannot be used does not keep the others from changing', async 
   expect((await again()).secrets).toEqual({ ...AT_START, acceptSecrets: [], rights: { billing: { secrets: [] } } })
 })
 
+test('a secret in place of the folder of accepted secrets is not shown', async () => {
+  const error = await readSecrets({ ...flags(), 'accept-secrets': sesame('yesterday') }).catch((thrown) => thrown)
+  expect(error).toMatchObject({ code: 'USAGE', message: expect.stringMatching(/ENOENT.*--accept-secrets/) })
+  expect(error.message).not.toContain('sesame')
+})
+
 test('rights need a secret, and prefixes need the key-value law', async () => {
   const usage = (named: RegExp) => ({ code: 'USAGE', message: expect.stringMatching(named) })
   await expect(readSecrets({ ...flags(), 'secret-file': null })).rejects.toMatchObject(usage(/--secret-file/))

@@ -95,7 +95,7 @@ async function orAsBefore<T>(files: Files, before: T | undefined, reading: Promi
 }
 
 async function folderAt(files: Files, folder: string, before: SecretFiles | null): Promise<Texts> {
-  const names = await files.namesIn('the folder of accepted secrets', folder)
+  const names = await files.namesIn('', folder).catch((error: Error) => Promise.reject(unusableFolder(error)))
   if (names.length > ACCEPTED_SECRETS_MAX)
     throw usage(
       `the folder of accepted secrets ${folder} has ${names.length} files, and may have ${ACCEPTED_SECRETS_MAX}: remove old ones`,
@@ -106,6 +106,12 @@ async function folderAt(files: Files, folder: string, before: SecretFiles | null
     if (text !== null) texts[file] = text
   }
   return texts
+}
+
+/** It does not show the path, since somebody may have given the secret itself, as the option of the library takes it. */
+function unusableFolder(error: Error): ParliamentError {
+  const { code = 'no path' } = (error.cause ?? error) as NodeJS.ErrnoException
+  return usage(`the folder of accepted secrets cannot be read (${code}): give --accept-secrets a readable folder`)
 }
 
 async function rightsAt(files: Files, file: string, before: Texts): Promise<Rights> {
