@@ -1,7 +1,7 @@
 import { type CasChange, Citizen, type Watched } from '@paxon/citizen'
 import { badRequest, definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'
-import { JSON_TYPE, LINES_TYPE, TEXT_TYPE } from './open-request.js'
+import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
 import { byUrl, KEY_PATH, post, type Route } from './route.js'
 import * as s from './schemas.js'
 import { HttpError } from './statuses.js'
@@ -26,6 +26,14 @@ function withOneEnd<T extends { lease?: number | undefined; ttlMs?: number | und
   throw badRequest('Both lease and ttlMs are given: a key ends either with a lease or after a time.')
 }
 
+/**
+ * A read with `atLeast` may wait for its whole deadline. It ends with its request, since all callers share a citizen,
+ * and a thousand reads that nobody waits for would hold up their renewals. Other reads are spared the cost of a signal.
+ */
+function whileOpen<T extends { atLeast?: number | undefined } | undefined>(request: OpenRequest, options: T): T {
+  return options?.atLeast === undefined ? options : { ...options, signal: request.signal }
+}
+
 const OF_KEYS: readonly Route[] = [
   byUrl(
     {
@@ -38,7 +46,7 @@ const OF_KEYS: readonly Route[] = [
       answerType: TEXT_TYPE,
     },
     async ({ citizen, request }, options, { key }) => {
-      const got = await citizen.get(key, options)
+      const got = await citizen.get(key, whileOpen(request, options))
       const headers: string[] = []
       for (const [field, header] of GET_FIELDS) {
         const number: unknown = Reflect.get(got, field)
@@ -79,7 +87,7 @@ const OF_KEYS: readonly Route[] = [
       takes: z.strictObject({ key, ...ofRead }),
       gives: z.object({ decree, ...s.stored, lease: lease.optional(), by: s.by }),
     },
-    (citizen, { key, ...options }) => citizen.get(key, options),
+    (citizen, { key, ...options }, request) => citizen.get(key, whileOpen(request, options)),
   ),
   post(
     'put',
@@ -152,7 +160,8 @@ const OF_KEYS: readonly Route[] = [
         next: z.string().nullable(),
       }),
     },
-    (citizen, { prefix, from, to, ...options }) => citizen.page({ prefix, from, to }, options),
+    (citizen, { prefix, from, to, ...options }, request) =>
+      citizen.page({ prefix, from, to }, whileOpen(request, options)),
   ),
   byUrl(
     {
@@ -240,7 +249,7 @@ const OF_LOCKS: readonly Route[] = [
         moreMayWait: z.boolean(),
       }),
     },
-    (citizen, { name, ...options }) => citizen.lockStatus(name, options),
+    (citizen, { name, ...options }, request) => citizen.lockStatus(name, whileOpen(request, options)),
   ),
   byUrl(
     {

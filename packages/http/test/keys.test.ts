@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
+import { eventually } from '../../parliament/test/processes/eventually.js'
 import { KEY_PATH } from '../src/route.js'
 import { ROUTES } from '../src/routes.js'
 import { ERROR_STATUSES } from '../src/statuses.js'
@@ -120,6 +121,20 @@ test('a read of a decree that has not passed holds nobody else up', async () => 
   await island.call('put', { key: 'n', value: 'on' })
   expect(await stuck).toMatchObject(refused(503, 'BEHIND'))
   expect(await island.call('get', { key: 'n' })).toMatchObject({ value: 'on' })
+})
+
+test('a read that waits for a decree gives its room back when its caller goes', async () => {
+  const body = JSON.stringify({ key: 'n', atLeast: 1_000_000, deadlineMs: 3_600_000 })
+  const own = await HttpIsland.start({ limits: { bodiesBytesMax: body.length } })
+  try {
+    const raw = await own.raw(head('POST /v1/get', `content-length: ${body.length}`) + body)
+    await eventually('the read', async () => (await own.metric('paxon_requests_total{kind="inquiry"}')) || null)
+    raw.socket.destroy()
+    await own.metricBecomes('paxon_http_connections', 0)
+    expect(await own.post('get', { key: 'n' })).toMatchObject({ status: 200 })
+  } finally {
+    await own.stop()
+  }
 })
 
 test('a write that is proposed and not answered in time is 504', async () => {
