@@ -347,9 +347,12 @@ export class RequestTable {
     }
     // Only the president refuses petitions for full disks. A decree costs every disk the same, whichever priest
     // forwarded it.
-    if (this.petitions.length > 0 && core.refusesForDiskSpace)
+    if (this.petitions.length > 0 && core.refusesForDiskSpace) {
       for (const request of this.petitions)
         if (!NEEDED_ON_FULL_DISKS.has(request.message.type)) this.fail(request, diskFull(me))
+      // The others must not wait for a sweep, since none is proposed on full disks.
+      this.mayHaveTtl = false
+    }
     if (this.petitions.length > 0 && this.mayHaveTtl && !sweeper.prepare()) return
     let left = Math.min(core.petitionRoom, this.petitions.length)
     if (left === 0 || this.batching.mustWait(this.byNumber.size > 0 || isSyncing())) return

@@ -1,4 +1,4 @@
-import { KeyValueLaw, LawExecutor } from '@paxon/law'
+import { encodeEnvelope, KeyValueLaw, LATEST_LEVEL, LawExecutor } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { type Event, type LegislatorCore, type Name, nameOf } from '@paxon/synod'
 import type { CitizenReply, Level } from '@paxon/wire'
@@ -55,6 +55,7 @@ export class Bench {
   connected = true
   buffered = 0
   isSyncing = false
+  hasSwept = true
   turnsAskedFor = 0
   readonly events: Event[] = []
   onStep: (event: Event) => void = () => {}
@@ -73,7 +74,7 @@ export class Bench {
         throw new Error('this bench has no roll')
       },
       leases: { renewedBy: () => null, mayRenew: () => true, renew: () => true },
-      sweeper: { prepare: () => true },
+      sweeper: { prepare: () => this.hasSwept },
       lawName: 'key-value',
       isBuiltIn: true,
       copies: this.copies,
@@ -104,6 +105,11 @@ export class Bench {
 
   ask(asked: RequestMessage, requester: Requester = this.citizen): void {
     this.requestTable.submit(pendingRequest(requester, asked, this.clock.now() + asked.left))
+  }
+
+  /** Decree 1 raises the feature level to the latest. */
+  raise(): void {
+    this.executor.apply(1, encodeEnvelope({ kind: 'raise', level: LATEST_LEVEL }))
   }
 
   /** Ends a turn in which this priest presides. */
@@ -161,7 +167,6 @@ export const inquiry = (
 /** A law that may always answer. */
 class GoodLaw {
   readonly state = 'good'
-  readonly level = 1
   private readonly executor: LawExecutor
 
   constructor(executor: LawExecutor) {
@@ -170,6 +175,10 @@ class GoodLaw {
 
   get number(): number {
     return this.executor.number
+  }
+
+  get level(): number {
+    return this.executor.level
   }
 
   inquire(question: Uint8Array) {

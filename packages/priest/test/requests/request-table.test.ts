@@ -1,4 +1,4 @@
-import { ENVELOPE_HEAD_BYTES_MAX } from '@paxon/law'
+import { ENVELOPE_HEAD_BYTES_MAX, transactBody } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
@@ -219,6 +219,19 @@ test('a president whose disk is nearly full refuses petitions and answers inquir
   for (const asked of [session(2), petition(3), inquiry(4, 'local'), inquiry(5, 'decree')]) bench.ask(asked)
   bench.presidesNow()
   expect(bench.citizen.told.sort()).toEqual(['2 DISK_FULL none', '3 DISK_FULL none', '4 answer as of 0'])
+  expect(bench.tags).toHaveLength(1)
+})
+
+test('on full disks, where nothing is swept, a refused write with a TTL does not hold up a change of the roll', () => {
+  const bench = new Bench()
+  bench.raise()
+  bench.core.refusesForDiskSpace = true
+  bench.hasSwept = false
+  const body = transactBody({ then: [{ put: 'k', value: 'v', ttlMs: 1_000 }] })
+  bench.ask({ type: 'petition', id: 1, session: 1, seq: 1, acked: 0, left: 1_000, body })
+  bench.ask({ type: 'want', id: 2, after: 0, names: [BETA], left: 1_000 })
+  bench.presidesNow()
+  expect(bench.citizen.told).toEqual(['1 DISK_FULL none'])
   expect(bench.tags).toHaveLength(1)
 })
 
