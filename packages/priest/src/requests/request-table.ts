@@ -70,7 +70,7 @@ export interface RequestTableOptions {
   readonly parliament: string
   readonly life: Life
   readonly core: LegislatorCore
-  readonly law: Pick<LawKeeper, 'number' | 'level' | 'state' | 'inquire'>
+  readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'>
   readonly leases: Pick<LeaseKeeper, 'renewedBy' | 'mayRenew' | 'renew'>
   readonly sweeper: Pick<Sweeper, 'prepare'>
   readonly clock: Clock
@@ -696,7 +696,7 @@ export class RequestTable {
   private inquire({ body, keep }: Inquiry, asker: string | null): Answered | Unanswered {
     const { law, copies } = this.options
     const answer = law.inquire(body, asker)
-    if (keep === true && answer.kind === 'answered') copies?.keepFor(answer.bytes, law.number)
+    if (keep === true && answer.kind === 'answered') copies?.keepFor(answer.bytes, law.number, law.time)
     return answer
   }
 

@@ -11,6 +11,8 @@ interface Copy {
   readonly law: KeyValueLaw
   /** It was kept for a list of locks. Other copies have the keys alone, and cost nothing when locks change. */
   readonly hasLocks: boolean
+  /** The parliament time of the state, from which a list of locks tells for how long they are held. */
+  readonly time: number
   /** What {@link KeptCopies.leftBytes} was when it was copied. */
   readonly leftBefore: number
   usedAt: number
@@ -55,8 +57,12 @@ export class KeptCopies {
     this.clock = clock
   }
 
-  /** Keeps the present state if it has just given an answer that has a next page. @param number its last decree */
-  keepFor(answer: Uint8Array, number: number): void {
+  /**
+   * Keeps the present state if it has just given an answer that has a next page.
+   * @param number its last decree
+   * @param time its parliament time, which a list of keys does not need
+   */
+  keepFor(answer: Uint8Array, number: number, time = 0): void {
     if (!hasMore(answer)) return
     const usedAt = this.clock.now()
     const copy = this.byNumber.get(number)
@@ -66,7 +72,7 @@ export class KeptCopies {
       if (copy === undefined && this.byNumber.size >= COPIES_MAX) this.dropOne()
       const law = hasLocks ? this.law.copy() : this.law.copyOfKeys()
       const isReadOn = copy?.isReadOn ?? false
-      this.byNumber.set(number, { law, hasLocks, leftBefore: this.leftBytes(hasLocks), usedAt, isReadOn })
+      this.byNumber.set(number, { law, hasLocks, time, leftBefore: this.leftBytes(hasLocks), usedAt, isReadOn })
     }
   }
 
@@ -77,7 +83,7 @@ export class KeptCopies {
     if (copy === undefined || !canAnswer(copy, question)) return null
     copy.usedAt = this.clock.now()
     copy.isReadOn = true
-    return copy.law.query(question)
+    return copy.law.query(question, copy.time)
   }
 
   /** Called regularly. */

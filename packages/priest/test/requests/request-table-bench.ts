@@ -181,6 +181,10 @@ class GoodLaw {
     return this.executor.level
   }
 
+  get time(): number {
+    return this.executor.time
+  }
+
   inquire(question: Uint8Array) {
     return this.executor.inquire(question)
   }

@@ -1,4 +1,12 @@
-import { ENVELOPE_HEAD_BYTES_MAX, transactBody } from '@paxon/law'
+import {
+  ENVELOPE_HEAD_BYTES_MAX,
+  encodeEnvelope,
+  leaseBody,
+  lockBody,
+  locksQuestion,
+  readLocksAnswer,
+  transactBody,
+} from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
@@ -547,4 +555,32 @@ test('a citizen that does not read its replies gets errors: OVERLOADED for inqui
   bench.ask(inquiry(3, 'local'))
   bench.requestTable.dispatch()
   expect(bench.citizen.told).toContain('3 answer as of 0')
+})
+
+test('the later pages of the list of locks tell for how long they are held, as the first one does', () => {
+  const bench = new Bench()
+  const { executor } = bench
+  bench.raise()
+  executor.apply(2, encodeEnvelope({ kind: 'session', time: 0, uniqueId: 1 }))
+  const pass = (body: Uint8Array, time = 0) => {
+    const seq = executor.number
+    executor.apply(seq + 1, encodeEnvelope({ kind: 'decree', session: 2, seq, acked: seq - 1, time, body }))
+  }
+  pass(leaseBody(1_000))
+  const value = 'v'.repeat(1_000)
+  for (let i = 0; i < 600; i++) pass(lockBody(value + i, { lease: 3, permits: 1, value, wait: false }))
+  pass(leaseBody(1_000), 7_000)
+  const page = (asked: Parameters<Bench['ask']>[0]) => {
+    bench.ask(asked)
+    bench.requestTable.dispatch()
+    const reply = bench.citizen.replies.at(-1)
+    const answer = readLocksAnswer(reply?.type === 'answer' ? reply.body : NO_BYTES)
+    if ('refused' in answer) throw new Error(answer.refused)
+    return answer
+  }
+  const first = page({ ...inquiry(1, 'local'), body: locksQuestion({}), keep: true })
+  const copy = { decree: executor.number, by: nameOf('alpha') }
+  const second = page({ ...inquiry(2, 'local'), body: locksQuestion({ ...first.next }), copy })
+  expect(first.next).not.toBeNull()
+  expect([first, second].map(({ places }) => places[0]?.[6])).toEqual([7_000, 7_000])
 })
