@@ -30,9 +30,21 @@ export function checkOptions(what: string, given: unknown, names: readonly strin
     throw badRequest(`The argument with ${what} must be an object, and not ${nameValue(given)}.`)
   for (const name of Object.keys(given)) {
     if (names.includes(name) || (name.length < MISSPELT_LETTERS && !(name.toLowerCase() in OTHER_NAMES))) continue
+    if (harmless.get(names)?.has(name)) continue
     const meant = optionMeant(name, names)
+    if (meant === null) noteHarmless(name, names)
     if (meant !== null && !(meant in given)) throw badRequest(`"${name}" is not among ${what}: write ${meant}.`)
   }
+}
+
+/** Fields that resemble none of these options. To find that out again would cost more than the rest of a call. */
+const harmless = new WeakMap<readonly string[], Set<string>>()
+/** The names of fields may come from data. */
+const HARMLESS_MAX = 64
+
+function noteHarmless(name: string, names: readonly string[]): void {
+  const noted = harmless.get(names) ?? new Set()
+  if (noted.size < HARMLESS_MAX) harmless.set(names, noted.add(name))
 }
 
 /** The option that a name is a misspelling of: `deadlineMS`, `deadline`, `levl`. */

@@ -60,10 +60,11 @@ export class Sweeper {
     const { keys, time } = this.options
     if (keys === null || keys.expiringCount === 0 || !this.prepare() || this.ballot === null) return
     const now = time.now()
-    const isLeft = keys.overdueMs() > 0
-    const pauseMs = isLeft ? 0 : keys.overdueMs(now) > 0 ? SWEEP_DUE_MS : SWEEP_IDLE_MS
-    for (let room = SWEEPS_MAX - this.underWay.length; room > 0 && now - this.proposedAt >= pauseMs; room--)
-      this.propose(this.ballot)
+    const { length: underWay } = this.underWay
+    // Writes wait behind each sweep that is under way. So more than one is only proposed where they are slow to pass.
+    const goesOn = underWay === 0 && keys.overdueMs() > 0
+    const pauseMs = goesOn ? 0 : keys.overdueMs(now) > 0 ? SWEEP_DUE_MS : SWEEP_IDLE_MS
+    if (underWay < SWEEPS_MAX && now - this.proposedAt >= pauseMs) this.propose(this.ballot)
   }
 
   private propose(ballot: Ballot): void {
