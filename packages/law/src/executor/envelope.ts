@@ -422,7 +422,9 @@ function readOwnedEnvelope(bytes: Uint8Array): DecreeEnvelope | SessionEnvelope 
   const owned = readOwned(bytes)
   const inner = owned === null || owned.inner[1] === OWNED ? null : decodeEnvelope(owned.inner)
   if (owned === null || (inner?.kind !== 'decree' && inner?.kind !== 'session')) return null
-  return Object.assign(inner, { owner: owned.owner })
+  if (inner.kind === 'session') return { ...inner, owner: owned.owner }
+  const { kind, session, seq, acked, time, body } = inner
+  return { kind, session, seq, acked, time, body, owner: owned.owner }
 }
 
 function readWords(kind: RollEnvelope['kind'], bytes: Uint8Array): RollEnvelope | null {

@@ -1,5 +1,3 @@
-import { encodeUtf8 } from '../encoding.js'
-
 /**
  * Who asked for a decree. Rights are checked by the priest that a citizen is connected to, and only the name of their
  * entry reaches the law, as the owner of sessions and leases. It stands before the envelope of a petition or a session:
@@ -23,19 +21,31 @@ export const isOwner = (name: unknown): name is string => typeof name === 'strin
 /** How many bytes an owner adds to an envelope. */
 export const ownerBytesOf = (owner: string | null | undefined): number => (owner ? NAME_AT + owner.length : 0)
 
+/** The last valid name that was written or read. Most decrees have that of the one before, which needs no check. */
+let last: string | null = null
+
 /** Writes all but the version. @returns the offset of the envelope that follows @throws RangeError for a wrong name */
 export function writeOwner(bytes: Uint8Array, at: number, owner: string): number {
-  if (!isOwner(owner)) throw new RangeError(`"${owner}" is no name of an owner`)
+  if (owner !== last && !isOwner(owner)) throw new RangeError(`"${owner}" is no name of an owner`)
+  last = owner
   bytes[at + 1] = OWNED
   bytes[at + LENGTH_AT] = owner.length
-  bytes.set(encodeUtf8(owner), at + NAME_AT)
+  for (let i = 0; i < owner.length; i++) bytes[at + NAME_AT + i] = owner.charCodeAt(i)
   return at + ownerBytesOf(owner)
 }
 
 /** Null if the bytes have no name where the owner stands. */
 export function readOwned(bytes: Uint8Array): { readonly owner: string; readonly inner: Uint8Array } | null {
   const end = NAME_AT + (bytes[LENGTH_AT] ?? 0)
-  let owner = ''
-  for (let at = NAME_AT; at < end; at++) owner += String.fromCharCode(bytes[at] ?? 0)
-  return isOwner(owner) ? { owner, inner: bytes.subarray(end) } : null
+  if (last === null || !hasName(bytes, last)) {
+    const owner = String.fromCharCode(...bytes.subarray(NAME_AT, end))
+    if (end > bytes.length || !isOwner(owner)) return null
+    last = owner
+  }
+  return { owner: last, inner: bytes.subarray(end) }
+}
+
+function hasName(bytes: Uint8Array, name: string): boolean {
+  for (let i = 0; i < name.length; i++) if (bytes[NAME_AT + i] !== name.charCodeAt(i)) return false
+  return bytes[LENGTH_AT] === name.length
 }
