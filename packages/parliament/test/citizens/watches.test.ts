@@ -317,17 +317,21 @@ test('a priest that is cut off from the majority does not say that nothing has c
   const writer = citizenOf(island, others)
   const fold = new Fold()
   const followed = fold.follow(citizen.watch({ key: 'a' }))
-  await island.until(() => fold.states === 1)
+  const [staying, stayed] = [citizenOf(island, [follower.name]), new Fold()]
+  const followedThere = stayed.follow(staying.watch({ key: 'a' }))
+  await island.until(() => fold.states === 1 && stayed.states === 1)
   for (const name of others) {
     island.hub.cut(name, follower.name)
     island.hub.cut(follower.name, name)
   }
-  await island.pass(2_000)
-  const told = fold.decree
+  await island.pass(1_000)
+  const told = stayed.decree
   const { decree } = await settled(island, writer.put('a', '1'))
+  await island.until(() => fold.decree >= decree, 2_000)
   await island.pass(8_000)
-  expect(fold.decree).toBe(told)
-  await island.until(() => fold.decree >= decree, 15_000)
+  expect(stayed.decree).toBe(told)
+  staying.close()
+  await followedThere
   // Nobody has watched at the other priest, so the state comes first.
   expect(fold).toMatchObject({ states: 2, changes: 0 })
   expect(fold.map.get('a')?.value).toBe('1')

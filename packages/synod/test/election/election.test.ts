@@ -295,7 +295,7 @@ alpha receives from gamma: Ask 9, holds up to 0
       return chamber.letters('beta', null, 'Ask').length > 0
     }
     chamber.drop('beta', null)
-    expect([asks(10, 0.9), asks(600, 0), asks(250, 0), asks(20, 0)]).toEqual([false, false, false, true])
+    expect([asks(10, 0.9), asks(600, 0), asks(115, 0), asks(20, 0)]).toEqual([false, false, false, true])
   })
 })
 

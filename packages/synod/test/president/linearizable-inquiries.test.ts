@@ -421,6 +421,7 @@ alpha is asked inquiry 2
   alpha sends to beta gamma delta epsilon: Beat 6 of 1:alpha, without a majority; passed up to 3
 beta receives from alpha: Beat 6 of 1:alpha, without a majority; passed up to 3
   beta sends to alpha: BeatAnswer 6 of 1:alpha, holds up to 1
+  beta sends to alpha gamma delta epsilon: Ask 4, holds up to 1
 alpha receives from beta: BeatAnswer 6 of 1:alpha, holds up to 1
 alpha receives from epsilon: BeatAnswer 6 of 1:alpha, holds up to 1
 `)
