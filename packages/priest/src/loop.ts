@@ -122,8 +122,8 @@ export class PriestLoop {
   private leftNotice: Notice | null = null
   /** Peers for which a page is being read from the ledger. */
   private readonly readingFor = new Set<Name>()
-  /** By peer, since it last connected: after which number its last page began. */
-  private readonly lastPages = new Map<Name, number>()
+  /** By peer, since it last connected: after which number its last page began, and the bytes of its decrees. */
+  private readonly lastPages = new Map<Name, { readonly after: number; bytes: number }>()
   /** By peer: the page that it asked for while it could not be sent. */
   private readonly postponedPages = new Map<Name, number>()
   /** This priest's last question for a page, if its law is so far behind that it need not catch up faster. */
@@ -370,14 +370,18 @@ export class PriestLoop {
    * Otherwise a peer on a slow link would have to ask again, and nothing would pass while a majority needs it.
    */
   private sendPage(to: Name, after: number): void {
-    const { me, ledger, core, listener } = this.options
+    const { me, ledger, core, listener, messenger } = this.options
+    const last = this.lastPages.get(to)
     if (this.readingFor.has(to) || !this.hasRoomForPage(to)) {
       // If it asks for the last page again, that one is still on its way.
-      if (this.lastPages.get(to) !== after) this.postponedPages.set(to, after)
+      if (last?.after !== after) this.postponedPages.set(to, after)
       return
     }
     this.postponedPages.delete(to)
-    this.lastPages.set(to, after)
+    // So is a short one while as many bytes wait. Over a slow link each copy would hold up the heartbeats for seconds.
+    if (last?.after === after && last.bytes > 0 && messenger.bufferedBytes(to) >= last.bytes) return
+    const sent = { after, bytes: 0 }
+    this.lastPages.set(to, sent)
     this.readingFor.add(to)
     this.afterSync(() =>
       ledger.read(after, PAGE_BYTES, (run, unreadable) => {
@@ -389,6 +393,7 @@ export class PriestLoop {
         const decrees = run.decrees.slice(0, PAGE_DECREES)
         const page: Message = { type: 'Page', from: run.from, decrees, passedTo: core.passedTo }
         if (to === me.name) return this.post({ type: 'Received', from: me, message: page })
+        sent.bytes = decrees.reduce((sum, { length }) => sum + length, 0)
         this.send(to, page)
         this.schedule()
       }),
