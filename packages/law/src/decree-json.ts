@@ -6,9 +6,9 @@ import {
   type Envelope,
   SESSION_ID_MIN,
 } from './executor/envelope.js'
-import { KeyValueLaw } from './key-value/key-value-law.js'
 import { type Operation, plainPutText, readOperation, readQuestion } from './key-value/operations.js'
 import type { GetQuestion, Question } from './key-value/questions.js'
+import { KEY_VALUE } from './law.js'
 
 /** Decrees as JSON and as short texts, for people and for tools that read ledgers. */
 
@@ -65,7 +65,7 @@ export function decreeJson(decree: Uint8Array, law: string): DecreeJson {
 
 /** {@link decreeJson} as JSON text. For the most frequent kind of decree it needs no parser. */
 export function decreeJsonString(decree: Uint8Array, law: string): string {
-  const envelope = law === KeyValueLaw.NAME ? decodeEnvelope(decree) : null
+  const envelope = law === KEY_VALUE ? decodeEnvelope(decree) : null
   const put = envelope?.kind === 'decree' && envelope.owner === undefined ? plainPutText(envelope.body) : null
   if (envelope?.kind !== 'decree' || put === null) return JSON.stringify(decreeJson(decree, law))
   const { session, seq, acked, time } = envelope
@@ -82,7 +82,7 @@ export function decreeJsonText(json: DecreeJson): string {
 }
 
 function bodyJson(envelope: Envelope, law: string): BodyJson {
-  const isKeyValue = law === KeyValueLaw.NAME
+  const isKeyValue = law === KEY_VALUE
   switch (envelope.kind) {
     case 'session':
       return envelope.uniqueId < SESSION_ID_MIN ? { op: 'session' } : { op: 'session', id: envelope.uniqueId }

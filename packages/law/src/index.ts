@@ -144,6 +144,6 @@ export {
   type TransactPut,
   type TransactResult,
 } from './key-value/transactions.js'
-export * from './law.js'
+export type { Law } from './law.js'
 export type { Pieces } from './piece-reader.js'
 export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './readable.js'

@@ -1,3 +1,6 @@
+/** The name of the built-in law. A page that only shows its decrees can compare this without loading the law. */
+export const KEY_VALUE = 'key-value'
+
 /**
  * A deterministic state machine (the paper, section 4): the same decrees in the same order give the same answers and
  * the same snapshots on every priest. It must not use a clock, randomness or anything else outside of itself, since its

@@ -1,6 +1,6 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
 import { EXPIRY_LEVEL, FIRST_LEVEL } from '../feature-level.js'
-import type { Law } from '../law.js'
+import { KEY_VALUE, type Law } from '../law.js'
 import { readPlainPut } from './ascii-put.js'
 import { incremented } from './counters.js'
 import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
@@ -92,7 +92,7 @@ const LINE_END = 0x0a
  * operations.ts.
  */
 export class KeyValueLaw implements Law {
-  static readonly NAME = 'key-value'
+  static readonly NAME = KEY_VALUE
   readonly name = KeyValueLaw.NAME
   readonly version = 1
   private readonly keysMax: number | null
