@@ -20,9 +20,10 @@ const withSecret = (inner: forNode.Network, secret: string, mac: forNode.Mac): f
     mac,
   })
 
-test('both entries export the same names, except for nodeMac', () => {
+test('both entries export the same names, except for what only listeners need', () => {
+  const onlyInNode = ['nodeMac', 'TlsNetwork', 'HTTP_DOOR', 'httpToken']
   const names = (all: object) => Object.keys(all).sort()
-  expect(names(forBrowsers)).toEqual(names(forNode).filter((name) => name !== 'nodeMac'))
+  expect(names(forBrowsers)).toEqual(names(forNode).filter((name) => !onlyInNode.includes(name)))
 })
 
 test('a page can prove the secret, and one with another secret is refused', async () => {

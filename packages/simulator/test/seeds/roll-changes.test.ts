@@ -22,10 +22,11 @@ const withManyChanges = (plan: Plan): Plan => ({
 
 const SEEDS = Array.from({ length: 60 }, (_, i) => i + 21).filter((seed) => drawPlan(seed).rollChanges !== null)
 
-async function firstComplaint(): Promise<string | null> {
+/** @param wanted a bug may also stop a run before the checker sees it that is meant to: then the next seed is tried */
+async function firstComplaint(wanted = /./): Promise<string | null> {
   for (const seed of SEEDS) {
     const { why } = await simulate({ seed, changePlan: withManyChanges })
-    if (why !== null) return why
+    if (why !== null && wanted.test(why)) return why
   }
   return null
 }
@@ -65,6 +66,7 @@ describe('a planted bug in changes of the roll is found:', () => {
       Reflect.set(this, 'members', { ...this.membership, former })
       return enrol.apply(this, step)
     })
-    expect(await firstComplaint()).toMatch(/but the roll has|began ballots as birth|no majority of its roll/)
+    const complaint = /but the roll has|began ballots as birth|no majority of its roll/
+    expect(await firstComplaint(complaint)).toMatch(complaint)
   })
 })
