@@ -350,7 +350,8 @@ class Run {
     if (!(await this.until(areEqual, PROGRESS_MS, 'the ledgers did not become equal'))) return false
     // A wrong answer of a law is noticed once no decrees pass any more, and then that law is rebuilt.
     if (this.plan.lawError === null) return true
-    return this.until(() => lawsAgree(this.hosts), PROGRESS_MS, 'the laws did not come to agree')
+    // Another decree may pass meanwhile.
+    return this.until(() => lawsAgree(this.hosts) && areEqual(), PROGRESS_MS, 'the laws did not come to agree')
   }
 
   /** Waits until the leases of all holders are over, which no longer renew them. */

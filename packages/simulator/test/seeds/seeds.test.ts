@@ -42,6 +42,10 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
     await expectClean(seed, withFixedRoll)
   })
 
+  it('a decree passed while a wrong law was rebuilt, after the ledgers were equal (seed 43002138)', async () => {
+    await expectClean(43_002_138)
+  })
+
   it('the linear order of a counter with 45 unknown additions is found quickly (seed 9112380)', async () => {
     expect(await simulate({ seed: 9_112_380, changePlan: withFixedRoll })).toMatchObject({
       ending: 'clean',
