@@ -193,7 +193,13 @@ async function growAndShrink(tls) {
   deepStrictEqual(await changeRoll(one, 'remove', ...NEWCOMERS), PRIESTS)
   await probesAnswer(NEWCOMERS, NOT_READY)
   await docker('rm', '--force', ...NEWCOMERS)
-  console.log(`  five pods and three again: ${await docker('exec', one, 'parliament', 'health')}`)
+  // A removed priest may have presided, and a priest that answers later than in a second counts as absent.
+  const isHealthy = async () => {
+    const said = await docker('exec', one, 'parliament', 'health').catch(({ stdout }) => stdout.trim())
+    console.log(`  five pods and three again: ${said}`)
+    return said.startsWith('healthy')
+  }
+  await eventually(isHealthy, BACK_MS_MAX, 'The three pods did not become healthy')
 }
 
 async function startWithNewVolume(name, tls) {
