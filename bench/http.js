@@ -12,7 +12,8 @@ import { median } from './report.js'
 
 /**
  * PUT and GET over HTTP on 64 connections that are kept, at the president of three priests, in turn with the JSON
- * gateway at the leader of three members of etcd. Reads are linearizable on both sides. It fails if the product is slower.
+ * gateway at the leader of three members of etcd. Reads are linearizable on both sides. It fails if the product is
+ * slower.
  *
  *   node bench/http.js [--etcd PROGRAM] [--rounds 5] [--seconds 2] [--warm-up 5]
  */

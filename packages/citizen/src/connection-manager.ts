@@ -9,7 +9,7 @@ export interface ConnectionManagerOwner {
   /** There may be a connection now, or one that takes frames again, or it is time to look for one again. */
   ready(): void
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void
-  /** The connection has ended, or its priest is silent. That may have handed on what was sent, and will not answer. */
+  /** The connection has ended, or its priest is silent. The priest may have handed on what was sent to it. */
   lost(connection: PriestConnection, why: ParliamentError): void
   /** No priest has ever let this citizen in, and what they have said will not change soon. */
   rejected(why: ParliamentError): void
@@ -25,8 +25,8 @@ type Answered = Pick<Extract<CitizenReply, { type: 'answer' }>, 'parliament' | '
  * Chooses the priest that the citizen talks to. It keeps one connection while calls wait, preferably to the president,
  * and switches to another priest when this one cannot help. It first connects to the new priest and only then stops
  * using the old one, and calls that were sent to the old one are still answered there. Only if that takes long, and the
- * new priest cannot help either, or if the old one is silent, are they sent again. At most one connection is being made,
- * and one is being left.
+ * new priest cannot help either, or if the old one is silent, are they sent again. At most one connection is being
+ * made, and one is being left.
  */
 export class ConnectionManager implements PriestConnectionOwner {
   readonly #options: SearchOptions
@@ -212,7 +212,7 @@ export class ConnectionManager implements PriestConnectionOwner {
     else this.drop(connection, why)
   }
 
-  /** If that is soon, the alarm was false. */
+  /** A silent priest has sent something after all. If it does so soon, the alarm was false. */
   #spoke(connection: PriestConnection): void {
     const now = this.#options.clock.now()
     if (connection === this.#current || now < this.#keepPreviousUntil) this.#patience.double(now)

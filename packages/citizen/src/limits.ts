@@ -77,8 +77,8 @@ export const FIRST_TIMEOUT_MS = 1_000
 /** A priest that answers later than this after its timeout has lost the request, or is gone. */
 export const GRACE_MS = 500
 /**
- * After this much silence a citizen that waits for an answer asks its priest for the status. After as much again it sends
- * its calls to another priest.
+ * After this much silence a citizen that waits for an answer asks its priest for the status. After as much again it
+ * sends its calls to another priest.
  */
 export const PROBE_MS = 200
 /** The same for the connection of watches, on which silence is usual. */

@@ -39,7 +39,9 @@ const CHARS_AT_ONCE = 1024 * 1024
 
 type Put = (key: string, value: string, options: CallOptions | undefined) => Promise<{ readonly decree: number }>
 
-/** Checks all entries, and then writes them, many at a time. After a failure it waits for the writes that have begun. */
+/**
+ * Checks all entries, and then writes them, many at a time. After a failure it waits for the writes that have begun.
+ */
 export async function putAll(
   put: Put,
   entries: Iterable<readonly [key: string, value: string]>,

@@ -22,8 +22,9 @@ export interface ProbeOwner {
 }
 
 /**
- * Tells a priest that is frozen or cut off from one that waits for a slow parliament. After some silence it asks for the
- * status, which a priest answers by itself and at once. Only if that is not answered either, the priest counts as silent.
+ * Tells a priest that is frozen or cut off from one that waits for a slow parliament. After some silence it asks for
+ * the status, which a priest answers by itself and at once. Only if that is not answered either, the priest counts as
+ * silent.
  */
 export class Probe {
   /** From when it was said to be silent until something arrives. */

@@ -79,7 +79,9 @@ function headers(contentType: string, { facts }: ChamberOptions): Record<string,
   }
 }
 
-/** A policy can name no IPv6 address, and no host with an underscore. Browsers would block these, so the port must do. */
+/**
+ * A policy can name no IPv6 address, and no host with an underscore. Browsers would block these, so the port must do.
+ */
 const policySource = ({ origin, protocol, hostname, port }: URL): string =>
   /^[a-z0-9.-]+$/.test(hostname) ? origin : `${protocol}//*${port === '' ? '' : `:${port}`}`
 

@@ -8,7 +8,8 @@ import { HttpError } from './statuses.js'
 
 /**
  * Any web page can post to its visitor's machine. It can also read the answers, if it points a name of its own at
- * 127.0.0.1: then a GET has no `Origin`, and only `Host` gives it away. Where there is a secret, the page lacks the token.
+ * 127.0.0.1: then a GET has no `Origin`, and only `Host` gives it away. Where there is a secret, the page lacks the
+ * token.
  * @throws HttpError 403
  */
 export function refuseForeignPages(exchange: HttpExchange, host: HttpHost): void {

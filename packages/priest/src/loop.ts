@@ -378,7 +378,7 @@ export class PriestLoop {
       return
     }
     this.postponedPages.delete(to)
-    // So is a short one while as many bytes wait. Over a slow link each copy would hold up the heartbeats for seconds.
+    // The last page may still wait to be sent. Over a slow link, each copy would hold up the heartbeats for seconds.
     if (last?.after === after && last.bytes > 0 && messenger.bufferedBytes(to) >= last.bytes) return
     const sent = { after, bytes: 0 }
     this.lastPages.set(to, sent)

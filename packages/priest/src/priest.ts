@@ -360,7 +360,8 @@ export class Priest {
   }
 
   /**
-   * Exchanges the certificate with its key, the authorities, or both. What is left out stays, and so do open connections.
+   * Exchanges the certificate with its key, the authorities, or both. What is left out stays, and so do open
+   * connections.
    * @throws ParliamentError USAGE if they cannot be used; nothing has changed then
    * @example const { readFileSync } = await import('node:fs')
    * priest.setTls({ cert: readFileSync('tls.crt'), key: readFileSync('tls.key') })

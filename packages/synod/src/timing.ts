@@ -2,7 +2,9 @@
 export interface Timing {
   /** The interval of a president's heartbeats, and of repeats to those that have not answered. */
   readonly beatMs: number
-  /** How long a priest hears no president before it asks for one. Each draws its own time, from 1 to 1.25 times this. */
+  /**
+   * How long a priest hears no president before it asks for one. Each draws its own time, from 1 to 1.25 times this.
+   */
   readonly electionMs: number
   /** How long a priest that has started waits for its peers at most before it promises and votes. */
   readonly enterMs: number

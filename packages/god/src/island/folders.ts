@@ -33,8 +33,8 @@ export const hasGod = (disk: Locks, dir: string): boolean => isHeld(disk, dir, G
 
 /**
  * Locks the folder of a priest for the process that is about to be started, which must inherit the descriptor. If god
- * is killed now, the next one sees that process, though no file names it and it has not opened its ledger. Otherwise the
- * next god might move to another port, where that priest would never look for it.
+ * is killed now, the next one sees that process, though no file names it and it has not opened its ledger. Otherwise
+ * the next god might move to another port, where that priest would never look for it.
  * @returns null when another process holds the lock
  */
 export function lockForProcess(folder: string): number | null {

@@ -120,8 +120,8 @@ export interface ExpireEnvelope {
 }
 
 /**
- * Moves the clock of the keys and deletes those that are due, at feature level 4. Only a president proposes it. It names
- * no keys: it may pass late, after one of them was written again.
+ * Moves the clock of the keys and deletes those that are due, at feature level 4. Only a president proposes it. It
+ * names no keys: it may pass late, after one of them was written again.
  */
 export interface SweepEnvelope {
   readonly kind: 'sweep'

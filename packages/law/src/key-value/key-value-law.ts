@@ -613,8 +613,8 @@ export class KeyValueLaw implements Law {
   /**
    * A line with the name and version of the law, and from feature level 2 on the level and the memory limit, and after
    * the first sweep the clock of the keys. Then the lines of {@link Leases.lines}, and a line `[key,value,version]` for
-   * each key, in the order of their bytes in UTF-8. A key with a lease or a time to live has the lease, or 0, as a fourth
-   * value, and one with a time to live has its end as a fifth.
+   * each key, in the order of their bytes in UTF-8. A key with a lease or a time to live has the lease, or 0, as a
+   * fourth value, and one with a time to live has its end as a fifth.
    */
   snapshot(): Uint8Array {
     return joined(this.pieces())

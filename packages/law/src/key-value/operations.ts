@@ -210,7 +210,9 @@ export function readOperation(body: Uint8Array, level = LATEST_LEVEL): Operation
   return typeof read === 'object' && read.op === 'transact2' && !maySetTtl(body) ? OP_NOT_AT_START : read
 }
 
-/** Whether a body may give a key a time to live. A president sweeps before it proposes one. It costs next to nothing. */
+/**
+ * Whether a body may give a key a time to live. A president sweeps before it proposes one. It costs next to nothing.
+ */
 export const maySetTtl = (body: Uint8Array): boolean => startsWith(body, TRANSACT2_START)
 
 /**

@@ -1,7 +1,9 @@
 /** The content of a PEM file, as text or bytes. */
 export type Pem = string | Uint8Array
 
-/** The most that a certificate with its chain, a key, or a list of authorities may have. All public ones have 220 KB. */
+/**
+ * The most that a certificate with its chain, a key, or a list of authorities may have. All public ones have 220 KB.
+ */
 export const PEM_BYTES_MAX = 1024 * 1024
 
 /** Whom a client trusts. */

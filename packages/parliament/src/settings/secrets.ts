@@ -108,7 +108,9 @@ async function folderAt(files: Files, folder: string, before: SecretFiles | null
   return texts
 }
 
-/** It does not show the path, since somebody may have given the secret itself, as the option of the library takes it. */
+/**
+ * It does not show the path, since somebody may have given the secret itself, as the option of the library takes it.
+ */
 function unusableFolder(error: Error): ParliamentError {
   const { code = 'no path' } = (error.cause ?? error) as NodeJS.ErrnoException
   return usage(`the folder of accepted secrets cannot be read (${code}): give --accept-secrets a readable folder`)

@@ -17,7 +17,9 @@ import { Island } from './island.js'
 import { Load } from './load.js'
 import { RecordingProxy } from './recording-proxy.js'
 
-/** Follows docs/TLS.md with one parliament, from test to test. All connections lead through proxies that record them. */
+/**
+ * Follows docs/TLS.md with one parliament, from test to test. All connections lead through proxies that record them.
+ */
 
 const SCRIPT = join(__dirname, '../../../../deploy/make-certificates.sh')
 const PRIESTS = ['alpha', 'beta', 'gamma'] as const

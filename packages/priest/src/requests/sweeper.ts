@@ -43,8 +43,9 @@ export class Sweeper {
   }
 
   /**
-   * Whether this president may propose a write with a TTL; if not, it proposes its first sweep. Until the law has carried
-   * that out, sweeps of an earlier president could pass after the write, and count time from before it against its key.
+   * Whether this president may propose a write with a TTL; if not, it proposes its first sweep. Until the law has
+   * carried that out, sweeps of an earlier president could pass after the write, and count time from before it against
+   * its key.
    */
   prepare(): boolean {
     const { law } = this.options

@@ -26,7 +26,9 @@ export interface Plan {
   readonly limits: LimitsPlan | null
   /** Null if nobody takes leases or locks. */
   readonly leases: LeasesPlan | null
-  /** Programs that write keys that expire, and counters. Only runs with leases have any, and nothing depends on them. */
+  /**
+   * Programs that write keys that expire, and counters. Only runs with leases have any, and nothing depends on them.
+   */
   readonly writers: readonly WriterPlan[]
   /** More holders of the same locks, which also share, steal and free them. Only runs with leases have any. */
   readonly sharers: readonly HolderPlan[]
