@@ -44,6 +44,8 @@ export class ConnectionManager implements PriestConnectionOwner {
   #previous: PriestConnection | null = null
   /** Until then another switch does not give up the calls on `#previous`. */
   #keepPreviousUntil = Number.NEGATIVE_INFINITY
+  /** A silent priest was left since the last answer. If the next one is silent too, all are probably overloaded. */
+  #hasLeftSilent = false
   #nextSwitchAt = Number.NEGATIVE_INFINITY
   #tryPresidentAt = Number.NEGATIVE_INFINITY
   /** What the current priest has said of itself and the others. */
@@ -138,6 +140,7 @@ export class ConnectionManager implements PriestConnectionOwner {
       this.#keepToParliament()
     }
     this.#search.helped()
+    this.#hasLeftSilent = false
     const now = clock.now()
     if (connection !== this.#current || this.#next !== null || now < this.#tryPresidentAt) return
     this.#tryPresidentAt = now + SWITCH_EVERY_MS
@@ -207,7 +210,7 @@ export class ConnectionManager implements PriestConnectionOwner {
    */
   #silent(connection: PriestConnection): void {
     const why = lateError(connection.url)
-    if (connection !== this.#previous) this.switchFrom(connection, false)
+    if (connection !== this.#previous) this.#hasLeftSilent ||= this.switchFrom(connection, false)
     else if (this.#options.clock.now() < this.#keepPreviousUntil) this.#owner.lost(connection, why)
     else this.drop(connection, why)
   }

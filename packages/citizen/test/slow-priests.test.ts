@@ -95,7 +95,7 @@ test('when all priests are slow the citizen does not switch all the time', async
   const end = world.now() + 60_000
   while (world.now() < end) await getWithin(50, world, citizen).catch(() => {})
   expect(alpha.met + beta.met).toBeGreaterThan(10)
-  expect(alpha.met + beta.met).toBeLessThanOrEqual(61)
+  expect(alpha.met + beta.met).toBeLessThanOrEqual(41)
 })
 
 test.each<[ErrorCode, string]>([
