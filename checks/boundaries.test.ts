@@ -13,15 +13,15 @@ function withPackage(name: string, change: (each: Package) => Partial<Package>):
 }
 
 /** The violations that a new file with this text in a package causes. */
-function violationsBy(name: string, text: string): string[] {
+function violationsBy(name: string, text: string, path = 'new.ts'): string[] {
   const before = new Set(violations(repository))
   const changed = withPackage(name, ({ sources }) => ({
-    sources: [...sources, { path: 'new.ts', facts: sourceFacts(text) }],
+    sources: [...sources, { path, facts: sourceFacts(text) }],
   }))
   return violations(changed).filter((violation) => !before.has(violation))
 }
 
-test('every package imports only from lower floors, and declares its imports', () => {
+test('every package imports only from lower floors, has no circle, and declares its imports', () => {
   expect(violations(repository)).toEqual([])
 })
 
@@ -97,6 +97,30 @@ test('another package can only be imported by its name, not by the path of a fil
   expect(violationsBy('wire', "import { x } from '@paxon/law/dist/law.js'")).toContain(
     'packages/wire/src/new.ts imports @paxon/law/dist/law.js, which is not one of the packages',
   )
+})
+
+test.each([
+  "import { a } from '../a.js'",
+  "import type { A } from '../a.js'",
+  "export * from '../a.js'",
+  "const a = await import('../a.js')",
+])('files may not import each other in a circle: %s', (closing) => {
+  const texts = { 'a.ts': "import './b.js'", 'b.ts': "import './in/c.js'", 'in/c.ts': closing }
+  const added = Object.entries(texts).map(([path, text]) => ({ path, facts: sourceFacts(text) }))
+  expect(violations(withPackage('wire', ({ sources }) => ({ sources: [...sources, ...added] })))).toEqual([
+    'packages/wire/src has a circle: a.ts → b.ts → in/c.ts → a.ts',
+  ])
+})
+
+test('in priest, requests/ uses its neighbours, and they use neither it nor each other', () => {
+  const importing = (folder: string, other: string) =>
+    violationsBy('priest', `import type { X } from '../${other}/x.js'`, `${folder}/new.ts`)
+  expect(importing('requests', 'watches')).toEqual([])
+  expect(importing('watches', 'requests')).toEqual([
+    'packages/priest/src/watches/new.ts imports requests/x.ts, but requests/ is not below watches/',
+  ])
+  expect(importing('snapshots', 'requests')).toHaveLength(1)
+  expect(importing('snapshots', 'watches')).toHaveLength(1)
 })
 
 test('package.json and tsconfig.json must name exactly the packages that are imported', () => {

@@ -3,8 +3,8 @@ import { basename, join, posix } from 'node:path'
 import { type SourceFacts, sourceFacts } from './source-facts.js'
 
 /**
- * Checks that each package imports only from packages on lower floors, and contains nothing that packages/floors.json
- * forbids.
+ * Checks that each package imports only from packages on lower floors, that no files import each other in a circle, and
+ * that a package contains nothing that packages/floors.json forbids.
  */
 
 /** What the check reads of the repository. */
@@ -35,7 +35,14 @@ export interface Source {
 /** The content of `packages/floors.json`. */
 export interface Floors {
   readonly kinds: Readonly<Record<string, Kind>>
-  readonly packages: Readonly<Record<string, { readonly floor: number; readonly mayNotContain: readonly string[] }>>
+  readonly packages: Readonly<Record<string, Placement>>
+}
+
+export interface Placement {
+  readonly floor: number
+  readonly mayNotContain: readonly string[]
+  /** The floors of folders in its `src`. Among those that are named, one imports only from lower ones. */
+  readonly folders?: Readonly<Record<string, number>>
 }
 
 /** Something that a package may not contain, for example clocks or I/O. */
@@ -108,6 +115,8 @@ function violationsOf(each: Package, floors: Floors): string[] {
     ...each.sources.flatMap((source) => forbiddenImports(each, source, floors)),
     ...entry.mayNotContain.flatMap((name) => forbiddenContent(each, name, floors.kinds[name])),
     ...undeclaredImports(each),
+    ...importsAgainstFolders(each, entry.folders ?? {}),
+    ...circles(each),
   ]
 }
 
@@ -128,6 +137,41 @@ function forbiddenImports(each: Package, source: Source, floors: Floors): string
       found.push(`${path} imports ${module} on floor ${floor}, but ${each.name} is on floor ${own}`)
   }
   return found
+}
+
+/** The paths of the files of its own package that a source imports, for values or for types. */
+const importedFiles = ({ path, facts }: Source): string[] =>
+  [...facts.modules]
+    .filter((module) => module.startsWith('.'))
+    .map((module) => posix.join(posix.dirname(path), module).replace(/\.js$/, '.ts'))
+
+const folderOf = (path: string): string => path.split('/')[0] ?? ''
+
+function importsAgainstFolders(each: Package, floors: Readonly<Record<string, number>>): string[] {
+  const missing = Object.keys(floors).filter((folder) => !each.sources.some(({ path }) => folderOf(path) === folder))
+  const found = missing.map((folder) => `packages/floors.json names ${each.name}/src/${folder} without need`)
+  for (const source of each.sources)
+    for (const file of importedFiles(source)) {
+      const [own, other] = [folderOf(source.path), folderOf(file)]
+      const [ownFloor, floor] = [floors[own], floors[other]]
+      if (own !== other && ownFloor !== undefined && floor !== undefined && floor >= ownFloor)
+        found.push(`${pathOf(each, source)} imports ${file}, but ${other}/ is not below ${own}/`)
+    }
+  return found
+}
+
+/** One sentence for each import that closes a circle. The floors rule out circles through other packages. */
+function circles(each: Package): string[] {
+  const imports = new Map(each.sources.map((source) => [source.path, importedFiles(source)]))
+  const visited = new Set<string>()
+  const visit = (path: string, way: readonly string[]): string[] => {
+    if (way.includes(path))
+      return [`packages/${each.name}/src has a circle: ${[...way.slice(way.indexOf(path)), path].join(' → ')}`]
+    if (visited.has(path)) return []
+    visited.add(path)
+    return (imports.get(path) ?? []).flatMap((next) => visit(next, [...way, path]))
+  }
+  return [...imports.keys()].flatMap((path) => visit(path, []))
 }
 
 function forbiddenContent(each: Package, name: string, kind: Kind | undefined): string[] {

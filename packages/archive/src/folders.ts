@@ -4,7 +4,7 @@ import { asErrno, type Disk, isFileError, type LedgerReading, openReading, owner
 import { isName, type Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { decreesInLedger } from './audit/cut-ledgers.js'
-import type { UnreadFile } from './audit/report.js'
+import type { UnreadFile } from './audit/findings.js'
 import { readBook } from './messagebook/book-file.js'
 import type { BookReading } from './messagebook/read-book.js'
 

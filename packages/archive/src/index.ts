@@ -4,16 +4,8 @@
  */
 export { type AuditOptions, audit } from './audit/audit.js'
 export { figure } from './audit/figure.js'
-export {
-  type AuditReport,
-  auditJson,
-  auditProse,
-  CHECKS,
-  type Check,
-  Findings,
-  type PriestReport,
-  type Violation,
-} from './audit/report.js'
+export { CHECKS, type Check, Findings, type Violation } from './audit/findings.js'
+export { type AuditReport, auditJson, auditProse, type PriestReport } from './audit/report.js'
 export type { RollReport } from './audit/rolls.js'
 export * from './browser.js'
 export { type LedgerRoll, openArchive, openBook, rollIn } from './folders.js'

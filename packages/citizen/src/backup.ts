@@ -1,6 +1,6 @@
 import { SNAPSHOTS_LEVEL } from '@paxon/law'
 import { badRequest, type PriestStatus } from '@paxon/wire'
-import type { Answer, Operation } from './call.js'
+import type { Answer, Operation } from './calls/call.js'
 
 /** What `backup` needs of a citizen. */
 export interface BackupCalls {

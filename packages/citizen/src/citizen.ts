@@ -20,16 +20,14 @@ import {
   WebSocketNetwork,
 } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
-import { AddressBook, addressesFrom } from './addresses.js'
 import { readBackup } from './backup.js'
-import type { Answer, Operation, RollReply, RollRequest } from './call.js'
+import type { Answer, Operation, RollReply, RollRequest } from './calls/call.js'
+import { decode, encode, type LawCalls, storedIn } from './calls/law-calls.js'
+import { type CallLimits, PendingCalls } from './calls/pending-calls.js'
+import { AddressBook, addressesFrom } from './connection/addresses.js'
+import { LastSeen } from './connection/last-seen.js'
 import { wholeMsOf } from './deadline.js'
 import { closedError } from './errors.js'
-import { HandedLeases } from './handed-leases.js'
-import { LastSeen } from './last-seen.js'
-import { decode, encode, type LawCalls, storedIn } from './law-calls.js'
-import { type Lease, type LeaseOptions, Leases, leaseWishFrom } from './leases.js'
-import { BODY_BYTES_MAX, DEADLINE_MS } from './limits.js'
 import {
   type Entry,
   type KeyEntry,
@@ -40,8 +38,27 @@ import {
   type Page,
   type PageOptions,
   page,
-} from './list.js'
-import type { LockOptions } from './lock-options.js'
+} from './keys/list.js'
+import { deletePrefix, type PrefixDeleted, type PutAll, type PutAllOptions, putAll } from './keys/many-keys.js'
+import type { Deleted, Got, Inquired, MemoryLimited, Proposed, Put } from './keys/results.js'
+import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
+import { type Change, type Updated, Updates } from './keys/updates.js'
+import {
+  type CasChange,
+  cas,
+  type Incremented,
+  type IncrementOptions,
+  increment,
+  type KeyTtl,
+  type PutOptions,
+  putWith,
+  type Swapped,
+  versionIn,
+} from './keys/writes.js'
+import { BODY_BYTES_MAX, DEADLINE_MS } from './limits.js'
+import { HandedLeases } from './locks/handed-leases.js'
+import { type Lease, type LeaseOptions, Leases, leaseWishFrom } from './locks/leases.js'
+import type { LockOptions } from './locks/lock-options.js'
 import {
   type Freed,
   freeLock,
@@ -50,9 +67,9 @@ import {
   listLocks,
   lockStatus,
   type WhoseLock,
-} from './lock-status.js'
-import { type HeldLock, type Leader, Locks } from './locks.js'
-import { deletePrefix, type PrefixDeleted, type PutAll, type PutAllOptions, putAll } from './many-keys.js'
+} from './locks/lock-status.js'
+import { type HeldLock, type Leader, Locks } from './locks/locks.js'
+import { WebLockManager, type WebLocks } from './locks/web-locks.js'
 import {
   type CallOptions,
   type CitizenOptions,
@@ -66,8 +83,6 @@ import {
   parliamentFrom,
   withPriestHere,
 } from './options.js'
-import { type CallLimits, PendingCalls } from './pending-calls.js'
-import type { Deleted, Got, Inquired, MemoryLimited, Proposed, Put } from './results.js'
 import {
   type ChangeRollOptions,
   OF_ROLL_CHANGE,
@@ -76,24 +91,10 @@ import {
   type RollStatus,
   type RollWish,
 } from './roll.js'
-import { type Transacted, type TransactRequest, type TransactStep, transact } from './transactions.js'
-import { type Change, type Updated, Updates } from './updates.js'
 import type { Mirror } from './watches/mirror.js'
-import { type LockEvent, type WatchEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
+import { type LockEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
+import type { WatchEvent } from './watches/watch-event.js'
 import { WatchFeed } from './watches/watch-feed.js'
-import { WebLockManager, type WebLocks } from './web-locks.js'
-import {
-  type CasChange,
-  cas,
-  type Incremented,
-  type IncrementOptions,
-  increment,
-  type KeyTtl,
-  type PutOptions,
-  putWith,
-  type Swapped,
-  versionIn,
-} from './writes.js'
 
 /**
  * A client of a parliament, for Node and browsers. It needs to reach one priest, and goes to another when that one

@@ -1,7 +1,7 @@
 import type { Clock, OptionNames } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
 import { badRequest, decodeRollAnswer, nameValue, ParliamentError, type RollAnswer, type RollState } from '@paxon/wire'
-import type { RollReply, RollRequest } from './call.js'
+import type { RollReply, RollRequest } from './calls/call.js'
 import { type CallOptions, OF_EVERY_CALL } from './options.js'
 
 /** Who has a seat, and what a change waits for. */

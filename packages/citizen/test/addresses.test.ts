@@ -1,4 +1,4 @@
-import { AddressBook } from '../src/addresses.js'
+import { AddressBook } from '../src/connection/addresses.js'
 import { addressesFrom, Citizen } from '../src/index.js'
 
 describe('addressesFrom', () => {

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
-import { Call, Session } from '../src/call.js'
-import { type Hello, PriestConnection } from '../src/priest-connection.js'
-import { SendQueue } from '../src/send-queue.js'
+import { Call, Session } from '../src/calls/call.js'
+import { SendQueue } from '../src/calls/send-queue.js'
+import { type Hello, PriestConnection } from '../src/connection/priest-connection.js'
 import { FakeParliament, FakePriest } from './fake-priest.js'
 import { World } from './world.js'
 

@@ -1,7 +1,7 @@
 import { MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { pino } from 'pino'
-import { FORGET_MS } from '../../priest/src/founding/address-book.js'
+import { FORGET_MS } from '../../priest/src/god/address-book.js'
 import type { HostOptions } from '../../priest/test/host.js'
 import { RollIsland } from '../../priest/test/roll/roll-island.js'
 import { TestPeer } from '../../priest/test/test-peer.js'

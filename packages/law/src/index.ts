@@ -143,7 +143,7 @@ export {
   type TransactOperation,
   type TransactPut,
   type TransactResult,
-} from './key-value/transactions.js'
+} from './key-value/transaction-json.js'
 export type { Law } from './law.js'
 export type { Pieces } from './piece-reader.js'
 export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './readable.js'

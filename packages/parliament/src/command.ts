@@ -1,6 +1,5 @@
 import { ParliamentError } from '@paxon/wire'
-import { type Resolved, resolveSettings, type Settings } from './settings/settings.js'
-import { variableWarnings } from './settings/variables.js'
+import type { Resolved, Settings } from './settings/settings.js'
 
 /** What `run` of a command gets. */
 export interface Call<S extends Settings> extends Resolved<S> {
@@ -42,35 +41,6 @@ export function mostArguments({ usage }: Pick<Command, 'usage'>): number {
 
 /** Lets TypeScript infer the types of the settings for `run`. */
 export const command = <S extends Settings>(of: Command<S>): Command => of as unknown as Command
-
-/**
- * Resolves the settings of a command, and runs it.
- * @param flags by their names, `json` and `config` included
- * @param args the arguments without a flag
- * @param program the command line of another program
- * @returns the exit code. @throws ParliamentError
- */
-export async function runCommand(
-  command: Command,
-  flags: Readonly<Record<string, unknown>>,
-  args: readonly string[] = [],
-  program: readonly string[] = [],
-): Promise<number> {
-  const [file, second] = [flags.config ?? []].flat()
-  if (second !== undefined) throw new ParliamentError('USAGE', `--config ${file} and ${second}: give it once`)
-  for (const warning of await variableWarnings(process.env, command.settings))
-    process.stderr.write(`parliament: warning: ${warning}\n`)
-  // The reader of JSON is loaded only where there is a file, so that other calls start sooner.
-  const reader = file === undefined ? null : await import('./settings/config-file.js')
-  const config = (await reader?.readConfig(String(file), command.settings)) ?? null
-  const resolved = resolveSettings(command.settings, { flags, env: process.env, config })
-  const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
-    const arg = args[index]
-    return arg === undefined ? [] : [[name, arg] as const]
-  })
-  const given = { args: Object.fromEntries(named), all: args, program }
-  return await command.run({ ...resolved, ...given, json: flags.json === true })
-}
 
 /**
  * Separates what a command gets itself from the command line of the program that it runs, if it runs one.

@@ -1,6 +1,7 @@
-import { type Command, mostArguments, runCommand, splitProgram } from './command.js'
+import { type Command, mostArguments, splitProgram } from './command.js'
 import { COMMANDS, commandName } from './commands.js'
 import { handleOutputErrors, printFailure } from './output/print.js'
+import { runCommand } from './run-command.js'
 import { readPlainly } from './settings/settings.js'
 
 /**

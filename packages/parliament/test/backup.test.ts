@@ -5,10 +5,10 @@ import { restore } from '@paxon/god'
 import { NodeDisk, openLedger, readLedger } from '@paxon/ledger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { backupOf } from '../../god/test/backup/kit.js'
-import { runCommand } from '../src/command.js'
 import { backup } from '../src/commands/backup.js'
 import { run } from '../src/index.js'
 import { howToStart } from '../src/output/how-to-start.js'
+import { runCommand } from '../src/run-command.js'
 
 let printed: string
 beforeEach(() => {

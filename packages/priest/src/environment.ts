@@ -1,19 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { type Disk, NodeDisk } from '@paxon/ledger'
-import {
-  AuthenticatedNetwork,
-  type Clock,
-  isLoopback,
-  type Network,
-  nodeMac,
-  systemClock,
-  TlsNetwork,
-  WebSocketNetwork,
-} from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
-import { advertised } from './listener.js'
-import type { Log } from './logging/log.js'
-import type { PriestOptions } from './priest-options.js'
+import { type Clock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
 
 /** Everything outside of a priest that it uses. The simulator provides its own. */
 export interface Environment {
@@ -62,43 +49,3 @@ export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Envi
   residentBytes: residentBytesReader(),
   pid: process.pid,
 })
-
-/** The network of the environment, with the priest's certificates. @throws ParliamentError if they cannot be used */
-export function tlsNetworkOf({ network, clock }: Environment, options: PriestOptions, log: Log): TlsNetwork {
-  // An address that cannot be read is refused when the priest enters.
-  const urls = Object.values(advertised(options, 1)).filter((url) => URL.canParse(url))
-  return new TlsNetwork(network, options.tls, { clock, urls, warn: (fields, text) => log.warn(fields, text) })
-}
-
-/**
- * The same environment with a network whose connections prove the parliament's secret first.
- * @throws ParliamentError USAGE: the secret is weak, or there is none although other machines can connect
- */
-export function withSecret(
-  environment: Environment,
-  options: PriestOptions,
-  log: Log,
-): Environment & { network: AuthenticatedNetwork } {
-  refuseExposure(options)
-  const { clock, randomHex } = environment
-  const network = new AuthenticatedNetwork(environment.network, {
-    secret: options.secret ?? null,
-    clock,
-    randomHex,
-    mac: nodeMac,
-    onRejected: (who) => {
-      const text = `refused a connection from ${who.remote} to /${who.door}: ${who.reason}`
-      log.warn({ event: 'turned away', ...who }, text)
-    },
-  })
-  return { ...environment, network }
-}
-
-function refuseExposure({ listen, secret, insecure }: PriestOptions): void {
-  if ((secret ?? null) !== null || insecure === true || listen === undefined || isLoopback(listen.host)) return
-  throw new ParliamentError(
-    'USAGE',
-    `${listen.host ?? '0.0.0.0'}:${listen.port} can be reached from other machines and no secret is asked for: give one with ` +
-      'the option secret, listen on 127.0.0.1, or say insecure: true in a network where nobody else is',
-  )
-}

@@ -1,15 +1,15 @@
 export { type Environment, nodeEnvironment } from './environment.js'
-export * from './founding/god-link.js'
+export * from './god/god-link.js'
 export type { Bearer, HttpCounts, HttpDoor, HttpHost } from './http-host.js'
 export * from './logging/log.js'
 export * from './loop.js'
 export type { BookFile } from './messagebook/book-file.js'
 export type { BookForm } from './messagebook/decree-writer.js'
+export { REQUEST_LIMITS, type RequestLimits } from './overload.js'
 export * from './priest.js'
 export { lawObjection, type PriestOptions } from './priest-options.js'
 export { FORWARDED_HEAD_BYTES, FORWARDED_REPLIES } from './requests/forwarding.js'
 export type { Here } from './requests/here.js'
-export { REQUEST_LIMITS, type RequestLimits } from './requests/overload.js'
 export {
   ACCEPTED_SECRETS_MAX,
   checkSecrets,

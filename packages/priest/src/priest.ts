@@ -22,8 +22,8 @@ import {
   type PeerHello,
   type PriestStatus,
 } from '@paxon/wire'
-import { type Environment, nodeEnvironment, tlsNetworkOf, withSecret } from './environment.js'
-import { GodClient } from './founding/god-client.js'
+import { type Environment, nodeEnvironment } from './environment.js'
+import { GodClient } from './god/god-client.js'
 import type { HttpDoor, HttpHost } from './http-host.js'
 import { NoSnapshotError } from './law/restore-law.js'
 import { PriestListener } from './listener.js'
@@ -44,6 +44,7 @@ import { type Here, reachableHere } from './requests/here.js'
 import { Access } from './rights/access.js'
 import type { Secrets } from './rights/secrets.js'
 import { Tokens } from './rights/tokens.js'
+import { tlsNetworkOf, withSecret } from './secure-network.js'
 import { SNAPSHOTS } from './snapshots/parts.js'
 import { HISTORY_BYTES, SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapshots.js'
 import { type Health, notReadyReason, statusOf } from './status.js'

@@ -3,7 +3,7 @@ import { MemoryNetwork } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import type { ParliamentError, PriestStatus } from '@paxon/wire'
 import { type Log, MemoryNote, Priest, type PriestOptions } from '../src/index.js'
-import type { Island } from './island.js'
+import type { Surroundings } from './surroundings.js'
 
 /** The port of every priest. */
 export const PORT = 4701
@@ -45,12 +45,12 @@ export class Host {
   private stopped: (() => void)[] | null = null
   /** How many timers of the last life have not fired. */
   timers = 0
-  private readonly island: Island
+  private readonly island: Surroundings
   private readonly machine: string
   private life: { readonly priest: Priest; readonly network: MemoryNetwork; dead: boolean } | null = null
 
   /** @param machine its name in the network; another one than the priest's for a second process with the same name */
-  constructor(island: Island, name: Name, machine: string = name) {
+  constructor(island: Surroundings, name: Name, machine: string = name) {
     this.island = island
     this.name = name
     this.machine = machine

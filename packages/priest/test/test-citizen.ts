@@ -1,17 +1,22 @@
 import { type CloseReason, type Connection, MemoryNetwork, type Network } from '@paxon/messenger'
 import { type CitizenReply, type CitizenRequest, decodeReplies, encodeRequests } from '@paxon/wire'
 import { PORT } from './host.js'
-import type { Island } from './island.js'
+import type { Surroundings } from './surroundings.js'
 
 /** A citizen connected to one priest, which sends requests and records the replies. */
 export class TestCitizen {
   readonly replies: CitizenReply[] = []
   closed: CloseReason | null = null
   connection: Connection | null = null
-  private readonly island: Island
+  private readonly island: Surroundings
   private nextId = 1
 
-  constructor(island: Island, name: string, port = PORT, network: Network = new MemoryNetwork(island.hub, 'citizen')) {
+  constructor(
+    island: Surroundings,
+    name: string,
+    port = PORT,
+    network: Network = new MemoryNetwork(island.hub, 'citizen'),
+  ) {
     this.island = island
     network.dial(
       { url: `ws://${name}:${port}`, door: 'citizen', timeoutMs: 1_000, maxFrameBytes: 16 * 1024 * 1024 },

@@ -2,7 +2,7 @@ import { LATEST_LEVEL } from '@paxon/law'
 import { AuthenticatedNetwork, type Connection, MemoryNetwork, nodeMac } from '@paxon/messenger'
 import { Founder, type FounderMessage, type Name } from '@paxon/synod'
 import { CLOSE, decodeGodMessage, encodeGodMessage, type GodHello, type GodMessage } from '@paxon/wire'
-import type { Island } from './island.js'
+import type { Surroundings } from './surroundings.js'
 
 const BEAT_MS = 100
 /** Two addresses of the same god. */
@@ -22,7 +22,7 @@ export class TestGod {
   private readonly links = new Map<Name, Connection>()
   private dead = false
 
-  constructor(island: Island, names: readonly Name[], secret: string | null = null, alpha = 64, host = 'god') {
+  constructor(island: Surroundings, names: readonly Name[], secret: string | null = null, alpha = 64, host = 'god') {
     this.id = Math.floor(island.chance() * 2 ** 32).toString(16)
     const parliament = this.id.padStart(32, '0')
     this.founder = new Founder({ names, god: this.id, parliament, alpha, latestLevel: LATEST_LEVEL })

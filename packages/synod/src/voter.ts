@@ -1,7 +1,7 @@
 import { type Ballot, compareBallots, sameBallot } from './ballot.js'
 import { addDecree, type Decree, lastOf, partOf, type Run, type VoteRun } from './decree.js'
+import type { DecreeLog } from './decrees/decree-log.js'
 import type { LegislatorContext } from './legislator-context.js'
-import type { DecreeLog } from './log/decree-log.js'
 import type { BeginBallot, LastVote, NextBallot, Refused } from './messages.js'
 import type { Identity, Name } from './names.js'
 

@@ -1,7 +1,7 @@
+import { DecreeLog } from '../src/decrees/decree-log.js'
 import { type Ballot, BOUNDS, birthOf, emptyDurableState, nameOf, Rolls, TIMING } from '../src/index.js'
 import { BrokenInvariantError } from '../src/invariant.js'
 import { LegislatorContext } from '../src/legislator-context.js'
-import { DecreeLog } from '../src/log/decree-log.js'
 import { InheritedPetitions, newBallotInHand } from '../src/president/ballot-in-hand.js'
 import { oliveDays, Proposer } from '../src/president/proposals.js'
 import { Voter } from '../src/voter.js'

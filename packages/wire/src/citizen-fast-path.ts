@@ -1,5 +1,5 @@
+import type { Name } from '@paxon/synod'
 import { utf8 } from './bytes.js'
-import type { AnswersHead, PetitionsHead } from './citizen.js'
 import { MESSAGES_MAX } from './limits.js'
 
 /**
@@ -8,6 +8,25 @@ import { MESSAGES_MAX } from './limits.js'
  * byte by byte, in the one form that `JSON.stringify` gives them. The readers give null for any other form, valid or
  * not, and the schemas of `citizen.ts` decide then. A test compares the two ways.
  */
+
+interface PetitionsHead {
+  readonly type: 'petitions'
+  readonly session: number
+  readonly acked: number
+  readonly left: number
+  readonly ids: readonly number[]
+  readonly seqs: readonly number[]
+  readonly bytes: readonly number[]
+}
+
+interface AnswersHead {
+  readonly type: 'answers'
+  readonly parliament: string
+  readonly by: Name
+  readonly ids: readonly number[]
+  readonly decrees: readonly number[]
+  readonly bytes: readonly number[]
+}
 
 const PETITIONS = utf8('[{"type":"petitions","session":')
 const ACKED = utf8(',"acked":')
@@ -49,7 +68,7 @@ export function readPetitions(frame: Uint8Array, at: number, end: number, leftMa
 /** How the answers of one priest begin. */
 interface Beginning {
   readonly parliament: string
-  readonly by: AnswersHead['by']
+  readonly by: Name
   readonly bytes: Uint8Array
 }
 

@@ -288,9 +288,6 @@ const replySchema = z.discriminatedUnion('type', [
 ])
 type ReplyHead = z.infer<typeof replySchema>
 
-export type PetitionsHead = Extract<RequestHead, { type: 'petitions' }>
-export type AnswersHead = Extract<ReplyHead, { type: 'answers' }>
-
 /** A decree for the law. */
 export interface Petition {
   readonly type: 'petition'

@@ -22,10 +22,11 @@ import {
   type NumberOnRecord,
 } from './conditions.js'
 import { type AuditStart, compareSnapshots, damagedSnapshots, startOf } from './cut-ledgers.js'
+import { Findings } from './findings.js'
 import { type BelievedPriest, BookRecord, believedPriests, checkInvariant, numbersToCheck } from './invariant.js'
 import { AuditedLedgers, type AuditedPriest, type LedgerExtent } from './ledgers.js'
 import type { PassedDecrees } from './passed-decrees.js'
-import { type AuditReport, Findings, type PriestReport } from './report.js'
+import type { AuditReport, PriestReport } from './report.js'
 import { RollTally, seatOf } from './rolls.js'
 import { decreeKey } from './votes.js'
 

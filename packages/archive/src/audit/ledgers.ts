@@ -16,7 +16,7 @@ import {
   type Name,
   sameBallot,
 } from '@paxon/synod'
-import type { Findings } from './report.js'
+import type { Findings } from './findings.js'
 import { ContestedNumbers, decreeKey, VoteTable } from './votes.js'
 
 /** A priest whose ledger is under audit. */

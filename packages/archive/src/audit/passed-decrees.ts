@@ -10,7 +10,7 @@ import {
 } from '@paxon/law'
 import type { Founding } from '@paxon/synod'
 import { RecentMap } from '../recent-map.js'
-import type { Findings } from './report.js'
+import type { Findings } from './findings.js'
 import { decreeKey } from './votes.js'
 
 const NOTHING = new Uint8Array(0)

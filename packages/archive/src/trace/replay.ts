@@ -1,6 +1,6 @@
 import { asErrno, type Disk, isFileError } from '@paxon/ledger'
 import { type Ballot, ballotText, legislatorText, type Name } from '@paxon/synod'
-import type { Findings, UnreadFile, UnreadLines } from '../audit/report.js'
+import type { Findings, UnreadFile, UnreadLines } from '../audit/findings.js'
 import { copiedFrom, priestFoldersIn } from '../folders.js'
 import { BOOK_FILE, readBook } from '../messagebook/book-file.js'
 import { lineProse } from '../messagebook/print-book.js'

@@ -1,10 +1,10 @@
 import { EMPTY_QUESTION } from '@paxon/law'
 import { type CitizenReply, type Level, ParliamentError } from '@paxon/wire'
+import type { PriestConnection } from '../connection/priest-connection.js'
+import type { SearchOptions } from '../connection/priest-search.js'
 import { isSameEverywhere, isSlowness, lateError } from '../errors.js'
 import { CONFIRM_EVERY_MS, CONFIRM_TIMEOUT_MS, GRACE_MS, WATCH_SILENCE_MS } from '../limits.js'
 import { type Moment, momentOf } from '../moment.js'
-import type { PriestConnection } from '../priest-connection.js'
-import type { SearchOptions } from '../priest-search.js'
 
 export interface ConfirmationsOwner {
   /** An id that no other request on the connection has. */

@@ -1,9 +1,9 @@
 import type { Clock } from '@paxon/messenger'
 import { badRequest, ParliamentError, type Topic } from '@paxon/wire'
+import { onAbort } from '../calls/pending-calls.js'
 import { isFinal } from '../errors.js'
 import { WATCH_LAG_BYTES_MAX } from '../limits.js'
 import type { Moment } from '../moment.js'
-import { onAbort } from '../pending-calls.js'
 import type { Follower, WatchFeed } from './watch-feed.js'
 
 /** An event, and how to get the rest if it is a part of something longer. */

@@ -3,7 +3,7 @@ import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.js'
 import { IN_TOUCH_MS } from '../limits.js'
 import { type Moment, msSince } from '../moment.js'
-import type { WatchEvent } from './watch.js'
+import type { WatchEvent } from './watch-event.js'
 
 /** A read-only map of keys and their values that follows the parliament. Its keys are in no particular order. */
 export interface Mirror extends ReadonlyMap<string, string> {

@@ -10,12 +10,12 @@ import {
   type Topic,
   WATCH_VERSION,
 } from '@paxon/wire'
+import type { PriestConnection, PriestConnectionOwner, Welcome } from '../connection/priest-connection.js'
+import { PriestSearch, type SearchOptions } from '../connection/priest-search.js'
+import { Patience } from '../connection/probe.js'
 import { closedError, isFinal, lateError, wrongParliamentError } from '../errors.js'
 import { PRESIDENT_RETRY_MS, WATCH_IDLE_MS, WATCH_PROBE_MS, WATCH_SILENCE_MS } from '../limits.js'
 import type { Moment } from '../moment.js'
-import type { PriestConnection, PriestConnectionOwner, Welcome } from '../priest-connection.js'
-import { PriestSearch, type SearchOptions } from '../priest-search.js'
-import { Patience } from '../probe.js'
 import { Confirmations } from './confirmations.js'
 
 /** Somebody who follows a topic. */

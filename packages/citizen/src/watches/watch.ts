@@ -1,11 +1,12 @@
 import { EMPTY_QUESTION, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
 import { type Clock, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, type Topic, textOf } from '@paxon/wire'
-import { checkKeys, decode, type LawCalls } from '../law-calls.js'
-import { type Entry, type ListInquiry, pageOf, readPage } from '../list.js'
+import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
+import { type ListInquiry, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCallOptions } from '../options.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
 import { KeyMirror, type Mirror, type MirrorEvent } from './mirror.js'
+import type { WatchEvent } from './watch-event.js'
 import type { WatchFeed } from './watch-feed.js'
 
 /** What `watch` follows: one key, or all keys that begin with a text. */
@@ -25,23 +26,6 @@ export interface WatchOptions {
   /** How long it may take until a priest serves the watch, in ms. After that the watch outlasts any interruption. */
   readonly deadlineMs?: number | undefined
 }
-
-/** What a watch tells. */
-export type WatchEvent =
-  /** What there is as of a decree. A long state comes in several events. */
-  | {
-      readonly kind: 'state'
-      readonly decree: number
-      readonly entries: readonly Entry[]
-      /** Here a state begins. Forget what you knew: some changes may have been left out. */
-      readonly first: boolean
-      /** More of this state follows. */
-      readonly more: boolean
-    }
-  /** All that one decree has changed. */
-  | { readonly kind: 'change'; readonly decree: number; readonly changes: readonly KeyChange[] }
-  /** Nothing else has changed up to this decree. */
-  | { readonly kind: 'seen'; readonly decree: number }
 
 /** Who holds a lock. */
 export interface LockEvent {

@@ -28,7 +28,7 @@ import type {
   TransactIncrement,
   TransactOperation,
   TransactResult,
-} from './transactions.js'
+} from './transaction-json.js'
 
 /**
  * The most keys in a parliament of feature level 1, and in one that was raised from it, until a decree sets a memory

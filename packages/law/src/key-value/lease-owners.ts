@@ -2,7 +2,7 @@ import type { Reason } from './fields.js'
 import { leaseEnded } from './lease-operations.js'
 import type { Leases } from './leases.js'
 import type { Answer, Operation } from './operations.js'
-import type { Condition } from './transactions.js'
+import type { Condition } from './transaction-json.js'
 
 /**
  * A lease belongs to the entry of the rights that began it, and has ended for all other entries. Its number is easy to

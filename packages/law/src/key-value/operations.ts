@@ -44,7 +44,7 @@ import {
   type TransactAnswer,
   type Transaction,
   transactionOf,
-} from './transactions.js'
+} from './transaction-json.js'
 
 /**
  * The JSON of the key-value law: its operations and answers. Citizens write and read them with these functions.

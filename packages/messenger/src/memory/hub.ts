@@ -1,5 +1,5 @@
 import { type EndOptions, type Later, MemoryLink, type Way } from './link.js'
-import type { MemoryListener } from './network.js'
+import type { MemoryListener } from './listener.js'
 
 export interface MemoryHubOptions {
   /**

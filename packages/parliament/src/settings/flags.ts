@@ -1,8 +1,8 @@
 import { isLoopback, secretWeakness } from '@paxon/messenger'
 import type { BookForm } from '@paxon/priest'
 import { cleanText, fileText, ParliamentError } from '@paxon/wire'
-import { duration, fileBytes, type HostPort, path, size, switchWord, wholeNumber } from './readers.js'
-import { flag, list, type Setting, value } from './settings.js'
+import { duration, fileBytes, type HostPort, path, size, wholeNumber } from './readers.js'
+import { flag, list, type Setting, switchWord, value } from './settings.js'
 
 // Flags that several commands share.
 

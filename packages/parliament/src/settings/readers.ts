@@ -32,18 +32,6 @@ export const keyTtl = durationUpTo(KEY_TTL_MS_MAX, `${KEY_TTL_MS_MAX / MS.d}d`)
 export const durationOrNone = (text: string): number =>
   /^0\s*(?:ms|s|m|h)?$/i.test(cleanText(text)) ? 0 : duration(text)
 
-/** What a word says about a switch; null if it says nothing. */
-export function switchWord(text: string): boolean | null {
-  const word = cleanText(text).toLowerCase()
-  return ['true', 'yes', 'on', '1'].includes(word) ? true : ['false', 'no', 'off', '0'].includes(word) ? false : null
-}
-
-export function yesOrNo(text: string): boolean {
-  const isOn = switchWord(text)
-  if (isOn === null) throw new RangeError('write true or false')
-  return isOn
-}
-
 export const wholeNumber =
   (from: number, to: number) =>
   (given: string): number => {

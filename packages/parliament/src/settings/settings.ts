@@ -1,6 +1,5 @@
 import { parseArgs } from 'node:util'
 import { cleanText, hideCredentials, listOf, ParliamentError } from '@paxon/wire'
-import { yesOrNo } from './readers.js'
 
 /**
  * A setting of a command. Its value comes from the flag, else from the environment variable, else from the config file,
@@ -156,3 +155,15 @@ export function readOrRefuse<T>(
 }
 
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
+
+/** What a word says about a switch; null if it says nothing. */
+export function switchWord(text: string): boolean | null {
+  const word = cleanText(text).toLowerCase()
+  return ['true', 'yes', 'on', '1'].includes(word) ? true : ['false', 'no', 'off', '0'].includes(word) ? false : null
+}
+
+export function yesOrNo(text: string): boolean {
+  const isOn = switchWord(text)
+  if (isOn === null) throw new RangeError('write true or false')
+  return isOn
+}

@@ -8,10 +8,11 @@ import {
   type ErrorCode,
   encodeReplies,
 } from '@paxon/wire'
+import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../overload.js'
+import type { Requester } from '../requester.js'
 import type { Rights } from '../rights/rights.js'
 import type { Watcher } from '../watches/watches.js'
-import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from './overload.js'
-import { type Requester, splitIntoFrames } from './request.js'
+import { splitIntoFrames } from './request.js'
 
 export interface CitizenHandlers {
   /** @returns why the connection must be closed; null when the citizen is welcome */

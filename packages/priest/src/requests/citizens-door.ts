@@ -11,17 +11,19 @@ import {
   type PriestStatus,
   ROLL_VERSION,
 } from '@paxon/wire'
+import type { Carrier } from '../carrier.js'
 import type { Refusal } from '../logging/refusal-log.js'
 import type { Counts } from '../metrics/counts.js'
+import { ALL_REPLIES_BYTES_MAX, OPEN_REQUESTS_MAX, tooManyOpen } from '../overload.js'
+import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
 import type { Rights } from '../rights/rights.js'
 import { forbidden, objectionTo, type Request } from '../rights/rules.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Watches } from '../watches/watches.js'
 import { CitizenConnection } from './citizen-connection.js'
-import { type Carrier, decodeForwarded, ForwardingPriest, type Life } from './forwarding.js'
-import { ALL_REPLIES_BYTES_MAX, OPEN_REQUESTS_MAX, tooManyOpen } from './overload.js'
-import { errorReply, pendingRequest } from './request.js'
+import { decodeForwarded, ForwardingPriest, type Life } from './forwarding.js'
+import { pendingRequest } from './request.js'
 import type { RequestTable } from './request-table.js'
 
 /** The most citizens connected to one priest; further connections are refused. */

@@ -10,8 +10,10 @@ import {
   type FrameParts,
   utf8,
 } from '@paxon/wire'
-import { REPLIES_BYTES_MAX, replyBytes } from './overload.js'
-import { type Requester, type RequestMessage, splitIntoFrames } from './request.js'
+import type { Carrier } from '../carrier.js'
+import { REPLIES_BYTES_MAX, replyBytes } from '../overload.js'
+import type { Requester } from '../requester.js'
+import { type RequestMessage, splitIntoFrames } from './request.js'
 
 /*
  * A priest that does not preside forwards its citizens' requests to the president, and the president sends the replies
@@ -35,13 +37,6 @@ export type Life = Brand<string, 'Life'>
 
 /** @param hex 16 hex digits */
 export const lifeOf = (hex: string): Life => hex as Life
-
-/** The part of the messenger that carries bytes to a peer unread. */
-export interface Carrier {
-  forward(to: Name, bytes: Uint8Array): void
-  /** Bytes that the peer has not taken yet. */
-  bufferedBytes(name: Name): number
-}
 
 export type Forwarded =
   | {

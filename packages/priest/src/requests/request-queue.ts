@@ -1,4 +1,5 @@
-import type { PendingRequest, Requester } from './request.js'
+import type { Requester } from '../requester.js'
+import type { PendingRequest } from './request.js'
 
 /**
  * Whose request it is, so that citizens can be served in turn: the connection, or the session if another priest

@@ -15,12 +15,11 @@ import {
 import { type Clock, SharedTimer } from '@paxon/messenger'
 import { type LegislatorCore, type Name, NumberMap, type Tag } from '@paxon/synod'
 import { type CitizenReply, encodeRollAnswer, encodeSessionId, ParliamentError, type RollAnswer } from '@paxon/wire'
+import type { Carrier } from '../carrier.js'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
+import type { LeaseKeeper } from '../leases/lease-keeper.js'
 import type { PriestLoop } from '../loop.js'
-import type { KeptCopies } from '../watches/kept-copies.js'
-import { type Carrier, encodeForwardedRequests, type Life } from './forwarding.js'
-import type { LeaseKeeper } from './leases.js'
 import {
   CITIZEN_BYTES_MAX,
   diskFull,
@@ -31,7 +30,10 @@ import {
   TURN_BYTES_MAX,
   tooLate,
   tooManyBytes,
-} from './overload.js'
+} from '../overload.js'
+import { errorReply } from '../requester.js'
+import type { KeptCopies } from '../watches/kept-copies.js'
+import { encodeForwardedRequests, type Life } from './forwarding.js'
 import { PetitionBatching } from './petition-batching.js'
 import {
   ANSWER_BYTES_MAX,
@@ -39,7 +41,6 @@ import {
   becomesDecree,
   bodyTooLarge,
   envelopeOf,
-  errorReply,
   isLocalInquiry,
   lawBehind,
   lawNotDeterministic,
@@ -127,7 +128,7 @@ const NO_BYTES = new Uint8Array(0)
  * - Linearizable inquiries are given to the core of the president. It replies through `inquiryConfirmed` when a
  *   majority has answered a round of heartbeats, and the inquiry is answered from the law as soon as that has applied
  *   every decree up to there. Renewals of leases are such inquiries. They wait while the president may not renew yet
- *   (`leases.ts`).
+ *   (`leases/lease-keeper.ts`).
  * - If another priest presides, both are forwarded to it, and `forwardedReply` passes its reply on to the citizen.
  * - Inquiries of level `local` and `at-least` are answered from this priest's own law, the latter once it has got
  *   far enough.

@@ -16,26 +16,13 @@ import {
   ParliamentError,
 } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
+import type { Requester } from '../requester.js'
 
 /** What the request table takes: everything that needs the president or the law. */
 export type RequestMessage = Extract<
   CitizenRequest,
   { type: 'petition' | 'session' | 'inquiry' | 'save' | 'roll' | 'want' }
 >
-
-/**
- * Who waits for the reply: a citizen that is connected to this priest, or another priest that forwards its citizens'
- * requests.
- */
-export interface Requester {
-  /** Ignored once the requester is gone. The replies of one turn leave together. */
-  reply(reply: CitizenReply): void
-  readonly gone: boolean
-  /** It reads its replies too slowly, and gets errors instead of answers until it has caught up. */
-  readonly isCongested: boolean
-  /** Requests of another priest are not forwarded a second time. */
-  readonly isPriest: boolean
-}
 
 /** A request on its way to its one reply; request-table.ts describes the way. */
 export interface PendingRequest {
@@ -171,14 +158,6 @@ export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(message
   }
   return frames
 }
-
-export const errorReply = (id: number, { code, message, outcome }: ParliamentError): CitizenReply => ({
-  type: 'error',
-  id,
-  code,
-  message,
-  outcome,
-})
 
 /*
  * Errors of single requests. Their outcome says whether the decree may still pass: `none` unless the code or the

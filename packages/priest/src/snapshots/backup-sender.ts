@@ -2,8 +2,8 @@ import { type BackupHead, backupStart, type Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { type CitizenReply, type CitizenRequest, ParliamentError } from '@paxon/wire'
-import { repliesUnread } from '../requests/overload.js'
-import { errorReply, type Requester } from '../requests/request.js'
+import { repliesUnread } from '../overload.js'
+import { errorReply, type Requester } from '../requester.js'
 import { PIECE_BYTES_MAX } from './parts.js'
 
 export interface BackupSenderOptions {

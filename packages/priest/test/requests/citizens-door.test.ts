@@ -4,6 +4,7 @@ import { nameOf } from '@paxon/synod'
 import { BadFrame, type CitizenReply, CLOSE, encodeRequests, type PriestStatus } from '@paxon/wire'
 import fc from 'fast-check'
 import { Counts } from '../../src/metrics/counts.js'
+import type { Requester } from '../../src/requester.js'
 import { CitizensDoor } from '../../src/requests/citizens-door.js'
 import {
   decodeForwarded,
@@ -12,7 +13,7 @@ import {
   ForwardingPriest,
   lifeOf,
 } from '../../src/requests/forwarding.js'
-import { type PendingRequest, type Requester, splitIntoFrames } from '../../src/requests/request.js'
+import { type PendingRequest, splitIntoFrames } from '../../src/requests/request.js'
 import type { RequestTable } from '../../src/requests/request-table.js'
 import { Access } from '../../src/rights/access.js'
 import { Island } from '../island.js'

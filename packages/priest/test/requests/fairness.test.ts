@@ -1,5 +1,5 @@
 import { putBody } from '@paxon/law'
-import { CITIZEN_BYTES_MAX } from '../../src/requests/overload.js'
+import { CITIZEN_BYTES_MAX } from '../../src/overload.js'
 import type { RequestMessage } from '../../src/requests/request.js'
 import { Island } from '../island.js'
 import { BETA, Bench, petition, session, TestRequester } from './request-table-bench.js'

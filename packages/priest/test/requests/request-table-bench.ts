@@ -4,9 +4,10 @@ import { type Event, type LegislatorCore, type Name, nameOf } from '@paxon/synod
 import type { CitizenReply, Level } from '@paxon/wire'
 import { ParliamentTime } from '../../src/law/parliament-time.js'
 import type { PriestLoop } from '../../src/loop.js'
+import { REQUEST_LIMITS, type RequestLimits } from '../../src/overload.js'
+import type { Requester } from '../../src/requester.js'
 import { decodeForwarded, lifeOf } from '../../src/requests/forwarding.js'
-import { REQUEST_LIMITS, type RequestLimits } from '../../src/requests/overload.js'
-import { pendingRequest, type Requester, type RequestMessage } from '../../src/requests/request.js'
+import { pendingRequest, type RequestMessage } from '../../src/requests/request.js'
 import { RequestTable } from '../../src/requests/request-table.js'
 import { KeptCopies } from '../../src/watches/kept-copies.js'
 

@@ -10,7 +10,7 @@ import {
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
-import { FORWARDED_BYTES_MAX } from '../../src/requests/overload.js'
+import { FORWARDED_BYTES_MAX } from '../../src/overload.js'
 import { PetitionBatching } from '../../src/requests/petition-batching.js'
 import {
   BETA,

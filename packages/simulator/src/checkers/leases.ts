@@ -1,8 +1,20 @@
 import { decodeEnvelope, KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
-import type { OwnLease } from '../world/holders.js'
 import { bodyOf, readJson } from '../world/law.js'
+
+/** A lease as its owner sees it. */
+export interface OwnLease {
+  /** Null where the client library does not tell it. */
+  readonly lease: number | null
+  readonly owner: string
+  /** It holds its lock as a reader. */
+  readonly isReader?: boolean
+  /** What it has asked for the lock with, where its token may be that of other readers too. */
+  readonly value?: string | undefined
+  /** It has not given the lease up, and counts it as safe by its own clock. */
+  readonly isSafe: boolean
+}
 
 /** A lease whose owner renews it itself, and therefore knows its number. */
 type KnownLease = OwnLease & { readonly lease: number }

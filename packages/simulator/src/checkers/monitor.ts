@@ -4,7 +4,7 @@ import { type LedgerReading, readLedger, type SimulatedDisk } from '@paxon/ledge
 import type { FrameParts } from '@paxon/messenger'
 import { type BeginBallot, type Birth, type Founding, heldToOf, type Identity } from '@paxon/synod'
 import { decodeHello, decodePeerFrame, type PeerFrame, type PeerHello } from '@paxon/wire'
-import type { LedgerCondition } from '../faults/ledger-faults.js'
+import type { LedgerCondition } from '../faults/ledger-damage.js'
 import type { Plan } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
 import { tokenOfBody } from '../world/law.js'

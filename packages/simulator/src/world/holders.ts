@@ -1,4 +1,5 @@
 import { ParliamentError } from '@paxon/wire'
+import type { OwnLease } from '../checkers/leases.js'
 import type { HolderPlan } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 import type { World } from './hosts.js'
@@ -12,19 +13,6 @@ const SAFE_PART = 4 / 5
 const RENEWALS = 4
 /** How often a holder that waits looks whether it got the lock. */
 const LOOK_MS = 20
-
-/** A lease as its owner sees it. */
-export interface OwnLease {
-  /** Null where the client library does not tell it. */
-  readonly lease: number | null
-  readonly owner: string
-  /** It holds its lock as a reader. */
-  readonly isReader?: boolean
-  /** What it has asked for the lock with, where its token may be that of other readers too. */
-  readonly value?: string | undefined
-  /** It has not given the lease up, and counts it as safe by its own clock. */
-  readonly isSafe: boolean
-}
 
 /** What a holder is told about a lease when it renews it; null once the lease has ended. */
 interface Renewed {

@@ -1,6 +1,6 @@
 import type { Ballot } from '../ballot.js'
+import type { DecreeLog } from '../decrees/decree-log.js'
 import type { LegislatorContext } from '../legislator-context.js'
-import type { DecreeLog } from '../log/decree-log.js'
 import type { Ask, AskAnswer } from '../messages.js'
 import type { Identity, Name } from '../names.js'
 import type { President } from '../president/president.js'

@@ -1,5 +1,5 @@
+import type { DecreeLog } from '../decrees/decree-log.js'
 import type { LegislatorContext } from '../legislator-context.js'
-import type { DecreeLog } from '../log/decree-log.js'
 import type { OwnSeat } from '../membership/own-seat.js'
 import type { Identity, Name } from '../names.js'
 import type { President } from '../president/president.js'

@@ -1,4 +1,4 @@
-import { applyRecord, type DurableState } from '../log/durable-state.js'
+import { applyRecord, type DurableState } from '../decrees/durable-state.js'
 import { type Identity, sameIdentity } from '../names.js'
 import type { LedgerRecord } from '../records.js'
 import {

@@ -1,6 +1,6 @@
 import type { Decree } from '../decree.js'
+import type { DecreeLog } from '../decrees/decree-log.js'
 import type { LegislatorContext } from '../legislator-context.js'
-import type { DecreeLog } from '../log/decree-log.js'
 import type { SeatWanted } from '../messages.js'
 import type { Birth, Identity, Name } from '../names.js'
 import type { BallotInHand } from '../president/ballot-in-hand.js'

@@ -1,19 +1,9 @@
 import type { Decree } from '../decree.js'
+import type { DecreeLog } from '../decrees/decree-log.js'
 import type { LegislatorContext } from '../legislator-context.js'
-import type { DecreeLog } from '../log/decree-log.js'
 import type { SeatWanted } from '../messages.js'
 import type { Identity, Name } from '../names.js'
 import type { Readiness, ReplicaProgress } from '../president/replica-progress.js'
-
-/** What the law says of changes of the roll, once the feature level allows them. */
-export interface RollPlan {
-  /** The names that shall have seats. */
-  readonly wanted: readonly Name[]
-  /** The last decree that changed them, or the names on the roll; 0 for none. */
-  readonly changedAt: number
-  /** False from a change of the roll until a decree has settled it. */
-  readonly isSettled: boolean
-}
 
 /** A step of a change that the president decrees. It has an effect only right after the decree `after`. */
 export type RollStep =

@@ -215,3 +215,13 @@ export class Rolls {
     return !this.allSeats.some((other) => sameLegislator(other, legislator))
   }
 }
+
+/** What the law says of changes of the roll, once the feature level allows them. */
+export interface RollPlan {
+  /** The names that shall have seats. */
+  readonly wanted: readonly Name[]
+  /** The last decree that changed them, or the names on the roll; 0 for none. */
+  readonly changedAt: number
+  /** False from a change of the roll until a decree has settled it. */
+  readonly isSettled: boolean
+}

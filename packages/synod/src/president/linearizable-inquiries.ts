@@ -1,7 +1,7 @@
 import { type Ballot, sameBallot } from '../ballot.js'
+import type { DecreeLog } from '../decrees/decree-log.js'
 import type { Tag } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
-import type { DecreeLog } from '../log/decree-log.js'
 import type { Roll } from '../membership/rolls.js'
 import type { President } from './president.js'
 

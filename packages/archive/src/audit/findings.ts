@@ -1,0 +1,62 @@
+/** What an audit looks for. The names stand in its report. */
+export const CHECKS = [
+  'founding',
+  'ledger',
+  'agreement',
+  'no gaps',
+  'B1',
+  'B2',
+  'B3',
+  'never back',
+  'held by a majority',
+  'exactly once',
+  'invariant',
+  'trace',
+] as const
+export type Check = (typeof CHECKS)[number]
+
+export interface Violation {
+  readonly check: Check
+  /** The decree number that it is about; null where it is about none. */
+  readonly decree: number | null
+  /** One sentence. */
+  readonly text: string
+  /** Who holds what, and where it stands, with a sentence for each. */
+  readonly evidence: readonly string[]
+}
+
+/** Evidence is gathered for this many violations, since it takes another reading of all ledgers. */
+const WITH_EVIDENCE_MAX = 10
+/** More violations are only counted, except for the first of each check. */
+const LISTED_MAX = 100
+
+/** Collects violations, up to a limit. */
+export class Findings {
+  readonly listed: Violation[] = []
+  count = 0
+
+  add(check: Check, decree: number | null, text: string, evidence: () => readonly string[] = () => []): void {
+    this.count += 1
+    if (this.listed.length >= LISTED_MAX && this.listed.some((one) => one.check === check)) return
+    // All violations of one decree have the same evidence.
+    const isNew = decree === null || !this.listed.some((one) => one.decree === decree)
+    const isTold = isNew && this.listed.length < WITH_EVIDENCE_MAX
+    this.listed.push({ check, decree, text, evidence: isTold ? evidence() : [] })
+  }
+}
+
+/** A file or folder that the system does not let us read. */
+export interface UnreadFile {
+  /** Its path in the folder of the island. */
+  readonly file: string
+  /** The error of the file system. */
+  readonly why: string
+}
+
+/** The lines of a messagebook that are not complete, or have fields that this version does not know. */
+export interface UnreadLines {
+  readonly file: string
+  readonly count: number
+  /** The place of the first of them in the file, counted from 1. */
+  readonly first: number
+}

@@ -1,0 +1,309 @@
+import { UNACKED_ANSWERS_MAX } from '@paxon/law'
+import {
+  type CitizenRequest,
+  ERROR_CODES,
+  type ErrorCode,
+  type Level,
+  type Outcome,
+  ParliamentError,
+  type PriestStatus,
+} from '@paxon/wire'
+import type { PriestConnection } from '../connection/priest-connection.js'
+import { FIRST_TIMEOUT_MS, MARGIN_MS } from '../limits.js'
+import type { CallEvent } from './call-events.js'
+
+/** What the parliament answered to a petition or an inquiry. */
+export interface Answer {
+  /** The number of the decree; for an inquiry that of the last decree in the law that answered. */
+  readonly decree: number
+  /** The priest whose law answered. */
+  readonly by: string
+  readonly body: Uint8Array
+}
+
+/** `isRepeated`: an earlier attempt may have passed too. */
+export type RollReply = Answer & { readonly isRepeated: boolean }
+
+/** A request about the roll, without what each attempt adds. */
+export type RollRequest =
+  | Omit<Extract<CitizenRequest, { type: 'roll' }>, 'id' | 'left'>
+  | Omit<Extract<CitizenRequest, { type: 'want' }>, 'id' | 'left'>
+
+/** The state that a later page is from: its decree, and the priest that keeps it. */
+export type StateCopy = NonNullable<Extract<CitizenRequest, { type: 'inquiry' }>['copy']>
+
+/**
+ * What a call asks for, and whom to give the result. `done` returns the error that its caller gets instead, as when
+ * the answer is a refusal of the law.
+ */
+export type Operation =
+  /** Resolves when a priest has welcomed this citizen; nothing is sent. */
+  | { readonly kind: 'connect'; readonly done: () => void }
+  /** Opens a session. The library makes this call itself, before the first petition. */
+  | { readonly kind: 'session'; readonly done: (answer: Answer) => void }
+  | { readonly kind: 'petition'; readonly body: Uint8Array; readonly done: (answer: Answer) => unknown }
+  /** `seen`: the caller gets no answer from a law that is older than this decree. */
+  | {
+      readonly kind: 'inquiry'
+      readonly question: Uint8Array
+      readonly level: Level
+      readonly seen: number
+      /** This citizen has seen that decree in an answer. */
+      readonly hasSeen: boolean
+      /** For lists: the state is kept for their next pages, or was kept for this one. */
+      readonly pages?: { readonly keep: true } | { readonly copy: StateCopy }
+      readonly done: (answer: Answer) => unknown
+    }
+  /** Has the state saved. The answer names the decree as of which it is. */
+  | { readonly kind: 'save'; readonly done: (answer: Answer) => void }
+  /** A part of what was saved; `offset` null: the beginning of the backup file. */
+  | {
+      readonly kind: 'saved'
+      readonly decree: number
+      readonly offset: number | null
+      readonly done: (answer: Answer) => void
+    }
+  | { readonly kind: 'roll'; readonly request: RollRequest; readonly done: (answer: RollReply) => void }
+  | { readonly kind: 'status'; readonly done: (status: PriestStatus) => void }
+
+/** Where a call is. Times are ms of the clock. */
+type State =
+  | { readonly at: 'queue' }
+  /** Waits to be sent again, not before `until`. */
+  | { readonly at: 'pause'; readonly until: number }
+  /** Was sent. `extendsTimeouts`: while it waits, other calls on this connection get more time too. */
+  | {
+      readonly at: 'priest'
+      readonly connection: PriestConnection
+      readonly overdueAt: number
+      readonly extendsTimeouts: boolean
+    }
+
+/** Identifies a petition, however often it is sent: the law executes each (session, seq) once. */
+export interface PetitionId {
+  readonly session: Session
+  readonly seq: number
+}
+
+const MAJORITY = ' A majority of the priests must run and reach each other: "parliament status" shows who is missing.'
+/** What to do after a deadline at which certainly nothing was done. */
+const ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
+  UNREACHABLE: ' See whether the priests run, and whether their addresses are right.',
+  NO_PRESIDENT: MAJORITY,
+  NO_MAJORITY: MAJORITY,
+  UNFOUNDED: ' The founding needs every priest: the log of god names those that are missing.',
+}
+
+/** One call of the user, from its start until it is settled. */
+export class Call {
+  readonly id: number
+  operation: Operation
+  readonly startedAt: number
+  readonly deadlineAt: number
+  readonly fail: (error: ParliamentError) => void
+  state: State = { at: 'queue' }
+  /** The connection on which it was sent last. */
+  lastConnection: PriestConnection | null = null
+  /** How often it was sent; for a petition, in its present session. */
+  attempts = 0
+  /**
+   * How many of the attempts failed for another reason than a slow parliament: the priest heard no president, a queue
+   * was full, or the answer came early, as where a president resigns. The next attempt gets no more time because of
+   * these.
+   */
+  attemptsNotSlow = 0
+  /** Null for anything but a petition, and for a petition that was not sent yet. */
+  petitionId: PetitionId | null = null
+  /**
+   * Its first session had ended before the petition arrived, so it was moved to another. This is done once: if sessions
+   * always ended at once, it would go on for ever.
+   */
+  hasChangedSession = false
+  /** A priest may have handed an attempt on, and nobody will report what became of it. */
+  isDoubtful = false
+  /** Why the last attempt failed. */
+  lastError: ParliamentError | null = null
+  /** What was published of its start; null if nobody listened. */
+  event: CallEvent | null = null
+  /** The deadline that the program has given, if this is only a step of its call. */
+  wholeMs: number | undefined = undefined
+  /** Stops listening to the caller's AbortSignal. */
+  stopListening: () => void = () => {}
+
+  constructor(
+    id: number,
+    operation: Operation,
+    times: { readonly startedAt: number; readonly deadlineAt: number },
+    fail: (error: ParliamentError) => void,
+  ) {
+    this.id = id
+    this.operation = operation
+    this.startedAt = times.startedAt
+    this.deadlineAt = times.deadlineAt
+    this.fail = fail
+  }
+
+  /**
+   * The outcome if the call ends now. It is `none` only if nothing can come of the call: it asks for no decree, it was
+   * never sent, or each attempt was refused with the outcome `none`.
+   */
+  get outcome(): Outcome {
+    return this.isWrite && (this.isDoubtful || this.state.at === 'priest') ? 'unknown' : 'none'
+  }
+
+  /** Whether it asks for a decree that changes something for the caller. */
+  get isWrite(): boolean {
+    const { operation } = this
+    return operation.kind === 'petition' || (operation.kind === 'roll' && operation.request.type === 'want')
+  }
+
+  /** Whether a majority has to take part; otherwise the priest that is asked answers by itself. */
+  get needsMajority(): boolean {
+    const { operation } = this
+    if (operation.kind === 'inquiry') return operation.level === 'linearizable' || operation.level === 'decree'
+    return operation.kind !== 'connect' && operation.kind !== 'saved' && operation.kind !== 'status'
+  }
+
+  /** From when on the priest that has the call will not answer it any more; infinity while no priest has it. */
+  get overdueAt(): number {
+    if (this.state.at !== 'priest') return Number.POSITIVE_INFINITY
+    return Math.max(this.state.overdueAt, this.state.connection.timeoutsExtendedUntil)
+  }
+
+  /** The citizen goes on with another parliament, in which the decrees that it has seen mean nothing. */
+  forgetSeen(): void {
+    if (this.operation.kind === 'inquiry' && this.operation.hasSeen)
+      this.operation = { ...this.operation, seen: 0, hasSeen: false }
+  }
+
+  /** When the call needs attention next. */
+  nextCheckAt(now: number): number {
+    if (this.state.at === 'priest') return Math.min(this.overdueAt, this.deadlineAt)
+    if (this.state.at === 'pause' && this.state.until > now) return Math.min(this.state.until, this.deadlineAt)
+    return this.deadlineAt
+  }
+
+  /**
+   * How long the priest may take if the call is sent now, in whole ms; null when it is too late for another attempt.
+   */
+  priestTimeoutMs(now: number): number | null {
+    const margin = Math.min(MARGIN_MS, (this.deadlineAt - this.startedAt) / 10)
+    const ms = Math.floor(
+      Math.min(FIRST_TIMEOUT_MS * 2 ** (this.attempts - this.attemptsNotSlow), this.deadlineAt - now - margin),
+    )
+    if (ms >= 1) return ms
+    return this.attempts === 0 ? 1 : null
+  }
+
+  /** @param obstacle what keeps the citizen from sending anything, if there is something */
+  deadlineError(obstacle: ParliamentError | null): ParliamentError {
+    const after = `No answer in ${Math.round(this.wholeMs ?? this.deadlineAt - this.startedAt)} ms`
+    const last = this.lastError ?? obstacle
+    const why = last === null ? '' : ` (the last try: ${last.message})`
+    const options = last === null ? {} : { cause: last }
+    if (this.outcome === 'unknown') {
+      const message = `${after}${why}. The decree may have passed, or may still.`
+      return new ParliamentError(
+        last?.code === LAW_STOPPED ? LAW_STOPPED : 'OUTCOME_UNKNOWN',
+        message,
+        'unknown',
+        options,
+      )
+    }
+    const code = codeWithoutDoubt(last)
+    const effect = this.isWrite ? ' Nothing was decreed.' : ''
+    // What may still pass then is only the session for it. To quote that would contradict the outcome.
+    const reason = last?.code === 'OUTCOME_UNKNOWN' ? '' : why
+    return new ParliamentError(code, `${after}${reason}.${effect}${ADVICE[code] ?? ''}`, 'none', options)
+  }
+
+  /** The frame for the priest; null for a call that needs none. */
+  request(left: number): CitizenRequest | null {
+    const { id, operation } = this
+    switch (operation.kind) {
+      case 'connect':
+        return null
+      case 'session':
+        return { type: 'session', id, left, ownId: true }
+      case 'petition':
+        if (this.petitionId === null) return null
+        return {
+          type: 'petition',
+          id,
+          session: this.petitionId.session.number,
+          seq: this.petitionId.seq,
+          acked: this.petitionId.session.acked,
+          left,
+          body: operation.body,
+        }
+      case 'inquiry': {
+        const { level, seen, hasSeen, pages, question: body } = operation
+        return { type: 'inquiry', id, level, seen, ...(hasSeen ? { hasSeen } : {}), ...pages, left, body }
+      }
+      case 'save':
+        return { type: 'save', id, left }
+      case 'saved':
+        return { type: 'saved', id, left, decree: operation.decree, offset: operation.offset }
+      case 'roll':
+        return { ...operation.request, id, left }
+      case 'status':
+        return { type: 'status', id }
+    }
+  }
+}
+
+/** Always reported as itself, whatever the outcome: waiting does not help, and the author of the law must know. */
+const LAW_STOPPED: ErrorCode = 'LAW_NOT_DETERMINISTIC'
+
+/** The code for a call that certainly came to nothing: one whose own outcome is `unknown` would contradict that. */
+function codeWithoutDoubt(last: ParliamentError | null): ErrorCode {
+  if (last === null) return 'UNREACHABLE'
+  if (last.code === LAW_STOPPED) return last.code
+  if (last.code === 'OUTCOME_UNKNOWN') return 'NO_MAJORITY'
+  return ERROR_CODES[last.code] === 'none' ? last.code : 'UNREACHABLE'
+}
+
+/**
+ * Numbers the petitions of a citizen, so that the law executes each once, however often it is sent. `acked` tells the
+ * law which answers it need not keep any more.
+ */
+export class Session {
+  /** Its id, or the number of the decree that opened it. */
+  readonly number: number
+  #lastSeq = 0
+  #acked = 0
+  /** The settled ones above `acked`. */
+  readonly #settled = new Set<number>()
+
+  constructor(number: number) {
+    this.number = number
+  }
+
+  /** The largest number such that all petitions up to it are settled. */
+  get acked(): number {
+    return this.#acked
+  }
+
+  /** Whether the law would keep the answer of one more petition. */
+  get hasRoom(): boolean {
+    return this.#lastSeq - this.#acked < UNACKED_ANSWERS_MAX
+  }
+
+  /** The number of a new petition, from 1. */
+  takeSeq(): number {
+    this.#lastSeq += 1
+    return this.#lastSeq
+  }
+
+  /**
+   * The petition was answered or given up, and is never sent again. If it was given up with an unknown outcome, a copy
+   * may still be on its way. Once a later petition brings the law an `acked` at or above its number, the law will not
+   * execute that copy any more. Whether it was executed before stays unknown.
+   */
+  settle(seq: number): void {
+    if (seq === this.#acked + 1) this.#acked = seq
+    else this.#settled.add(seq)
+    if (this.#settled.size === 0) return
+    while (this.#settled.delete(this.#acked + 1)) this.#acked += 1
+  }
+}

@@ -1,0 +1,214 @@
+import { NumberMap } from '@paxon/synod'
+import { type CitizenRequest, MESSAGES_MAX } from '@paxon/wire'
+import type { PriestConnection } from '../connection/priest-connection.js'
+import {
+  FIRST_TIMEOUT_MS,
+  FRAME_FILL_BYTES,
+  GRACE_MS,
+  INQUIRIES_MAX,
+  PETITION_BYTES_MAX,
+  REQUEST_HEAD_BYTES,
+  SILENCE_MS_MAX,
+} from '../limits.js'
+import type { Call, Session } from './call.js'
+
+/** Calls that need no session. */
+interface Queue {
+  readonly unsent: Set<Call>
+  /** How many were sent at least once and are not settled. */
+  sent: number
+}
+
+/**
+ * Decides what is sent next, and how much at once: first what is sent again, then inquiries, then petitions. The state
+ * of a call is changed only here.
+ */
+export class SendQueue {
+  /** New petitions are numbered in this session; null until it is open. */
+  session: Session | null = null
+  /** The calls about the roll that are not settled. */
+  readonly rollCalls = new Set<Call>()
+  /** Petitions that have no number in a session yet. */
+  readonly #petitions = new NumberMap<Call>()
+  /** No petition in the queue has an id below this one. */
+  #firstId = 0
+  #lastId = 0
+  /** What a priest answers by itself has a queue of its own, so that it never waits for what needs a majority. */
+  readonly #forPriest: Queue = { unsent: new Set(), sent: 0 }
+  readonly #forMajority: Queue = { unsent: new Set(), sent: 0 }
+  /** Calls to be sent again. */
+  readonly #retries = new Set<Call>()
+  /** Bytes of the petitions that are at a priest. */
+  #petitionBytes = 0
+  /** New petitions with ids up to this one had to wait for room among those. */
+  #waitedForRoom = 0
+  readonly #wakeBy: (time: number) => void
+
+  /** @param wakeBy gets each time (ms of the clock) at which a call that was sent will need attention */
+  constructor(wakeBy: (time: number) => void) {
+    this.#wakeBy = wakeBy
+  }
+
+  /** Petitions that wait for a session, or for room in it. */
+  get petitions(): readonly Call[] {
+    return this.#petitions.values()
+  }
+
+  get petitionCount(): number {
+    return this.#petitions.size
+  }
+
+  /** Adds a new call. Each has a higher id than the last. */
+  add(call: Call): void {
+    if (call.operation.kind === 'roll') this.rollCalls.add(call)
+    if (call.operation.kind === 'petition') {
+      if (this.#petitions.size === 0) this.#firstId = call.id
+      this.#petitions.set(call.id, call)
+      this.#lastId = call.id
+    } else this.#queueOf(call)?.unsent.add(call)
+  }
+
+  /** The petition's session has ended before the petition was executed: it gets a number in the next session. */
+  moveToNextSession(call: Call): void {
+    this.#leaveState(call)
+    call.state = { at: 'queue' }
+    call.petitionId = null
+    call.attempts = 0
+    call.attemptsNotSlow = 0
+    call.hasChangedSession = true
+    this.#petitions.set(call.id, call)
+    this.#firstId = Math.min(this.#firstId, call.id)
+  }
+
+  /** The call is to be sent again, not before `until` (ms of the clock). */
+  retry(call: Call, until: number): void {
+    this.#leaveState(call)
+    call.state = { at: 'pause', until }
+    this.#retries.add(call)
+  }
+
+  /** The call is settled and is never sent again. */
+  remove(call: Call): void {
+    if (call.operation.kind === 'roll') this.rollCalls.delete(call)
+    this.#leaveState(call)
+    if (call.petitionId !== null) call.petitionId.session.settle(call.petitionId.seq)
+    const queue = this.#queueOf(call)
+    if (queue !== null && call.attempts > 0) queue.sent -= 1
+  }
+
+  /**
+   * Takes the requests of one frame from the queue; none when there is nothing to send, or no room for it.
+   * @param isSwitching calls to be sent again wait for the connection to the next priest: this one could not help, and
+   * would now keep them for twice as long
+   */
+  takeFrame(connection: PriestConnection, now: number, isSwitching: boolean): CitizenRequest[] {
+    const requests: CitizenRequest[] = []
+    let bytes = 0
+    const isFull = () => bytes >= FRAME_FILL_BYTES || requests.length >= MESSAGES_MAX
+    const take = (call: Call) => {
+      const request = this.#send(call, connection, now)
+      if (request === null) return
+      requests.push(request)
+      bytes += REQUEST_HEAD_BYTES + ('body' in request ? request.body.length : 0)
+    }
+    for (const call of this.#retries) {
+      if (isFull()) return requests
+      if (isSwitching || call.state.at !== 'pause' || call.state.until > now) continue
+      if (call.operation.kind === 'petition' && (this.#isFullOfPetitions || this.#isTooLate(call, now))) continue
+      take(call)
+    }
+    for (const queue of [this.#forPriest, this.#forMajority]) {
+      for (const call of queue.unsent) {
+        if (isFull() || queue.sent >= INQUIRIES_MAX) break
+        take(call)
+      }
+    }
+    while (this.session?.hasRoom === true && !isFull()) {
+      const call = this.#firstPetition()
+      if (call === undefined) break
+      if (this.#isFullOfPetitions) {
+        this.#waitedForRoom = this.#lastId
+        break
+      }
+      if (this.#isTooLate(call, now)) {
+        this.retry(call, call.deadlineAt)
+        continue
+      }
+      call.petitionId = { session: this.session, seq: this.session.takeSeq() }
+      take(call)
+    }
+    return requests
+  }
+
+  get #isFullOfPetitions(): boolean {
+    return this.#petitionBytes >= PETITION_BYTES_MAX
+  }
+
+  /**
+   * The load has delayed this petition until there is no time left for a whole attempt. If it were sent, it might pass
+   * after its deadline; as it is, nothing comes of it. One that may have passed already is sent in any case.
+   */
+  #isTooLate({ id, lastError, isDoubtful, startedAt, deadlineAt }: Call, now: number): boolean {
+    const wasDelayed = lastError === null ? id <= this.#waitedForRoom : lastError.code === 'OVERLOADED'
+    return wasDelayed && !isDoubtful && deadlineAt - now < Math.min(FIRST_TIMEOUT_MS, (deadlineAt - startedAt) / 2)
+  }
+
+  /** Null for a call that has a session or opens one. */
+  #queueOf(call: Call): Queue | null {
+    const { kind } = call.operation
+    if (kind === 'petition' || kind === 'session' || kind === 'connect') return null
+    return call.needsMajority ? this.#forMajority : this.#forPriest
+  }
+
+  #firstPetition(): Call | undefined {
+    if (this.#petitions.size === 0) return undefined
+    while (this.#firstId < this.#lastId && !this.#petitions.has(this.#firstId)) this.#firstId += 1
+    return this.#petitions.get(this.#firstId)
+  }
+
+  /** The call's request, as sent from now on; null when it is too late for another attempt. */
+  #send(call: Call, connection: PriestConnection, now: number): CitizenRequest | null {
+    const left = call.priestTimeoutMs(now)
+    if (left === null) return null
+    this.#leaveState(call)
+    const queue = this.#queueOf(call)
+    if (queue !== null && call.attempts === 0) queue.sent += 1
+    call.attempts += 1
+    this.#petitionBytes += petitionBytes(call)
+    // Nothing was heard after the last attempt. A large answer may be the reason, which takes longer to arrive than
+    // other calls would wait.
+    const wasUnheard = call.lastError?.code === 'UNREACHABLE'
+    const extendsTimeouts = wasUnheard && call.lastConnection !== connection
+    const extendedUntil = now + Math.min(left, SILENCE_MS_MAX) + GRACE_MS
+    if (extendsTimeouts) connection.extendTimeoutsForCall(extendedUntil)
+    else if (wasUnheard) connection.extendTimeouts(extendedUntil)
+    call.lastConnection = connection
+    call.state = { at: 'priest', connection, overdueAt: now + left + GRACE_MS, extendsTimeouts }
+    // What this priest answers by itself, another one would answer as fast.
+    if (call.needsMajority) connection.majorityCallSent(now + left + GRACE_MS)
+    // At least the first timeout: calls with short deadlines are no reason to leave a priest that hangs for a moment.
+    connection.callSent(now + Math.max(left, FIRST_TIMEOUT_MS) + GRACE_MS)
+    this.#wakeBy(call.nextCheckAt(now))
+    return call.request(left)
+  }
+
+  #leaveState(call: Call): void {
+    switch (call.state.at) {
+      case 'queue':
+        if (call.operation.kind === 'petition') this.#petitions.delete(call.id)
+        else this.#queueOf(call)?.unsent.delete(call)
+        break
+      case 'pause':
+        this.#retries.delete(call)
+        break
+      case 'priest':
+        this.#petitionBytes -= petitionBytes(call)
+        call.state.connection.callEnded(call.state.extendsTimeouts)
+        // Without the extension other calls may be overdue already.
+        if (call.state.extendsTimeouts) this.#wakeBy(Number.NEGATIVE_INFINITY)
+        break
+    }
+  }
+}
+
+const petitionBytes = ({ operation }: Call): number => (operation.kind === 'petition' ? operation.body.length : 0)

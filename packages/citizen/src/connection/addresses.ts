@@ -1,0 +1,118 @@
+import { learntAddress } from '@paxon/messenger'
+import { hideCredentials, listOf, nameValue, ParliamentError } from '@paxon/wire'
+import { LEARNT_MAX } from '../limits.js'
+
+/**
+ * Checks a list of priests' addresses, `ws://host:port` or `wss://host:port`, as a flag or an environment variable
+ * gives it. Each text may hold several, with commas between them.
+ * @returns the addresses in the same order and in one spelling, without repeats
+ * @throws ParliamentError `USAGE`; the message names the address that is invalid and says what to write instead
+ * @example addressesFrom('ws://alpha:4701/, ws://beta:4701') // → ['ws://alpha:4701', 'ws://beta:4701']
+ */
+export function addressesFrom(list: string | readonly string[]): readonly string[] {
+  // In a program without types this may be anything, such as a variable that is not set.
+  const given: unknown = list ?? []
+  const texts = (Array.isArray(given) ? given : [given]).flatMap((text: unknown) => {
+    if (typeof text === 'string') return listOf(text)
+    throw wrong(`An address is ${nameValue(text)} instead of a string: write it as ws://host:port.`)
+  })
+  if (texts.length === 0) throw wrong('No address was given: name at least one priest, such as ws://127.0.0.1:4701.')
+  return [...new Set(texts.map(addressFrom))]
+}
+
+function addressFrom(text: string): string {
+  const shown = hideCredentials(text)
+  const scheme = /^wss?:\/\//i.exec(text)
+  if (scheme === null) throw wrong(`The address "${shown}" does not begin with ws://: write it as ws://host:port.`)
+  let url: URL
+  try {
+    url = new URL(text)
+  } catch {
+    throw wrong(`The address "${shown}" cannot be read: write it as ws://host:port, the port from 1 to 65535.`)
+  }
+  if (url.username !== '' || url.password !== '')
+    throw wrong(`The address of ${url.host} holds a name or password: hand the secret over as a setting of its own.`)
+  const path = url.pathname.replace(/\/+$/, '')
+  const own = path.replace(ENDPOINT, '').replace(/.*@.*/, '')
+  if (path !== own || url.search !== '' || url.hash !== '')
+    throw wrong(`The address "${shown}" goes on too far: write it as ${url.protocol}//${url.host}${own}.`)
+  // `URL` drops the scheme's own port, which a proxy has. Without TLS or a path the port was rather forgotten.
+  const isProxy = url.protocol === 'wss:' || path !== '' || /^\w+:\/\/[^/\\]*:\d/.test(text)
+  const port = url.port === '' && isProxy ? SCHEME_PORTS[url.protocol] : url.port
+  if (port === undefined || port === '' || port === '0')
+    throw wrong(`The address "${shown}" has no port: write it as ${url.protocol}//${url.hostname}:4701.`)
+  return `${url.protocol}//${url.hostname}:${port}${path}`
+}
+
+const SCHEME_PORTS: Readonly<Record<string, string>> = { 'ws:': '80', 'wss:': '443' }
+
+/** A dial adds this to an address, so errors and logs show it. */
+const ENDPOINT = /\/(?:citizen|peer|god)$/
+
+const wrong = (message: string): ParliamentError => new ParliamentError('USAGE', message)
+
+/**
+ * The addresses at which priests may be reached: the given ones, and those that priests have named. A given address is
+ * never replaced by a learnt one. Calls and watches share the book, since either may have had no connection for long.
+ */
+export class AddressBook {
+  readonly #given: readonly string[]
+  #learnt: readonly string[] = []
+  /** The parliament whose priest named the learnt addresses. */
+  #parliament: string | null = null
+
+  constructor(given: readonly string[]) {
+    this.#given = given
+  }
+
+  /**
+   * Replaces the learnt addresses by those that a priest names. Invalid ones are left out without an error: they are
+   * the priest's mistake and not the user's.
+   * @param isUpToDate whether the priest hears a president. Otherwise it may name only priests that are long gone, so
+   * the addresses that were learnt before stay too.
+   */
+  learn(addresses: readonly string[], parliament: string, isUpToDate: boolean): void {
+    const learnt = addresses
+      .map((address) => this.dialledAs(address))
+      .filter((address) => isAddress(address) && !this.#given.includes(address))
+    if (learnt.length === 0) return
+    const kept = isUpToDate || parliament !== this.#parliament ? [] : this.#learnt
+    this.#learnt = [...new Set([...learnt, ...kept])].slice(0, LEARNT_MAX)
+    this.#parliament = parliament
+  }
+
+  /**
+   * The parliament that the priest at this address must belong to; null for any. It holds for learnt addresses, which
+   * may lead to another parliament from where the citizen is. A given address is never bound to one: after the user has
+   * founded a new parliament there, a priest that is left of the old one could otherwise keep the citizen from it.
+   */
+  parliamentOf(address: string): string | null {
+    return this.#given.includes(address) ? null : this.#parliament
+  }
+
+  /** An address that a priest has named, as this citizen dials it. */
+  dialledAs(address: string): string {
+    return learntAddress(this.#given, address)
+  }
+
+  knows(address: string): boolean {
+    return this.#given.includes(address) || this.#learnt.includes(address)
+  }
+
+  /**
+   * First the given addresses in their order, then the learnt ones.
+   * @param first from [0, 1): which of the given ones comes first
+   */
+  all(first = 0): readonly string[] {
+    const index = Math.floor(first * this.#given.length)
+    return [...this.#given.slice(index), ...this.#given.slice(0, index), ...this.#learnt]
+  }
+}
+
+function isAddress(text: string): boolean {
+  try {
+    return addressFrom(text) === text
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,360 @@
+import {
+  type Clock,
+  type CloseReason,
+  type Connection,
+  type DialFailure,
+  limitExchange,
+  type Network,
+} from '@paxon/messenger'
+import {
+  BadFrame,
+  CITIZEN_VERSIONS,
+  type CitizenReply,
+  type CitizenRequest,
+  CLOSE,
+  decodeReplies,
+  encodeRequests,
+  ParliamentError,
+  PEER_FRAME_BYTES_MAX,
+} from '@paxon/wire'
+import { LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from '../limits.js'
+import { type Patience, Probe, type Probed, type ProbeOwner } from './probe.js'
+
+export type Hello = Extract<CitizenRequest, { type: 'hello' }>
+export type Welcome = Extract<CitizenReply, { type: 'welcome' }>
+
+/** Why a connection has ended. `OVERLOADED`: the priest has as many clients as it may have. */
+type EndCode = 'UNREACHABLE' | 'OVERLOADED' | 'WRONG_PARLIAMENT' | 'WRONG_SECRET'
+
+/** Only `idle` is called from inside a method of the connection; the others are called when something arrives. */
+export interface PriestConnectionOwner {
+  welcomed(connection: PriestConnection, welcome: Welcome): void
+  /** The addresses or seats of the priests have changed. */
+  welcomedAgain(connection: PriestConnection, welcome: Welcome): void
+  received(connection: PriestConnection, replies: readonly CitizenReply[]): void
+  /** The connection takes frames again. */
+  drained(connection: PriestConnection): void
+  /** The last call at this priest has ended. */
+  idle(connection: PriestConnection): void
+  /** Called at most once, and not when the owner itself closed the connection. */
+  ended(connection: PriestConnection, why: ParliamentError): void
+}
+
+/** The id of the requests of a {@link Probe}. No call or watch gets as far. */
+const PROBE_ID = Number.MAX_SAFE_INTEGER
+
+export interface Environment {
+  readonly network: Network
+  readonly clock: Clock
+}
+
+/**
+ * One connection to one priest: it is made, the priest sends its welcome, then it carries requests and replies. It also
+ * keeps the times by which something must have been heard, so that a priest that hangs is noticed. Times are ms of the
+ * clock.
+ */
+export class PriestConnection implements Probed {
+  readonly url: string
+  /** The version of the messages that both sides speak; 0 before the welcome. */
+  version = 0
+  /** How long it took from dialling to the welcome. */
+  welcomeMs = 0
+  readonly #dialledAt: number
+  readonly #clock: Clock
+  readonly #hello: () => Hello
+  readonly #owner: PriestConnectionOwner
+  #connection: Connection | null = null
+  #parliament: string | null = null
+  /** Calls that wait for an answer here. */
+  #callCount = 0
+  #heardAt = Number.NEGATIVE_INFINITY
+  #replyDueAt = Number.POSITIVE_INFINITY
+  /** How many of the calls here extend the timeouts of the others, and until when they do. */
+  #extendingCalls = 0
+  #extendedByCallsUntil = Number.NEGATIVE_INFINITY
+  #extendedUntil = Number.NEGATIVE_INFINITY
+  #majorityCallsUntil = Number.NEGATIVE_INFINITY
+  #probe: Probe | null = null
+  /** Whether something may arrive at any time, as for watches. Otherwise only replies are awaited. */
+  #isAlwaysAwaited = false
+  /** When the first frame was sent that nothing has arrived after; null for none. */
+  #sentAt: number | null = null
+  /** Until then a large frame may be on its way to the priest. */
+  #sendingUntil = Number.NEGATIVE_INFINITY
+  #receivedBytes = 0
+  #isWelcome = false
+  #isWritable = true
+  #isOver = false
+  /** Stops connecting, or waiting for the welcome. */
+  #stopConnecting: () => void
+
+  /** @param limits how long it may take to connect, and then to be welcomed */
+  constructor(
+    url: string,
+    { connectMs, welcomeMs }: { readonly connectMs: number; readonly welcomeMs: number },
+    { network, clock }: Environment,
+    hello: () => Hello,
+    owner: PriestConnectionOwner,
+  ) {
+    this.url = url
+    this.#clock = clock
+    this.#dialledAt = clock.now()
+    this.#hello = hello
+    this.#owner = owner
+    // Each connection looks the host name up again.
+    this.#stopConnecting = network.dial(
+      { url, door: 'citizen', timeoutMs: connectMs, maxFrameBytes: PEER_FRAME_BYTES_MAX },
+      (connection, failure) => {
+        if (connection !== null) this.#greet(connection, welcomeMs)
+        else this.#end(codeOf(failure), textOf(failure) ?? `${url}: could not be reached`, failure)
+      },
+    )
+  }
+
+  /** The parliament that the hello asked for, else the first one that the priest names; null before. */
+  get parliament(): string | null {
+    return this.#parliament
+  }
+
+  /**
+   * Whether the priest is still of the same parliament.
+   * @param parliament what the priest says; null says nothing
+   */
+  isOf(parliament: string | null): boolean {
+    this.#parliament ??= parliament
+    return parliament === null || parliament === this.#parliament
+  }
+
+  /** Whether no call here waits for an answer. */
+  get isIdle(): boolean {
+    return this.#callCount === 0
+  }
+
+  /** @param replyDueAt when the priest must have sent something, even if this is the only call */
+  callSent(replyDueAt: number): void {
+    this.#callCount += 1
+    this.#replyDueAt = Math.min(this.#replyDueAt, replyDueAt)
+  }
+
+  /** @param extendsTimeouts whether it was announced with {@link extendTimeoutsForCall} */
+  callEnded(extendsTimeouts: boolean): void {
+    if (extendsTimeouts) this.#extendingCalls -= 1
+    if (this.#extendingCalls === 0) this.#extendedByCallsUntil = Number.NEGATIVE_INFINITY
+    this.#callCount -= 1
+    if (this.#callCount > 0) return
+    this.#sendingUntil = Number.NEGATIVE_INFINITY
+    this.#owner.idle(this)
+  }
+
+  /**
+   * Until then a slow parliament may still answer a call here that needs a majority. At another priest that call would
+   * have to wait from the beginning.
+   */
+  get majorityCallsUntil(): number {
+    return this.#majorityCallsUntil
+  }
+
+  majorityCallSent(answerDueAt: number): void {
+    this.#majorityCallsUntil = Math.max(this.#majorityCallsUntil, answerDueAt)
+  }
+
+  /**
+   * Until then no call here is overdue. A large answer may be arriving, and nothing is heard of it before it is
+   * complete. Minus infinity when no such answer is expected.
+   */
+  get timeoutsExtendedUntil(): number {
+    return Math.max(this.#extendedByCallsUntil, this.#extendedUntil)
+  }
+
+  /** For a call that may get such an answer: it holds until that call ends. */
+  extendTimeoutsForCall(until: number): void {
+    this.#extendingCalls += 1
+    this.#extendedByCallsUntil = Math.max(this.#extendedByCallsUntil, until)
+  }
+
+  /**
+   * For a call that is repeated on this connection. It holds after the call has ended: the answer to the first attempt
+   * may end the call, and the answer to the second one then still fills the connection.
+   */
+  extendTimeouts(until: number): void {
+    this.#extendedUntil = Math.max(this.#extendedUntil, until)
+  }
+
+  /** When the last frame arrived. The answers to a probe do not count: they only show that the process runs. */
+  get heardAt(): number {
+    return this.#heardAt
+  }
+
+  /**
+   * When the next frame must have arrived; infinity when nothing was asked since the last one. Calls that have ended
+   * meanwhile count too, since the priest answers those as well.
+   */
+  get replyDueAt(): number {
+    return Math.max(this.#replyDueAt, this.timeoutsExtendedUntil)
+  }
+
+  get isWritable(): boolean {
+    return this.#isWritable
+  }
+
+  /** Sends one frame. Only after the welcome. */
+  send(requests: readonly CitizenRequest[]): void {
+    const frame = encodeRequests(requests)
+    const bytes = frame.reduce((sum, { length }) => sum + length, 0)
+    if (bytes > LARGE_FRAME_BYTES)
+      this.#sendingUntil = Math.max(this.#sendingUntil, this.#clock.now()) + bytes / SLOW_BYTES_PER_MS
+    if (this.#sentAt === null) {
+      this.#sentAt = this.#clock.now()
+      this.#probe?.expect(this.#sentAt)
+    }
+    if (this.#connection?.send(frame) === false) this.#isWritable = false
+  }
+
+  /** From now on the priest is asked for its status when it is silent. Only after the welcome. */
+  probe(patience: Patience, awaited: 'replies' | 'anything', owner: ProbeOwner): void {
+    this.#isAlwaysAwaited = awaited === 'anything'
+    this.#probe = new Probe(this, this.#clock, patience, owner)
+    if (this.#isAlwaysAwaited) this.#probe.expect(this.#clock.now())
+  }
+
+  /** Whether the priest has not answered a probe, and nothing has arrived since. */
+  get isSilent(): boolean {
+    return this.#probe?.isSilent === true
+  }
+
+  get silentSince(): number | null {
+    if (this.#isAlwaysAwaited) return this.#heardAt
+    if (this.#sentAt === null && this.#callCount === 0 && !this.isSilent) return null
+    return Math.max(this.#sentAt ?? this.#heardAt, this.#sendingUntil, this.timeoutsExtendedUntil)
+  }
+
+  hasProgress(): boolean {
+    const before = this.#receivedBytes
+    this.#receivedBytes = this.#connection?.receivedBytes ?? 0
+    return this.#receivedBytes > before
+  }
+
+  askForStatus(): void {
+    this.#connection?.send(encodeRequests([{ type: 'status', id: PROBE_ID }]))
+  }
+
+  /** Closes the connection with a code and a reason. The owner is not called any more. */
+  close(code: number, reason: string): void {
+    this.#stop()
+    this.#connection?.close(code, reason)
+  }
+
+  /** Cuts the connection to a priest that seems not to listen. The owner is not called any more. */
+  terminate(): void {
+    this.#stop()
+    this.#connection?.terminate()
+  }
+
+  #stop(): void {
+    this.#isOver = true
+    this.#stopConnecting()
+    this.#probe?.stop()
+  }
+
+  #greet(connection: Connection, welcomeMs: number): void {
+    this.#connection = connection
+    connection.onFrame = (frame) => this.#read(frame)
+    connection.onDrain = () => this.#drained()
+    connection.onClose = (reason) => this.#closed(reason)
+    this.#stopConnecting = limitExchange(this.#clock, welcomeMs, () =>
+      this.#fail(CLOSE.LATE, `no welcome in ${welcomeMs} ms`),
+    )
+    const hello = this.#hello()
+    this.#parliament = hello.parliament
+    this.send([hello])
+  }
+
+  #read(frame: Uint8Array): void {
+    if (this.#isOver) return
+    const now = this.#clock.now()
+    const replies = this.#decode(frame)
+    if (replies === null) return
+    this.#sentAt = null
+    this.hasProgress()
+    const told = replies.find((reply) => reply.type === 'status' && reply.id === PROBE_ID)
+    if (told === undefined || replies.length > 1) {
+      this.#heardAt = now
+      this.#replyDueAt = Number.POSITIVE_INFINITY
+    }
+    this.#probe?.heard(now, told?.type === 'status' ? told.status : null)
+    if (this.#isWelcome) this.#readReplies(replies)
+    else this.#readWelcome(replies)
+  }
+
+  #readReplies(replies: readonly CitizenReply[]): void {
+    for (const reply of replies) if (reply.type === 'welcome' && !this.#isOver) this.#owner.welcomedAgain(this, reply)
+    if (!this.#isOver) this.#owner.received(this, replies)
+  }
+
+  #decode(frame: Uint8Array): readonly CitizenReply[] | null {
+    try {
+      return decodeReplies(frame)
+    } catch (error) {
+      if (!(error instanceof BadFrame)) throw error
+      this.#fail(CLOSE.BAD_FRAME, error.message)
+      return null
+    }
+  }
+
+  #readWelcome([welcome, ...rest]: readonly CitizenReply[]): void {
+    if (welcome?.type !== 'welcome') return this.#fail(CLOSE.BAD_FRAME, 'the first reply is no welcome')
+    if (welcome.version < CITIZEN_VERSIONS[0] || welcome.version > CITIZEN_VERSIONS[1])
+      return this.#fail(
+        CLOSE.VERSION,
+        `it speaks version ${welcome.version}, this library ${CITIZEN_VERSIONS.join(' to ')}`,
+      )
+    this.#isWelcome = true
+    this.version = welcome.version
+    this.welcomeMs = this.#clock.now() - this.#dialledAt
+    this.#stopConnecting()
+    this.#owner.welcomed(this, welcome)
+    if (rest.length > 0) this.#readReplies(rest)
+  }
+
+  #drained(): void {
+    this.#isWritable = true
+    if (!this.#isOver) this.#owner.drained(this)
+  }
+
+  #closed({ code, reason }: CloseReason): void {
+    if (code === CLOSE.UNPROVED) return this.#end('WRONG_SECRET', `${this.url}: ${reason}`)
+    this.#end(
+      code === CLOSE.WRONG_PARLIAMENT ? 'WRONG_PARLIAMENT' : 'UNREACHABLE',
+      `${this.url}: the connection was closed (${code}${reason === '' ? '' : `: ${reason}`})`,
+    )
+  }
+
+  /** Closes the connection because of what the priest sent, or did not send. */
+  #fail(code: number, why: string): void {
+    if (this.#isOver) return
+    this.#connection?.close(code, why)
+    this.#end('UNREACHABLE', `${this.url}: ${why}`)
+  }
+
+  #end(code: EndCode, message: string, failure: DialFailure | null = null): void {
+    if (this.#isOver) return
+    this.#stop()
+    const text = code === 'WRONG_SECRET' ? withOption(message) : message
+    this.#owner.ended(this, new ParliamentError(code, text, 'none', failure?.kind === 'tls' ? { cause: failure } : {}))
+  }
+}
+
+/** Priests of every release advise a flag of the command line, which a program does not have. */
+const withOption = (message: string): string =>
+  message.replace(/pass [^:]*--secret-file.*$/, 'give the option `secret` if the priests have one, and only then')
+
+/** A port where there is no door for citizens is god's, as a rule, or that of a web server. */
+function textOf(failure: DialFailure | null): string | undefined {
+  const isOther = failure?.kind === 'rejected' && /: (?:200|404) /.test(failure.message)
+  return isOther ? `${failure.message}: this is god's port or another server's, and no priest's` : failure?.message
+}
+
+function codeOf(failure: DialFailure | null): EndCode {
+  if (failure?.kind === 'unproved') return 'WRONG_SECRET'
+  return failure?.kind === 'full' ? 'OVERLOADED' : 'UNREACHABLE'
+}

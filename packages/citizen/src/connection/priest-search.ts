@@ -1,0 +1,223 @@
+import { isOfTls } from '@paxon/messenger'
+import { CITIZEN_VERSIONS, type ErrorCode, type ParliamentError } from '@paxon/wire'
+import { fullError, wrongParliamentError } from '../errors.js'
+import { CONNECT_MS_MAX, CONNECT_MS_MIN, FULL_ROUNDS, REFUSED_MS, retryPauseMs, WELCOME_MS_MAX } from '../limits.js'
+import type { AddressBook } from './addresses.js'
+import type { LastSeen } from './last-seen.js'
+import {
+  type Environment,
+  type Hello,
+  PriestConnection,
+  type PriestConnectionOwner,
+  type Welcome,
+} from './priest-connection.js'
+
+/** What the calls and the watches of a citizen share. */
+export interface SearchOptions extends Environment {
+  /** A random number from [0, 1). */
+  readonly chance: () => number
+  readonly book: AddressBook
+  /** Whether addresses that priests name are used besides the given ones. */
+  readonly learn: boolean
+  readonly lastSeen: LastSeen
+  /** Whether to go on with another parliament where only that one answers. */
+  readonly followRestore: boolean
+}
+
+/**
+ * The search for a priest of the citizen's parliament; calls have one, and watches another. It goes in rounds, in which
+ * every address has one turn. After each round there is a pause, and its errors say whether going on is useless.
+ */
+export class PriestSearch {
+  readonly #options: SearchOptions
+  readonly #owner: PriestConnectionOwner
+  readonly #first: number
+  readonly #tried = new Set<string>()
+  /** Why the addresses of this round have failed. Null once a priest has let the citizen in during this round. */
+  #errors: Map<string, ParliamentError> | null = new Map()
+  /** Rounds since a priest last helped. */
+  #failedRounds = 0
+  /** How long a connection may take: twice what the last one took, and doubled after each round. */
+  #connectMs = CONNECT_MS_MIN
+  #dialledAt = 0
+  #wasWelcome = false
+  #lastError: ParliamentError | null = null
+  /** A priest has refused the citizen in each round since then, and none has let it in. */
+  #refusal: { readonly why: ParliamentError; readonly since: number } | null = null
+  /** The last address at which TLS has failed, until it fails in another way or a priest lets the citizen in. */
+  #tlsFailure: { readonly url: string; readonly why: ParliamentError } | null = null
+  #stopPause: (() => void) | null = null
+
+  /** @param first from [0, 1): at which of the given addresses each round begins */
+  constructor(options: SearchOptions, owner: PriestConnectionOwner, first = 0) {
+    this.#options = options
+    this.#owner = owner
+    this.#first = first
+  }
+
+  /** Why no priest was found. A refusal says more than an address at which nobody answers. */
+  get lastError(): ParliamentError | null {
+    return this.#refusal?.why ?? this.#tlsFailure?.why ?? this.#lastError
+  }
+
+  /** Whether a priest has ever let the citizen in. */
+  get wasWelcome(): boolean {
+    return this.#wasWelcome
+  }
+
+  get isPausing(): boolean {
+    return this.#stopPause !== null
+  }
+
+  /** Takes the next address of this round; null when all have had their turn. */
+  next(): string | null {
+    const url = this.#options.book.all(this.#first).find((each) => !this.#tried.has(each))
+    if (url === undefined) return null
+    this.#tried.add(url)
+    return url
+  }
+
+  /** The address has had its turn in this round. */
+  markTried(url: string): void {
+    this.#tried.add(url)
+  }
+
+  /** Gives each address another turn, except these. */
+  tryAgain(except: readonly string[]): void {
+    this.#tried.clear()
+    for (const url of except) this.#tried.add(url)
+  }
+
+  dial(url: string): PriestConnection {
+    return this.#dial(url, this.#options.book.parliamentOf(url), this.#connectMs)
+  }
+
+  /** The address of the president, unless this connection leads there or may lead there. */
+  presidentUrl(from: PriestConnection, { name, priests }: Welcome, president: string | null): string | null {
+    const { book } = this.#options
+    const named = president === null || president === name ? undefined : priests[president]
+    const url = named === undefined ? undefined : book.dialledAs(named)
+    // If several priests share one address, another connection to it could lead to any of them.
+    return url === undefined || url === from.url || !book.knows(url) ? null : url
+  }
+
+  /** The citizen has a priest that could serve it, so this connection may take as long as any. */
+  dialPresident(url: string, parliament: string | null): PriestConnection {
+    return this.#dial(url, parliament, CONNECT_MS_MAX)
+  }
+
+  /** Why the priest that has sent this welcome is of another parliament than the citizen; null if it is not. */
+  mismatch(connection: PriestConnection, { parliament }: Welcome): ParliamentError | null {
+    const { lastSeen } = this.#options
+    if (!connection.isOf(parliament)) return wrongParliamentError(connection.url, parliament, connection.parliament)
+    // Since the hello was sent, the first answer may have come from another parliament.
+    if (lastSeen.admits(connection.parliament)) return null
+    return wrongParliamentError(connection.url, connection.parliament, lastSeen.parliament)
+  }
+
+  /** The priest that was dialled last has let the citizen in. */
+  found(): void {
+    const tookMs = this.#options.clock.now() - this.#dialledAt
+    this.#connectMs = Math.min(CONNECT_MS_MAX, Math.max(CONNECT_MS_MIN, 2 * tookMs))
+    this.#wasWelcome = true
+    this.#errors = this.#refusal = this.#tlsFailure = null
+  }
+
+  /** Takes over the addresses that a priest names, in its first welcome or a later one, once its parliament is known. */
+  learnFrom({ parliament }: PriestConnection, { priests, president }: Welcome): void {
+    const { learn, book } = this.#options
+    if (learn && parliament !== null) book.learn(Object.values(priests), parliament, president !== null)
+  }
+
+  /** A priest has done what it was asked for, so the next pause is short again. */
+  helped(): void {
+    this.#failedRounds = 0
+  }
+
+  /** A connection could not be made, or has ended. */
+  failed({ url }: PriestConnection, why: ParliamentError): void {
+    this.#lastError = why
+    if (isOfTls(why)) this.#tlsFailure = { url, why }
+    else if (this.#tlsFailure?.url === url) this.#tlsFailure = null
+    this.#errors?.set(url, why)
+  }
+
+  /**
+   * Ends a round in which no address is left.
+   * @param resume is called after the pause, when a new round may begin
+   * @returns why it is useless to go on; null if it may help
+   */
+  pause(resume: () => void): ParliamentError | null {
+    const { clock, chance } = this.#options
+    const errors = this.#errors ?? new Map<string, ParliamentError>()
+    this.#stopPause = clock.after(retryPauseMs(this.#failedRounds, chance()), () => {
+      this.#beginRound()
+      resume()
+    })
+    this.#failedRounds += 1
+    this.#connectMs = Math.min(CONNECT_MS_MAX, 2 * this.#connectMs)
+    return this.#followsRestore(errors) ? null : this.#reasonToGiveUp([...errors.values()])
+  }
+
+  /** Nobody waits for a priest any more. A later search begins anew. */
+  stop(): void {
+    this.#stopPause?.()
+    this.#refusal = null
+    this.#beginRound()
+  }
+
+  #beginRound(): void {
+    this.#stopPause = null
+    this.#tried.clear()
+    this.#errors = new Map()
+  }
+
+  /** A learnt address does not count: from where the citizen is, it may lead to a parliament that nobody meant. */
+  #followsRestore(errors: ReadonlyMap<string, ParliamentError>): boolean {
+    const { followRestore, book, lastSeen } = this.#options
+    if (!followRestore) return false
+    for (const [url, why] of errors) {
+      if (why.code !== 'WRONG_PARLIAMENT' || book.parliamentOf(url) !== null) continue
+      this.#refusal = null
+      lastSeen.forget(why)
+      return true
+    }
+    return false
+  }
+
+  /**
+   * A refusal counts at once if all priests agree, or if none has ever let the citizen in. Where some addresses are
+   * dead it counts after a while, since the citizen's own priests may be starting there.
+   */
+  #reasonToGiveUp(errors: readonly ParliamentError[]): ParliamentError | null {
+    const { clock, lastSeen } = this.#options
+    const now = clock.now()
+    const isBound = lastSeen.parliament !== null
+    const why = errors.findLast(({ code }) => code === 'WRONG_SECRET' || (isBound && code === 'WRONG_PARLIAMENT'))
+    this.#refusal = why === undefined ? null : { why, since: this.#refusal?.since ?? now }
+    const saidByAll = (code: ErrorCode) => (errors.every((error) => error.code === code) ? (errors[0] ?? null) : null)
+    if (this.#refusal !== null) {
+      const { why, since } = this.#refusal
+      return !this.#wasWelcome || saidByAll(why.code) !== null || now - since >= REFUSED_MS ? why : null
+    }
+    // Later on it waits, since somebody may be exchanging the certificates.
+    if (!this.#wasWelcome && errors.length > 0 && errors.every(isOfTls)) return this.lastError
+    const full = this.#failedRounds < FULL_ROUNDS ? null : saidByAll('OVERLOADED')
+    return full === null ? saidByAll('BAD_REQUEST') : fullError(full)
+  }
+
+  /** @param parliament the one that the priest must belong to; null for any, until the first answer has come */
+  #dial(url: string, parliament: string | null, connectMs: number): PriestConnection {
+    const { lastSeen, clock } = this.#options
+    const hello = (): Hello => ({
+      type: 'hello',
+      versions: [CITIZEN_VERSIONS[0], CITIZEN_VERSIONS[1]],
+      parliament: lastSeen.parliament ?? parliament,
+      seen: lastSeen.decree,
+    })
+    this.#dialledAt = clock.now()
+    // A priest that has answered the dial is there, and may only be busy.
+    const welcomeMs = Math.max(connectMs, Math.min(WELCOME_MS_MAX, CONNECT_MS_MIN * 2 ** this.#failedRounds))
+    return new PriestConnection(url, { connectMs, welcomeMs }, this.#options, hello, this.#owner)
+  }
+}

@@ -1,0 +1,56 @@
+import type { Stored } from '../calls/law-calls.js'
+
+// What the simple calls of a citizen resolve with.
+
+/** The result of `put`. */
+export interface Put {
+  /** The number of the decree that wrote the value. */
+  readonly decree: number
+  /** The new version of the key, for `cas` with `ifVersion`. It equals `decree`. */
+  readonly version: number
+}
+
+/** The result of `delete`. */
+export interface Deleted {
+  /** The number of the decree. */
+  readonly decree: number
+  /** Whether the key existed. */
+  readonly deleted: boolean
+}
+
+/** The result of `limitMemory`. */
+export interface MemoryLimited {
+  readonly decree: number
+  /** The limit that is in force, in bytes. */
+  readonly limit: number
+  /** The memory that all keys and values take, in bytes. */
+  readonly used: number
+}
+
+/** The result of `get`. */
+export type Got = Stored & {
+  /** The answer includes all decrees up to this number. Give it as `atLeast` to see at least this state elsewhere. */
+  readonly decree: number
+  /** The name of the priest that answered. */
+  readonly by: string
+  /** The id of the lease with which the key ends, if it has one. Parliaments below feature level 4 do not tell. */
+  readonly lease?: number
+}
+
+/** The result of `propose`. */
+export interface Proposed {
+  /** The number of the decree. A call that was retried gets that of its first execution. */
+  readonly decree: number
+  /** What the law answered. */
+  readonly answer: Uint8Array
+}
+
+/** The result of `inquire`. */
+export interface Inquired {
+  /** The answer includes all decrees up to this number. */
+  readonly decree: number
+  /** The name of the priest that answered. */
+  readonly by: string
+  /** What the law answered. */
+  readonly answer: Uint8Array
+}

@@ -1,0 +1,169 @@
+import { type Condition, type IncrementResult, readTransactAnswer, transactBody } from '@paxon/law'
+import { badRequest, nameValue } from '@paxon/wire'
+import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
+import { type Lease, leaseId } from '../locks/leases.js'
+import { type CallOptions, checkOptionsOf } from '../options.js'
+
+/** One operation of a transaction. It sees what those before it have changed. */
+export type TransactStep =
+  /** Writes a value. */
+  | {
+      readonly put: string
+      readonly value: string
+      /** The key is deleted when this lease ends. */
+      readonly lease?: Lease | number | undefined
+      /** The key is deleted after this time, ms. */
+      readonly ttlMs?: number | undefined
+      /** The key keeps the time to live that it has. Otherwise it has that of this step, or none. */
+      readonly keepTtl?: boolean | undefined
+    }
+  /** Adds `by`, or 1, to a whole number. `ttlMs` counts only if this creates the key. */
+  | { readonly increment: string; readonly by?: number | undefined; readonly ttlMs?: number | undefined }
+  /** Deletes a key. */
+  | { readonly delete: string }
+  /** Deletes the keys that begin with this text, up to 1,000 of them. */
+  | { readonly deletePrefix: string }
+  /** Reads a key. */
+  | { readonly get: string }
+
+/** What a step results in. */
+export type StepResult<Step> = Step extends { readonly put: string }
+  ? { /** The new version of the key. */ readonly version: number }
+  : Step extends { readonly increment: string }
+    ? IncrementResult
+    : Step extends { readonly delete: string }
+      ? { /** Whether the key existed. */ readonly deleted: boolean }
+      : Step extends { readonly deletePrefix: string }
+        ? { /** How many keys. */ readonly deleted: number /** Whether some are left. */; readonly more: boolean }
+        : Stored
+
+/** The results of a list of steps, in the same order. */
+export type StepResults<Steps extends readonly TransactStep[]> = {
+  readonly [Index in keyof Steps]: StepResult<Steps[Index]>
+}
+
+/** What `transact` takes. */
+export interface TransactRequest<Then extends readonly TransactStep[], Else extends readonly TransactStep[]> {
+  /** All of them must hold. Without any, `then` is carried out. */
+  readonly if?: readonly Condition[] | undefined
+  readonly then: Then
+  /** Carried out if a condition does not hold. */
+  readonly else?: Else | undefined
+}
+
+/** The result of `transact`. */
+export type Transacted<Then extends readonly TransactStep[], Else extends readonly TransactStep[]> =
+  | {
+      /** All conditions held, and `then` was carried out. */
+      readonly ok: true
+      /** The number of the decree. It is the version of every key that was written. */
+      readonly decree: number
+      /** One for each step of `then`. */
+      readonly results: StepResults<Then>
+    }
+  | {
+      /** A condition did not hold, and `else` was carried out. */
+      readonly ok: false
+      readonly decree: number
+      /** One for each step of `else`. */
+      readonly results: StepResults<Else>
+    }
+
+const LISTS = ['if', 'then', 'else'] as const
+/** What a condition and a step may have: the field that says its kind, and those that go with it. */
+const FIELDS = {
+  if: { key: ['is', 'version'], held: ['token'] },
+  then: {
+    put: ['value', 'lease', 'ttlMs', 'keepTtl'],
+    increment: ['by', 'ttlMs'],
+    delete: [],
+    deletePrefix: [],
+    get: [],
+  },
+}
+/** How the fields without texts are read. Texts are checked together with those of other calls. */
+const READERS: Readonly<Record<string, (name: string, given: unknown) => unknown>> = {
+  version: (_, version) => version,
+  token: (_, token) => token,
+  lease: leaseId,
+  ttlMs: keyTtlFrom,
+  keepTtl: (_, keeps) => (keeps === false ? undefined : keeps),
+  by: stepFrom,
+}
+
+/** Passes a transaction. */
+export function transact<const Then extends readonly TransactStep[], const Else extends readonly TransactStep[]>(
+  { petition }: LawCalls,
+  given: TransactRequest<Then, Else>,
+  options?: CallOptions,
+): Promise<Transacted<Then, Else>> {
+  return petition(
+    () => {
+      checkOptionsOf('transact', options)
+      return bodyOf(given)
+    },
+    options,
+    ({ decree, body }) => {
+      const { ok, results } = decode(readTransactAnswer, body, 'unknown')
+      return { ok, decree, results } as unknown as Transacted<Then, Else>
+    },
+  )
+}
+
+/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
+function bodyOf(given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>): Uint8Array {
+  if (typeof given !== 'object' || given === null || Array.isArray(given))
+    throw badRequest(`The transaction is ${nameValue(given)}: it must be an object with "then", a list of steps.`)
+  const unknown = Object.keys(given).find((name) => !LISTS.some((list) => list === name))
+  if (unknown !== undefined)
+    throw badRequest(`The transaction has "${unknown}", and may only have ${LISTS.join(', ')}.`)
+  const texts: Record<string, string> = {}
+  const listOf = (list: (typeof LISTS)[number]) => {
+    const items: unknown = given[list] === undefined && list !== 'then' ? [] : given[list]
+    if (!Array.isArray(items)) throw badRequest(`${list} is ${nameValue(items)}: it must be a list.`)
+    return items.map((item: unknown, at) =>
+      checkedItem(`${list}[${at}]`, item, FIELDS[list === 'if' ? 'if' : 'then'], texts),
+    )
+  }
+  const [conditions, then, otherwise] = [listOf('if'), listOf('then'), listOf('else')]
+  return encode(
+    () => transactBody({ if: conditions, then, else: otherwise } as Parameters<typeof transactBody>[0]),
+    texts,
+  )
+}
+
+/**
+ * A condition or a step as the law reads it.
+ * @param place names it in messages: `then[0]`
+ * @param texts gets its texts, by their places
+ */
+function checkedItem(
+  place: string,
+  item: unknown,
+  kinds: Readonly<Record<string, readonly string[]>>,
+  texts: Record<string, string>,
+): object {
+  if (typeof item !== 'object' || item === null || Array.isArray(item))
+    throw badRequest(`${place} is ${nameValue(item)}: it must be an object.`)
+  const fields = [...new Set(Object.entries(kinds).flat(2))]
+  const checked: Record<string, unknown> = {}
+  for (const [name, value] of Object.entries(item)) {
+    if (value === undefined) continue
+    // What is left out here changes what the transaction means, so nothing is let through.
+    if (!fields.includes(name)) throw badRequest(`${place} has "${name}", and may only have ${fields.join(', ')}.`)
+    const read = READERS[name]
+    if (read === undefined && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
+    checked[name] = read === undefined ? value : read(`${place}.${name}`, value)
+  }
+  // The law ignores what belongs to another kind. Where no kind is given, or several, it refuses the transaction.
+  const given = Object.keys(kinds).filter((kind) => kind in checked)
+  for (const name of given.length === 0 ? [] : Object.keys(checked)) {
+    const owners = Object.keys(kinds).filter((kind) => kinds[kind]?.includes(name))
+    if (owners.length > 0 && !owners.some((kind) => kind in checked))
+      throw badRequest(`${place} has "${name}", which only goes with "${owners.join('" or "')}".`)
+  }
+  if ('lease' in checked && 'ttlMs' in checked)
+    throw badRequest(`${place} has "lease" and "ttlMs": give one, since a key ends with its lease or after its time.`)
+  if ('put' in checked && !('value' in checked)) throw badRequest(`${place} has "put", but no "value": add one.`)
+  return checked
+}

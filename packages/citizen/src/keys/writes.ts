@@ -1,0 +1,176 @@
+import {
+  type CasCondition,
+  type Condition,
+  casBody,
+  type IncrementResult,
+  putBody,
+  readCasAnswer,
+  readPutAnswer,
+  readTransactAnswer,
+  type TransactOperation,
+  transactBody,
+} from '@paxon/law'
+import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
+import { badRequest, checkOptions } from '@paxon/wire'
+import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom, storedIn } from '../calls/law-calls.js'
+import { limitsIn } from '../deadline.js'
+import { type Lease, leaseId } from '../locks/leases.js'
+import { CALL_OPTIONS, type CallOptions, checkCallOptions, checkOptionsOf, OF_EVERY_CALL } from '../options.js'
+import { transact } from './transactions.js'
+
+// The calls that write one key, with a lease, a time to live, or neither.
+
+/** Options of `put`, `cas` and `update`. */
+export interface PutOptions extends CallOptions {
+  /** The key is deleted when this lease ends: what `lease` has resolved with, or its id. */
+  readonly lease?: Lease | number | undefined
+}
+
+/** The time to live of a key: among the options of `put`, and beside the `to` of `cas`. */
+export interface KeyTtl {
+  /**
+   * The key is deleted after this time, and never before: from 1 ms to a year. A write without it takes the time to
+   * live away. It has no effect beside a `lease`.
+   */
+  readonly ttlMs?: number | undefined
+}
+
+/** What `cas` writes, and on which condition. `lease` means the same here as among the options. */
+export type CasChange = { readonly to: string } & CasCondition & Pick<PutOptions, 'lease'> & KeyTtl
+
+/** Options of `increment`. */
+export interface IncrementOptions extends CallOptions {
+  /** A whole number, also a negative one. Default 1. */
+  readonly by?: number | undefined
+  /** If this call creates the key, it is deleted after this time. Later calls do not move that. */
+  readonly ttlMs?: number | undefined
+}
+
+/** The result of `increment`. */
+export interface Incremented extends IncrementResult {
+  /** The number of the decree. It equals `version`. */
+  readonly decree: number
+}
+
+/** The result of `cas`. `value` and `version` are those after the call: the new ones, or those that did not match. */
+export type Swapped = {
+  /** The number of the decree. */
+  readonly decree: number
+} & (
+  | {
+      /** Whether the condition held, so that the value was written. */
+      readonly ok: true
+      readonly value: string
+      readonly version: number
+    }
+  | ({ readonly ok: false } & Stored)
+)
+
+const OF_WRITE: OptionNames<PutOptions> = { lease: true, ...OF_EVERY_CALL }
+const OF_EXPIRING_PUT: OptionNames<PutOptions & KeyTtl> = { ...OF_WRITE, ttlMs: true }
+const OF_INCREMENT: OptionNames<IncrementOptions> = { by: true, ttlMs: true, ...OF_EVERY_CALL }
+const PUT_OPTIONS = [...CALL_OPTIONS, 'lease']
+const INCREMENT_OPTIONS = Object.keys(OF_INCREMENT)
+const CONDITIONS = ['if', 'ifVersion', 'ifAbsent']
+const OF_CHANGE = { to: true, if: true, ifVersion: true, ifAbsent: true, lease: true } as const
+const OF_EXPIRING_CHANGE = { ...OF_CHANGE, ttlMs: true } as const
+
+/** What this store and others call the time after which a key ends. */
+const TTL_NAMES = ['ttl', 'ttlMs', 'EX', 'expiresIn']
+const TTL_ADVICE =
+  'A key expires if you give ttlMs among the options of put, or beside the "to" of cas, and no lease; update keeps it.'
+const ADVICE = new Map(TTL_NAMES.map((name) => [name, TTL_ADVICE]))
+
+/** Whether a `put` with these options gives its key a time to live. */
+const expires = (options: (PutOptions & KeyTtl) | undefined): boolean =>
+  options?.ttlMs !== undefined && options.lease === undefined
+
+/** The body of a `put`. @throws ParliamentError BAD_REQUEST, TOO_LARGE */
+export function putWith(key: string, value: string, options: PutOptions & KeyTtl = {}): Uint8Array {
+  checkOptions('the options of a put', options, PUT_OPTIONS)
+  if (expires(options)) {
+    checkOptionsOf('put', options, OF_EXPIRING_PUT)
+    return bodyOf({ put: key, value, ttlMs: keyTtlFrom('ttlMs', options.ttlMs) }, { key, value })
+  }
+  const ttl = TTL_NAMES.find((name) => Reflect.get(options, name) !== undefined)
+  if (ttl !== undefined && options.lease === undefined)
+    throw badRequest(`A put has no "${ttl}": write ttlMs, with a time in ms.`)
+  const lease = leaseFor('put', options)
+  return encode(() => putBody(key, value, lease), { key, value })
+}
+
+/** The version in the answer to {@link putWith}. @throws ParliamentError if the law has refused it */
+export const versionIn = (answer: Uint8Array, options: (PutOptions & KeyTtl) | undefined): number =>
+  (expires(options) ? resultIn(answer) : decode(readPutAnswer, answer, 'unknown')).version
+
+/** Adds to a counter. @throws ParliamentError in its promise */
+export function increment(calls: LawCalls, key: string, options?: IncrementOptions): Promise<Incremented> {
+  const body = () => {
+    if (options !== undefined) checkOptions('the options of an increment', options, INCREMENT_OPTIONS)
+    checkOptionsOf('increment', options, OF_INCREMENT)
+    const { by = 1, ttlMs } = options ?? {}
+    const step = { increment: key, by: stepFrom('by', by) }
+    return bodyOf(ttlMs === undefined ? step : { ...step, ttlMs: keyTtlFrom('ttlMs', ttlMs) }, { key })
+  }
+  return calls.petition(body, options, ({ decree, body: answer }) => ({ decree, ...resultIn(answer) }))
+}
+
+/** The law has times to live and increments only as steps of transactions. */
+const bodyOf = (step: TransactOperation, texts: Readonly<Record<string, string>>): Uint8Array =>
+  encode(() => transactBody({ then: [step] }), texts)
+
+const resultIn = (answer: Uint8Array) => decode(readTransactAnswer, answer, 'unknown').results[0] as IncrementResult
+
+/**
+ * Checks the options of a write. A time to live among them must stay without effect: programs hand over the options of
+ * their locks, and would lose keys.
+ * @returns the id of its lease, if it has one
+ * @throws ParliamentError BAD_REQUEST
+ */
+export function leaseFor(call: string, options: PutOptions | undefined): number | undefined {
+  if (options === undefined) return undefined
+  checkCallOptions(options)
+  const lease = options.lease === undefined ? undefined : leaseId('lease', options.lease)
+  warnOfIgnored(call, options, OF_WRITE, ADVICE)
+  return lease
+}
+
+/** Compares and sets. @throws ParliamentError in its promise */
+export async function cas(calls: LawCalls, key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
+  checkOptions('the new value and condition of cas', change, ['to', ...CONDITIONS])
+  const { to, if: value } = change as { readonly to: string; readonly if?: string }
+  const body = encode(() => casBody(key, change), value === undefined ? { key, to } : { key, to, if: value })
+  const lease = leaseOfCas(change, options)
+  warnOfIgnored('the second argument of cas', change, lease === undefined ? OF_EXPIRING_CHANGE : OF_CHANGE, ADVICE)
+  const ttlMs = lease === undefined && change.ttlMs !== undefined ? keyTtlFrom('ttlMs', change.ttlMs) : undefined
+  if (lease === undefined && ttlMs === undefined)
+    return await calls.petition(
+      () => body,
+      options,
+      ({ decree, body: bytes }): Swapped => {
+        const answer = decode(readCasAnswer, bytes, 'unknown')
+        return answer.ok ? { decree, ok: true, value: to, version: decree } : { decree, ok: false, ...storedIn(answer) }
+      },
+    )
+  // The law's `cas` reads neither of the two, and would keep the key for ever. A transaction does the same with them.
+  const { ok, decree, results } = await transact(
+    calls,
+    { if: [conditionOf(key, change)], then: [{ put: key, value: to, lease, ttlMs }], else: [{ get: key }] },
+    limitsIn(options),
+  )
+  return ok ? { decree, ok, value: to, version: decree } : { decree, ok, ...results[0] }
+}
+
+/** @throws ParliamentError BAD_REQUEST */
+function leaseOfCas(change: CasChange, options: PutOptions | undefined): number | undefined {
+  const ofOptions = leaseFor('cas', options)
+  const ofChange = change.lease === undefined ? undefined : leaseId('lease', change.lease)
+  if (ofOptions !== undefined && ofChange !== undefined && ofOptions !== ofChange)
+    throw badRequest(`cas has the lease ${ofChange} beside "to" and the lease ${ofOptions} in its options: give one.`)
+  return ofOptions ?? ofChange
+}
+
+function conditionOf(key: string, change: CasCondition): Condition {
+  const { if: is, ifVersion: version } = change as { readonly if?: string; readonly ifVersion?: number }
+  return version === undefined ? { key, is: is ?? null } : { key, version }
+}

@@ -1,0 +1,71 @@
+import type { Clock } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import { isFinal } from '../errors.js'
+
+/** The place of a call among those of a {@link CallOrder}. */
+export interface Turn {
+  /** Resolves when all earlier calls are over. */
+  readonly begun: Promise<void>
+  /** The law has answered the call, or will not. It may be called again, and before the turn has begun. */
+  end(error?: unknown): void
+}
+
+interface Waiting {
+  readonly deadlineAt: number
+  readonly begin: () => void
+  readonly fail: (error: ParliamentError) => void
+}
+
+/**
+ * Lets calls reach the law in the order in which they were made. Each is sent when the one before it is answered: of
+ * two that are under way together the first may be lost, and pass later when it is sent again.
+ */
+export class CallOrder {
+  readonly #clock: Clock
+  readonly #line = new Set<Waiting>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** @param deadlineMs after this time, the call fails together with an earlier one that gets no answer */
+  enter(deadlineMs: number): Turn {
+    const waiting = { deadlineAt: this.#clock.now() + deadlineMs, begin: () => {}, fail: (_: ParliamentError) => {} }
+    const begun = new Promise<void>((begin, fail) => Object.assign(waiting, { begin, fail }))
+    // Its call may still be waiting for something else.
+    begun.catch(() => {})
+    this.#line.add(waiting)
+    if (this.#line.size === 1) waiting.begin()
+    return { begun, end: (error) => this.#end(waiting, error) }
+  }
+
+  #end(ended: Waiting, error: unknown): void {
+    const wasFirst = this.#first === ended
+    this.#line.delete(ended)
+    if (!wasFirst) return
+    if (error instanceof ParliamentError && !isFinal(error.code) && error.code !== 'ABORTED') this.#failOverdue(error)
+    this.#first?.begin()
+  }
+
+  /** While the parliament is down, each call would otherwise wait for the deadlines of all those before it. */
+  #failOverdue(why: ParliamentError): void {
+    const now = this.#clock.now()
+    for (const waiting of this.#line) {
+      if (waiting.deadlineAt > now) continue
+      this.#line.delete(waiting)
+      waiting.fail(notSentError(why))
+    }
+  }
+
+  get #first(): Waiting | undefined {
+    return this.#line.values().next().value
+  }
+}
+
+const notSentError = (cause: ParliamentError): ParliamentError =>
+  new ParliamentError(
+    cause.outcome === 'none' ? cause.code : 'UNREACHABLE',
+    `It was not sent, since an earlier request of this citizen got no answer: ${cause.message}`,
+    'none',
+    { cause },
+  )

@@ -1,0 +1,111 @@
+import { endBody, readEndAnswer, readRenewAnswer, renewQuestion } from '@paxon/law'
+import type { Clock } from '@paxon/messenger'
+import { decode, encode, type LawCalls } from '../calls/law-calls.js'
+import { closedError, leaseLostError, lockedError } from '../errors.js'
+import type { CallOptions } from '../options.js'
+import { type KeptLease, type LeaseOptions, Leases, LOST_AFTER, leaseWishFrom } from './leases.js'
+import type { LockOptions } from './lock-options.js'
+import type { Locks } from './locks.js'
+
+/** A lease that its new owner has to renew. */
+export interface HandedLease {
+  readonly lease: number
+  /** For how long the owner may rely on it, counted from when it asked, ms. */
+  readonly validMs: number
+}
+
+/** The part of a wait that the caller may count. The rest is for clocks that run at different speeds. */
+const WAIT_COUNTED = 9 / 10
+
+/** Leases and locks for somebody else, who renews them from then on: a caller over HTTP. */
+export class HandedLeases {
+  readonly #calls: LawCalls
+  readonly #clock: Clock
+  readonly #locksOver: (leases: Leases) => Locks
+
+  constructor(calls: LawCalls, clock: Clock, locksOver: (leases: Leases) => Locks) {
+    this.#calls = calls
+    this.#clock = clock
+    this.#locksOver = locksOver
+  }
+
+  async lease(options: LeaseOptions): Promise<HandedLease> {
+    const { ttlMs, limits } = leaseWishFrom(options)
+    const askedAt = this.#clock.now()
+    const leases = new Leases(this.#calls, this.#clock, () => {})
+    const lease = await leases.begin(ttlMs, limits).finally(() => leases.close(closedError('none')))
+    return handed(lease, askedAt)
+  }
+
+  /**
+   * Takes a lock with a lease of its own, and renews that only while it waits. If the call fails or is aborted, nobody
+   * is told of the lease, and so it is ended.
+   * @throws ParliamentError LOCKED after `waitMs`
+   */
+  async lock(name: string, options: LockOptions): Promise<HandedLease & { readonly token: number }> {
+    const askedAt = this.#clock.now()
+    const leases = new LeasesOfOneLock(this.#calls, this.#clock, () => {})
+    try {
+      const held = await this.#locksOver(leases).acquire(name, options)
+      if (held === null) throw lockedError(name, options.waitMs ?? 0)
+      const lease = await leases.last
+      if (!lease?.claims.has(name) || held.signal.aborted)
+        throw leaseLostError('the lock was lost as soon as it was granted')
+      return { token: held.token, ...handed(lease, askedAt) }
+    } catch (error) {
+      // A lease that cannot be ended ends after its TTL.
+      const ended = leases.last.then((lease) => lease?.end()).catch(() => {})
+      // Whoever aborts may be about to close the citizen.
+      if (options.signal?.aborted) await ended
+      throw error
+    } finally {
+      leases.close(closedError('none'))
+    }
+  }
+
+  /**
+   * @param token of a lock that the lease has to hold
+   * @returns the locks that the lease holds
+   * @throws ParliamentError LEASE_ENDED
+   */
+  renew(lease: number, token: number | undefined, options: CallOptions) {
+    return this.#calls.inquiry(
+      () => encode(() => renewQuestion([lease]), {}),
+      options,
+      ({ decree, body }) => {
+        const [renewed = null] = decode(readRenewAnswer, body, 'none').leases
+        if (renewed === null) throw leaseLostError('the parliament has ended it')
+        const locks = renewed.locks.map(({ lock, token }) => ({ name: lock, token }))
+        if (token !== undefined && !locks.some((lock) => lock.token === token))
+          throw leaseLostError(`it holds no lock with the token ${token}`)
+        return { decree, locks }
+      },
+    )
+  }
+
+  end(lease: number, options: CallOptions) {
+    return this.#calls.petition(
+      () => encode(() => endBody(lease), {}),
+      options,
+      ({ decree, body }) => ({ decree, ended: decode(readEndAnswer, body, 'unknown').ended }),
+    )
+  }
+}
+
+/** The parliament counts from the last renewal, which was sent no earlier than the wait after the caller's request. */
+const handed = ({ id, ttlMs, renewedAt }: KeptLease, askedAt: number): HandedLease => ({
+  lease: id,
+  validMs: Math.floor(LOST_AFTER * ttlMs + WAIT_COUNTED * (renewedAt.now - askedAt)),
+})
+
+/** A lock begins another lease only when it has lost the one before. */
+class LeasesOfOneLock extends Leases {
+  /** Null if it could not begin. */
+  last: Promise<KeptLease | null> = Promise.resolve(null)
+
+  override begin(ttlMs: number, limits: CallOptions): Promise<KeptLease> {
+    const begun = super.begin(ttlMs, limits)
+    this.last = begun.catch(() => null)
+    return begun
+  }
+}

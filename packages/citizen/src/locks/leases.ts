@@ -1,0 +1,362 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import {
+  endBody,
+  LEASE_TTL_MS_MAX,
+  LEASE_TTL_MS_MIN,
+  leaseBody,
+  RENEWED_MAX,
+  type RenewedLease,
+  readEndAnswer,
+  readLeaseAnswer,
+  readRenewAnswer,
+  renewQuestion,
+} from '@paxon/law'
+import { type Clock, type OptionNames, SharedTimer, warnOfIgnored } from '@paxon/messenger'
+import { badRequest, checkOptions, nameValue, type ParliamentError } from '@paxon/wire'
+import { decode, encode, type LawCalls } from '../calls/law-calls.js'
+import { stepOf } from '../deadline.js'
+import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
+import { DEADLINE_MS_MAX, LEASE_TTL_MS } from '../limits.js'
+import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
+import { CALL_OPTIONS, type CallOptions, checkOptionsOf, OF_EVERY_CALL } from '../options.js'
+
+/** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
+export interface Lease {
+  /** The number of the decree that began the lease. */
+  readonly id: number
+  /** The lease ends when the parliament has not heard of this program for so long. */
+  readonly ttlMs: number
+  /**
+   * Aborts when the lease is lost, or could not be renewed for four fifths of its time, so that the program has the
+   * last fifth to react. This is final, whatever is heard later. `signal.reason` is a `ParliamentError` that says why.
+   */
+  readonly signal: AbortSignal
+  /**
+   * Ends the lease and deletes its keys. If no majority can be reached for that, they are deleted after `ttlMs`.
+   * @returns whether the lease went on until now
+   * @throws ParliamentError as `put`
+   */
+  end(options?: CallOptions): Promise<boolean>
+  /** Ends the lease where the block of `await using` ends. It never rejects. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** Options of `lease`. */
+export interface LeaseOptions extends CallOptions {
+  /**
+   * How long the lease goes on when nothing is heard of this program. Default 10,000 ms; from 1,000 to 86,400,000 (a
+   * day). A longer one outlasts longer interruptions of the network.
+   */
+  readonly ttlMs?: number | undefined
+}
+
+/** A lock that a lease holds or waits for. */
+export interface Claim {
+  /** A renewal has shown that the lease holds the lock. */
+  held(token: number): void
+  /**
+   * A renewal has shown that the lease does not hold the lock as of this decree.
+   * @param isQueued whether it waits for the lock; undefined where the parliament does not tell
+   */
+  notHeld(decree: number, isQueued: boolean | undefined): void
+  /** This decree has taken the lock from all who held it before. */
+  stolen(decree: number): void
+  /** The lease is lost, and everything with it. */
+  lost(why: ParliamentError): void
+}
+
+/** A lease is renewed when this part of its time is over, so three renewals may fail before it counts as lost. */
+const RENEWED_AFTER = 1 / 4
+/** Leases of which this part is over are renewed along with others. */
+const RENEWED_ALONG_AFTER = 1 / 6
+/** A lease counts as lost when this part is over. The rest is for the program to stop, and for clocks that differ. */
+export const LOST_AFTER = 4 / 5
+/** An idle lease is given up when this part is over. */
+const IDLE_UNTIL = 1 / 2
+/**
+ * How often in a row a call begins a lease that is lost before it is of use. Once or twice that may be due to the
+ * election of another president.
+ */
+export const BEGINNINGS_MAX = 3
+/** After the machine has slept, timers only go on. So the clocks are compared so often in the time of a lease. */
+const CHECKS = 10
+const CHECK_MS_MAX = 1_000
+const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
+
+/**
+ * Keeps the leases of a citizen alive. One inquiry renews all that are due, so many leases cost little more than one.
+ *
+ * The time of a lease runs from when its last answered renewal was sent. The parliament counts from a later time, so it
+ * never gives anything to somebody else before this citizen knows that it has lost it.
+ */
+export class Leases {
+  readonly #calls: LawCalls
+  readonly #clock: Clock
+  readonly #alarm: SharedTimer
+  readonly #kept = new Set<KeptLease>()
+  /** Those whose end was asked for, and has no answer yet. */
+  readonly #ending = new Set<KeptLease>()
+  #isClosed = false
+  /** When all leases were last looked at. */
+  #checkedAt: Moment | null = null
+  /** A renewal has shown that a lease holds a lock without a claim to it. */
+  readonly #onUnclaimed: (lease: KeptLease, lock: string) => void
+
+  constructor(calls: LawCalls, clock: Clock, onUnclaimed: (lease: KeptLease, lock: string) => void) {
+    this.#calls = calls
+    this.#clock = clock
+    this.#alarm = new SharedTimer(clock, () => this.#checkAll())
+    this.#onUnclaimed = onUnclaimed
+  }
+
+  /** Begins a lease and keeps it alive. */
+  async begin(ttlMs: number, limits: CallOptions): Promise<KeptLease> {
+    const deadlineMs = this.#calls.deadlineMs(limits.deadlineMs)
+    const until = this.#clock.now() + deadlineMs
+    for (let attempts = 1; attempts <= BEGINNINGS_MAX; attempts++) {
+      if (this.#isClosed) throw closedError('none')
+      const sentAt = momentOf(this.#clock)
+      const id = await this.#calls.petition(
+        () => encode(() => leaseBody(ttlMs), {}),
+        stepOf({ ...limits, deadlineMs }, until - sentAt.now),
+        ({ body }) => decode(readLeaseAnswer, body, 'unknown').lease,
+      )
+      if (this.#isClosed) throw closedError('unknown')
+      const lease = new KeptLease(id, ttlMs, sentAt, this)
+      // The answer may have taken longer than the lease. Nobody has relied on it yet, so another one does no harm.
+      if (this.#ageOf(lease) >= LOST_AFTER * ttlMs) continue
+      this.#kept.add(lease)
+      this.check(lease)
+      return lease
+    }
+    throw ttlTooShortError(ttlMs)
+  }
+
+  async end(lease: KeptLease, options?: CallOptions): Promise<boolean> {
+    this.#kept.delete(lease)
+    this.#ending.add(lease)
+    try {
+      return await this.#calls.petition(
+        () => encode(() => endBody(lease.id), {}),
+        options,
+        ({ body }) => decode(readEndAnswer, body, 'unknown').ended,
+      )
+    } finally {
+      this.#ending.delete(lease)
+    }
+  }
+
+  /** The parliament has refused something since the lease has ended. */
+  ended(lease: KeptLease): void {
+    this.#lose(lease, leaseLostError('the parliament has ended it'))
+  }
+
+  /** How long the parliament keeps the lease at least if it is not renewed any more; more than 0. */
+  leftMs(lease: KeptLease): number {
+    return Math.max(1, lease.ttlMs - this.#ageOf(lease))
+  }
+
+  /** Renews the lease again, if it is due. It may have been idle. */
+  use(lease: KeptLease): void {
+    lease.isIdle = false
+    this.check(lease)
+  }
+
+  /** Tells the claims of all leases to a lock that this decree has stolen it. */
+  stolen(lock: string, decree: number): void {
+    for (const { claims } of [...this.#kept]) claims.get(lock)?.stolen(decree)
+  }
+
+  /**
+   * Finds out whether a lease is lost by now. Call it before you rely on a lease: if the process stood still, its timer
+   * is late. It goes through the other leases only now and then, so that a grant costs the same however many wait. If
+   * this one is due, the alarm renews it together with all others that are due by then.
+   */
+  check(lease: KeptLease): void {
+    if (this.#checkedAt === null || msSince(this.#checkedAt, this.#clock) >= CHECK_MS_MIN) this.#checkAll()
+    else if (this.#kept.has(lease) && this.#check([lease])) this.#alarm.setBy(this.#clock.now())
+  }
+
+  #checkAll(): void {
+    this.#checkedAt = momentOf(this.#clock)
+    if (!this.#check(this.#kept)) return
+    const now = this.#clock.now()
+    const isNearlyDue = ({ askedAt, ttlMs, isIdle }: KeptLease) =>
+      !isIdle && now - askedAt >= RENEWED_ALONG_AFTER * ttlMs
+    void this.#renew([...this.#kept].filter(isNearlyDue))
+  }
+
+  /** Finds which of these are lost, and sets the alarm for the others. @returns whether one is due for a renewal */
+  #check(leases: Iterable<KeptLease>): boolean {
+    let isAnyDue = false
+    const moment = momentOf(this.#clock)
+    const { now } = moment
+    let next = Number.POSITIVE_INFINITY
+    for (const lease of leases) {
+      const { ttlMs } = lease
+      const age = msBetween(lease.renewedAt, moment)
+      if (age >= (lease.isIdle ? IDLE_UNTIL : LOST_AFTER) * ttlMs) {
+        this.#lose(lease, leaseLostError(`it could not be renewed for ${Math.round(age)} ms`))
+        continue
+      }
+      if (now - lease.askedAt >= RENEWED_AFTER * ttlMs && !lease.isIdle) isAnyDue = true
+      next = Math.min(next, LOST_AFTER * ttlMs - age, ttlMs / CHECKS, CHECK_MS_MAX)
+    }
+    // With less than a ms, rounding could set the alarm to the present time again and again.
+    if (next < Number.POSITIVE_INFINITY) this.#alarm.setBy(now + Math.max(1, next))
+    return isAnyDue
+  }
+
+  /** No lease can be renewed any more. */
+  close(why: ParliamentError): void {
+    this.#isClosed = true
+    this.#alarm.stop()
+    for (const lease of this.#kept) this.#lose(lease, why)
+  }
+
+  /**
+   * Closes, and ends the leases in the parliament too, so that nobody has to wait for their time. The program hears of
+   * the loss first, before anybody else can get one of its locks. It never rejects.
+   */
+  async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
+    const inUse = [...this.#kept, ...this.#ending].filter(({ isIdle, isInDoubt }) => !isIdle || isInDoubt)
+    this.close(why)
+    await Promise.allSettled(
+      inUse.map((lease) => this.end(lease, { deadlineMs: Math.min(this.leftMs(lease), deadlineMs) })),
+    )
+  }
+
+  async #renew(leases: readonly KeptLease[]): Promise<void> {
+    const sentAt = momentOf(this.#clock)
+    for (const lease of leases) lease.askedAt = sentAt.now
+    // An answer names all locks. If they are too many for one, it is only about the first leases.
+    for (let rest = leases; rest.length > 0; ) {
+      const answered = await this.#renewFirst(rest.slice(0, RENEWED_MAX), sentAt)
+      if (answered === 0) break
+      rest = rest.slice(answered)
+    }
+    this.#checkAll()
+  }
+
+  /** @returns how many of the leases were answered for */
+  async #renewFirst(leases: readonly KeptLease[], sentAt: Moment): Promise<number> {
+    const leftMs = Math.max(...leases.map((lease) => LOST_AFTER * lease.ttlMs - this.#ageOf(lease)))
+    const ids = leases.map(({ id }) => id)
+    try {
+      return await this.#calls.inquiry(
+        () => encode(() => renewQuestion(ids, true), {}),
+        { deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) },
+        ({ decree, body }) => {
+          const answers = decode(readRenewAnswer, body, 'none').leases
+          for (const [at, answer] of answers.entries()) {
+            const lease = leases[at]
+            if (lease === undefined) continue
+            if (answer === null) this.ended(lease)
+            else this.#renewed(lease, sentAt, answer, decree)
+          }
+          return answers.length
+        },
+      )
+    } catch {
+      // The next renewal is sent in time, whether or not this one was answered. Without any answer the lease is lost.
+      return 0
+    }
+  }
+
+  #renewed(lease: KeptLease, sentAt: Moment, { locks, queues }: RenewedLease, decree: number): void {
+    if (!this.#kept.has(lease)) return
+    if (sentAt.now > lease.renewedAt.now) lease.renewedAt = sentAt
+    const held = new Map(locks.map(({ lock, token }) => [lock, token]))
+    for (const [lock, claim] of lease.claims) {
+      const token = held.get(lock)
+      if (token === undefined) claim.notHeld(decree, queues?.includes(lock))
+      else claim.held(token)
+    }
+    for (const lock of held.keys()) if (!lease.claims.has(lock)) this.#onUnclaimed(lease, lock)
+  }
+
+  #lose(lease: KeptLease, why: ParliamentError): void {
+    if (this.#kept.delete(lease)) lease.lose(why)
+  }
+
+  #ageOf({ renewedAt }: KeptLease): number {
+    return msSince(renewedAt, this.#clock)
+  }
+}
+
+/** A lease with all that the library has to know of it. */
+export class KeptLease implements Lease {
+  readonly id: number
+  readonly ttlMs: number
+  /** By the names of the locks. */
+  readonly claims = new Map<string, Claim>()
+  /** Nobody uses the lease at present. It is not renewed then. */
+  isIdle = false
+  /** It takes no other lock, and ends with its last one: as when a decree about one of its locks may still pass. */
+  isInDoubt = false
+  /** When the last renewal was sent that was answered. */
+  renewedAt: Moment
+  /** When the last renewal was sent, by the monotonic clock. */
+  askedAt: number
+  readonly #leases: Leases
+  readonly #loss = new AbortController()
+
+  constructor(id: number, ttlMs: number, sentAt: Moment, leases: Leases) {
+    this.id = id
+    this.ttlMs = ttlMs
+    this.renewedAt = sentAt
+    this.askedAt = sentAt.now
+    this.#leases = leases
+  }
+
+  get signal(): AbortSignal {
+    return this.#loss.signal
+  }
+
+  /**
+   * Only {@link Leases} calls this, once. The program hears of its locks last: it may ask for another one at once, and
+   * that must not get this lease.
+   */
+  lose(why: ParliamentError): void {
+    this.#loss.abort(why)
+    for (const claim of this.claims.values()) claim.lost(why)
+  }
+
+  async end(options?: CallOptions): Promise<boolean> {
+    checkOptionsOf('the end of a lease', options)
+    return await this.#leases.end(this, options)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.end().catch(() => {})
+  }
+}
+
+const OF_LEASE: OptionNames<LeaseOptions> = { ttlMs: true, ...OF_EVERY_CALL }
+
+/** Checks the options of `lease`. @throws ParliamentError BAD_REQUEST */
+export function leaseWishFrom(options: LeaseOptions = {}): { readonly ttlMs: number; readonly limits: CallOptions } {
+  checkOptions('the options of a lease', options, [...CALL_OPTIONS, 'ttlMs'])
+  warnOfIgnored('lease', options, OF_LEASE)
+  const { ttlMs, signal, deadlineMs } = options
+  return { ttlMs: ttlFrom(ttlMs), limits: { signal, deadlineMs } }
+}
+
+/** Checks the time of a lease, or gives the default. @throws ParliamentError BAD_REQUEST */
+export function ttlFrom(ttlMs: unknown = LEASE_TTL_MS): number {
+  if (Number.isSafeInteger(ttlMs) && Number(ttlMs) >= LEASE_TTL_MS_MIN && Number(ttlMs) <= LEASE_TTL_MS_MAX)
+    return Number(ttlMs)
+  const range = `a whole number of ms from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`
+  throw badRequest(`ttlMs is ${nameValue(ttlMs)}, and must be ${range}.`)
+}
+
+/**
+ * The number of a lease that a call names.
+ * @param name that of the argument
+ * @throws ParliamentError BAD_REQUEST
+ */
+export function leaseId(name: string, given: unknown): number {
+  const id: unknown = typeof given === 'object' && given !== null && 'id' in given ? given.id : given
+  if (Number.isSafeInteger(id) && Number(id) >= 1) return Number(id)
+  throw badRequest(`${name} is ${nameValue(given)}: give what citizen.lease() resolves with, or its id.`)
+}

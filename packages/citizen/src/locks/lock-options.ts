@@ -1,0 +1,98 @@
+import { LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '@paxon/law'
+import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
+import { badRequest, checkOptions, nameValue, ParliamentError, utf8 } from '@paxon/wire'
+import { checkText } from '../calls/law-calls.js'
+import { CALL_OPTIONS, type CallOptions, checkCallOptions, OF_EVERY_CALL } from '../options.js'
+import { ttlFrom } from './leases.js'
+
+/** A lock is held by many readers, whose mode is `shared`, or by those whose mode is `exclusive`; never by both. */
+export type LockMode = 'exclusive' | 'shared'
+
+/** Options of `lock` and `acquire`. */
+export interface LockOptions extends CallOptions {
+  /**
+   * If this program dies, the lock becomes free after this time. Default 10,000 ms; from 1,000 to 86,400,000 (a day). A
+   * longer one outlasts longer interruptions of the network.
+   */
+  readonly ttlMs?: number | undefined
+  /**
+   * How long to wait while others hold the lock. Default: as long as it takes, until `signal` aborts. With 0 it is
+   * only tried.
+   */
+  readonly waitMs?: number | undefined
+  /** With `shared` this is a reader: it holds the lock together with other readers only. Default `exclusive`. */
+  readonly mode?: LockMode | undefined
+  /** How many may hold the lock at the same time. Default 1. All who use the lock must give the same number. */
+  readonly permits?: number | undefined
+  /** A text that others see while this program holds the lock or waits for it, such as its address. Default: empty. */
+  readonly value?: string | undefined
+}
+
+/** What a caller wants, checked and with the defaults. */
+export interface Wish {
+  readonly name: string
+  readonly ttlMs: number
+  readonly waitMs: number
+  /** The operation of the law that asks for it. */
+  readonly op: 'lock' | 'share' | 'steal'
+  readonly permits: number
+  readonly value: string
+  readonly limits: CallOptions
+}
+
+const LOCK_OPTIONS = [...CALL_OPTIONS, 'ttlMs', 'waitMs', 'mode', 'permits', 'value']
+const OF_LOCK: OptionNames<LockOptions> = {
+  ttlMs: true,
+  waitMs: true,
+  mode: true,
+  permits: true,
+  value: true,
+  ...OF_EVERY_CALL,
+}
+
+/** @throws ParliamentError BAD_REQUEST */
+export function wishFrom(name: string, options: LockOptions = {}): Wish {
+  checkLockName(name)
+  checkOptions('the options of a lock', options, LOCK_OPTIONS)
+  warnOfIgnored('a lock', options, OF_LOCK)
+  const {
+    ttlMs,
+    waitMs = Number.POSITIVE_INFINITY,
+    mode = 'exclusive',
+    permits = 1,
+    value = '',
+    signal,
+    deadlineMs,
+  } = options
+  const limits = { signal, deadlineMs }
+  checkCallOptions(limits)
+  if (!(typeof waitMs === 'number' && waitMs >= 0))
+    throw badRequest(
+      `waitMs is ${nameValue(waitMs)}, and must be a number from 0 on: make it one, as with Number(text).`,
+    )
+  if (!(Number.isSafeInteger(permits) && permits >= 1 && permits <= PERMITS_MAX))
+    throw badRequest(`permits is ${nameValue(permits)}, and must be a whole number from 1 to ${PERMITS_MAX}.`)
+  if (mode !== 'exclusive' && mode !== 'shared')
+    throw badRequest(`mode is ${nameValue(mode)}, and must be "exclusive" or "shared".`)
+  if (mode === 'shared' && permits !== 1)
+    throw badRequest(`permits is ${permits}, and a shared lock has none: leave out either permits or mode.`)
+  checkLockText('value', value)
+  return { name, ttlMs: ttlFrom(ttlMs), waitMs, op: mode === 'shared' ? 'share' : 'lock', permits, value, limits }
+}
+
+/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
+export function checkLockName(name: unknown): void {
+  checkLockText('name', name)
+  if (name === '') throw badRequest('name is empty: a lock has a name of at least one character.')
+}
+
+/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
+function checkLockText(what: 'name' | 'value', text: unknown): void {
+  checkText(what, text)
+  const bytes = utf8(JSON.stringify(text)).length - 2
+  if (bytes > LOCK_TEXT_BYTES_MAX)
+    throw new ParliamentError(
+      'TOO_LARGE',
+      `The ${what} of a lock has ${LOCK_TEXT_BYTES_MAX} bytes at most; this has ${bytes}.`,
+    )
+}

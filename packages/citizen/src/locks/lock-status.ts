@@ -1,0 +1,196 @@
+import {
+  freeBody,
+  type LockEntry,
+  type LockRange,
+  lockQuestion,
+  locksQuestion,
+  readFreeAnswer,
+  readLockState,
+  readLocksAnswer,
+  WAITING_SHOWN_MAX,
+} from '@paxon/law'
+import { warnOfIgnored } from '@paxon/messenger'
+import { badRequest, checkOptions, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import type { Answer, StateCopy } from '../calls/call.js'
+import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
+import type { ListInquiry } from '../keys/list.js'
+import { type CallOptions, checkOptionsOf, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { checkLockName, type LockMode } from './lock-options.js'
+
+// Looking at locks, and freeing those of others.
+
+/** One who waits for a lock. */
+export interface LockWaiter {
+  /** The lease by which it waits for the lock or holds it. */
+  readonly lease: number
+  /** What it gave as `value`. */
+  readonly value: string
+  readonly mode: LockMode
+}
+
+/** One who holds a lock. */
+export interface LockHolder extends LockWaiter {
+  readonly token: number
+  /** For how long, in ms. */
+  readonly heldMs: number
+}
+
+/** The result of `lockStatus`. */
+export interface LockStatus {
+  /** The answer includes all decrees up to this number. */
+  readonly decree: number
+  /** The name of the priest that answered. */
+  readonly by: string
+  /** How many may hold the lock. Null while nobody does. */
+  readonly permits: number | null
+  readonly holders: readonly LockHolder[]
+  /** What the first 500 of those who wait gave as `value`, in the order in which they will get the lock. */
+  readonly waiting: readonly string[]
+  /** How many wait. Null if they are 500 or more and the parliament is below feature level 4. */
+  readonly waitingCount: number | null
+  /** More may wait than `waiting` names. */
+  readonly moreMayWait: boolean
+}
+
+/** A lock in the list of locks. */
+export interface ListedLock {
+  readonly name: string
+  readonly holders: readonly LockHolder[]
+  /** All who wait, in the order in which they will get the lock. */
+  readonly waiting: readonly LockWaiter[]
+}
+
+/** Whom `freeLock` takes a lock from. */
+export interface WhoseLock {
+  /** The holder's token. */
+  readonly token: number
+  /** The holder's lease. It is needed where several readers hold the lock with this token. */
+  readonly lease?: number | undefined
+  /** Instead of `lease`: all readers with this token. */
+  readonly all?: boolean | undefined
+}
+
+/** The result of `freeLock`. */
+export interface Freed {
+  /** As of this decree those who were named do not hold the lock. */
+  readonly decree: number
+  /** From how many holders this call has taken the lock. It is 0 where they did not hold it any more. */
+  readonly freed: number
+}
+
+const modeOf = (shared: boolean | undefined): LockMode => (shared ? 'shared' : 'exclusive')
+
+export function lockStatus(calls: LawCalls, name: string, options?: InquiryOptions): Promise<LockStatus> {
+  const question = () => {
+    checkLockName(name)
+    checkOptionsOf('lockStatus', options, OF_INQUIRY)
+    return encode(() => lockQuestion(name), {})
+  }
+  return calls.inquiry(question, options, ({ decree, by, body }) => {
+    const { time, permits, holders, waiting, waitingCount: told } = decode(readLockState, body, 'none')
+    const waitingCount = told ?? (waiting.length < WAITING_SHOWN_MAX ? waiting.length : null)
+    return {
+      decree,
+      by,
+      permits,
+      holders: holders.map(({ token, value, since, lease, shared }) => {
+        return { token, value, heldMs: Math.max(0, time - since), lease, mode: modeOf(shared) }
+      }),
+      waiting: waiting.map(({ value }) => value),
+      waitingCount,
+      moreMayWait: waitingCount !== waiting.length,
+    }
+  })
+}
+
+/** Checks the arguments at the call, since a generator would only do so when it is read. */
+export function listLocks(
+  ask: ListInquiry,
+  what: { readonly prefix?: string | undefined } = {},
+  options: CallOptions = {},
+): AsyncGenerator<ListedLock, undefined> {
+  if (typeof what === 'string') throw badRequest(`The range of locks is ${nameValue(what)}: write { prefix: … }.`)
+  checkKeys('the range of locks', what, ['prefix'])
+  checkOptionsOf('listLocks', options)
+  return locksAmong(placesOf(ask, what.prefix ?? '', { signal: options.signal, deadlineMs: options.deadlineMs }))
+}
+
+/** Page by page, all as of one decree. */
+async function* placesOf(ask: ListInquiry, prefix: string, limits: CallOptions): AsyncGenerator<readonly LockEntry[]> {
+  let copy: StateCopy | null = null
+  for (let range: LockRange | null = {}; range !== null; ) {
+    const question: Uint8Array = encode(() => locksQuestion({ ...range, prefix }), {})
+    const { decree, by, body }: Answer = await ask(
+      () => question,
+      limits,
+      copy,
+      (answer) => answer,
+    )
+    const { places, next } = decode(readLocksAnswer, body, 'none')
+    yield places
+    copy = { decree, by: nameSchema.parse(by) }
+    range = next
+  }
+}
+
+async function* locksAmong(pages: AsyncIterable<readonly LockEntry[]>): AsyncGenerator<ListedLock, undefined> {
+  let lock: { name: string; holders: LockHolder[]; waiting: LockWaiter[] } | null = null
+  for await (const places of pages)
+    for (const [name, , lease, value, shared, token, heldMs = 0] of places) {
+      if (lock === null || lock.name !== name) {
+        if (lock !== null) yield lock
+        lock = { name, holders: [], waiting: [] }
+      }
+      const mode = modeOf(shared)
+      if (token === undefined) lock.waiting.push({ value, lease, mode })
+      else lock.holders.push({ token, value, heldMs, lease, mode })
+    }
+  if (lock !== null) yield lock
+}
+
+export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, options?: CallOptions): Promise<Freed> {
+  checkLockName(name)
+  const { token, lease, all } = whoseFrom(whose)
+  checkOptionsOf('freeLock', options)
+  const limits = { signal: options?.signal, deadlineMs: options?.deadlineMs }
+  const free = (of: number) =>
+    calls.petition(
+      () => encode(() => freeBody(name, of, token), {}),
+      limits,
+      ({ decree, body }) => ({ decree, freed: Number(decode(readFreeAnswer, body, 'unknown').freed) }),
+    )
+  if (lease !== undefined) return await free(lease)
+  // Nobody gets a token after its decree, so those who are found here are all that can have it.
+  const { decree, holders } = await lockStatus(calls, name, limits)
+  const leases = holders.filter((holder) => holder.token === token).map((holder) => holder.lease)
+  if (leases.length > 1 && !all)
+    throw badRequest(
+      `${leases.length} readers hold the lock ${quoted(name)} with the token ${token}: name one with the option \`lease\`, or give the option \`all\`.`,
+    )
+  const ends = await Promise.allSettled(leases.map(free))
+  const results = ends.flatMap((end) => (end.status === 'fulfilled' ? [end.value] : []))
+  const errors: ParliamentError[] = ends.flatMap((end) => (end.status === 'rejected' ? [end.reason] : []))
+  const [error] = errors
+  if (error !== undefined) {
+    const isUntouched = results.length === 0 && errors.every(({ outcome }) => outcome === 'none')
+    throw isUntouched ? error : new ParliamentError(error.code, error.message, 'unknown', { cause: error })
+  }
+  return {
+    decree: Math.max(decree, ...results.map((result) => result.decree)),
+    freed: results.filter(({ freed }) => freed > 0).length,
+  }
+}
+
+/** @throws ParliamentError BAD_REQUEST */
+function whoseFrom(whose: WhoseLock): WhoseLock {
+  checkOptions('the holder of a lock', whose, ['token', 'lease', 'all'])
+  warnOfIgnored('freeLock', whose, { token: true, lease: true, all: true })
+  const { token, lease, all } = whose
+  for (const [what, given] of Object.entries(lease === undefined ? { token } : { token, lease }))
+    if (!(Number.isSafeInteger(given) && given >= 1))
+      throw badRequest(`${what} is ${nameValue(given)}: it must be a whole number from 1, as lockStatus tells it.`)
+  if (all !== undefined && typeof all !== 'boolean')
+    throw badRequest(`all is ${nameValue(all)}: it must be true or false.`)
+  if (all && lease !== undefined) throw badRequest('Both lease and all are given: name one holder, or all of them.')
+  return { token, lease, all }
+}

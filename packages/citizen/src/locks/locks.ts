@@ -1,0 +1,491 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import { lockBody, readLockAnswer, readUnlockAnswer, shareBody, stealBody, unlockBody } from '@paxon/law'
+import type { Clock } from '@paxon/messenger'
+import { badRequest, nameValue, type ParliamentError } from '@paxon/wire'
+import { decode, encode, type LawCalls } from '../calls/law-calls.js'
+import { onAbort } from '../calls/pending-calls.js'
+import { limitsIn, stepOf } from '../deadline.js'
+import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from '../errors.js'
+import { DEADLINE_MS, DEADLINE_MS_MAX } from '../limits.js'
+import { type CallOptions, checkOptionsOf } from '../options.js'
+import type { LockEvent, Watches } from '../watches/watch.js'
+import type { Turn } from './call-order.js'
+import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases } from './leases.js'
+import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-options.js'
+
+/** A lock that this program holds. */
+export interface HeldLock {
+  readonly name: string
+  /**
+   * The fencing token: the number of the decree that granted the lock. Each holder has a higher one than those before.
+   * Send it along with what you write elsewhere, and refuse there a token that is lower than one seen before.
+   */
+  readonly token: number
+  /**
+   * Aborts when the lock is lost or may soon be, a fifth of `ttlMs` before somebody else can get it. Stop working then.
+   * If somebody frees or steals the lock, it only aborts afterwards, with the next renewal at the latest.
+   * This is final. `signal.reason` is a `ParliamentError` that says why.
+   */
+  readonly signal: AbortSignal
+  /**
+   * Gives the lock back, and never rejects. If the parliament cannot be reached, the lock becomes free after `ttlMs`.
+   * @returns whether the lock was held without interruption until now
+   */
+  release(): Promise<boolean>
+  /** Gives the lock back where the block of `await using` ends. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** Who leads an election, which is the holder of its lock. */
+export interface Leader {
+  /** What it gave as `value` when it took the lock. */
+  readonly value: string
+  /** Its fencing token. Each leader has a higher one than those before. */
+  readonly token: number
+}
+
+type LockWatches = Pick<Watches, 'watchLock' | 'watchPlace'>
+type LockEvents = AsyncIterableIterator<LockEvent, undefined>
+
+/**
+ * How an attempt has failed that is made again. Only in the second case is it known that others held the lock. In the
+ * third the lock was granted and taken away again before the caller had it.
+ */
+type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
+
+/**
+ * The locks of a citizen.
+ *
+ * Locks share leases: a lease for each would cost one more decree. But a lease has one place only in each lock. So
+ * those who want the same lock at the same time get different leases.
+ */
+export class Locks {
+  readonly #calls: LawCalls
+  readonly #clock: Clock
+  readonly #leases: Leases
+  readonly #watches: LockWatches
+  /** The leases that a request may join, the oldest first. */
+  readonly #shared = new Set<SharedLease>()
+
+  constructor(calls: LawCalls, clock: Clock, leases: Leases, watches: LockWatches) {
+    this.#calls = calls
+    this.#clock = clock
+    this.#leases = leases
+    this.#watches = watches
+  }
+
+  /** @returns null if others held the lock for `waitMs` */
+  async acquire(name: string, options?: LockOptions): Promise<HeldLock | null> {
+    return await this.take(wishFrom(name, options))
+  }
+
+  /**
+   * @param turn the law is asked in this turn, which ends with its answer. If the wish is aborted, this then settles
+   * only when the lease has left the lock, so that later calls can wait for that.
+   */
+  async take(wish: Wish, turn?: Turn): Promise<HeldLock | null> {
+    const giveUpAt = this.#clock.now() + wish.waitMs
+    // With its lease the place in the queue is lost too, so this begins anew. A lease that was idle may have ended
+    // without notice, so there is another attempt also if nobody wants to wait.
+    for (let attempts = 1, shortLived = 0; ; attempts++) {
+      const begunAt = this.#clock.now()
+      const outcome = await this.#try(wish, giveUpAt, turn)
+      if (typeof outcome !== 'string') return outcome
+      if (outcome === 'taken away') continue
+      const now = this.#clock.now()
+      const isOver = attempts > 1 && now >= giveUpAt
+      if (isOver && outcome === 'lease lost behind others') return null
+      shortLived = now - begunAt < SHORT_LIVED_TTLS * wish.ttlMs ? shortLived + 1 : 0
+      if (isOver || shortLived >= BEGINNINGS_MAX) throw ttlTooShortError(wish.ttlMs)
+    }
+  }
+
+  /** Holds the lock while `work` runs. */
+  async lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T> {
+    if (typeof work !== 'function')
+      throw badRequest(`work is ${nameValue(work)}: it must be the function that runs while the lock is held.`)
+    const held = await this.acquire(name, options)
+    if (held === null) throw lockedError(name, options?.waitMs ?? 0)
+    let end: { readonly result: T } | { readonly error: unknown }
+    try {
+      end = { result: await work(held) }
+    } catch (error) {
+      end = { error }
+    }
+    const wasHeld = await held.release()
+    if (!wasHeld) throw lockLostError(name, 'error' in end ? end.error : held.signal.reason)
+    if ('error' in end) throw end.error
+    return end.result
+  }
+
+  /** Gives each holder of the lock as soon as it is known, and null while there is none. */
+  leaders(name: string, options: CallOptions = {}): AsyncIterableIterator<Leader | null, undefined> {
+    let watched: LockEvents | null = null
+    const leaders = leadersAmong(() => {
+      checkLockName(name)
+      checkOptionsOf('leaders', options)
+      watched = this.#watches.watchLock(name, limitsIn(options))
+      return watched
+    })
+    // A generator only ends when it gets something, which may never happen while the same program leads.
+    const end = leaders.return.bind(leaders)
+    leaders.return = async (value) => {
+      await watched?.return?.()
+      return await end(value)
+    }
+    return leaders
+  }
+
+  /** A lease holds a lock that nobody wants any more: it was granted after its caller had given up. */
+  unclaimed(lease: KeptLease, name: string): void {
+    // Of a lease that is not in doubt, the answer was merely older than the release.
+    if (lease.isInDoubt) this.#unlock(lease, name).catch(() => {})
+  }
+
+  /** Asks for the lock once, and waits until it is granted. */
+  async #try(wish: Wish, giveUpAt: number, turn: Turn | undefined): Promise<HeldLock | null | Loss> {
+    const { name, limits } = wish
+    const { signal } = limits
+    if (signal?.aborted) throw abortedError(signal, 'none')
+    const { shared, lease } = await this.#join(wish)
+    const place = new Place(name, lease)
+    lease.claims.set(name, place)
+    this.#leases.use(lease)
+    let waits: boolean
+    try {
+      if (turn !== undefined) await abortable(turn.begun, signal)
+      // Nobody renews a lost lease, or tells its locks of the loss. It may have been lost since it was chosen.
+      if (lease.signal.aborted) {
+        this.#leave(shared, name)
+        return 'lease lost'
+      }
+      waits = this.#clock.now() < giveUpAt
+      // A request that was given up might pass after those that follow it.
+      await this.#ask(turn === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
+    } catch (error) {
+      const { code, outcome } = error as ParliamentError
+      if (outcome === 'unknown') this.#freeLater(shared, lease, name)
+      this.#leave(shared, name)
+      if (code !== 'LEASE_ENDED') throw error
+      this.#leases.ended(lease)
+      return 'lease lost'
+    }
+    turn?.end()
+    if (place.token === null && waits) await this.#wait(place, giveUpAt - this.#clock.now(), signal)
+    // The grant may be read after the process stood still for longer than the lease lives.
+    this.#leases.check(lease)
+    const release = () => this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), DEADLINE_MS))
+    const { token } = place
+    if (token !== null && !place.signal.aborted && !signal?.aborted) return new OwnLock(place, token, release)
+    if (token === null && !waits) {
+      this.#leave(shared, name)
+      return null
+    }
+    // A lease that has lost a lock so counts as ended in renewals over HTTP, so the next attempt gets another one.
+    if (place.isTaken) lease.isInDoubt = true
+    // One decree leaves the queue, or gives the lock back if it was granted meanwhile.
+    const released = release()
+    if (signal?.aborted && turn !== undefined) await released
+    if (signal?.aborted) throw abortedError(signal, 'none')
+    if (place.isTaken) return 'taken away'
+    if (place.signal.aborted) return token === null ? 'lease lost behind others' : 'lease lost'
+    await released
+    return null
+  }
+
+  async #ask({ name, op, permits, value, limits }: Wish, place: Place, wait: boolean): Promise<void> {
+    const { id: lease } = place.lease
+    const build = {
+      lock: () => lockBody(name, { lease, permits, value, wait }),
+      share: () => shareBody(name, { lease, value, wait }),
+      steal: () => stealBody(name, lease, value),
+    }
+    const body = () => encode(build[op], {})
+    await this.#calls.petition(body, limits, ({ decree, body: answer }) => {
+      const { token } = decode(readLockAnswer, answer, 'unknown')
+      if (token === null) place.queuedIn = decree
+      else place.grant(token)
+      if (op === 'steal' && token !== null) this.#leases.stolen(name, token)
+    })
+  }
+
+  /** Waits until the lock is granted or its lease is lost, the time is over, or the signal aborts. */
+  async #wait(place: Place, ms: number, signal: AbortSignal | undefined): Promise<void> {
+    if (signal?.aborted) return
+    const stop = new AbortController()
+    const endings: (() => void)[] = []
+    const over = new Promise<void>((resolve) => {
+      if (ms < Number.POSITIVE_INFINITY) endings.push(this.#clock.after(ms, resolve))
+      if (signal !== undefined) endings.push(onAbort(signal, resolve))
+    })
+    // If this fails, the renewals still say what the lease holds, only later.
+    this.#follow(place, stop.signal).catch(() => {})
+    await Promise.race([place.settled, over])
+    for (const end of endings) end()
+    stop.abort()
+  }
+
+  async #follow(place: Place, signal: AbortSignal): Promise<void> {
+    // Waiting has no deadline: with a long lease, the next renewal may be hours away.
+    const events = this.#watches.watchPlace(place.name, place.lease.id, { signal, deadlineMs: DEADLINE_MS_MAX })
+    for await (const { decree, holders, isQueued } of events) {
+      const mine = holders.find(({ lease }) => lease === place.lease.id)
+      if (mine === undefined) place.notHeld(decree, isQueued)
+      else place.held(mine.token)
+    }
+  }
+
+  async #release(shared: SharedLease, place: Place, deadlineMs: number): Promise<boolean> {
+    const { name, lease } = place
+    // If the process stood still, the lock may be lost without a timer having said so.
+    this.#leases.check(lease)
+    const wasHeld = !place.signal.aborted
+    place.isLeaving = true
+    try {
+      return !place.isTaken && (await this.#unlock(lease, name, deadlineMs)) && wasHeld
+    } catch {
+      // The lock was held until the release began.
+      this.#freeLater(shared, lease, name)
+      return wasHeld
+    } finally {
+      this.#leave(shared, name)
+    }
+  }
+
+  /**
+   * Frees a lock that the lease may still have, as soon as the parliament answers again. Otherwise others could wait for
+   * hours after an outage of seconds, since a lease may live that long.
+   */
+  #freeLater({ names }: SharedLease, lease: KeptLease, name: string): void {
+    lease.isInDoubt = true
+    // If it has no other lock, and is about to get none, it ends right away.
+    if (names.size > 1) this.#unlock(lease, name).catch(() => {})
+  }
+
+  #unlock(lease: KeptLease, name: string, deadlineMs = DEADLINE_MS_MAX): Promise<boolean> {
+    return this.#calls.petition(
+      () => encode(() => unlockBody(name, lease.id), {}),
+      // By then the lease has ended by itself, unless it goes on for other locks.
+      { deadlineMs: Math.min(this.#leases.leftMs(lease), deadlineMs) },
+      ({ body }) => decode(readUnlockAnswer, body, 'unknown').released,
+    )
+  }
+
+  /**
+   * Finds or begins a lease without a place in this lock. Each call ends by its own deadline, however many locks are
+   * asked for together while the parliament is down.
+   */
+  async #join(wish: Wish): Promise<{ readonly shared: SharedLease; readonly lease: KeptLease }> {
+    const { name, limits } = wish
+    const until = this.#clock.now() + this.#calls.deadlineMs(limits.deadlineMs)
+    for (;;) {
+      const { shared, isOwn } = this.#leaseFor(wish, until)
+      try {
+        return { shared, lease: await abortable(shared.opened, limits.signal) }
+      } catch (error) {
+        this.#leave(shared, name)
+        // Somebody else had begun the lease, and their deadline may have been earlier.
+        if (isOwn || limits.signal?.aborted || until - this.#clock.now() < AGAIN_MS_MIN) throw error
+      }
+    }
+  }
+
+  /**
+   * The name is entered at once, so that nobody else takes the same lease for it.
+   * @returns `isOwn`: the lease was begun for this call
+   */
+  #leaseFor({ name, ttlMs, limits }: Wish, until: number): { readonly shared: SharedLease; readonly isOwn: boolean } {
+    for (const shared of this.#shared) {
+      if (shared.lease?.signal.aborted) this.#shared.delete(shared)
+      else if (shared.ttlMs === ttlMs && shared.isThereBy(until) && shared.hasRoomFor(name)) {
+        shared.names.add(name)
+        return { shared, isOwn: false }
+      }
+    }
+    // Others share the lease, so the signal of this call must not end it.
+    const step = stepOf({ deadlineMs: this.#calls.deadlineMs(limits.deadlineMs) }, until - this.#clock.now())
+    const shared = new SharedLease(ttlMs, until, this.#leases.begin(ttlMs, step))
+    shared.opened.catch(() => this.#shared.delete(shared))
+    shared.names.add(name)
+    this.#offer(shared)
+    return { shared, isOwn: true }
+  }
+
+  /** Each who waits for the same lock has a lease of its own, and a request must not look at thousands of them. */
+  #offer(shared: SharedLease): void {
+    this.#shared.add(shared)
+    const [oldest] = this.#shared
+    if (this.#shared.size > OFFERED_MAX && oldest !== undefined) this.#shared.delete(oldest)
+  }
+
+  /** The lease has no place in the lock any more, as far as it is known. */
+  #leave(shared: SharedLease, name: string): void {
+    const { names, lease } = shared
+    names.delete(name)
+    lease?.claims.delete(name)
+    if (lease !== null) this.#offer(shared)
+    if (names.size > 0 || lease === null) return
+    lease.isIdle = true
+    if (!lease.isInDoubt) return
+    // Whatever it may still hold or wait for ends with it.
+    this.#shared.delete(shared)
+    const deadlineMs = Math.min(this.#leases.leftMs(lease), DEADLINE_MS_MAX)
+    lease.end({ deadlineMs }).catch(() => {})
+  }
+}
+
+async function* leadersAmong(watch: () => LockEvents): AsyncGenerator<Leader | null, undefined> {
+  let last: number | null | undefined
+  for await (const { holders } of watch()) {
+    // In the order of their tokens.
+    const [first] = holders
+    const token = first?.token ?? null
+    if (token !== last) yield first === undefined ? null : { value: first.value, token: first.token }
+    last = token
+  }
+}
+
+/**
+ * A lease that is lost within so many times its `ttlMs` is short-lived. If that happens again and again, the parliament
+ * is too slow for this `ttlMs`, and further attempts would only pass decrees for ever.
+ */
+const SHORT_LIVED_TTLS = 10
+
+/** With less time than this, another attempt to begin a lease would only hide why the first one has failed. */
+const AGAIN_MS_MIN = 100
+
+/** The answer to a renewal names the locks of each lease, so it would become long with more. */
+const LOCKS_OF_LEASE_MAX = 100
+
+/** Among so many leases a request looks for one that it can join. */
+const OFFERED_MAX = 64
+
+/** A lease for locks. While it has no lock, it is not renewed. */
+class SharedLease {
+  readonly ttlMs: number
+  /** The locks in which it has a place, or is about to get one. */
+  readonly names = new Set<string>()
+  readonly opened: Promise<KeptLease>
+  /** Null until it has begun. */
+  lease: KeptLease | null = null
+  readonly #openedBy: number
+
+  /** @param openedBy when `opened` has settled at the latest */
+  constructor(ttlMs: number, openedBy: number, opened: Promise<KeptLease>) {
+    this.ttlMs = ttlMs
+    this.#openedBy = openedBy
+    this.opened = opened.then((lease) => {
+      this.lease = lease
+      lease.isIdle = this.names.size === 0
+      return lease
+    })
+  }
+
+  /** Whether it takes another lock, and a caller with this deadline can wait for it. */
+  isThereBy(deadline: number): boolean {
+    return this.lease === null ? this.#openedBy <= deadline : !this.lease.isInDoubt
+  }
+
+  hasRoomFor(name: string): boolean {
+    return this.names.size < LOCKS_OF_LEASE_MAX && !this.names.has(name)
+  }
+}
+
+/** The place of a lease in a lock: in its queue, or as a holder. */
+class Place implements Claim {
+  readonly name: string
+  readonly lease: KeptLease
+  /** Resolves when the lock is granted, or the lease is lost. */
+  readonly settled: Promise<void>
+  /** The decree that entered it into the queue. What was granted before was an earlier place. */
+  queuedIn = Number.POSITIVE_INFINITY
+  token: number | null = null
+  isLeaving = false
+  /** Somebody has freed or stolen the lock, so the lease has no place in it any more. */
+  isTaken = false
+  /** What was granted before this decree is known to be stolen. */
+  #stolenIn = 0
+  readonly #loss = new AbortController()
+  #settle: () => void = () => {}
+
+  constructor(name: string, lease: KeptLease) {
+    this.name = name
+    this.lease = lease
+    this.settled = new Promise((resolve) => {
+      this.#settle = resolve
+    })
+  }
+
+  get signal(): AbortSignal {
+    return this.#loss.signal
+  }
+
+  grant(token: number): void {
+    this.token ??= token
+    if (this.token < this.#stolenIn) this.#taken()
+    this.#settle()
+  }
+
+  held(token: number): void {
+    if (token > this.queuedIn) this.grant(token)
+  }
+
+  notHeld(decree: number, isQueued: boolean | undefined): void {
+    if (this.token === null ? isQueued === false && decree >= this.queuedIn : decree >= this.token) this.#taken()
+  }
+
+  stolen(decree: number): void {
+    this.#stolenIn = Math.max(this.#stolenIn, decree)
+    if (this.token !== null && this.token < decree) this.#taken()
+  }
+
+  #taken(): void {
+    if (this.isLeaving) return
+    this.isTaken = true
+    this.lost(lockTakenError())
+  }
+
+  lost(why: ParliamentError): void {
+    this.#loss.abort(why)
+    this.#settle()
+  }
+}
+
+/** What the user gets. */
+class OwnLock implements HeldLock {
+  readonly name: string
+  readonly token: number
+  readonly signal: AbortSignal
+  readonly #release: () => Promise<boolean>
+  #released: Promise<boolean> | null = null
+
+  constructor(place: Place, token: number, release: () => Promise<boolean>) {
+    const { name, signal } = place
+    this.name = name
+    this.token = token
+    this.signal = signal
+    this.#release = release
+    // Work that was stolen from may never end, and its lease would be renewed for ever.
+    signal.addEventListener('abort', () => place.isTaken && this.release())
+  }
+
+  release(): Promise<boolean> {
+    this.#released ??= this.#release()
+    return this.#released
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release()
+  }
+}
+
+/** Rejects with ABORTED as soon as the signal aborts. */
+async function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return await promise
+  if (signal.aborted) throw abortedError(signal, 'none')
+  let stopListening = () => {}
+  const aborted = new Promise<never>((_, reject) => {
+    stopListening = onAbort(signal, () => reject(abortedError(signal, 'none')))
+  })
+  return await Promise.race([promise, aborted]).finally(stopListening)
+}

@@ -1,0 +1,188 @@
+import type { Clock } from '@paxon/messenger'
+import { nameValue, quoted } from '@paxon/wire'
+import { onAbort } from '../calls/pending-calls.js'
+import { CallOrder, type Turn } from './call-order.js'
+import { type LockMode, wishFrom } from './lock-options.js'
+import type { ListedLock, LockWaiter } from './lock-status.js'
+import type { HeldLock, Locks } from './locks.js'
+import { givenName, storedName } from './web-lock-names.js'
+
+/** The `LockManager` of the Web Locks API, as `navigator.locks` is one. Its locks hold for all machines. */
+export interface WebLocks {
+  /**
+   * Calls back while this program holds the lock, and gives the lock back when the callback's promise has settled.
+   * @returns what the callback returned
+   * @throws DOMException `AbortError` as soon as the lock is lost, even if the callback succeeds later;
+   * `NotSupportedError` for options that exclude each other, and for a name that begins with `-`. `TypeError` for a
+   * wrong argument, the reason of an aborted `signal`, and a `ParliamentError` as `acquire`.
+   */
+  request<T>(name: string, callback: (lock: WebLock) => T): Promise<Awaited<T>>
+  request<T>(
+    name: string,
+    options: WebLockOptions & { readonly ifAvailable?: false | undefined },
+    callback: (lock: WebLock) => T,
+  ): Promise<Awaited<T>>
+  request<T>(name: string, options: WebLockOptions, callback: (lock: WebLock | null) => T): Promise<Awaited<T>>
+  /**
+   * Who holds locks and who waits for them, in the whole parliament.
+   * @param what with `prefix` only the locks whose names begin with it
+   * @throws ParliamentError as `listLocks`
+   */
+  query(what?: { readonly prefix?: string | undefined }): Promise<{ held: WebLockInfo[]; pending: WebLockInfo[] }>
+}
+
+/** Options of `locks.request`. */
+export interface WebLockOptions {
+  /** Default `exclusive`. */
+  readonly mode?: LockMode | undefined
+  /** Does not wait: the callback gets null unless the lock can be had at once. */
+  readonly ifAvailable?: boolean | undefined
+  /**
+   * Takes the lock from all who hold it, ahead of all who wait. They get no time to stop: they hear of it with their
+   * next renewal at the latest, and work on until then.
+   */
+  readonly steal?: boolean | undefined
+  /** Ends the wait when it aborts. It has no effect once the lock is granted. */
+  readonly signal?: AbortSignal | undefined
+  /** If this program dies, the lock becomes free after this time; as for `lock`. */
+  readonly ttlMs?: number | undefined
+}
+
+/** What the callback of `locks.request` gets: the standard's `Lock`, with the token and the signal of a `HeldLock`. */
+export interface WebLock extends Pick<HeldLock, 'name' | 'token' | 'signal'> {
+  readonly mode: LockMode
+}
+
+/** A holder or a waiter in the result of `locks.query`. */
+export interface WebLockInfo {
+  name: string
+  mode: LockMode
+  /** The same for all requests of one citizen. For those who use `lock` or `acquire`, it is their `value`. */
+  clientId: string
+}
+
+export interface WebLockManagerOptions {
+  readonly locks: Locks
+  readonly list: (what?: { readonly prefix?: string | undefined }) => AsyncIterable<ListedLock>
+  readonly clock: Clock
+  readonly deadlineMs: number
+  readonly clientId: string
+}
+
+/** The arguments of a request, checked and with the defaults. */
+interface Request extends WebLockOptions {
+  readonly name: string
+  readonly mode: LockMode
+  readonly callback: (lock: WebLock | null) => unknown
+}
+
+export class WebLockManager implements WebLocks {
+  readonly #options: WebLockManagerOptions
+  readonly #order: CallOrder
+
+  constructor(options: WebLockManagerOptions) {
+    this.#options = options
+    this.#order = new CallOrder(options.clock)
+  }
+
+  request<T>(...args: readonly unknown[]): Promise<Awaited<T>> {
+    return new Promise((resolve, reject) => {
+      this.#run(requestFrom(args), reject).then((result) => resolve(result as Awaited<T>), reject)
+    })
+  }
+
+  async query(what?: { readonly prefix?: string | undefined }): ReturnType<WebLocks['query']> {
+    const locks = this.#options.list(what)
+    const held: WebLockInfo[] = []
+    const pending: WebLockInfo[] = []
+    await this.#inTurn(async ({ begun }) => {
+      await begun
+      for await (const { name, holders, waiting } of locks) {
+        const infoOf = ({ mode, value }: LockWaiter) => ({ name: givenName(name), mode, clientId: value })
+        held.push(...holders.map(infoOf))
+        pending.push(...waiting.map(infoOf))
+      }
+    })
+    return { held, pending }
+  }
+
+  /** @param rejectNow rejects the request while this goes on: it still has to leave the queue, or give the lock back */
+  async #run(request: Request, rejectNow: (why: unknown) => void): Promise<unknown> {
+    const { name, mode, signal, callback } = request
+    const taking = this.#inTurn((turn) => this.#take(request, turn))
+    const stopWaiting =
+      signal &&
+      onAbort(signal, () => {
+        rejectNow(signal.reason)
+        // Later calls wait until it has left the queue.
+        this.#inTurn(() => taking).catch(() => {})
+      })
+    const held = await taking.finally(stopWaiting)
+    if (held === null) return await callback(null)
+    const stopHolding = onAbort(held.signal, () => rejectNow(lostError(held, name)))
+    try {
+      signal?.throwIfAborted()
+      held.signal.throwIfAborted()
+      return await callback(Object.freeze({ name, mode, token: held.token, signal: held.signal }))
+    } finally {
+      const wasHeld = await this.#release(held)
+      stopHolding()
+      // This also takes the place of what the callback has returned or thrown.
+      if (!wasHeld) rejectNow(lostError(held, name))
+    }
+  }
+
+  async #take({ name, mode, ifAvailable, steal, signal, ttlMs }: Request, turn: Turn): Promise<HeldLock | null> {
+    const { locks, clientId: value } = this.#options
+    const wish = wishFrom(await storedName(name), { mode, signal, ttlMs, value, waitMs: ifAvailable ? 0 : undefined })
+    return await locks.take(steal ? { ...wish, op: 'steal' } : wish, turn)
+  }
+
+  /** Requests that were made while the lock was held find it held, as the standard says. */
+  #release(held: HeldLock): Promise<boolean> {
+    return this.#inTurn(async ({ begun }) => {
+      await begun.catch(() => {})
+      return await held.release()
+    })
+  }
+
+  async #inTurn<T>(call: (turn: Turn) => Promise<T>): Promise<T> {
+    const turn = this.#order.enter(this.#options.deadlineMs)
+    try {
+      return await call(turn)
+    } catch (error) {
+      turn.end(error)
+      throw error
+    } finally {
+      turn.end()
+    }
+  }
+}
+
+function lostError({ signal }: HeldLock, name: string): DOMException {
+  const why = signal.aborted ? signal.reason.message : 'It was freed or stolen, or its lease had ended.'
+  return new DOMException(`The lock ${quoted(name)} was lost. ${why}`, 'AbortError')
+}
+
+/** Reads the arguments as the standard does, with its errors and in its order. */
+function requestFrom(args: readonly unknown[]): Request {
+  const name = `${args[0]}`
+  const [given, callback] = args.length > 2 ? args.slice(1) : [undefined, args[1]]
+  if (typeof callback !== 'function')
+    throw new TypeError(`callback is ${nameValue(callback)}: it must be the function that runs while the lock is held.`)
+  if (!['undefined', 'object', 'function'].includes(typeof given))
+    throw new TypeError(`options is ${nameValue(given)}: it must be an object.`)
+  const { mode = 'exclusive', ifAvailable, steal, signal, ttlMs }: WebLockOptions = given ?? {}
+  if (mode !== 'exclusive' && mode !== 'shared')
+    throw new TypeError(`mode is ${nameValue(mode)}, and must be "exclusive" or "shared".`)
+  if (signal !== undefined && typeof signal?.throwIfAborted !== 'function')
+    throw new TypeError(`signal is ${nameValue(signal)}: give the signal of an AbortController, or leave it out.`)
+  if (name.startsWith('-')) throw notSupported('Names that begin with "-" are reserved')
+  if (steal && ifAvailable) throw notSupported('steal and ifAvailable exclude each other')
+  if (steal && mode === 'shared') throw notSupported('steal takes a lock in the mode "exclusive" only')
+  if (signal && (steal || ifAvailable)) throw notSupported('steal and ifAvailable do not wait, so they take no signal')
+  signal?.throwIfAborted()
+  return { name, mode, ifAvailable, steal, signal, ttlMs, callback: (lock) => callback(lock) }
+}
+
+const notSupported = (why: string): DOMException => new DOMException(`${why}.`, 'NotSupportedError')

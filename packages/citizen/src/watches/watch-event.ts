@@ -1,0 +1,19 @@
+import type { KeyChange } from '@paxon/law'
+import type { Entry } from '../keys/list.js'
+
+/** What a watch tells. */
+export type WatchEvent =
+  /** What there is as of a decree. A long state comes in several events. */
+  | {
+      readonly kind: 'state'
+      readonly decree: number
+      readonly entries: readonly Entry[]
+      /** Here a state begins. Forget what you knew: some changes may have been left out. */
+      readonly first: boolean
+      /** More of this state follows. */
+      readonly more: boolean
+    }
+  /** All that one decree has changed. */
+  | { readonly kind: 'change'; readonly decree: number; readonly changes: readonly KeyChange[] }
+  /** Nothing else has changed up to this decree. */
+  | { readonly kind: 'seen'; readonly decree: number }

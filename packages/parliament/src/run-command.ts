@@ -1,0 +1,33 @@
+import { ParliamentError } from '@paxon/wire'
+import type { Command } from './command.js'
+import { resolveSettings } from './settings/settings.js'
+import { variableWarnings } from './settings/variables.js'
+
+/**
+ * Resolves the settings of a command, and runs it.
+ * @param flags by their names, `json` and `config` included
+ * @param args the arguments without a flag
+ * @param program the command line of another program
+ * @returns the exit code. @throws ParliamentError
+ */
+export async function runCommand(
+  command: Command,
+  flags: Readonly<Record<string, unknown>>,
+  args: readonly string[] = [],
+  program: readonly string[] = [],
+): Promise<number> {
+  const [file, second] = [flags.config ?? []].flat()
+  if (second !== undefined) throw new ParliamentError('USAGE', `--config ${file} and ${second}: give it once`)
+  for (const warning of await variableWarnings(process.env, command.settings))
+    process.stderr.write(`parliament: warning: ${warning}\n`)
+  // The reader of JSON is loaded only where there is a file, so that other calls start sooner.
+  const reader = file === undefined ? null : await import('./settings/config-file.js')
+  const config = (await reader?.readConfig(String(file), command.settings)) ?? null
+  const resolved = resolveSettings(command.settings, { flags, env: process.env, config })
+  const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
+    const arg = args[index]
+    return arg === undefined ? [] : [[name, arg] as const]
+  })
+  const given = { args: Object.fromEntries(named), all: args, program }
+  return await command.run({ ...resolved, ...given, json: flags.json === true })
+}

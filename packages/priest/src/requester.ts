@@ -1,0 +1,23 @@
+import type { CitizenReply, ParliamentError } from '@paxon/wire'
+
+/**
+ * Who waits for the reply: a citizen that is connected to this priest, or another priest that forwards its citizens'
+ * requests.
+ */
+export interface Requester {
+  /** Ignored once the requester is gone. The replies of one turn leave together. */
+  reply(reply: CitizenReply): void
+  readonly gone: boolean
+  /** It reads its replies too slowly, and gets errors instead of answers until it has caught up. */
+  readonly isCongested: boolean
+  /** Requests of another priest are not forwarded a second time. */
+  readonly isPriest: boolean
+}
+
+export const errorReply = (id: number, { code, message, outcome }: ParliamentError): CitizenReply => ({
+  type: 'error',
+  id,
+  code,
+  message,
+  outcome,
+})

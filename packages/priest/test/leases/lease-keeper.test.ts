@@ -1,0 +1,301 @@
+import { decodeEnvelope, type Envelope } from '@paxon/law'
+import { ManualClock } from '@paxon/messenger'
+import { type Ballot, nameOf } from '@paxon/synod'
+import type { LawState } from '@paxon/wire'
+import { EXPIRED_MAX, LeaseKeeper, type LeasesOfLaw } from '../../src/leases/lease-keeper.js'
+
+const TTL_MS = 2_000
+/** How often turns end at most, as long as the process runs. */
+const TURN_MS = 50
+
+const ballot = (round: number): Ballot => ({ round, by: { name: nameOf('alpha'), incarnation: 1 } })
+/** The same in a decree. */
+const named = (round: number) => [round, 'alpha', 1]
+
+class TestLeases implements LeasesOfLaw {
+  readonly ttls = new Map<number, number>()
+  isUnfinished = false
+
+  hasLease(lease: number): boolean {
+    return this.ttls.has(lease)
+  }
+
+  leasesFrom(number: number) {
+    return [...this.ttls].flatMap(([lease, ttl]) => (lease >= number ? [{ lease, ttl }] : []))
+  }
+}
+
+/** A president whose decrees pass when the test says so. */
+class Bench {
+  readonly clock = new ManualClock()
+  readonly core = { presides: true, presidingBallot: ballot(1) as Ballot | null, petitionRoom: 10 }
+  readonly leases = new TestLeases()
+  readonly law = { state: 'good' as LawState, number: 100, namedBallot: null as Ballot | null }
+  /** The ballots that the core was told to go above. */
+  readonly above: Ballot[] = []
+  /** What was proposed and has not passed. */
+  proposed: Envelope[] = []
+  private number = 100
+  readonly keeper: LeaseKeeper = new LeaseKeeper({
+    core: this.core,
+    law: this.law,
+    leases: this.leases,
+    clock: this.clock,
+    goAbove: (ballot) => this.above.push(ballot),
+    propose: (decree) => {
+      const envelope = decodeEnvelope(decree)
+      if (envelope === null || this.core.petitionRoom === 0) return
+      this.number += 1
+      this.proposed.push(envelope)
+      this.keeper.proposed(this.number)
+    },
+  })
+
+  constructor(...leases: number[]) {
+    for (const lease of leases) this.leases.ttls.set(lease, TTL_MS)
+  }
+
+  /** One in which the ballot is named. */
+  static named(...leases: number[]): Bench {
+    const bench = new Bench(...leases)
+    bench.turn()
+    bench.passes()
+    return bench
+  }
+
+  turn(): void {
+    this.keeper.advance()
+  }
+
+  /** Lets time pass while turns end. */
+  run(ms: number): void {
+    for (let left = ms; left > 0; left -= TURN_MS) {
+      this.clock.advance(Math.min(left, TURN_MS))
+      this.turn()
+    }
+  }
+
+  /** What was proposed passes, and the law carries it out. @returns the leases that it has ended */
+  passes(): readonly number[] {
+    const ended = this.proposed.flatMap((envelope) => (envelope.kind === 'expire' ? envelope.leases : []))
+    for (const lease of ended) this.leases.ttls.delete(lease)
+    this.proposed = []
+    this.keeper.applied(this.number)
+    return ended
+  }
+}
+
+test('nothing is proposed while there is no lease, nor by a priest that does not preside', () => {
+  const idle = new Bench()
+  idle.run(10 * TTL_MS)
+  expect(idle.proposed).toEqual([])
+  const other = new Bench(7)
+  Object.assign(other.core, { presides: false, presidingBallot: null })
+  other.run(10 * TTL_MS)
+  expect(other.proposed).toEqual([])
+  expect(other.keeper.renew([7])).toBe(false)
+})
+
+test('a ballot is named before anything is renewed, and only once', () => {
+  const bench = new Bench(7)
+  expect(bench.keeper.renew([7])).toBe(false)
+  bench.turn()
+  bench.turn()
+  expect(bench.proposed).toEqual([{ kind: 'presides', ballot: named(1) }])
+  expect(bench.keeper.renew([7])).toBe(false)
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(true)
+  bench.turn()
+  expect(bench.proposed).toEqual([])
+})
+
+test('leases end when their TTL is over since they were renewed, many with one decree', () => {
+  const bench = Bench.named(7, 8, 9)
+  bench.run(TTL_MS / 2)
+  bench.keeper.renew([8])
+  bench.run(TTL_MS / 2 - TURN_MS)
+  expect(bench.proposed).toEqual([])
+  bench.run(TURN_MS)
+  expect(bench.proposed).toEqual([{ kind: 'expire', ballot: named(1), leases: [7, 9] }])
+  bench.passes()
+  bench.run(TTL_MS / 2)
+  expect(bench.passes()).toEqual([8])
+  bench.run(2 * TTL_MS)
+  expect(bench.proposed).toEqual([])
+})
+
+test('a lease that begins later has its own TTL', () => {
+  const bench = Bench.named(7)
+  bench.run(TTL_MS / 2)
+  bench.leases.ttls.set(8, TTL_MS)
+  bench.turn()
+  bench.run(TTL_MS / 2)
+  expect(bench.passes()).toEqual([7])
+  bench.run(TTL_MS / 2 - TURN_MS)
+  expect(bench.proposed).toEqual([])
+  bench.run(TURN_MS)
+  expect(bench.passes()).toEqual([8])
+})
+
+test('while the end of a lease is under way, its renewals wait for the outcome', () => {
+  const bench = Bench.named(7, 8)
+  bench.run(TTL_MS - TURN_MS)
+  bench.keeper.renew([8])
+  bench.run(TURN_MS)
+  expect(bench.proposed).toMatchObject([{ leases: [7] }])
+  expect(bench.keeper.renew([7])).toBe(false)
+  expect(bench.keeper.renew([8, 7])).toBe(false)
+  expect(bench.keeper.renew([8])).toBe(true)
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(true)
+})
+
+test('a renewal of leases that have ended waits for nothing', () => {
+  const bench = new Bench()
+  expect(bench.keeper.renew([7])).toBe(true)
+  bench.leases.ttls.set(8, TTL_MS)
+  expect(bench.keeper.renew([7])).toBe(true)
+  expect(bench.keeper.renew([7, 8])).toBe(false)
+})
+
+test('a lease that the law has not come to is not renewed before the ballot is named', () => {
+  const bench = new Bench()
+  bench.law.number = 6
+  bench.turn()
+  expect(bench.keeper.renew([7])).toBe(false)
+  bench.law.number = 7
+  bench.leases.ttls.set(7, TTL_MS)
+  bench.turn()
+  expect(bench.keeper.renew([7])).toBe(false)
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(true)
+})
+
+test('a lease that its owner has ended is forgotten', () => {
+  const bench = Bench.named(7, 8)
+  bench.leases.ttls.delete(7)
+  bench.run(TTL_MS)
+  expect(bench.passes()).toEqual([8])
+})
+
+test('what is left of leases that have ended is removed decree by decree', () => {
+  const bench = Bench.named(7)
+  bench.leases.isUnfinished = true
+  for (let i = 0; i < 3; i++) {
+    bench.turn()
+    bench.turn()
+    expect(bench.proposed).toEqual([{ kind: 'expire', ballot: named(1), leases: [] }])
+    bench.passes()
+  }
+  bench.leases.isUnfinished = false
+  bench.turn()
+  expect(bench.proposed).toEqual([])
+})
+
+test(`one decree ends ${EXPIRED_MAX} leases at most, and the next one the others`, () => {
+  const bench = Bench.named(...Array.from({ length: EXPIRED_MAX + 5 }, (_, i) => i + 1))
+  bench.run(TTL_MS)
+  expect(bench.passes()).toHaveLength(EXPIRED_MAX)
+  bench.turn()
+  expect(bench.passes()).toHaveLength(5)
+})
+
+test('a decree that found no room is proposed again', () => {
+  const bench = Bench.named(7)
+  bench.core.petitionRoom = 0
+  bench.run(TTL_MS)
+  expect(bench.proposed).toEqual([])
+  bench.core.petitionRoom = 1
+  bench.turn()
+  expect(bench.passes()).toEqual([7])
+})
+
+test('each ballot names itself, and gives each lease its whole TTL again', () => {
+  const bench = Bench.named(7)
+  bench.run(TTL_MS - TURN_MS)
+  bench.core.presidingBallot = ballot(3)
+  expect(bench.keeper.renew([7])).toBe(false)
+  bench.run(TURN_MS)
+  expect(bench.proposed).toEqual([{ kind: 'presides', ballot: named(3) }])
+  bench.passes()
+  bench.run(TTL_MS - TURN_MS)
+  expect(bench.proposed).toEqual([])
+  bench.run(TURN_MS)
+  expect(bench.proposed).toEqual([{ kind: 'expire', ballot: named(3), leases: [7] }])
+})
+
+test('an end that an earlier ballot has proposed holds no renewal up', () => {
+  const bench = Bench.named(7)
+  bench.run(TTL_MS)
+  expect(bench.proposed).toMatchObject([{ kind: 'expire' }])
+  bench.proposed = []
+  bench.core.presidingBallot = ballot(3)
+  bench.turn()
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(true)
+})
+
+test('a lease that only the rebuilt law knows ends too', () => {
+  const bench = Bench.named(8)
+  bench.law.state = 'rebuilding'
+  bench.turn()
+  bench.leases.ttls.clear()
+  for (const lease of [7, 8]) bench.leases.ttls.set(lease, TTL_MS)
+  bench.law.state = 'good'
+  bench.run(TTL_MS + TURN_MS)
+  expect(bench.passes()).toEqual([7, 8])
+})
+
+describe('no lease ends early', () => {
+  test('when the process was frozen, or its clock jumps forward', () => {
+    const bench = Bench.named(7)
+    bench.run(TTL_MS / 4)
+    bench.clock.advance(1_000 * TTL_MS)
+    bench.run(TTL_MS / 2)
+    expect(bench.proposed).toEqual([])
+    expect(bench.keeper.renew([7])).toBe(true)
+    bench.run(TTL_MS - TURN_MS)
+    expect(bench.proposed).toEqual([])
+    bench.run(TURN_MS)
+    expect(bench.passes()).toEqual([7])
+  })
+
+  test('while the law is rebuilt and knows no lease', () => {
+    const bench = Bench.named(7)
+    bench.run(TTL_MS / 2)
+    bench.law.state = 'rebuilding'
+    bench.leases.ttls.clear()
+    bench.run(TTL_MS)
+    expect(bench.keeper.renew([7])).toBe(true)
+    bench.law.state = 'good'
+    bench.leases.ttls.set(7, TTL_MS)
+    bench.run(TTL_MS / 2)
+    expect(bench.proposed).toEqual([])
+  })
+})
+
+test('a president whose ballot is below one that the law has named renews nothing, and goes above it', () => {
+  const bench = new Bench(7)
+  bench.turn()
+  // A decree of the earlier roll was still on its way to the law.
+  bench.law.namedBallot = ballot(5)
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(false)
+  bench.turn()
+  expect([bench.above, bench.proposed]).toEqual([[ballot(5)], []])
+  bench.core.presidingBallot = ballot(6)
+  bench.turn()
+  expect(bench.proposed).toEqual([{ kind: 'presides', ballot: named(6) }])
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(true)
+})
+
+test('a TTL counts from when the ballot is named, since a president of a new roll may have renewed until then', () => {
+  const bench = new Bench(7)
+  bench.run(TTL_MS / 2)
+  bench.passes()
+  bench.run(TTL_MS - TURN_MS)
+  expect(bench.proposed).toEqual([])
+  bench.run(TURN_MS)
+  expect(bench.passes()).toEqual([7])
+})
