@@ -1,13 +1,19 @@
-import { readFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 
 /**
- * @typedef {{ perSecond: number, decrees: number, latenciesMs: number[] }} Measured `perSecond`: decrees a second;
- *   `decrees`: in all; `latenciesMs`: filled only with one decree in flight
- * @typedef {{ load: (seconds: number) => Promise<Measured>, leave: () => void }} Crowd many clients, each with its own
- *   connection and one decree in flight
- * @typedef {{ load: (inFlight: number, seconds: number) => Promise<Measured>, gather?: (clients: number) =>
- *   Promise<Crowd>, stop: () => Promise<void>, pids: number[], urls?: Map<string, string>, readyMs?: number, }} Side a
- *   running system that is measured; `urls`: where clients find each priest, by its name
+ * @typedef {{ perSecond: number, decrees: number, latenciesMs: number[] }} Measured `perSecond`: operations a second;
+ *   `decrees`: operations in all; `latenciesMs`: filled only with one in flight
+ *
+ * @typedef {object} Side a running system that is measured
+ * @property {number[]} pids of its servers
+ * @property {() => Promise<void>} stop
+ * @property {(options?: { at?: string, learn?: boolean, inFlight?: number }) => Promise<object>} [connect] gives a new
+ *   client, with the calls of a `Citizen` that its loads need
+ * @property {(inFlight: number, seconds: number) => Promise<Measured>} [load] instead of `connect`
+ * @property {() => Promise<void> | void} [tidy] removes what a measurement has left behind
+ * @property {string} [about] its programs and their versions
  */
 
 /** The value of every write: 100 bytes. */
@@ -16,15 +22,19 @@ export const VALUE = 'v'.repeat(100)
 /** The key of the n-th write: one of a thousand, in turn. @param {number} n */
 export const keyOf = (n) => `key-${n % 1000}`
 
+const putsOf = (client) => (n) => client.put(keyOf(n), VALUE)
+
 /**
- * Keeps a fixed number of writes in flight for some time.
+ * Keeps a fixed number of operations in flight for some time.
  *
- * @param {readonly { put(key: string, value: string): Promise<unknown> }[]} clients
+ * @param {readonly object[]} clients
  * @param {number} inFlight of each client
  * @param {number} seconds
+ * @param {(client: object, worker: number) => (n: number) => Promise<unknown>} operationOf gives the operation that one
+ *   worker repeats; a put by default
  * @returns {Promise<Measured>}
  */
-export async function load(clients, inFlight, seconds) {
+export async function load(clients, inFlight, seconds, operationOf = putsOf) {
   const latenciesMs = []
   const begin = performance.now()
   let sent = 0
@@ -33,15 +43,17 @@ export async function load(clients, inFlight, seconds) {
     isOver = true
   }, seconds * 1000)
   const isTimed = inFlight === 1
-  const writeRepeatedly = async (client) => {
+  let workers = 0
+  const repeat = async (client) => {
+    const operation = operationOf(client, workers++)
     while (!isOver) {
       sent += 1
       const sentAt = isTimed ? performance.now() : 0
-      await client.put(keyOf(sent), VALUE)
+      await operation(sent)
       if (isTimed) latenciesMs.push(performance.now() - sentAt)
     }
   }
-  const all = clients.flatMap((client) => Array.from({ length: inFlight }, () => writeRepeatedly(client)))
+  const all = clients.flatMap((client) => Array.from({ length: inFlight }, () => repeat(client)))
   await Promise.all(all)
   return { perSecond: (sent / (performance.now() - begin)) * 1000, decrees: sent, latenciesMs }
 }
@@ -71,7 +83,7 @@ export function startCpuClock(pids) {
  * @param {number[]} pids
  * @returns {number | null} user and system time since these processes started, in µs; null if there is no /proc
  */
-function cpuTimeOf(pids) {
+export function cpuTimeOf(pids) {
   try {
     let ticks = 0
     for (const pid of pids) {
@@ -85,4 +97,34 @@ function cpuTimeOf(pids) {
   } catch {
     return null
   }
+}
+
+/**
+ * Runs a benchmark and ends the process. However it ends, its servers are stopped and its folder is removed.
+ *
+ * @param {(folder: string, started: (side: Promise<Side>) => Promise<Side>) => Promise<void>} benchmark passes each
+ *   side that it starts through `started`
+ */
+export async function runBenchmark(benchmark) {
+  // The folder is on the disk of the clone. The system's temporary folder may be in memory, where a sync costs nothing.
+  const folder = mkdtempSync(join(fileURLToPath(new URL('..', import.meta.url)), '.bench-'))
+  const sides = []
+  const started = (side) => {
+    sides.push(side.catch(() => null))
+    return side
+  }
+  process.exitCode = await new Promise((end) => {
+    process.on('SIGINT', () => end(130)).on('SIGTERM', () => end(130))
+    const fail = (failure) => {
+      if (process.exitCode === undefined) console.error(failure.message)
+      end(1)
+    }
+    // A client of a peer may fail in the background.
+    process.on('uncaughtException', fail)
+    benchmark(folder, started).then(() => end(0), fail)
+  })
+  while (sides.length > 0) await (await sides.pop())?.stop()
+  rmSync(folder, { recursive: true, force: true })
+  // Clients may have left open handles, which would keep this process alive.
+  process.exit()
 }

@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import { load } from './measure.js'
 
 const REPOSITORY = fileURLToPath(new URL('..', import.meta.url))
 const commandIn = (clone) => join(clone, 'packages/parliament/bin/parliament.js')
@@ -14,13 +13,14 @@ const citizenIn = (clone) => join(clone, 'packages/citizen/dist/index.js')
 export const isBuilt = (clone = REPOSITORY) => existsSync(citizenIn(clone))
 
 /**
- * Runs `parliament up` with three priests, and one client.
+ * Runs `parliament up` with three priests.
  *
  * @param {string} folder the island's folder, which must not exist yet
  * @param {string[]} flags further flags of `up`
  * @param {string} clone the clone whose command line and client library are used
- * @param {string} [secret] that of the client
- * @returns {Promise<import('./measure.js').Side & { urls: Map<string, string> }>}
+ * @param {string} [secret] that of the clients
+ * @returns {Promise<import('./measure.js').Side & { urls: Map<string, string>, readyMs: number }>} `urls`: where
+ *   clients find each priest, by its name
  */
 export async function startProduct(folder, flags = [], clone = REPOSITORY, secret = undefined) {
   const begin = performance.now()
@@ -33,24 +33,12 @@ export async function startProduct(folder, flags = [], clone = REPOSITORY, secre
     const { priests } = await ready(up)
     const readyMs = performance.now() - begin
     const { Citizen } = await import(pathToFileURL(citizenIn(clone)).href)
-    const connect = () => Citizen.connect({ at: priests.map((priest) => priest.url), secret })
-    const citizen = await connect()
     return {
       readyMs,
       urls: new Map(priests.map(({ name, url }) => [name, url])),
       pids: priests.map((priest) => priest.pid),
-      load: (inFlight, seconds) => load([citizen], inFlight, seconds),
-      async gather(count) {
-        const many = await Promise.all(Array.from({ length: count }, connect))
-        return {
-          load: (seconds) => load(many, 1, seconds),
-          leave() {
-            for (const one of many) one.close()
-          },
-        }
-      },
+      connect: ({ at = priests.map((priest) => priest.url), learn } = {}) => Citizen.connect({ at, learn, secret }),
       async stop() {
-        citizen.close()
         up.kill('SIGTERM')
         await exited
       },

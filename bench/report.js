@@ -1,19 +1,16 @@
 import { availableParallelism, cpus } from 'node:os'
 
-/** How many decrees one client keeps in flight. Each number is measured on its own. */
+/** The numbers of puts in flight with which the product is compared with the baseline. */
 export const IN_FLIGHT = [1, 64, 256]
 
-/**
- * The last measurement of a round: so many clients with one decree in flight each. The baseline has one client only.
- */
+/** So many clients with one put in flight each. The baseline has one client only. */
 export const CLIENTS = 256
 
 /**
- * The figures of one side in one round. `perSecond` and `cpuUs` have one figure for each of IN_FLIGHT; `cpuUs` is the
- * CPU time a decree, or null if there is no /proc. The latencies are those with one decree in flight.
+ * The puts of one side in one round. `perSecond` has one figure for each of IN_FLIGHT, `p50Ms` is the latency with one
+ * in flight, and `manyPerSecond` is for CLIENTS clients.
  *
- * @typedef {{ perSecond: number[], cpuUs: (number | null)[], p50Ms: number, p99Ms: number, manyPerSecond?: number,
- *   readyMs?: number }} Turn
+ * @typedef {{ perSecond: number[], p50Ms: number, manyPerSecond?: number }} Turn
  * @typedef {Record<string, Turn[]>} Turns by side; each has one for each round
  */
 
@@ -31,49 +28,13 @@ export function machine() {
   return `${availableParallelism()} cores (${model}), Node ${process.versions.node} on ${process.platform}`
 }
 
-const whole = (value) => Math.round(value).toLocaleString('en-US')
-const orNone = (text) => (value) => (Number.isNaN(value) ? '-' : text(value))
-const us = orNone((value) => `${value.toFixed(1)} µs`)
-const row = (name, cells) => `${name.padEnd(22)}${cells.map((cell) => cell.padStart(14)).join('')}`
-const rows = (cellsOf) => IN_FLIGHT.map((inFlight, i) => row(`  ${inFlight} in flight`, cellsOf(i)))
+export const whole = (value) => Math.round(value).toLocaleString('en-US')
 
-/**
- * What `npm run bench` prints: first the ratios, then the medians behind them.
- *
- * @param {Turns} turns
- */
-export function report(turns) {
-  const sides = Object.keys(turns)
-  const medians = (figure) => sides.map((side) => median(turns[side].map(figure)))
-  const ms = (figure) => medians(figure).map((value) => `${value.toFixed(2)} ms`)
-  const p50 = ms((turn) => turn.p50Ms)
-  const p99 = ms((turn) => turn.p99Ms)
-  const lines = [
-    ...(sides.length === 2 ? ratioRows(turns) : []),
-    row('decrees a second', sides),
-    ...rows((i) => medians((turn) => turn.perSecond[i]).map(whole)),
-    row('CPU time a decree', sides),
-    ...rows((i) => medians((turn) => turn.cpuUs[i] ?? Number.NaN).map(us)),
-    row('latency, 1 in flight', sides),
-    row('  p50', p50),
-    row('  p99', p99),
-  ]
-  const many = medians((turn) => turn.manyPerSecond ?? Number.NaN)
-  if (!many.every(Number.isNaN)) lines.push(row(`${CLIENTS} clients, 1 each`, many.map(orNone(whole))))
-  const ready = medians((turn) => turn.readyMs ?? Number.NaN)
-  if (!ready.every(Number.isNaN))
-    lines.push(row('from start to ready', ready.map(orNone((value) => `${whole(value)} ms`))))
-  return lines.join('\n')
-}
-
-function ratioRows(turns) {
-  const cellsOf = (i) => {
-    const ratios = ratiosAt(turns, i)
-    return [median(ratios), Math.min(...ratios), Math.max(...ratios)].map((ratio) => ratio.toFixed(2))
-  }
-  const [other] = Object.keys(turns).filter((side) => side !== 'product')
-  return [row(`product : ${other}`, ['median', 'lowest', 'highest']), ...rows(cellsOf)]
-}
+/** @param {string[]} head @param {string[][]} rows */
+export const markdown = (head, rows) =>
+  [head, null, ...rows]
+    .map((cells) => (cells === null ? `${'|---'.repeat(head.length)}|` : `| ${cells.join(' | ')} |`))
+    .join('\n')
 
 /**
  * The product's decrees a second divided by the other side's, for each round. Both sides of a ratio come from the same
@@ -108,7 +69,7 @@ const MANY_PER_SECOND_MIN = 20_000
 const BASELINE_PER_SECOND = 95_000
 
 /**
- * The goals in docs/PERFORMANCE.md that the medians miss. `npm run bench -- --asked` fails if there are any.
+ * The lower bounds that the medians miss. `npm run bench -- --asked` fails if there are any.
  *
  * @param {Turns} turns of the product and the baseline
  * @returns {string[]} one sentence for each

@@ -1,14 +1,10 @@
 import { existsSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { startCpuClock } from './measure.js'
 import { startProduct } from './product.js'
-import { CLIENTS, IN_FLIGHT, median } from './report.js'
+import { median } from './report.js'
+import { measureInTurns } from './turns.js'
 
 /**
- * Compares several parliaments that run at the same time and are measured in short turns. So all are warm, and other
- * load on the machine affects all alike.
- *
- * @typedef {(seconds: number) => Promise<import('./measure.js').Measured>} Load
  * @typedef {{ flags: string[], comparedWith: string | null, clone?: string }} Variant `flags`: of `parliament up`;
  *   `comparedWith`: the variant that its figures are divided by; `clone`: whose build it is, this one's by default
  */
@@ -30,70 +26,30 @@ const builds = (clone, messagebook) => ({
   }),
 })
 
-/** Until V8 has optimized the code that runs once a turn of the event loop, a messagebook costs twice as much. */
-const WARM_UP_IN_FLIGHT = 64
-/** Warming up alternates too: of equal parliaments the one that was warmed up last is faster for minutes. */
-const WARM_UP_TURNS = 5
-
-/** The names of the measurements. The last one has many clients. */
-const LOADS = [...IN_FLIGHT.map((inFlight) => `${inFlight} in flight`), `${CLIENTS} clients`]
-
 const row = (name, cells) => `${name.padEnd(36)}${cells.map((cell) => cell.padStart(20)).join('')}`
 
 /**
  * Compares parliaments without and with messagebooks, or those of two builds.
  *
- * @param {{ rounds: number, seconds: number, warmUp: number, against?: string, messagebook: boolean, keepBooks: boolean
- *   }} options `seconds`: of each turn; `warmUp`: seconds for each parliament; `against`: the folder of another clone
+ * @param {import('./turns.js').Plan & { against?: string, messagebook: boolean, keepBooks: boolean }} options
+ *   `against`: the folder of another clone
  * @param {string} folder where the islands are created
- * @param {(side: Promise<import('./measure.js').Side>) => void} onStarting gets each parliament. The caller must stop
- *   it.
+ * @param {(side: Promise<import('./measure.js').Side>) => Promise<import('./measure.js').Side>} started
  * @returns {Promise<string>} the report
  */
-export async function compareSideBySide(options, folder, onStarting) {
-  const { rounds, seconds, warmUp, against, messagebook, keepBooks } = options
+export async function compareSideBySide(options, folder, started) {
+  const { against, messagebook, keepBooks, loads } = options
   const variants = against === undefined ? MESSAGEBOOKS : builds(against, messagebook)
-  /** @type {Record<string, { pids: number[], warmUp: Load, loads: Load[] }>} */
   const sides = {}
   for (const [name, { flags, clone }] of Object.entries(variants)) {
-    const starting = startProduct(join(folder, name), flags, clone)
-    onStarting(starting)
-    const { load, gather, pids } = await starting
-    const crowd = await gather(CLIENTS)
+    const island = join(folder, name)
     sides[name] = {
-      pids,
-      warmUp: (seconds) => load(WARM_UP_IN_FLIGHT, seconds),
-      loads: [...IN_FLIGHT.map((inFlight) => (seconds) => load(inFlight, seconds)), crowd.load],
+      ...(await started(startProduct(island, flags, clone))),
+      bytes: () => bookBytes(island),
+      tidy: () => keepBooks || emptyBooks(island),
     }
   }
-  for (let i = 0; warmUp > 0 && i < WARM_UP_TURNS; i++)
-    for (const [name, side] of Object.entries(sides)) {
-      await side.warmUp(warmUp / WARM_UP_TURNS)
-      if (!keepBooks) emptyBooks(join(folder, name))
-    }
-  const results = Object.fromEntries(Object.keys(variants).map((name) => [name, LOADS.map(() => [])]))
-  for (let round = 1; round <= rounds; round++) {
-    process.stderr.write(`round ${round} of ${rounds}\n`)
-    const order = Object.keys(variants)
-    for (const i of LOADS.keys())
-      for (const name of round % 2 === 1 ? order : order.toReversed()) {
-        const { pids, loads } = sides[name]
-        results[name][i].push(await measure(pids, join(folder, name), () => loads[i](seconds)))
-        if (!keepBooks) emptyBooks(join(folder, name))
-      }
-  }
-  return report(results, variants)
-}
-
-/**
- * @returns {Promise<{ cpuUs: number, perSecond: number, bytes: number }>} `cpuUs`: CPU time a decree, NaN if there is
- *   no /proc; `bytes`: bytes a decree in all messagebooks
- */
-async function measure(pids, island, load) {
-  const usedUs = startCpuClock(pids)
-  const before = bookBytes(island)
-  const { decrees, perSecond } = await load()
-  return { cpuUs: (usedUs() ?? Number.NaN) / decrees, perSecond, bytes: (bookBytes(island) - before) / decrees }
+  return report(await measureInTurns(sides, options), variants, loads)
 }
 
 /** The messagebooks of the three priests, if they keep any. */
@@ -108,27 +64,28 @@ function emptyBooks(island) {
 }
 
 /** The ratios are medians of those within each round. */
-function report(results, variants) {
-  const names = Object.keys(results)
+function report(results, variants, loads) {
+  const names = Object.keys(variants)
   const compared = names.filter((name) => variants[name].comparedWith !== null)
   const withBooks = names.filter((name) => variants[name].flags.length > 0)
   const headings = compared.map((name) => `${name} : ${variants[name].comparedWith}`)
-  const rows = (cellsOf) => LOADS.map((load, i) => row(`  ${load}`, cellsOf(i)))
-  const ratios = (figure) => (i) =>
+  const rows = (cellsOf) => loads.map((load) => row(`  ${load}`, cellsOf(results[load])))
+  const ratios = (figure) => (turns) =>
     compared.map((name) => {
-      const others = results[variants[name].comparedWith][i]
-      return median(results[name][i].map((result, round) => result[figure] / others[round][figure])).toFixed(3)
+      const others = turns[variants[name].comparedWith]
+      return median(turns[name].map((turn, round) => figure(turn) / figure(others[round]))).toFixed(3)
     })
-  const medians = (figure, of) => (i) => of.map((name) => median(results[name][i].map((at) => at[figure])).toFixed(1))
-  return [
-    row('CPU time a decree', headings),
-    ...rows(ratios('cpuUs')),
-    row('decrees a second', headings),
-    ...rows(ratios('perSecond')),
-    row('CPU time a decree, µs', names),
-    ...rows(medians('cpuUs', names)),
-    ...(withBooks.length === 0
-      ? []
-      : [row('bytes a decree, three books', withBooks), ...rows(medians('bytes', withBooks))]),
-  ].join('\n')
+  const medians = (figure, of) => (turns) => of.map((name) => median(turns[name].map(figure)).toFixed(1))
+  const cpuUs = (turn) => turn.clientUs + turn.serversUs
+  const sections = [
+    ['CPU time an operation', headings, ratios(cpuUs)],
+    ['operations a second', headings, ratios((turn) => turn.perSecond)],
+    ['operations a second', names, medians((turn) => turn.perSecond, names)],
+    ['CPU time of the client, µs', names, medians((turn) => turn.clientUs, names)],
+    ['CPU time of the priests, µs', names, medians((turn) => turn.serversUs, names)],
+    ['bytes an operation, three books', withBooks, medians((turn) => turn.bytes, withBooks)],
+  ]
+  return sections
+    .flatMap(([title, columns, cellsOf]) => (columns.length === 0 ? [] : [row(title, columns), ...rows(cellsOf)]))
+    .join('\n')
 }

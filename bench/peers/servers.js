@@ -1,0 +1,68 @@
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { delimiter, join } from 'node:path'
+
+const NEEDS = {
+  etcd: { program: 'etcd', libraries: ['etcd3'] },
+  redlock: { program: 'redis-server', libraries: ['redlock', 'ioredis'] },
+}
+
+const manifestOf = (library) => new URL(`node_modules/${library}/package.json`, import.meta.url)
+
+/**
+ * Whether the server of a peer is on the PATH and its clients are installed. If not, it prints what is missing.
+ *
+ * @param {keyof NEEDS} peer
+ */
+export function isInstalled(peer) {
+  const { program, libraries } = NEEDS[peer]
+  const folders = (process.env.PATH ?? '').split(delimiter)
+  const missing = []
+  if (!folders.some((folder) => existsSync(join(folder, program)))) missing.push(`${program} on the PATH`)
+  if (!libraries.every((library) => existsSync(manifestOf(library)))) missing.push('`npm ci --prefix bench/peers`')
+  if (missing.length > 0) console.error(`The peer ${peer} is left out. It needs ${missing.join(' and ')}.`)
+  return missing.length === 0
+}
+
+export const libraryVersion = (name) => `${name} ${JSON.parse(readFileSync(manifestOf(name), 'utf8')).version}`
+
+export const programVersion = (program) =>
+  execFileSync(program, ['--version'], { encoding: 'utf8' }).match(/\d+\.\d+\.\d+/)?.[0]
+
+/**
+ * Starts one process for each list of arguments. Their data are thrown away, so `stop` kills them.
+ *
+ * @template T
+ * @param {string} program
+ * @param {string[][]} argLists
+ * @param {() => Promise<T>} whenReady
+ * @returns {Promise<{ pids: number[], stop: () => Promise<void>, ready: T }>}
+ */
+export async function startServers(program, argLists, whenReady) {
+  const servers = argLists.map((args) => spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] }))
+  const exits = servers.map((server) => once(server, 'exit'))
+  const stop = async () => {
+    for (const server of servers) server.kill('SIGKILL')
+    await Promise.allSettled(exits)
+  }
+  const failed = Promise.race(exits).then(([code]) => {
+    throw new Error(`${program} ended with exit code ${code} before it was ready`)
+  })
+  try {
+    return { pids: servers.map((server) => server.pid), stop, ready: await Promise.race([whenReady(), failed]) }
+  } catch (failure) {
+    await stop()
+    throw failure
+  }
+}
+
+/** @returns {Promise<number[]>} */
+export async function freePorts(count) {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
+  await Promise.all(servers.map((server) => once(server, 'listening')))
+  const ports = servers.map((server) => server.address().port)
+  await Promise.all(servers.map((server) => once(server.close(), 'close')))
+  return ports
+}
