@@ -20,6 +20,8 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 /** Writes each call and fault into a file when it happens, so that the file is useful even if this process crashes. */
 export class HistoryFile {
   path
+  /** Those that were written so far. @type {Event[]} */
+  events = []
   #fd
   #calls = 0
 
@@ -44,7 +46,9 @@ export class HistoryFile {
 
   /** @param {Omit<Event, 'ms'>} event */
   addEvent(event) {
-    this.#write({ event: { ...event, ms: performance.now() } })
+    const timed = { ...event, ms: performance.now() }
+    this.events.push(timed)
+    this.#write({ event: timed })
   }
 
   close() {

@@ -1,30 +1,29 @@
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Parliament } from './parliament.js'
 
 /**
- * Measures the CPU time and memory of three priests without any clients. CPU time is what the kernel charged each
- * process, but on a busy machine other processes push a priest out of the caches and make it more expensive. So the
- * cheapest of a few periods counts.
+ * Measures the CPU time and memory of three priests without any clients. What a process pays for waking up differs from
+ * one machine to the next, and on a shared one from hour to hour. So the time is compared with that of a bare process
+ * that sends heartbeats meanwhile. The cheapest of a few periods counts, since V8 compiles or collects in some.
  */
 const PERIODS = 3
-const PERIOD_SECONDS = 7
-const CORE_PERCENT_MAX = 1.5
+const PERIOD_SECONDS = 5
+const TIMES_BARE_MAX = 2
 const RESIDENT_MB_MAX = 120
 /** Starting up costs more, and is over after this time. */
 const SETTLE_SECONDS = 5
 
-const TICKS_PER_SECOND = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }))
-
-/** The CPU time of a process, user and system, all threads. */
-function cpuSeconds(pid) {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
-  // The second field is the program's name in parentheses and may contain spaces.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND
+/** The CPU time of all threads of a process, ms. */
+function cpuMs(pid) {
+  let ns = 0
+  for (const thread of readdirSync(`/proc/${pid}/task`))
+    ns += Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1').split(' ')[0])
+  return ns / 1e6
 }
 
 function residentMb(pid) {
@@ -32,30 +31,40 @@ function residentMb(pid) {
   return Number(kib) / 1024
 }
 
+/** @param {number[]} pids @returns {Promise<number[]>} how much of a core each takes in one period, % */
+async function percentsOf(pids) {
+  const [before, began] = [pids.map(cpuMs), performance.now()]
+  await pause(PERIOD_SECONDS * 1000)
+  return pids.map((pid, i) => (100 * (cpuMs(pid) - before[i])) / (performance.now() - began))
+}
+
 /** @param {Parliament} parliament @throws if a priest costs too much */
 async function measure(parliament) {
-  await parliament.ready()
-  const priests = await parliament.statuses()
-  await pause(SETTLE_SECONDS * 1000)
-  const percents = priests.map(() => Number.POSITIVE_INFINITY)
-  for (let period = 0; period < PERIODS; period++) {
-    const before = priests.map(({ pid }) => ({ cpu: cpuSeconds(pid), at: performance.now() }))
-    await pause(PERIOD_SECONDS * 1000)
-    for (const [i, { pid }] of priests.entries()) {
-      const seconds = (performance.now() - before[i].at) / 1000
-      percents[i] = Math.min(percents[i], (100 * (cpuSeconds(pid) - before[i].cpu)) / seconds)
-    }
+  const bare = fork(new URL('./heartbeats.js', import.meta.url))
+  const periods = []
+  let priests
+  try {
+    await Promise.all([parliament.ready(), once(bare, 'message', { signal: AbortSignal.timeout(60_000) })])
+    priests = await parliament.statuses()
+    await pause(SETTLE_SECONDS * 1000)
+    while (periods.length < PERIODS) periods.push(await percentsOf([...priests, bare].map(({ pid }) => pid)))
+  } finally {
+    bare.kill()
   }
+  const cheapest = periods[0].map((_, i) => Math.min(...periods.map((percents) => percents[i])))
   const expensive = []
   for (const [i, { name, pid }] of priests.entries()) {
-    const percent = percents[i]
+    const percent = cheapest[i]
+    const times = percent / cheapest.at(-1)
     const mb = residentMb(pid)
-    console.log(`${name}: ${percent.toFixed(2)} % of a core in the cheapest ${PERIOD_SECONDS} s, ${mb.toFixed(0)} MB`)
-    if (percent >= CORE_PERCENT_MAX || mb >= RESIDENT_MB_MAX) expensive.push(name)
+    console.log(
+      `${name}: ${percent.toFixed(2)} % of a core, ${times.toFixed(1)} times bare heartbeats; ${mb.toFixed(0)} MB`,
+    )
+    if (times >= TIMES_BARE_MAX || mb >= RESIDENT_MB_MAX) expensive.push(name)
   }
   if (expensive.length > 0)
     throw new Error(
-      `${expensive.join(', ')}: an idle priest must stay below ${CORE_PERCENT_MAX} % of a core and ${RESIDENT_MB_MAX} MB.`,
+      `${expensive.join(', ')}: an idle priest must stay below ${TIMES_BARE_MAX} times bare heartbeats and ${RESIDENT_MB_MAX} MB.`,
     )
 }
 

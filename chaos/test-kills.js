@@ -57,7 +57,9 @@ async function run(parliament, file) {
   const began = performance.now()
   const rounds = ROUNDS[test]
   const seconds = () => (performance.now() - began) / 1000
-  while (seconds() < secondsMin || faults.rounds < roundsMin || load.acknowledged < acknowledgedMin) {
+  // Whether two priests are down at the same time is partly chance, so the run goes on until it was hard enough.
+  const isEasy = () => faults.rounds < roundsMin || missedFaults(countFaults(file.events), faultMinimum).length > 0
+  while (seconds() < secondsMin || isEasy() || load.acknowledged < acknowledgedMin) {
     if (seconds() > SECONDS_MAX)
       throw new Error(
         `The machine is too slow for this test: ${text(load.acknowledged)} decrees and ${faults.rounds} rounds of faults in ${SECONDS_MAX} s.`,
@@ -74,7 +76,7 @@ async function run(parliament, file) {
   check(readHistory(file.path), ledgers, settledMs)
 }
 
-/** Prints the figures of the run. @throws if there is an error, or if the run was not hard enough */
+/** Prints the figures of the run. @throws if there is an error, or if decrees did not keep passing */
 function check(history, ledgers, settledMs) {
   const summary = summarize(history)
   const faults = countFaults(history.events)
@@ -91,7 +93,7 @@ all ledgers equal ${Math.round(settledMs)} ms after the last priest was back; ${
   console.log(`the answers are linearizable and agree with every ledger (checked in ${ms} ms)`)
   const undetected = undetectedErrors(history.calls, values.cut === true ? [] : ledgers)
   if (undetected.length > 0) throw new Error(`The checker does not recognise: ${undetected.join('; ')}.`)
-  const missed = [...missedBounds(summary), ...missedFaults(faults, faultMinimum)]
+  const missed = missedBounds(summary)
   if (missed.length > 0) throw new Error(missed.join(' '))
 }
 
