@@ -1,0 +1,40 @@
+import { readFileSync } from 'node:fs'
+import { relative } from 'node:path'
+
+/**
+ * `node .ci/count.js STATUS FILE` judges one part of `.ci/run` by its exit status and by what it left in the file: the
+ * JSON of jest, or else its output. It prints how many tests passed and failed, and then lines that say what failed. A
+ * test file that could not be loaded counts as one failed test, and so does any other failure of the part.
+ */
+const SHOWN_FAILURES = 8
+const SHOWN_LINES = 6
+const LINE_LENGTH_MAX = 200
+
+const [status, path] = process.argv.slice(2)
+const text = readFileSync(path, 'utf8')
+const isFailed = status !== '0'
+
+const linesOf = (output) => output.split('\n').filter((line) => line.trim() !== '')
+
+function ofJest({ numPassedTests, testResults }) {
+  const failures = testResults.flatMap(({ name, status: end, message, assertionResults }) => {
+    const tests = assertionResults.filter((test) => test.status === 'failed')
+    const failed = end === 'failed' && tests.length === 0 ? [{ fullName: '', failureMessages: [message] }] : tests
+    return failed.map(({ fullName, failureMessages }) => [
+      `${relative('.', name)}: ${fullName}`,
+      ...linesOf(failureMessages.join('\n')).slice(0, SHOWN_LINES),
+    ])
+  })
+  if (isFailed && failures.length === 0) failures.push(['no test failed, but a check before them did: see above'])
+  return { passed: numPassedTests, failures }
+}
+
+function ofScript() {
+  // Compose says a great deal after a failure, while it removes what it had made.
+  const said = linesOf(text).filter((line) => !/^ *(Container|Volume|Network) /.test(line))
+  return isFailed ? { passed: 0, failures: [said.slice(-SHOWN_LINES)] } : { passed: 1, failures: [] }
+}
+
+const { passed, failures } = text.startsWith('{"num') ? ofJest(JSON.parse(text)) : ofScript()
+console.log(passed, failures.length)
+for (const line of failures.slice(0, SHOWN_FAILURES).flat()) console.log(`           ${line.slice(0, LINE_LENGTH_MAX)}`)
