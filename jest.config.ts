@@ -1,11 +1,15 @@
 /** @jest-config-loader esbuild-register */
 import type { Config } from 'jest'
 
+/** A global of jest's sandbox is slow to look up. As an argument of each module it is not, which saves a seventh. */
+const HOT_GLOBALS = ['Array', 'DataView', 'JSON', 'Map', 'Math', 'Number', 'Object', 'Set', 'String', 'Uint8Array']
+
 const project = (displayName: string, files: string, testPathIgnorePatterns: string[] = []) => ({
   displayName,
   testMatch: [`<rootDir>/${files}`],
   testPathIgnorePatterns,
   testEnvironment: 'node',
+  sandboxInjectedGlobals: HOT_GLOBALS,
   setupFiles: ['<rootDir>/checks/property-tests.ts'],
   transform: {
     '^.+\\.ts$|/examples/.+\\.js$': [
@@ -34,7 +38,7 @@ const config: Config = {
     ]),
     // Real processes, started and killed by the command line.
     project('processes', 'packages/*/test/processes/**/*.test.ts'),
-    // Many seeds of the simulator, and bugs planted for it to find.
+    // Many seeds of the simulator, bugs planted for it to find, and other tests that draw very many cases.
     project('seeds', 'packages/*/test/seeds/**/*.test.ts'),
     // The chamber page in Chromium.
     project('browser', 'packages/*/test/browser/**/*.test.ts'),

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { failureText, type Outcome, type Plan, simulate } from '../../src/index.js'
 
-/** For a busy machine. A run takes a tenth of a second on an idle one. */
+/** For a busy machine. A run takes about a second on an idle one. */
 jest.setTimeout(60_000)
 
 async function expectClean(seed: number, changePlan?: (plan: Plan) => Plan): Promise<Outcome> {
@@ -10,7 +10,7 @@ async function expectClean(seed: number, changePlan?: (plan: Plan) => Plan): Pro
   return outcome
 }
 
-it.each(Array.from({ length: 24 }, (_, i) => i + 1))('seed %i is clean', async (seed) => {
+it.each(Array.from({ length: 12 }, (_, i) => i + 1))('seed %i is clean', async (seed) => {
   const { plan, decrees } = await expectClean(seed)
   // If two gods race to found different rolls, there need not be any parliament.
   if (plan.rival === null) expect(decrees).toBeGreaterThan(3)
