@@ -120,6 +120,11 @@ describe.each([
       expect((await sandbox.run(folder, node(version), ...args)).stdout).toMatch(/^blue\s/)
     }
   })
+
+  test('paxon has the manual that its docstrings point to', () => {
+    for (const page of ['docs/CLIENT.md', 'docs/LIMITS.md', 'examples/README.md', 'CHANGELOG.md'])
+      expect(readFileSync(join(folder, 'node_modules/paxon', page), 'utf8')).toBe(read(page))
+  })
 })
 
 test('the package is built without a warning', () => {

@@ -73,10 +73,6 @@ test('package-lock.json has the optional packages of every platform, without whi
   expect(missing).toEqual([])
 })
 
-test('CHANGELOG.md has a section for the version of the packages', () => {
-  expect(read('CHANGELOG.md')).toContain(`\n## ${repository.version}`)
-})
-
 test('the audit of docker-compose.yml can read every ledger and write to none', () => {
   const services = read('docker-compose.yml')
     .split(/^(?= {2}\w+:$)/m)

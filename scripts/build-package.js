@@ -38,6 +38,8 @@ rmSync(DIST, { recursive: true, force: true })
 for (const name of Object.keys(readJson('packages/floors.json').packages)) {
   const built = join(ROOT, 'packages', name, 'dist')
   for (const file of readdirSync(built, { recursive: true })) {
+    // The compiler leaves behind what it has built from a source that was moved or deleted since.
+    if (!existsSync(join(ROOT, 'packages', name, 'src', file.replace(/\.(?:d\.ts|js)$/, '.ts')))) continue
     if (file.endsWith('.d.ts')) copyModule(join(built, file), join(DIST, 'types', name, file), 'types/NAME/index.js')
     else if (file.endsWith('.js')) copyModule(join(built, file), join(DIST, name, 'dist', file), 'NAME/dist/index.js')
   }

@@ -1,0 +1,84 @@
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { LATEST_LEVEL } from '@paxon/law'
+import { CITIZEN_VERSIONS, VERSIONS } from '@paxon/wire'
+
+const root = join(__dirname, '..')
+const read = (path: string, folder = root) => readFileSync(join(folder, path), 'utf8')
+const { version, engines, files } = JSON.parse(read('package.json'))
+const workspaces = Object.keys(JSON.parse(read('packages/floors.json')).packages).map((name) => `packages/${name}`)
+
+describe('scripts/set-version.js', () => {
+  const paths = [
+    ...['scripts/set-version.js', 'packages/floors.json', 'package-lock.json'],
+    ...['.', ...workspaces].flatMap((folder) => [join(folder, 'package.json'), join(folder, 'README.md')]),
+    ...readdirSync(join(root, 'docs')).flatMap((name) => (name.endsWith('.md') ? [`docs/${name}`] : [])),
+  ]
+  let copy: string
+
+  beforeEach(() => {
+    copy = mkdtempSync(join(tmpdir(), 'set-version-'))
+    for (const path of paths) cpSync(join(root, path), join(copy, path))
+  })
+  afterEach(() => rmSync(copy, { recursive: true, force: true }))
+
+  const setVersion = (...args: string[]) => spawnSync(process.execPath, [join(copy, 'scripts/set-version.js'), ...args])
+  const changedPaths = () => paths.filter((path) => read(path, copy) !== read(path))
+
+  test('sets the version everywhere, leaves those of other packages, and can set it back', () => {
+    const page = (shown: string) => `paxon-${shown}.tgz paxon-law-${shown}.tgz --version → ${shown}; since 0.0.1\n`
+    writeFileSync(join(copy, 'docs/new.md'), page('0.0.1'))
+    expect(setVersion('99.88.77').status).toBe(0)
+    const lock = JSON.parse(read('package-lock.json', copy))
+    expect(lock.version).toBe('99.88.77')
+    for (const folder of ['', ...workspaces])
+      for (const manifest of [JSON.parse(read(join(folder, 'package.json'), copy)), lock.packages[folder]]) {
+        expect(manifest.version).toBe('99.88.77')
+        for (const [name, wanted] of Object.entries(manifest.dependencies ?? {}))
+          expect([name, wanted === '99.88.77']).toEqual([name, name.startsWith('@paxon/')])
+      }
+    expect(read('docs/new.md', copy)).toBe(page('99.88.77'))
+
+    // This also shows that all files of the repository have the same version.
+    expect(setVersion(version).status).toBe(0)
+    expect(changedPaths()).toEqual([])
+  })
+
+  test('refuses what is not one version, and changes nothing', () => {
+    for (const args of [[], ['1.2'], ['1.02.3'], ['1.2.3', '1.2.4']]) expect(setVersion(...args).status).toBe(2)
+    expect(changedPaths()).toEqual([])
+  })
+})
+
+test('CHANGELOG.md has a section for each version in its table, and this version comes first', () => {
+  const changelog = read('CHANGELOG.md')
+  const versionsAfter = (start: string) =>
+    [...changelog.matchAll(new RegExp(`^${start} (\\d+\\.\\d+\\.\\d+)`, 'gm'))].map(([, each]) => each)
+  expect(versionsAfter('##')).toEqual(versionsAfter('\\|'))
+  expect(versionsAfter('##')[0]).toBe(version)
+})
+
+test('the table in CHANGELOG.md has the feature level and the formats of this build', () => {
+  const range = ([lowest, highest]: readonly number[]) => (lowest === highest ? lowest : `${lowest} to ${highest}`)
+  const cells = [version, LATEST_LEVEL, range([1, LATEST_LEVEL]), range(CITIZEN_VERSIONS), range(VERSIONS)]
+  expect(read('CHANGELOG.md')).toContain(`\n| ${cells.join(' | ')} |`)
+})
+
+test('each page that a source points to is in the manual, which is packed', () => {
+  const texts = workspaces.flatMap((folder) =>
+    readdirSync(join(root, folder, 'src'), { recursive: true, encoding: 'utf8' })
+      .filter((path) => path.endsWith('.ts'))
+      .map((path) => read(join(folder, 'src', path))),
+  )
+  const pages = [...new Set(texts.flatMap((text) => text.match(/\bdocs\/[\w-]+\.md/g) ?? []))]
+  expect(pages).toContain('docs/CLIENT.md')
+  expect(pages.filter((page) => !existsSync(join(root, page)))).toEqual([])
+  expect(files).toContain('docs')
+})
+
+test('the workflow runs on the oldest Node that package.json allows', () => {
+  const [oldest] = /\d+\.\d+\.\d+/.exec(engines.node) ?? []
+  expect(read('.github/workflows/ci.yml')).toContain(`node: ["${oldest}", `)
+})
