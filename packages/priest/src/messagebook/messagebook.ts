@@ -22,9 +22,8 @@ import {
 import type { Log } from '../logging/log.js'
 import type { PriestOptions } from '../priest-options.js'
 import { type BookFile, openBookFile } from './book-file.js'
-import { type BookForm, DecreeWriter } from './decree-writer.js'
-import { LineBuffer, type Mark } from './line-buffer.js'
-import { ascii, isRecorded, LineHeaders, LineWriter, type PassedDecrees, type RecordedMessage } from './line-writer.js'
+import { type BookForm, DecreeTexts } from './decree-texts.js'
+import { bytesOf, fieldsOf, headerOf, isRecorded, type Part, type PassedDecrees, type RecordedMessage } from './lines.js'
 import { DecreesBegun, PendingVotes } from './passed-decrees.js'
 
 /** The file in a priest's folder. */
@@ -91,13 +90,9 @@ export interface MessagebookOptions {
 interface PendingLine {
   /** When the message was received or sent. */
   readonly at: number
-  readonly header: Uint8Array
+  readonly header: string
   readonly content: RecordedMessage | PassedDecrees
 }
-
-const LINE = ascii('{"v":1,"seq":')
-const AT = ascii(',"at":')
-const END = ascii('}\n')
 
 /**
  * Writes the messagebook of one priest. A received message is written before anything that follows from it is sent, and
@@ -108,16 +103,9 @@ const END = ascii('}\n')
  */
 export class Messagebook {
   private readonly options: Omit<MessagebookOptions, 'durableState'>
-  private readonly lines = new LineBuffer()
-  private readonly decrees: DecreeWriter
-  private readonly writer: LineWriter
-  private readonly headers: LineHeaders
+  private readonly texts: DecreeTexts
   private readonly votes: PendingVotes
   private readonly begun = new DecreesBegun()
-  /** The last decree that the ledger was found to hold as passed. */
-  private heldTo = 0
-  /** The content of the last `Success` line, which several peers may be sent. */
-  private lastPassed: PassedDecrees | null = null
   /** The quorum whose LastVotes the current ballot rests on. */
   private quorum: readonly Legislator[] = []
   /** The last roll that the book was told of. */
@@ -134,9 +122,7 @@ export class Messagebook {
 
   constructor({ durableState, ...options }: MessagebookOptions) {
     this.options = options
-    this.decrees = new DecreeWriter(options.form, options.founding.law.name)
-    this.writer = new LineWriter(this.lines, this.decrees)
-    this.headers = new LineHeaders(options.core)
+    this.texts = new DecreeTexts(options.form, options.founding.law.name)
     this.votes = new PendingVotes(durableState)
     this.seq = options.file.seq
     this.roll = { from: 1, seats: options.core.roll }
@@ -157,8 +143,10 @@ export class Messagebook {
 
   /** To be called before the core has the message. */
   received(from: Identity, message: Message): void {
-    const { nextBal } = this.options.core
-    const header = this.headers.receivedFrom(from)
+    const { core } = this.options
+    const { nextBal } = core
+    // The handshake of the peer may have been before it was readmitted with another incarnation.
+    const header = headerOf(core.me, 'received', core.seatOf(from) ?? from)
     if (isRecorded(message) && !mayBeWrittenLater(message, nextBal)) this.isUrgent = true
     this.noteMessage(header, message)
     if (!('upTo' in message)) return
@@ -175,7 +163,7 @@ export class Messagebook {
    */
   sent(to: Name, message: Message): void {
     if (to !== this.options.core.me.name) this.isUrgent = true
-    const header = this.headers.sentTo(to)
+    const header = this.headerTo(to)
     if (message.type === 'BeginBallot') this.begun.sentBeginBallot(to, message)
     this.noteMessage(header, message)
     if (!('upTo' in message)) return
@@ -197,12 +185,7 @@ export class Messagebook {
         this.noteOwnBeginBallot(record)
     }
     for (const { ballot, runs, upTo } of this.votes.holdsAsPassed(passed))
-      this.noteSuccess(this.headers.toItself, ballot, upTo, runs)
-    const last = passed.at(-1)
-    if (last === undefined) return
-    // The other priests have been told of the decrees that passed before these.
-    this.decrees.forgetUpTo(this.heldTo)
-    this.heldTo = last.number
+      this.noteSuccess(this.headerTo(this.options.core.me.name), ballot, upTo, runs)
   }
 
   /**
@@ -214,7 +197,7 @@ export class Messagebook {
     const message: BeginBallot = { type: 'BeginBallot', ballot, quorum: this.quorum, upTo: 0, from, decrees }
     // No other book has this line.
     this.isUrgent = true
-    this.noteMessage(this.headers.toItself, message)
+    this.noteMessage(this.headerTo(this.options.core.me.name), message)
   }
 
   /** Whether the pending lines have to be written before the ledger or the socket has anything of this turn. */
@@ -239,31 +222,20 @@ export class Messagebook {
     const { pending } = this
     if (pending.length === 0) return
     this.pending = []
-    this.lastPassed = null
     if (this.hasEnded) return
-    const { lines } = this
-    // What several peers are sent is turned into text once.
-    let last: { readonly content: object; readonly from: Mark; readonly to: Mark } | null = null
+    const parts: Part[] = []
     for (const { at, header, content } of pending) {
       this.seq += 1
-      lines.bytes(LINE)
-      lines.decimal(this.seq)
-      lines.bytes(AT)
-      lines.decimal(at)
-      lines.bytes(header)
-      if (last !== null && last.content === content && lines.repeat(last.from, last.to)) continue
-      const from = lines.mark()
-      this.writer.write(content)
-      lines.bytes(END)
-      last = { content, from, to: lines.mark() }
+      parts.push(`{"v":1,"seq":${this.seq},"at":${at},${header},`)
+      for (const part of fieldsOf(content, this.texts)) parts.push(part)
+      parts.push('}\n')
     }
-    this.writeLines()
+    this.write(parts)
   }
 
-  private writeLines(): void {
-    const lines = this.lines.take()
+  private write(parts: readonly Part[]): void {
     try {
-      this.options.file.append(lines)
+      this.options.file.append(bytesOf(parts))
     } catch (error) {
       this.hasEnded = true
       this.options.onFailed(error instanceof Error ? error : new Error(String(error)))
@@ -287,10 +259,9 @@ export class Messagebook {
     const { me, lastTried, nextBal, passedTo } = core
     const roll = JSON.stringify(core.roll.map(legislatorText))
     this.seq += 1
-    this.lines.ascii(
+    this.write([
       `{"v":1,"seq":${this.seq},"at":${this.options.file.at()},"me":"${legislatorText(me)}","dir":"sent","type":"Entered","parliament":"${parliament}","birth":"${me.birth}","start":${start},"boot":${JSON.stringify(boot)},"learner":${core.learnerReason !== null},"roll":${roll},"alpha":${alpha},"lastTried":${ballotJsonText(lastTried)},"nextBal":${ballotJsonText(nextBal)},"passedTo":${passedTo}}\n`,
-    )
-    this.writeLines()
+    ])
   }
 
   private writeRoll({ from, seats }: RollChange): void {
@@ -299,23 +270,27 @@ export class Messagebook {
     const { core, file } = this.options
     const roll = JSON.stringify(seats.map(legislatorText))
     this.seq += 1
-    this.lines.ascii(
+    this.write([
       `{"v":1,"seq":${this.seq},"at":${file.at()},"me":"${legislatorText(core.me)}","dir":"sent","type":"Roll","since":${from},"roll":${roll}}\n`,
-    )
-    this.writeLines()
+    ])
   }
 
-  private noteMessage(header: Uint8Array, message: Message): void {
+  /** A peer has the incarnation that the roll gives it. */
+  private headerTo(name: Name): string {
+    const { me, roll } = this.options.core
+    const peer = name === me.name ? me : roll.find((one) => one.name === name)
+    return headerOf(me, 'sent', peer ?? { name, incarnation: 1 })
+  }
+
+  private noteMessage(header: string, message: Message): void {
     if (isRecorded(message)) this.note(header, message, 'decrees' in message)
   }
 
-  private noteSuccess(header: Uint8Array, ballot: Ballot | null, upTo: number, runs: readonly Run[]): void {
-    // The same list of runs comes with the same ballot and number.
-    if (this.lastPassed?.runs !== runs) this.lastPassed = { type: 'PassedDecrees', ballot, upTo, runs }
-    this.note(header, this.lastPassed, true)
+  private noteSuccess(header: string, ballot: Ballot | null, upTo: number, runs: readonly Run[]): void {
+    this.note(header, { type: 'PassedDecrees', ballot, upTo, runs }, true)
   }
 
-  private note(header: Uint8Array, content: RecordedMessage | PassedDecrees, hasDecrees: boolean): void {
+  private note(header: string, content: RecordedMessage | PassedDecrees, hasDecrees: boolean): void {
     this.at ??= this.options.file.at()
     this.pending.push({ at: this.at, header, content })
     if (hasDecrees) this.hasDecrees = true

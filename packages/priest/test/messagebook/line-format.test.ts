@@ -1,6 +1,5 @@
 import { encodeEnvelope, KeyValueLaw, putBody } from '@paxon/law'
-import { type Effects, emptyDurableState, type Identity, type Message, type Name } from '@paxon/synod'
-import { LineHeaders } from '../../src/messagebook/line-writer.js'
+import { type Effects, emptyDurableState, type Identity, type Message } from '@paxon/synod'
 import { Messagebook } from '../../src/messagebook/messagebook.js'
 import { ALPHA, BALLOT, BETA } from '../loop-bench.js'
 
@@ -146,19 +145,3 @@ test('a president that asks nobody else has a BeginBallot to itself', () => {
 })
 
 const NOTHING = { writes: [], now: [], passed: [] }
-
-const headersOf = () =>
-  new LineHeaders({ me: ALPHA, roll: [ALPHA, BETA].map((one) => ({ ...one, weight: 1 })), seatOf: () => undefined })
-
-test('the header for a peer is made once', () => {
-  const headers = headersOf()
-  expect(Buffer.from(headers.toItself).toString()).toBe(',"me":"alpha","dir":"sent","from":"alpha","to":"alpha"')
-  expect(headers.sentTo(BETA.name)).toBe(headers.sentTo(BETA.name))
-})
-
-test('the number of headers that are kept is limited, for peers that call themselves by ever new names', () => {
-  const headers = headersOf()
-  const first = headers.receivedFrom({ ...BETA, name: 'stranger-0' as Name })
-  for (let i = 1; i < 1_000; i++) headers.receivedFrom({ ...BETA, name: `stranger-${i}` as Name })
-  expect(headers.receivedFrom({ ...BETA, name: 'stranger-0' as Name })).not.toBe(first)
-})

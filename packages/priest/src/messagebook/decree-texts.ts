@@ -1,0 +1,61 @@
+import { hash } from 'node:crypto'
+import { decreeJsonString, KeyValueLaw, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from '@paxon/law'
+import type { Decree, Run } from '@paxon/synod'
+
+/** How decrees are written in a messagebook: whole, or as the SHA-256 of their bytes. */
+export type BookForm = 'whole' | 'digest'
+
+/** When the texts that are kept have reached this size, they are all forgotten. */
+const KEPT_BYTES_MAX = 4 * 1024 * 1024
+
+/**
+ * Turns decrees into the JSON of a messagebook. A run of decrees stands in several lines, of several peers, so its text
+ * is kept. It is found by the run's list, which it does not keep from being collected.
+ */
+export class DecreeTexts {
+  private readonly form: BookForm
+  private readonly law: string
+  private kept = new WeakMap<readonly Decree[], { readonly from: number; readonly text: Uint8Array }>()
+  private keptBytes = 0
+
+  /** @param law the name of the law that the parliament was founded with */
+  constructor(form: BookForm, law: string) {
+    this.form = form
+    this.law = law
+  }
+
+  /** `[number,decree],[number,decree]` in UTF-8. */
+  ofRun({ from, decrees }: Run): Uint8Array {
+    const known = this.kept.get(decrees)
+    if (known?.from === from) return known.text
+    const text =
+      (this.form === 'whole' && this.law === KeyValueLaw.NAME ? textOfPlainPuts(from, decrees) : null) ??
+      Buffer.from(decrees.map((decree, i) => `[${from + i},${this.ofDecree(decree)}]`).join(','))
+    if (this.keptBytes >= KEPT_BYTES_MAX) {
+      this.kept = new WeakMap()
+      this.keptBytes = 0
+    }
+    this.kept.set(decrees, { from, text })
+    this.keptBytes += text.length
+    return text
+  }
+
+  ofDecree(decree: Decree): string {
+    if (this.form === 'digest') return `"${hash('sha256', decree)}"`
+    if (this.law === KeyValueLaw.NAME || decree.length === 0) return decreeJsonString(decree, this.law)
+    return `{"b64":"${Buffer.from(decree.buffer, decree.byteOffset, decree.length).toString('base64')}"}`
+  }
+}
+
+/** The text of the most frequent runs, made without strings. @returns null unless all decrees are plain puts */
+function textOfPlainPuts(from: number, decrees: readonly Decree[]): Uint8Array | null {
+  const text = Buffer.allocUnsafe(decrees.reduce((sum, { length }) => sum + length + PUT_JSON_HEAD_BYTES_MAX, 0))
+  const puts = new PutJsonWriter(text)
+  let end = 0
+  for (const [i, decree] of decrees.entries()) {
+    end = puts.write(end, from + i, decree)
+    if (end < 0) return null
+  }
+  // Without the comma behind the last.
+  return text.subarray(0, end - 1)
+}
