@@ -2,8 +2,9 @@ import fs from 'node:fs'
 import os from 'node:os'
 import { birthOf, heldToOf, type LedgerRecord, type Run } from '@paxon/synod'
 import { chanceOf } from '../../synod/test/chance.js'
-import { type Disk, type Ledger, MemoryLedger, NodeDisk, openLedger, SimulatedDisk } from '../src/index.js'
+import { type Disk, type Ledger, NodeDisk, openLedger, SimulatedDisk } from '../src/index.js'
 import { ALPHA, ballot, learnt, passedTo, promised, textOf, voted } from './kit.js'
+import { MemoryLedger } from './memory-ledger.js'
 
 const later = (call: () => void): void => {
   setImmediate(call)

@@ -1,8 +1,6 @@
 import type { Command } from './command.js'
 import type { Settings } from './settings/settings.js'
 
-export { editDistance, nearestName } from '@paxon/wire'
-
 /** A command in the list. Its module is loaded only when it is called, since loading all takes half a second. */
 export interface Entry {
   readonly usage: string

@@ -1,5 +1,4 @@
 import { KeyValueLaw, LawExecutor } from '@paxon/law'
-import { MemoryLedger } from '@paxon/ledger'
 import {
   birthOf,
   type DurableState,
@@ -12,6 +11,7 @@ import {
   nameOf,
   type Tag,
 } from '@paxon/synod'
+import { MemoryLedger } from '../../ledger/test/memory-ledger.js'
 import type { BookForm } from '../src/index.js'
 import { type LoopListener, PriestLoop } from '../src/index.js'
 import { encodeReadmission } from '../src/law/roll.js'

@@ -72,8 +72,6 @@ function contentProse(line: MessageLine, isOwn: boolean): string {
       return `Failed ${ballotText(line.ballot)}`
     case 'Page':
       return `Page of passed decrees, ${decrees(line.decrees)}`
-    case 'Law':
-      return 'the law'
   }
 }
 

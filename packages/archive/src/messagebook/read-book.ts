@@ -111,7 +111,7 @@ export type MessageLine =
   /** A heartbeat was refused; `ballot` is that of the heartbeat. */
   | (BallotFields & { readonly type: 'RefusedBeat'; readonly promised: Ballot })
   | (BallotFields & { readonly type: 'Failed' })
-  | (MessageFields & { readonly type: 'Page' | 'Law'; readonly decrees: readonly NumberedDecree[] })
+  | (MessageFields & { readonly type: 'Page'; readonly decrees: readonly NumberedDecree[] })
 
 export type BookLine = EnteredLine | RollLine | MessageLine
 
@@ -158,7 +158,6 @@ function lineOf(json: Fields): BookLine {
   const fields: MessageFields = { ...head, dir: json.dir, from: legislator(json.from), to: legislator(json.to) }
   switch (json.type) {
     case 'Page':
-    case 'Law':
       return { ...fields, type: json.type, decrees: numbered(json.decrees) }
     case 'Success': {
       const { type, upTo, decrees } = json

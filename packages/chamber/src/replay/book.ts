@@ -99,8 +99,6 @@ class Replay {
       case 'Success':
       case 'Page':
         return [...passed(from, line.decrees), ...(from === to ? [] : passed(to, line.decrees))]
-      case 'Law':
-        return []
     }
   }
 

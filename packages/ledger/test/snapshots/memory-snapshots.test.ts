@@ -1,6 +1,7 @@
 import { birthOf } from '@paxon/synod'
-import { MemoryLedger, type SnapshotInfo, type SnapshotWriter } from '../../src/index.js'
+import type { SnapshotInfo, SnapshotWriter } from '../../src/index.js'
 import { ALPHA, bytesOf, learnt, passedTo, Queue, textOf } from '../kit.js'
+import { MemoryLedger } from '../memory-ledger.js'
 
 /** A ledger in memory that holds ten decrees. */
 function ledgerOfTen(): { ledger: MemoryLedger; queue: Queue } {

@@ -1,5 +1,6 @@
 import {
   type BallotNumber,
+  EXPIRED_MAX,
   type ExpireEnvelope,
   encodeEnvelope,
   isRenewal,
@@ -30,8 +31,6 @@ export interface LeaseKeeperOptions {
 /** Marks the decrees of {@link LeaseKeeper}. Those of requests have tags from 1 on. */
 export const OWN_TAG: Tag = 0
 
-/** The most leases that one decree ends. */
-export const EXPIRED_MAX = 1_000
 /** If the last look at the clock was longer ago than this, the process stood still for the rest of the time, ms. */
 const STEP_MS_MAX = 200
 

@@ -23,7 +23,15 @@ import type { Log } from '../logging/log.js'
 import type { PriestOptions } from '../priest-options.js'
 import { type BookFile, openBookFile } from './book-file.js'
 import { type BookForm, DecreeTexts } from './decree-texts.js'
-import { bytesOf, fieldsOf, headerOf, isRecorded, type Part, type PassedDecrees, type RecordedMessage } from './lines.js'
+import {
+  bytesOf,
+  fieldsOf,
+  headerOf,
+  isRecorded,
+  type Part,
+  type PassedDecrees,
+  type RecordedMessage,
+} from './lines.js'
 import { DecreesBegun, PendingVotes } from './passed-decrees.js'
 
 /** The file in a priest's folder. */

@@ -1,8 +1,8 @@
-import { decodeEnvelope, type Envelope } from '@paxon/law'
+import { decodeEnvelope, type Envelope, EXPIRED_MAX } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { type Ballot, nameOf } from '@paxon/synod'
 import type { LawState } from '@paxon/wire'
-import { EXPIRED_MAX, LeaseKeeper, type LeasesOfLaw } from '../../src/leases/lease-keeper.js'
+import { LeaseKeeper, type LeasesOfLaw } from '../../src/leases/lease-keeper.js'
 
 const TTL_MS = 2_000
 /** How often turns end at most, as long as the process runs. */

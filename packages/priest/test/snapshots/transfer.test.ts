@@ -1,6 +1,7 @@
-import { MemoryLedger, type SnapshotInfo } from '@paxon/ledger'
+import type { SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, type Name, nameOf } from '@paxon/synod'
+import { MemoryLedger } from '../../../ledger/test/memory-ledger.js'
 import { silentLog } from '../../src/logging/log.js'
 import { PIECE_BYTES_MAX, type SnapshotPart } from '../../src/snapshots/parts.js'
 import { SnapshotReceiver } from '../../src/snapshots/receiver.js'

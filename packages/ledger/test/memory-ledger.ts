@@ -10,8 +10,8 @@ import {
   partOf,
   type Run,
 } from '@paxon/synod'
-import { copyOfState } from './file/checkpoint.js'
-import { CutError, type Ledger, type Opened, type ReadError } from './ledger.js'
+import { copyOfState } from '../src/file/checkpoint.js'
+import { CutError, type Ledger, type Opened, type ReadError } from '../src/ledger.js'
 import { MemorySnapshots } from './snapshots/memory-snapshots.js'
 
 export interface MemoryLedgerOptions {
@@ -21,10 +21,7 @@ export interface MemoryLedgerOptions {
   readonly now: () => number
 }
 
-/**
- * A ledger in memory, for tests and experiments. What it holds is lost with its process, so a real priest must not use
- * it.
- */
+/** A ledger in memory, for tests that decide when each sync and each read ends: each is one call of `later`. */
 export class MemoryLedger implements Ledger {
   readonly opened: Opened
   onSynced: Ledger['onSynced'] = () => undefined

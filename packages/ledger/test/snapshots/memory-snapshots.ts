@@ -1,6 +1,11 @@
 import { createHash } from 'node:crypto'
 import { ParliamentError } from '@paxon/wire'
-import { type SnapshotInfo, SnapshotList, type SnapshotStore, type SnapshotWriter } from './snapshot-store.js'
+import {
+  type SnapshotInfo,
+  SnapshotList,
+  type SnapshotStore,
+  type SnapshotWriter,
+} from '../../src/snapshots/snapshot-store.js'
 
 /** The snapshots of a ledger in memory. */
 export class MemorySnapshots implements SnapshotStore {
