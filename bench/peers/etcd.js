@@ -54,10 +54,7 @@ async function connectEtcd3(hosts) {
   // Otherwise gRPC lets all clients of a process share one connection.
   const etcd = new Etcd3({ hosts, grpcOptions: { 'grpc.use_local_subchannel_pool': 1 } })
   return {
-    put: (key, value, { deadlineMs } = {}) => {
-      const put = etcd.put(key).value(value)
-      return (deadlineMs === undefined ? put : put.options({ deadline: Date.now() + deadlineMs })).exec()
-    },
+    put: (key, value) => etcd.put(key).value(value).exec(),
     get: (key) => etcd.get(key).string(),
     acquire: (name) => etcd.lock(name).acquire(),
     /** The library's locks fail if they are held. Only its elections have a queue. */
