@@ -132,7 +132,9 @@ async function whole(parliament) {
 
 /** One fault, with new clients. It lasts for a TTL, and until all writes and the watch have gone on. */
 async function failOnce(parliament, { role, fault }, ttlMs, counter) {
-  const victim = (await whole(parliament)).find(({ name, president }) => (name === president) === (role === 'president'))
+  const victim = (await whole(parliament)).find(
+    ({ name, president }) => (name === president) === (role === 'president'),
+  )
   const { url } = parliament.priests.find(({ name }) => name === victim.name)
   const [one, other] = parliament.urls.filter((each) => each !== url)
   const orders = [

@@ -11,7 +11,6 @@ import {
   isFinal,
   isLocal,
   isSameEverywhere,
-  isSlowness,
   lateError,
   noRoomError,
   olderReleaseError,
@@ -234,7 +233,7 @@ export class PendingCalls implements ConnectionManagerOwner {
           return callEnded(call, answer, operation.done({ decree, by, body }))
         }
         this.#retryLater(call, behindError(by, decree, operation.seen))
-        this.#connections.switchFrom(connection, false)
+        this.#connections.switchFrom(connection, 'BEHIND')
         return
       case 'connect':
       case 'status':
@@ -252,7 +251,7 @@ export class PendingCalls implements ConnectionManagerOwner {
   }
 
   #refused(connection: PriestConnection, { id, code, message, outcome }: Reply<'error'>): void {
-    const isLeaving = isLocal(code) && this.#connections.switchFrom(connection, isSlowness(code))
+    const isLeaving = isLocal(code) && this.#connections.switchFrom(connection, code)
     if (isLeaving && code === 'NO_PRESIDENT') this.#takeAlong(connection, id)
     const call = this.#byId.get(id)
     // The call has ended, or the error is about an earlier attempt. That attempt has made the call doubtful already.

@@ -1,5 +1,5 @@
-import { type CitizenReply, CLOSE, type ParliamentError } from '@paxon/wire'
-import { lateError, wrongParliamentError } from '../errors.js'
+import { type CitizenReply, CLOSE, type ErrorCode, type ParliamentError } from '@paxon/wire'
+import { isSlowness, lateError, wrongParliamentError } from '../errors.js'
 import { FIRST_TIMEOUT_MS, GRACE_MS, PRESIDENT_RETRY_MS, PROBE_MS, SWITCH_EVERY_MS } from '../limits.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from './priest-connection.js'
 import { PriestSearch, type SearchOptions } from './priest-search.js'
@@ -50,6 +50,8 @@ export class ConnectionManager implements PriestConnectionOwner {
   #tryPresidentAt = Number.NEGATIVE_INFINITY
   /** What the current priest has said of itself and the others. */
   #welcome: Welcome | null = null
+  /** The priest that was last known to preside, until a switch has passed it over. */
+  #president: string | null = null
   /** The parliament of the last answer. */
   #keptTo: string | null = null
 
@@ -86,12 +88,13 @@ export class ConnectionManager implements PriestConnectionOwner {
   /**
    * The priest at this connection cannot help: begins to switch to another one, if there is one and the last switch was
    * some time ago.
-   * @param isSlow the parliament was too slow, and may be as slow at the next priest: then calls that have waited for
+   * @param why if the parliament was too slow, it may be as slow at the next priest: then calls that have waited for
    * long on the previous connection are not given up for this
    * @returns whether it switches
    */
-  switchFrom(connection: PriestConnection, isSlow: boolean): boolean {
+  switchFrom(connection: PriestConnection, why: ErrorCode): boolean {
     const now = this.#options.clock.now()
+    const isSlow = isSlowness(why)
     if (connection !== this.#current || this.#next !== null || now < this.#nextSwitchAt) return false
     if (this.#previous !== null) {
       const { majorityCallsUntil } = this.#previous
@@ -100,6 +103,7 @@ export class ConnectionManager implements PriestConnectionOwner {
     this.#search.markTried(connection.url)
     this.#triedInSwitch = [connection.url]
     let url = this.#nextInSwitch()
+    if (url !== null && (isSlow || why === 'NO_PRESIDENT')) url = this.#passOverPresident(connection, url)
     // Where several priests share an address, another connection to it may lead to another one of them.
     if (url === null && this.#isShared(connection.url)) url = connection.url
     if (url === null) return false
@@ -124,6 +128,18 @@ export class ConnectionManager implements PriestConnectionOwner {
     return url
   }
 
+  /**
+   * A priest got no answer from the president, so that one has probably failed, and trying it would take a timeout. If
+   * it is next, another priest comes before it. That happens once, since it may also be the only one that can help.
+   */
+  #passOverPresident(from: PriestConnection, next: string): string {
+    if (this.#welcome === null || next !== this.#search.presidentUrl(from, this.#welcome, this.#president)) return next
+    this.#president = null
+    const other = this.#nextInSwitch()
+    if (other !== null) this.#triedInSwitch = [from.url, other]
+    return other ?? next
+  }
+
   #isShared(url: string): boolean {
     return Object.values(this.#welcome?.priests ?? {}).filter((named) => named === url).length > 1
   }
@@ -141,6 +157,7 @@ export class ConnectionManager implements PriestConnectionOwner {
     }
     this.#search.helped()
     this.#hasLeftSilent = false
+    this.#president = by
     const now = clock.now()
     if (connection !== this.#current || this.#next !== null || now < this.#tryPresidentAt) return
     this.#tryPresidentAt = now + SWITCH_EVERY_MS
@@ -168,7 +185,8 @@ export class ConnectionManager implements PriestConnectionOwner {
     this.#next = null
     this.#current = connection
     this.#welcome = welcome
-    if (previous !== null) {
+    if (previous === null) this.#president = welcome.president
+    else {
       this.#previous = previous
       this.#keepPreviousUntil = this.#options.clock.now() + FIRST_TIMEOUT_MS + (previous.isSilent ? 0 : GRACE_MS)
       if (previous.isSilent) this.#silent(previous)
@@ -210,7 +228,7 @@ export class ConnectionManager implements PriestConnectionOwner {
    */
   #silent(connection: PriestConnection): void {
     const why = lateError(connection.url)
-    if (connection !== this.#previous) this.#hasLeftSilent ||= this.switchFrom(connection, false)
+    if (connection !== this.#previous) this.#hasLeftSilent ||= this.switchFrom(connection, why.code)
     else if (this.#options.clock.now() < this.#keepPreviousUntil) this.#owner.lost(connection, why)
     else this.drop(connection, why)
   }

@@ -15,7 +15,7 @@ const running = (not: Host) => NAMES.map((name) => island.host(name)).filter((ho
 const first = (host: Host) => [host, ...running(host)].map(({ name }) => name)
 
 function isolate({ name }: Host, act: 'cut' | 'mend' = 'cut'): void {
-  for (const other of NAMES) {
+  for (const other of island.names) {
     island.hub[act](name, other)
     island.hub[act](other, name)
   }
@@ -47,6 +47,50 @@ test('a frozen president delays 64 writes by less than a second, 15 times, and e
   expect(delays.toSorted((a, b) => a - b)[7]).toBeLessThan(1_000)
   expect(Math.max(...delays)).toBeLessThan(2_000)
   expect(await settled(island, citizenOf(island, NAMES).get('n'))).toMatchObject({ value: `${15 * 2 * 64}` })
+})
+
+describe.each<[string, (host: Host) => void]>([
+  ['frozen', (host) => host.freeze()],
+  ['cut off', isolate],
+])('a priest that is %s', (_, fault) => {
+  test('and presided is not the next one that a citizen at a follower tries', async () => {
+    const { president, follower } = island
+    const third = running(president).filter((host) => host !== follower)
+    const citizen = citizenOf(
+      island,
+      [follower, president, ...third].map(({ name }) => name),
+    )
+    await settled(island, citizen.put('k', '1'))
+    fault(president)
+    expect(await timed(() => citizen.put('k', '2'))).toBeLessThan(1_000)
+  })
+
+  test('and presided costs no holder a lock of 3 s, in any phase of its renewals', async () => {
+    const victim = island.president
+    const others = running(victim).map(({ name }) => name)
+    const signals: AbortSignal[] = []
+    for (let phase = 0; phase < 6; phase++) {
+      for (const place of [0, 1]) {
+        const citizen = citizenOf(island, others.toSpliced(place, 0, victim.name), { learn: phase % 2 === place })
+        signals.push((await settled(island, citizen.acquire(`${phase}/${place}`, { ttlMs: 3_000 }))).signal)
+      }
+      await island.pass(140)
+    }
+    fault(victim)
+    await island.pass(3_000)
+    expect(signals.map(({ aborted }) => aborted)).toEqual(Array(12).fill(false))
+  })
+})
+
+test('a citizen whose followers are all cut off gets to the president after all', async () => {
+  island = await Island.founded(...NAMES, 'delta', 'epsilon')
+  const { president } = island
+  const followers = running(president).slice(0, 2)
+  const names: string[] = followers.map(({ name }) => name)
+  const citizen = citizenOf(island, names.toSpliced(1, 0, president.name))
+  await settled(island, citizen.put('k', '1'))
+  for (const follower of followers) isolate(follower)
+  expect(await settled(island, citizen.get('k'))).toMatchObject({ by: president.name })
 })
 
 test('a frozen follower delays the calls that go through it by half a second', async () => {
