@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import {
   deleteBody,
   getQuestion,
@@ -19,7 +20,7 @@ import {
   trusting,
   WebSocketNetwork,
 } from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
+import { badRequest, nameValue, ParliamentError, type PriestStatus, roundTripFrom } from '@paxon/wire'
 import { readBackup } from './backup.js'
 import type { Answer, Operation, RollReply, RollRequest } from './calls/call.js'
 import { decode, encode, type LawCalls, storedIn } from './calls/law-calls.js'
@@ -55,7 +56,7 @@ import {
   type Swapped,
   versionIn,
 } from './keys/writes.js'
-import { BODY_BYTES_MAX, DEADLINE_MS } from './limits.js'
+import { BODY_BYTES_MAX } from './limits.js'
 import { HandedLeases } from './locks/handed-leases.js'
 import { type Lease, type LeaseOptions, Leases, leaseWishFrom } from './locks/leases.js'
 import type { LockOptions } from './locks/lock-options.js'
@@ -91,6 +92,7 @@ import {
   type RollStatus,
   type RollWish,
 } from './roll.js'
+import { type Times, timesFor } from './times.js'
 import type { Mirror } from './watches/mirror.js'
 import { type LockEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
@@ -114,11 +116,13 @@ export class Citizen {
   readonly #lastSeen: LastSeen
   readonly #defaultLimits: CallLimits
   readonly #clock: Clock
+  readonly #times: Times
   readonly #tls: ReturnType<typeof trusting>
   readonly #lawCalls: LawCalls = {
     petition: (...call) => this.#petition(...call),
     inquiry: (...call) => this.#inquiry(...call),
     deadlineMs: (given) => this.#limits({ deadlineMs: given }).deadlineMs,
+    times: () => this.#times,
   }
   readonly #leases: Leases
   readonly #locks: Locks
@@ -138,7 +142,10 @@ export class Citizen {
     checkCitizenOptions(given)
     const options = withPriestHere(given)
     const { at, clock = systemClock, chance = Math.random, learn = true, followRestore = false } = options
-    this.#defaultLimits = { deadlineMs: deadlineFrom(options.deadlineMs) }
+    const times = timesFor(roundTripFrom(options.roundTripMs))
+    this.#times = times
+    const { deadlineMs = times.deadlineMs } = options
+    this.#defaultLimits = { deadlineMs: deadlineFrom(deadlineMs) }
     this.#lastSeen = new LastSeen(parliamentFrom(options.parliament))
     const book = new AddressBook(addressesFrom(at))
     const { secret = null, randomHex = platformRandomHex } = options
@@ -146,11 +153,12 @@ export class Citizen {
     if (lack !== null) throw new ParliamentError('USAGE', lack)
     this.#tls = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
     const network = new AuthenticatedNetwork(this.#tls, { secret, clock, randomHex, mac: platformMac })
-    const environment = { network, clock, chance, learn, followRestore, book, lastSeen: this.#lastSeen }
+    const environment = { network, clock, times, chance, learn, followRestore, book, lastSeen: this.#lastSeen }
     this.#calls = new PendingCalls(environment)
     this.#watches = new Watches({
       feed: new WatchFeed(environment),
       clock,
+      times,
       deadlineMs: this.#lawCalls.deadlineMs,
       inquiry: (build, options, read) => this.#inquiry(build, options, read),
       list: this.#list,
@@ -323,7 +331,7 @@ export class Citizen {
    * await citizen.put('nodes/a', 'http://10.0.0.1', { lease })
    */
   async lease(options?: LeaseOptions): Promise<Lease> {
-    const { ttlMs, limits } = leaseWishFrom(options)
+    const { ttlMs, limits } = leaseWishFrom(this.#times, options)
     return await this.#leases.begin(ttlMs, limits)
   }
 
@@ -369,6 +377,7 @@ export class Citizen {
       list: (what) => this.listLocks(what),
       clock: this.#clock,
       deadlineMs: this.#defaultLimits.deadlineMs,
+      times: this.#times,
       clientId: this.#randomHex(16),
     })
     return this.#webLocks
@@ -654,7 +663,7 @@ export class Citizen {
    * await client.acquire('jobs/nightly')
    */
   [Symbol.asyncDispose](): Promise<void> {
-    const deadlineMs = Math.min(this.#defaultLimits.deadlineMs, DEADLINE_MS)
+    const deadlineMs = Math.min(this.#defaultLimits.deadlineMs, this.#times.deadlineMs)
     this.#disposed ??= this.#leases.endAll(closedError('none'), deadlineMs).then(() => this.close())
     return this.#disposed
   }

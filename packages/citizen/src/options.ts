@@ -9,7 +9,7 @@ import {
   ParliamentError,
   parliamentSchema,
 } from '@paxon/wire'
-import { DEADLINE_MS, DEADLINE_MS_MAX } from './limits.js'
+import { DEADLINE_MS_MAX } from './limits.js'
 
 /** A priest in the same program, such as an embedded `Priest`. */
 export interface PriestHere {
@@ -27,10 +27,16 @@ export interface CitizenOptions {
    */
   readonly at: string | readonly string[] | PriestHere
   /**
-   * How long a call may take in ms, unless the call itself says so. Default 10,000; above 0 and at most 3,600,000 (an
-   * hour).
+   * How long a call may take in ms, unless the call itself says so. Default 10,000, or more with `roundTripMs`; above 0
+   * and at most 3,600,000 (an hour).
    */
   readonly deadlineMs?: number | undefined
+  /**
+   * The longest round trip to expect, to the priests and between them, in ms. Default 300; at most 2,000. The times
+   * that wait for the network grow in proportion, also the defaults of `deadlineMs` and `ttlMs`, and a smaller value
+   * shortens none. Above 300, the `ttlMs` of a lease or lock must be at least 12 times as long.
+   */
+  readonly roundTripMs?: number | undefined
   /**
    * Whether to use the addresses of other priests that a priest names, besides those in `at`. Default true. Set it to
    * false where the priests' own addresses cannot be reached, as behind a port forwarding.
@@ -102,6 +108,7 @@ export const OF_INQUIRY: OptionNames<InquiryOptions> = { ...OF_EVERY_CALL, level
 const OF_CITIZEN: OptionNames<CitizenOptions> = {
   at: true,
   deadlineMs: true,
+  roundTripMs: true,
   learn: true,
   parliament: true,
   followRestore: true,
@@ -164,9 +171,8 @@ export function checkOptionsOf(call: string, options: CallOptions | undefined, n
   warnOfIgnored(call, options, names)
 }
 
-/** Checks a deadline, or gives the default. @throws ParliamentError BAD_REQUEST */
-export const deadlineFrom = (deadlineMs: number = DEADLINE_MS): number =>
-  checkMs('deadlineMs', deadlineMs, DEADLINE_MS_MAX)
+/** Checks a deadline. @throws ParliamentError BAD_REQUEST */
+export const deadlineFrom = (deadlineMs: number): number => checkMs('deadlineMs', deadlineMs, DEADLINE_MS_MAX)
 
 /** Checks the id of a parliament. @throws ParliamentError USAGE */
 export function parliamentFrom(text: string | undefined): string | null {

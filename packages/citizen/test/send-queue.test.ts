@@ -1,7 +1,9 @@
+import { ROUND_TRIP_MS } from '@paxon/wire'
 import fc from 'fast-check'
 import { Call, Session } from '../src/calls/call.js'
 import { SendQueue } from '../src/calls/send-queue.js'
 import { type Hello, PriestConnection } from '../src/connection/priest-connection.js'
+import { timesFor } from '../src/times.js'
 import { FakeParliament, FakePriest } from './fake-priest.js'
 import { World } from './world.js'
 
@@ -62,7 +64,7 @@ test('the next petition is found at once, however many inquiries there were sinc
     hello,
     owner,
   )
-  const queue = new SendQueue(() => {})
+  const queue = new SendQueue(timesFor(ROUND_TRIP_MS), () => {})
   queue.session = new Session(1)
   const begin = performance.now()
   // Ids are given to all calls. To look at each id between the two would take seconds.

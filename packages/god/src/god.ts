@@ -27,10 +27,13 @@ import {
   GOD_FRAME_BYTES_MAX,
   type GodHello,
   type GodMessage,
+  HANDSHAKE_ROUND_TRIPS,
   isAddress,
   ParliamentError,
   PEER_VERSIONS,
   type RollState,
+  roundTripFrom,
+  stretch,
   VERSIONS,
 } from '@paxon/wire'
 import { type GodAddress, type GodSecrets, godNetwork, listenAsGod, replaceSecrets } from './listen.js'
@@ -110,6 +113,7 @@ interface Link {
  */
 export class God {
   private readonly options: GodOptions
+  private readonly roundTripMs: number
   /** Random for each start, so that priests can tell two gods apart. */
   private readonly id: string
   private readonly tls: TlsNetwork
@@ -141,6 +145,7 @@ export class God {
   constructor(options: GodOptions) {
     const { names, randomHex, alpha = ALPHA_DEFAULT } = options
     this.options = options
+    this.roundTripMs = roundTripFrom(options.roundTripMs)
     const { network, tls, clock, urls = [], logger } = options
     this.tls = new TlsNetwork(network, tls, { clock, urls, warn: (fields, text) => logger.warn(fields, text) })
     this.id = randomHex(8)
@@ -152,13 +157,16 @@ export class God {
       latestLevel: PEER_VERSIONS[1],
       mayFound: () => options.clock.now() >= this.foundsFromMs,
     })
-    this.presence = new PresenceRequests(options.clock, (name) => this.links.get(name)?.connection)
+    const presenceMs = stretch(PRESENCE_MS, this.roundTripMs)
+    this.presence = new PresenceRequests(options.clock, presenceMs, (name) => this.links.get(name)?.connection)
   }
 
   /** Begins to listen, and to found a parliament. @throws ParliamentError USAGE when the port is not available */
   async enter(port = this.options.port): Promise<void> {
     this.listening = await listenAsGod({ ...this.options, network: this.network, port }, this.greet)
-    if (this.options.isCautious === true) this.foundsFromMs = this.options.clock.now() + CAUTION_MS
+    // A priest may have dialled just before god listened. It hears of the refusal, pauses, and dials again.
+    const cautionMs = stretch(CAUTION_MS, this.roundTripMs, HANDSHAKE_ROUND_TRIPS + 3)
+    if (this.options.isCautious === true) this.foundsFromMs = this.options.clock.now() + cautionMs
     this.scheduleBeat()
     this.reportStatus()
   }
@@ -237,14 +245,16 @@ export class God {
 
   /**
    * Tells all connected priests to leave, and waits until they have. God itself goes on.
-   * @throws ParliamentError OUTCOME_UNKNOWN, naming the priests that are still connected after 3 s
+   * @throws ParliamentError OUTCOME_UNKNOWN, naming the priests that are still connected after 3 s, or more with
+   * `roundTripMs`
    */
   async dismissAll(): Promise<void> {
     this.tellAllToLeave()
     const { clock } = this.options
-    if (await waitUntil(clock, DISMISS_MS, DISMISS_POLL_MS, () => this.links.size === 0)) return
+    const dismissMs = stretch(DISMISS_MS, this.roundTripMs)
+    if (await waitUntil(clock, dismissMs, DISMISS_POLL_MS, () => this.links.size === 0)) return
     const left = this.connected.join(', ')
-    throw new ParliamentError('OUTCOME_UNKNOWN', `${left} did not leave within ${DISMISS_MS} ms: see parliament status`)
+    throw new ParliamentError('OUTCOME_UNKNOWN', `${left} did not leave within ${dismissMs} ms: see parliament status`)
   }
 
   /** Ends god. The priests go on without it. */
@@ -257,7 +267,8 @@ export class God {
 
   /** A new connection: its first frame says whether it is a priest or a command line. */
   private readonly greet = (connection: Connection): void => {
-    const cancel = this.options.clock.after(HELLO_MS, () => connection.close(CLOSE.LATE, 'no hello came'))
+    const helloMs = stretch(HELLO_MS, this.roundTripMs)
+    const cancel = this.options.clock.after(helloMs, () => connection.close(CLOSE.LATE, 'no hello came'))
     connection.onClose = cancel
     connection.onFrame = (frame) => {
       cancel()
@@ -439,7 +450,7 @@ export class God {
     if (text === this.loggedStatus) return this.remind(status)
     this.loggedStatus = text
     const { logger, listener, clock } = this.options
-    this.remindAtMs = clock.now() + MISSING_MS
+    this.remindAtMs = clock.now() + stretch(MISSING_MS, this.roundTripMs)
     if (status.state === 'stopped') logger.error({ event: 'founding stopped' }, text)
     else if (status.state === 'lost') logger.error({ event: 'parliament lost' }, text)
     else logger.info({ event: 'founding', state: status.state }, text)
@@ -490,7 +501,7 @@ export class God {
 
   private scheduleBeat(beats = 1): void {
     const { clock, chance } = this.options
-    this.cancelBeat = clock.after(FOUNDING_BEAT_MS * (1 + chance()) * beats, () => {
+    this.cancelBeat = clock.after(stretch(FOUNDING_BEAT_MS, this.roundTripMs) * (1 + chance()) * beats, () => {
       this.sendAll(this.founder.beat())
       this.reportStatus()
       this.scheduleBeat()
@@ -537,20 +548,22 @@ interface PresenceRequest {
 /** Requests of command lines to make a priest absent or present, until that priest confirms. */
 class PresenceRequests {
   private readonly clock: Clock
+  private readonly answerMs: number
   private readonly connectionOf: (name: Name) => Connection | undefined
   private readonly pending = new Set<PresenceRequest>()
 
-  constructor(clock: Clock, connectionOf: (name: Name) => Connection | undefined) {
+  constructor(clock: Clock, answerMs: number, connectionOf: (name: Name) => Connection | undefined) {
     this.clock = clock
+    this.answerMs = answerMs
     this.connectionOf = connectionOf
   }
 
   request(name: Name, what: 'absent' | 'present', answer: PresenceAnswer): void {
     const connection = this.connectionOf(name)
     if (connection === undefined) return answer(`no priest ${name} is connected to god: see parliament status`)
-    const cancelTimeout = this.clock.after(PRESENCE_MS, () => {
+    const cancelTimeout = this.clock.after(this.answerMs, () => {
       this.pending.delete(request)
-      answer(`${name} did not answer within ${PRESENCE_MS} ms: see its log`, true)
+      answer(`${name} did not answer within ${this.answerMs} ms: see its log`, true)
     })
     const request: PresenceRequest = {
       name,

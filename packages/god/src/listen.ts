@@ -27,6 +27,8 @@ export interface GodAddress {
   readonly secret?: Secret | undefined
   /** More secrets that are accepted, while the secret is being changed. */
   readonly acceptSecrets?: readonly Secret[] | undefined
+  /** The longest round trip to expect to priests and command lines, in ms; default 300, at most 2,000. */
+  readonly roundTripMs?: number | undefined
   readonly clock: Clock
   /** That many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string

@@ -1,7 +1,7 @@
 import { Citizen } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import type { HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, stretched } from '@paxon/wire'
 import { bearerOf, refuseForeignPages } from './admission.js'
 import { Callers } from './callers.js'
 import { HTTP_LIMITS, type HttpLimits } from './limits.js'
@@ -43,7 +43,8 @@ export class Door implements HttpDoor {
   /** Null until the priest leaves. */
   private onFinished: (() => void) | null = null
 
-  constructor(host: HttpHost, limits: HttpLimits) {
+  constructor(host: HttpHost, usual: HttpLimits) {
+    const limits = stretched(usual, host.roundTripMs, ['bodyMs', 'outOfTouchMs', 'finishMs'])
     this.host = host
     this.limits = limits
     this.maxConnections = limits.connectionsMax
@@ -128,8 +129,9 @@ export class Door implements HttpDoor {
   }
 
   private citizenOf(entry: string | null): Citizen {
+    const { clock, roundTripMs } = this.host
     const citizen =
-      this.citizens.get(entry) ?? new Citizen({ at: { here: this.host.hereAs(entry) }, clock: this.host.clock })
+      this.citizens.get(entry) ?? new Citizen({ at: { here: this.host.hereAs(entry) }, clock, roundTripMs })
     this.citizens.set(entry, citizen)
     return citizen
   }

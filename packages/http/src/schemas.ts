@@ -23,9 +23,11 @@ export const validMs = count.describe('How long the caller may rely on it, count
 export const leaseTtlMs = whole(LEASE_TTL_MS_MIN)
   .max(LEASE_TTL_MS_MAX)
   .optional()
-  .describe('The lease ends when it is not renewed for this time. Default 10,000.')
+  .describe('The lease ends when it is not renewed for this time. Default 10,000, or more with --round-trip.')
 
-export const ofCall = { deadlineMs: whole(1).optional().describe('How long the priest tries. Default 10,000.') }
+export const ofCall = {
+  deadlineMs: whole(1).optional().describe('How long the priest tries. Default 10,000, or more with --round-trip.'),
+}
 export const ofRead = {
   level: z.enum(LEVELS).optional().describe('How recent the answer must be. Default linearizable.'),
   atLeast: decree.optional().describe('The answer includes this decree.'),

@@ -11,6 +11,8 @@ export interface HttpHost {
   readonly name: string
   readonly clock: Clock
   readonly endOfTurn: (call: () => void) => void
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs: number
   /** Whether requests need a token. */
   readonly hasSecret: boolean
   /**

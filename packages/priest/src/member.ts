@@ -71,7 +71,9 @@ export interface MemberOptions {
   readonly counts: Counts
   readonly snapshots: Snapshots
   readonly log: Log
-  readonly timing: Partial<Timing>
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs: number
+  readonly timing: Timing
   readonly bounds: Partial<Bounds>
   readonly requestLimits: Partial<RequestLimits>
   /** The highest feature level that this priest supports. */
@@ -254,6 +256,7 @@ export class Member implements LoopListener, MemberFacts {
       parliament: founding.parliament,
       life: options.life,
       core: this.core,
+      roundTripMs: options.roundTripMs,
       law: this.lawKeeper,
       leases: this.leaseKeeper,
       sweeper: this.sweeper,
@@ -283,7 +286,8 @@ export class Member implements LoopListener, MemberFacts {
     })
     this.attendance = new Attendance({ core: this.core, messenger, electionMs: timing.electionMs }, clock.now())
     const isKeyValue = this.store !== null
-    const story = new Story({ log: options.log, core: this.core, attendance: this.attendance, isKeyValue }, clock.now())
+    const { log, roundTripMs } = options
+    const story = new Story({ log, core: this.core, attendance: this.attendance, isKeyValue, roundTripMs }, clock.now())
     this.loop = new PriestLoop({
       me,
       core: this.core,

@@ -45,6 +45,11 @@ export interface PriestOptions extends Omit<Secrets, 'secret'> {
    */
   readonly advertise?: string | undefined
   readonly advertiseCitizens?: string | undefined
+  /**
+   * The longest round trip to expect to other priests, god and citizens, in ms; default 300, at most 2,000. The times
+   * that wait for the network grow with it, and a smaller value shortens none. Priests need not agree on it.
+   */
+  readonly roundTripMs?: number | undefined
   /** With `httpDoor` the priest also answers HTTP at its port (docs/HTTP.md). Default: it does not. */
   readonly http?: ((host: HttpHost) => HttpDoor) | undefined
   /** Default: the built-in key-value law. Each `Priest` needs a new one, also when it follows one of the same name. */
@@ -90,6 +95,7 @@ const ALL_OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   listen: true,
   advertise: true,
   advertiseCitizens: true,
+  roundTripMs: true,
   law: true,
   log: true,
   resume: true,

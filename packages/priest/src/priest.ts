@@ -21,6 +21,8 @@ import {
   type PeerFrame,
   type PeerHello,
   type PriestStatus,
+  roundTripFrom,
+  stretch,
 } from '@paxon/wire'
 import { type Environment, nodeEnvironment } from './environment.js'
 import { GodClient } from './god/god-client.js'
@@ -61,6 +63,7 @@ import {
   stopReasonAtEntry,
   stopReasonOf,
 } from './stopping.js'
+import { messengerLimitsFor, timingFor } from './times.js'
 
 /** How often {@link Priest.ready} looks, and how long it may wait at most, ms. */
 const READY_CHECK_MS = 10
@@ -92,6 +95,7 @@ export class Priest {
   }
 
   private readonly options: PriestOptions
+  private readonly roundTripMs: number
   private readonly environment: Environment
   private readonly tls: TlsNetwork
   private readonly log: Log
@@ -142,6 +146,7 @@ export class Priest {
   constructor(given: PriestOptions) {
     const options = priestOptionsFrom(given)
     this.options = options
+    this.roundTripMs = roundTripFrom(options.roundTripMs)
     this.name = nameOf(options.name)
     this.log = options.log ?? silentLog
     const outside = options.environment ?? nodeEnvironment()
@@ -159,6 +164,7 @@ export class Priest {
     this.note = options.stoppedNote ?? stoppedFile(this.environment.disk.absolute(join(options.dir, this.name)))
     this.door = new CitizensDoor({
       me: this.name,
+      roundTripMs: this.roundTripMs,
       now: () => this.environment.clock.now(),
       after: (ms, call) => this.environment.clock.after(ms, call),
       carrier: carrierOver(() => this.parts?.messenger ?? null),
@@ -327,8 +333,8 @@ export class Priest {
   }
 
   /**
-   * Leaves in order: finishes what is under way (1.5 s at most), names a successor if it presides, and syncs the last
-   * batch. Resolves when everything is closed.
+   * Leaves in order: finishes what is under way (1.5 s at most, or more with `roundTripMs`), names a successor if it
+   * presides, and syncs the last batch. Resolves when everything is closed.
    * @param all everybody leaves, so no successor is named
    */
   leave(options: { readonly all?: boolean | undefined } = {}): Promise<void> {
@@ -338,7 +344,8 @@ export class Priest {
     if (state === 'ended') return this.done.catch(() => {})
     if (state === 'leaving' || state === 'closing') return this.done
     this.state = 'leaving'
-    this.cancelLeaveTimeout = this.environment.clock.after(LEAVE_MS, () => this.closeWithoutWaiting())
+    const leaveMs = stretch(LEAVE_MS, this.roundTripMs)
+    this.cancelLeaveTimeout = this.environment.clock.after(leaveMs, () => this.closeWithoutWaiting(leaveMs))
     // enter() closes what it has opened so far.
     if (state === 'opening') return this.done
     if (member === null) this.close()
@@ -402,6 +409,7 @@ export class Priest {
       clock,
       endOfTurn,
       hasSecret: tokens.areNeeded,
+      roundTripMs: this.roundTripMs,
       bearerOf: (token) => tokens.bearerOf(token),
       hereAs: (entry) => this.hereAs(entry),
       urls: () => Object.values(this.address),
@@ -453,6 +461,7 @@ export class Priest {
       network,
       clock,
       random: chance,
+      limits: messengerLimitsFor(this.roundTripMs),
       me: this.name,
       hello: () => this.hello(parts),
       refusalOf: (hello, connected) => checkPeerHello(hello, connected, this.checkFacts(parts)),
@@ -465,6 +474,7 @@ export class Priest {
     const godClient = new GodClient({
       ledger,
       god: this.options.god ?? [],
+      roundTripMs: this.roundTripMs,
       address: this.address,
       law: { name: this.law.name, version: this.law.version },
       versions: [FIRST_LEVEL, this.latestLevel],
@@ -499,6 +509,7 @@ export class Priest {
       messenger,
       onSent: () => (this.member === null ? endOfTurn(() => messenger.flush()) : this.member.loop.schedule()),
       history,
+      roundTripMs: this.roundTripMs,
       intervals: { ...SNAPSHOT_INTERVALS, ...definedOf(snapshotIntervals) },
       member: () => this.member,
       onDiffers: (why) => this.member?.lawKeeper.stateDiffers(why) === true,
@@ -548,7 +559,8 @@ export class Priest {
         counts: this.counts,
         snapshots,
         log: this.log,
-        timing: definedOf(this.options.timing),
+        roundTripMs: this.roundTripMs,
+        timing: { ...timingFor(this.roundTripMs), ...definedOf(this.options.timing) },
         bounds: definedOf(this.options.bounds),
         requestLimits: definedOf(this.options.requestLimits),
         latestLevel: this.latestLevel,
@@ -651,9 +663,9 @@ export class Priest {
   }
 
   /** A write that still hangs was never confirmed to anybody, so giving it up loses nothing. */
-  private closeWithoutWaiting(): void {
+  private closeWithoutWaiting(leaveMs: number): void {
     this.close()
-    this.log.warn({ event: 'left late' }, `leaves although something was still under way after ${LEAVE_MS} ms`)
+    this.log.warn({ event: 'left late' }, `leaves although something was still under way after ${leaveMs} ms`)
     this.parts?.ledger.abandon()
     this.closed()
   }

@@ -28,6 +28,7 @@ export function withSecret(
     clock,
     randomHex,
     mac: nodeMac,
+    roundTripMs: options.roundTripMs,
     onRejected: (who) => {
       const text = `refused a connection from ${who.remote} to /${who.door}: ${who.reason}`
       log.warn({ event: 'turned away', ...who }, text)

@@ -9,5 +9,6 @@ export { decodePeerFrame, encodePeerFrame, type PeerFrame } from './peer-frame.j
 export * from './peer-hello.js'
 export * from './proof.js'
 export * from './roll.js'
+export * from './round-trip.js'
 export * from './schemas.js'
 export * from './user-text.js'

@@ -9,7 +9,7 @@ import {
   type PriestStatus,
 } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
-import { FIRST_TIMEOUT_MS, MARGIN_MS } from '../limits.js'
+import type { Times } from '../times.js'
 import type { CallEvent } from './call-events.js'
 
 /** What the parliament answered to a petition or an inquiry. */
@@ -186,10 +186,10 @@ export class Call {
   /**
    * How long the priest may take if the call is sent now, in whole ms; null when it is too late for another attempt.
    */
-  priestTimeoutMs(now: number): number | null {
-    const margin = Math.min(MARGIN_MS, (this.deadlineAt - this.startedAt) / 10)
+  priestTimeoutMs(now: number, times: Times): number | null {
+    const margin = Math.min(times.marginMs, (this.deadlineAt - this.startedAt) / 10)
     const ms = Math.floor(
-      Math.min(FIRST_TIMEOUT_MS * 2 ** (this.attempts - this.attemptsNotSlow), this.deadlineAt - now - margin),
+      Math.min(times.firstTimeoutMs * 2 ** (this.attempts - this.attemptsNotSlow), this.deadlineAt - now - margin),
     )
     if (ms >= 1) return ms
     return this.attempts === 0 ? 1 : null

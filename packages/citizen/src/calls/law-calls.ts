@@ -10,6 +10,7 @@ import {
 import { badRequest, checkMs, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
 import { BODY_BYTES_MAX } from '../limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
+import type { Times } from '../times.js'
 import type { Answer } from './call.js'
 
 // How the calls of a citizen become decrees and questions of the key-value law, and its answers become results.
@@ -20,6 +21,7 @@ export interface LawCalls {
   inquiry<T>(build: () => Uint8Array, options: InquiryOptions | undefined, read: (answer: Answer) => T): Promise<T>
   /** The deadline of a call that was given this one, for calls that ask several times. */
   deadlineMs(given: number | undefined): number
+  times(): Times
 }
 
 /** What a key has. In TypeScript, a check of one of the two for null also holds for the other. */

@@ -17,7 +17,7 @@ import {
   overloadedError,
   wrongParliamentError,
 } from '../errors.js'
-import { CALLS_MAX, FIRST_TIMEOUT_MS, GRACE_MS, retryPauseMs } from '../limits.js'
+import { CALLS_MAX, retryPauseMs } from '../limits.js'
 import { Call, type Operation, Session } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
 import { SendQueue } from './send-queue.js'
@@ -45,7 +45,7 @@ export class PendingCalls implements ConnectionManagerOwner {
    * arrived by then. The present time would be wrong: if the program was busy again meanwhile, nothing was read since.
    */
   readonly #checkAlarm: SharedTimer
-  readonly #queue = new SendQueue((time) => this.#alarm.setBy(time))
+  readonly #queue: SendQueue
   readonly #byId = new NumberMap<Call>()
   /** The call that waits for the first welcome. */
   #connectCall: Call | null = null
@@ -57,6 +57,7 @@ export class PendingCalls implements ConnectionManagerOwner {
 
   constructor(options: SearchOptions) {
     this.#options = options
+    this.#queue = new SendQueue(options.times, (time) => this.#alarm.setBy(time))
     this.#connections = new ConnectionManager(options, this)
     this.#alarm = new SharedTimer(options.clock, () => this.#checkAlarm.setBy(options.clock.now()))
     this.#checkAlarm = new SharedTimer(options.clock, (readTo) => this.#check(readTo))
@@ -260,7 +261,8 @@ export class PendingCalls implements ConnectionManagerOwner {
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
     if (isFinal(code)) return this.#failFinally(call, error)
-    const isEarly = outcome === 'unknown' && this.#options.clock.now() < call.state.overdueAt - GRACE_MS
+    const isEarly =
+      outcome === 'unknown' && this.#options.clock.now() < call.state.overdueAt - this.#options.times.graceMs
     if (isEarly || code === 'NO_PRESIDENT' || isSameEverywhere(code)) call.attemptsNotSlow += 1
     this.#retryLater(call, error)
   }
@@ -276,7 +278,11 @@ export class PendingCalls implements ConnectionManagerOwner {
       const { state } = call
       if (call.id === refusedId || state.at !== 'priest' || state.connection !== connection) continue
       const isSafe = !call.isWrite || call.isDoubtful
-      if (isSafe && call.needsMajority && state.overdueAt > now + FIRST_TIMEOUT_MS + GRACE_MS)
+      if (
+        isSafe &&
+        call.needsMajority &&
+        state.overdueAt > now + this.#options.times.firstTimeoutMs + this.#options.times.graceMs
+      )
         this.#queue.retry(call, now)
     }
   }
@@ -377,7 +383,8 @@ export class PendingCalls implements ConnectionManagerOwner {
 
   #overdue(call: Call, connection: PriestConnection, now: number): void {
     // If nothing at all arrived lately, the priest will not answer other calls either. Else only this answer was lost.
-    if (now - connection.heardAt > GRACE_MS) this.#connections.drop(connection, lateError(connection.url))
+    if (now - connection.heardAt > this.#options.times.graceMs)
+      this.#connections.drop(connection, lateError(connection.url))
     else this.#retryUnanswered(call, lateError(connection.url))
   }
 }

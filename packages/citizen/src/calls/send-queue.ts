@@ -1,15 +1,8 @@
 import { NumberMap } from '@paxon/synod'
 import { type CitizenRequest, MESSAGES_MAX } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
-import {
-  FIRST_TIMEOUT_MS,
-  FRAME_FILL_BYTES,
-  GRACE_MS,
-  INQUIRIES_MAX,
-  PETITION_BYTES_MAX,
-  REQUEST_HEAD_BYTES,
-  SILENCE_MS_MAX,
-} from '../limits.js'
+import { FRAME_FILL_BYTES, INQUIRIES_MAX, PETITION_BYTES_MAX, REQUEST_HEAD_BYTES } from '../limits.js'
+import type { Times } from '../times.js'
 import type { Call, Session } from './call.js'
 
 /** Calls that need no session. */
@@ -42,10 +35,12 @@ export class SendQueue {
   #petitionBytes = 0
   /** New petitions with ids up to this one had to wait for room among those. */
   #waitedForRoom = 0
+  readonly #times: Times
   readonly #wakeBy: (time: number) => void
 
   /** @param wakeBy gets each time (ms of the clock) at which a call that was sent will need attention */
-  constructor(wakeBy: (time: number) => void) {
+  constructor(times: Times, wakeBy: (time: number) => void) {
+    this.#times = times
     this.#wakeBy = wakeBy
   }
 
@@ -150,7 +145,9 @@ export class SendQueue {
    */
   #isTooLate({ id, lastError, isDoubtful, startedAt, deadlineAt }: Call, now: number): boolean {
     const wasDelayed = lastError === null ? id <= this.#waitedForRoom : lastError.code === 'OVERLOADED'
-    return wasDelayed && !isDoubtful && deadlineAt - now < Math.min(FIRST_TIMEOUT_MS, (deadlineAt - startedAt) / 2)
+    return (
+      wasDelayed && !isDoubtful && deadlineAt - now < Math.min(this.#times.firstTimeoutMs, (deadlineAt - startedAt) / 2)
+    )
   }
 
   /** Null for a call that has a session or opens one. */
@@ -168,7 +165,7 @@ export class SendQueue {
 
   /** The call's request, as sent from now on; null when it is too late for another attempt. */
   #send(call: Call, connection: PriestConnection, now: number): CitizenRequest | null {
-    const left = call.priestTimeoutMs(now)
+    const left = call.priestTimeoutMs(now, this.#times)
     if (left === null) return null
     this.#leaveState(call)
     const queue = this.#queueOf(call)
@@ -179,15 +176,15 @@ export class SendQueue {
     // other calls would wait.
     const wasUnheard = call.lastError?.code === 'UNREACHABLE'
     const extendsTimeouts = wasUnheard && call.lastConnection !== connection
-    const extendedUntil = now + Math.min(left, SILENCE_MS_MAX) + GRACE_MS
+    const extendedUntil = now + Math.min(left, this.#times.silenceMsMax) + this.#times.graceMs
     if (extendsTimeouts) connection.extendTimeoutsForCall(extendedUntil)
     else if (wasUnheard) connection.extendTimeouts(extendedUntil)
     call.lastConnection = connection
-    call.state = { at: 'priest', connection, overdueAt: now + left + GRACE_MS, extendsTimeouts }
+    call.state = { at: 'priest', connection, overdueAt: now + left + this.#times.graceMs, extendsTimeouts }
     // What this priest answers by itself, another one would answer as fast.
-    if (call.needsMajority) connection.majorityCallSent(now + left + GRACE_MS)
+    if (call.needsMajority) connection.majorityCallSent(now + left + this.#times.graceMs)
     // At least the first timeout: calls with short deadlines are no reason to leave a priest that hangs for a moment.
-    connection.callSent(now + Math.max(left, FIRST_TIMEOUT_MS) + GRACE_MS)
+    connection.callSent(now + Math.max(left, this.#times.firstTimeoutMs) + this.#times.graceMs)
     this.#wakeBy(call.nextCheckAt(now))
     return call.request(left)
   }

@@ -1,6 +1,5 @@
 import { type CitizenReply, CLOSE, type ErrorCode, type ParliamentError } from '@paxon/wire'
 import { isSlowness, lateError, wrongParliamentError } from '../errors.js'
-import { FIRST_TIMEOUT_MS, GRACE_MS, PRESIDENT_RETRY_MS, PROBE_MS, SWITCH_EVERY_MS } from '../limits.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from './priest-connection.js'
 import { PriestSearch, type SearchOptions } from './priest-search.js'
 import { Patience } from './probe.js'
@@ -32,7 +31,7 @@ export class ConnectionManager implements PriestConnectionOwner {
   readonly #options: SearchOptions
   readonly #owner: ConnectionManagerOwner
   readonly #search: PriestSearch
-  readonly #patience = new Patience(PROBE_MS)
+  readonly #patience: Patience
   #current: PriestConnection | null = null
   /** The one that is being made. */
   #next: PriestConnection | null = null
@@ -58,6 +57,7 @@ export class ConnectionManager implements PriestConnectionOwner {
   constructor(options: SearchOptions, owner: ConnectionManagerOwner) {
     this.#options = options
     this.#owner = owner
+    this.#patience = new Patience(options.times.probeMs)
     this.#search = new PriestSearch(options, this)
     options.lastSeen.onForgotten((why) => this.#replaced(why))
   }
@@ -112,7 +112,7 @@ export class ConnectionManager implements PriestConnectionOwner {
       previous.close(CLOSE.GOING, SWITCHED)
       this.ended(previous, lateError(previous.url))
     }
-    this.#nextSwitchAt = now + SWITCH_EVERY_MS
+    this.#nextSwitchAt = now + this.#options.times.switchEveryMs
     this.#dial(url)
     return true
   }
@@ -160,7 +160,7 @@ export class ConnectionManager implements PriestConnectionOwner {
     this.#president = by
     const now = clock.now()
     if (connection !== this.#current || this.#next !== null || now < this.#tryPresidentAt) return
-    this.#tryPresidentAt = now + SWITCH_EVERY_MS
+    this.#tryPresidentAt = now + this.#options.times.switchEveryMs
     this.#goToPresident(by)
   }
 
@@ -188,7 +188,8 @@ export class ConnectionManager implements PriestConnectionOwner {
     if (previous === null) this.#president = welcome.president
     else {
       this.#previous = previous
-      this.#keepPreviousUntil = this.#options.clock.now() + FIRST_TIMEOUT_MS + (previous.isSilent ? 0 : GRACE_MS)
+      const { clock, times } = this.#options
+      this.#keepPreviousUntil = clock.now() + times.firstTimeoutMs + (previous.isSilent ? 0 : times.graceMs)
       if (previous.isSilent) this.#silent(previous)
       else if (previous.isIdle) this.idle(previous)
     }
@@ -244,7 +245,7 @@ export class ConnectionManager implements PriestConnectionOwner {
     if (connection === this.#next) {
       this.#next = null
       this.#search.failed(connection, why)
-      if (this.#isToPresident) this.#tryPresidentAt = this.#options.clock.now() + PRESIDENT_RETRY_MS
+      if (this.#isToPresident) this.#tryPresidentAt = this.#options.clock.now() + this.#options.times.presidentRetryMs
       else this.#connectNext()
     } else if (connection === this.#current) {
       this.#current = null

@@ -1,7 +1,8 @@
 import { isOfTls } from '@paxon/messenger'
 import { CITIZEN_VERSIONS, type ErrorCode, type ParliamentError } from '@paxon/wire'
 import { fullError, wrongParliamentError } from '../errors.js'
-import { CONNECT_MS_MAX, CONNECT_MS_MIN, FULL_ROUNDS, REFUSED_MS, retryPauseMs, WELCOME_MS_MAX } from '../limits.js'
+import { FULL_ROUNDS, retryPauseMs } from '../limits.js'
+import type { Times } from '../times.js'
 import type { AddressBook } from './addresses.js'
 import type { LastSeen } from './last-seen.js'
 import {
@@ -14,6 +15,7 @@ import {
 
 /** What the calls and the watches of a citizen share. */
 export interface SearchOptions extends Environment {
+  readonly times: Times
   /** A random number from [0, 1). */
   readonly chance: () => number
   readonly book: AddressBook
@@ -38,7 +40,7 @@ export class PriestSearch {
   /** Rounds since a priest last helped. */
   #failedRounds = 0
   /** How long a connection may take: twice what the last one took, and doubled after each round. */
-  #connectMs = CONNECT_MS_MIN
+  #connectMs: number
   #dialledAt = 0
   #wasWelcome = false
   #lastError: ParliamentError | null = null
@@ -53,6 +55,7 @@ export class PriestSearch {
     this.#options = options
     this.#owner = owner
     this.#first = first
+    this.#connectMs = options.times.connectMsMin
   }
 
   /** Why no priest was found. A refusal says more than an address at which nobody answers. */
@@ -103,7 +106,7 @@ export class PriestSearch {
 
   /** The citizen has a priest that could serve it, so this connection may take as long as any. */
   dialPresident(url: string, parliament: string | null): PriestConnection {
-    return this.#dial(url, parliament, CONNECT_MS_MAX)
+    return this.#dial(url, parliament, this.#options.times.connectMsMax)
   }
 
   /** Why the priest that has sent this welcome is of another parliament than the citizen; null if it is not. */
@@ -118,7 +121,8 @@ export class PriestSearch {
   /** The priest that was dialled last has let the citizen in. */
   found(): void {
     const tookMs = this.#options.clock.now() - this.#dialledAt
-    this.#connectMs = Math.min(CONNECT_MS_MAX, Math.max(CONNECT_MS_MIN, 2 * tookMs))
+    const { connectMsMin, connectMsMax } = this.#options.times
+    this.#connectMs = Math.min(connectMsMax, Math.max(connectMsMin, 2 * tookMs))
     this.#wasWelcome = true
     this.#errors = this.#refusal = this.#tlsFailure = null
   }
@@ -155,7 +159,7 @@ export class PriestSearch {
       resume()
     })
     this.#failedRounds += 1
-    this.#connectMs = Math.min(CONNECT_MS_MAX, 2 * this.#connectMs)
+    this.#connectMs = Math.min(this.#options.times.connectMsMax, 2 * this.#connectMs)
     return this.#followsRestore(errors) ? null : this.#reasonToGiveUp([...errors.values()])
   }
 
@@ -190,7 +194,7 @@ export class PriestSearch {
    * dead it counts after a while, since the citizen's own priests may be starting there.
    */
   #reasonToGiveUp(errors: readonly ParliamentError[]): ParliamentError | null {
-    const { clock, lastSeen } = this.#options
+    const { clock, lastSeen, times } = this.#options
     const now = clock.now()
     const isBound = lastSeen.parliament !== null
     const why = errors.findLast(({ code }) => code === 'WRONG_SECRET' || (isBound && code === 'WRONG_PARLIAMENT'))
@@ -198,7 +202,7 @@ export class PriestSearch {
     const saidByAll = (code: ErrorCode) => (errors.every((error) => error.code === code) ? (errors[0] ?? null) : null)
     if (this.#refusal !== null) {
       const { why, since } = this.#refusal
-      return !this.#wasWelcome || saidByAll(why.code) !== null || now - since >= REFUSED_MS ? why : null
+      return !this.#wasWelcome || saidByAll(why.code) !== null || now - since >= times.refusedMs ? why : null
     }
     // Later on it waits, since somebody may be exchanging the certificates.
     if (!this.#wasWelcome && errors.length > 0 && errors.every(isOfTls)) return this.lastError
@@ -208,7 +212,7 @@ export class PriestSearch {
 
   /** @param parliament the one that the priest must belong to; null for any, until the first answer has come */
   #dial(url: string, parliament: string | null, connectMs: number): PriestConnection {
-    const { lastSeen, clock } = this.#options
+    const { lastSeen, clock, times } = this.#options
     const hello = (): Hello => ({
       type: 'hello',
       versions: [CITIZEN_VERSIONS[0], CITIZEN_VERSIONS[1]],
@@ -217,7 +221,7 @@ export class PriestSearch {
     })
     this.#dialledAt = clock.now()
     // A priest that has answered the dial is there, and may only be busy.
-    const welcomeMs = Math.max(connectMs, Math.min(WELCOME_MS_MAX, CONNECT_MS_MIN * 2 ** this.#failedRounds))
+    const welcomeMs = Math.max(connectMs, Math.min(times.welcomeMsMax, times.connectMsMin * 2 ** this.#failedRounds))
     return new PriestConnection(url, { connectMs, welcomeMs }, this.#options, hello, this.#owner)
   }
 }

@@ -30,7 +30,7 @@ export class HandedLeases {
   }
 
   async lease(options: LeaseOptions): Promise<HandedLease> {
-    const { ttlMs, limits } = leaseWishFrom(options)
+    const { ttlMs, limits } = leaseWishFrom(this.#calls.times(), options)
     const askedAt = this.#clock.now()
     const leases = new Leases(this.#calls, this.#clock, () => {})
     const lease = await leases.begin(ttlMs, limits).finally(() => leases.close(closedError('none')))

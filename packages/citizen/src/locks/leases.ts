@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import {
   endBody,
   LEASE_TTL_MS_MAX,
@@ -16,9 +17,10 @@ import { badRequest, checkOptions, nameValue, type ParliamentError } from '@paxo
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf } from '../deadline.js'
 import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
-import { DEADLINE_MS_MAX, LEASE_TTL_MS } from '../limits.js'
+import { DEADLINE_MS_MAX } from '../limits.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
 import { CALL_OPTIONS, type CallOptions, checkOptionsOf, OF_EVERY_CALL } from '../options.js'
+import type { Times } from '../times.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
 export interface Lease {
@@ -45,7 +47,8 @@ export interface Lease {
 export interface LeaseOptions extends CallOptions {
   /**
    * How long the lease goes on when nothing is heard of this program. Default 10,000 ms; from 1,000 to 86,400,000 (a
-   * day). A longer one outlasts longer interruptions of the network.
+   * day). A longer one outlasts longer interruptions of the network. With `roundTripMs` the default and the least
+   * value grow.
    */
   readonly ttlMs?: number | undefined
 }
@@ -335,19 +338,23 @@ export class KeptLease implements Lease {
 const OF_LEASE: OptionNames<LeaseOptions> = { ttlMs: true, ...OF_EVERY_CALL }
 
 /** Checks the options of `lease`. @throws ParliamentError BAD_REQUEST */
-export function leaseWishFrom(options: LeaseOptions = {}): { readonly ttlMs: number; readonly limits: CallOptions } {
+export function leaseWishFrom(
+  times: Times,
+  options: LeaseOptions = {},
+): { readonly ttlMs: number; readonly limits: CallOptions } {
   checkOptions('the options of a lease', options, [...CALL_OPTIONS, 'ttlMs'])
   warnOfIgnored('lease', options, OF_LEASE)
   const { ttlMs, signal, deadlineMs } = options
-  return { ttlMs: ttlFrom(ttlMs), limits: { signal, deadlineMs } }
+  return { ttlMs: ttlFrom(times, ttlMs), limits: { signal, deadlineMs } }
 }
 
 /** Checks the time of a lease, or gives the default. @throws ParliamentError BAD_REQUEST */
-export function ttlFrom(ttlMs: unknown = LEASE_TTL_MS): number {
-  if (Number.isSafeInteger(ttlMs) && Number(ttlMs) >= LEASE_TTL_MS_MIN && Number(ttlMs) <= LEASE_TTL_MS_MAX)
+export function ttlFrom({ leaseTtlMs, leaseTtlMsMin, roundTripMs }: Times, ttlMs: unknown = leaseTtlMs): number {
+  if (Number.isSafeInteger(ttlMs) && Number(ttlMs) >= leaseTtlMsMin && Number(ttlMs) <= LEASE_TTL_MS_MAX)
     return Number(ttlMs)
-  const range = `a whole number of ms from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`
-  throw badRequest(`ttlMs is ${nameValue(ttlMs)}, and must be ${range}.`)
+  const range = `a whole number of ms from ${leaseTtlMsMin} to ${LEASE_TTL_MS_MAX}`
+  const why = leaseTtlMsMin > LEASE_TTL_MS_MIN ? `, to be renewed in time with round trips of ${roundTripMs} ms` : ''
+  throw badRequest(`ttlMs is ${nameValue(ttlMs)}, and must be ${range}${why}.`)
 }
 
 /**

@@ -3,6 +3,7 @@ import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, ParliamentError, utf8 } from '@paxon/wire'
 import { checkText } from '../calls/law-calls.js'
 import { CALL_OPTIONS, type CallOptions, checkCallOptions, OF_EVERY_CALL } from '../options.js'
+import type { Times } from '../times.js'
 import { ttlFrom } from './leases.js'
 
 /** A lock is held by many readers, whose mode is `shared`, or by those whose mode is `exclusive`; never by both. */
@@ -12,7 +13,7 @@ export type LockMode = 'exclusive' | 'shared'
 export interface LockOptions extends CallOptions {
   /**
    * If this program dies, the lock becomes free after this time. Default 10,000 ms; from 1,000 to 86,400,000 (a day). A
-   * longer one outlasts longer interruptions of the network.
+   * longer one outlasts longer interruptions of the network. With `roundTripMs` the default and the least value grow.
    */
   readonly ttlMs?: number | undefined
   /**
@@ -51,7 +52,7 @@ const OF_LOCK: OptionNames<LockOptions> = {
 }
 
 /** @throws ParliamentError BAD_REQUEST */
-export function wishFrom(name: string, options: LockOptions = {}): Wish {
+export function wishFrom(times: Times, name: string, options: LockOptions = {}): Wish {
   checkLockName(name)
   checkOptions('the options of a lock', options, LOCK_OPTIONS)
   warnOfIgnored('a lock', options, OF_LOCK)
@@ -77,7 +78,15 @@ export function wishFrom(name: string, options: LockOptions = {}): Wish {
   if (mode === 'shared' && permits !== 1)
     throw badRequest(`permits is ${permits}, and a shared lock has none: leave out either permits or mode.`)
   checkLockText('value', value)
-  return { name, ttlMs: ttlFrom(ttlMs), waitMs, op: mode === 'shared' ? 'share' : 'lock', permits, value, limits }
+  return {
+    name,
+    ttlMs: ttlFrom(times, ttlMs),
+    waitMs,
+    op: mode === 'shared' ? 'share' : 'lock',
+    permits,
+    value,
+    limits,
+  }
 }
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */

@@ -6,7 +6,7 @@ import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { onAbort } from '../calls/pending-calls.js'
 import { limitsIn, stepOf } from '../deadline.js'
 import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from '../errors.js'
-import { DEADLINE_MS, DEADLINE_MS_MAX } from '../limits.js'
+import { DEADLINE_MS_MAX } from '../limits.js'
 import { type CallOptions, checkOptionsOf } from '../options.js'
 import type { LockEvent, Watches } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
@@ -76,7 +76,7 @@ export class Locks {
 
   /** @returns null if others held the lock for `waitMs` */
   async acquire(name: string, options?: LockOptions): Promise<HeldLock | null> {
-    return await this.take(wishFrom(name, options))
+    return await this.take(wishFrom(this.#calls.times(), name, options))
   }
 
   /**
@@ -174,7 +174,8 @@ export class Locks {
     if (place.token === null && waits) await this.#wait(place, giveUpAt - this.#clock.now(), signal)
     // The grant may be read after the process stood still for longer than the lease lives.
     this.#leases.check(lease)
-    const release = () => this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), DEADLINE_MS))
+    const release = () =>
+      this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), this.#calls.times().deadlineMs))
     const { token } = place
     if (token !== null && !place.signal.aborted && !signal?.aborted) return new OwnLock(place, token, release)
     if (token === null && !waits) {

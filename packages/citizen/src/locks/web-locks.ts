@@ -1,6 +1,7 @@
 import type { Clock } from '@paxon/messenger'
 import { nameValue, quoted } from '@paxon/wire'
 import { onAbort } from '../calls/pending-calls.js'
+import type { Times } from '../times.js'
 import { CallOrder, type Turn } from './call-order.js'
 import { type LockMode, wishFrom } from './lock-options.js'
 import type { ListedLock, LockWaiter } from './lock-status.js'
@@ -66,6 +67,7 @@ export interface WebLockManagerOptions {
   readonly list: (what?: { readonly prefix?: string | undefined }) => AsyncIterable<ListedLock>
   readonly clock: Clock
   readonly deadlineMs: number
+  readonly times: Times
   readonly clientId: string
 }
 
@@ -134,7 +136,13 @@ export class WebLockManager implements WebLocks {
 
   async #take({ name, mode, ifAvailable, steal, signal, ttlMs }: Request, turn: Turn): Promise<HeldLock | null> {
     const { locks, clientId: value } = this.#options
-    const wish = wishFrom(await storedName(name), { mode, signal, ttlMs, value, waitMs: ifAvailable ? 0 : undefined })
+    const wish = wishFrom(this.#options.times, await storedName(name), {
+      mode,
+      signal,
+      ttlMs,
+      value,
+      waitMs: ifAvailable ? 0 : undefined,
+    })
     return await locks.take(steal ? { ...wish, op: 'steal' } : wish, turn)
   }
 

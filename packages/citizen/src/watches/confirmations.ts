@@ -3,7 +3,7 @@ import { type CitizenReply, type Level, ParliamentError } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { isSameEverywhere, isSlowness, lateError } from '../errors.js'
-import { CONFIRM_EVERY_MS, CONFIRM_TIMEOUT_MS, GRACE_MS, WATCH_SILENCE_MS } from '../limits.js'
+import { CONFIRM_EVERY_MS } from '../limits.js'
 import { type Moment, momentOf } from '../moment.js'
 
 export interface ConfirmationsOwner {
@@ -36,20 +36,21 @@ interface Question {
  * changes, and after them. Neither step would do alone: a priest can reach the president and still be far behind.
  */
 export class Confirmations {
-  readonly #options: Pick<SearchOptions, 'clock' | 'lastSeen'>
+  readonly #options: Pick<SearchOptions, 'clock' | 'lastSeen' | 'times'>
   readonly #owner: ConfirmationsOwner
   #priest: Priest | null = null
   #question: Question | null = null
   /** A watch has begun since the question was asked. */
   #isWantedAgain = false
   /** It grows where priests are slow, or they would be left one after the other for ever. */
-  #timeoutMs = CONFIRM_TIMEOUT_MS
+  #timeoutMs: number
   /** Of the next question, or of the answer to this one. */
   #stopTimer: (() => void) | null = null
 
-  constructor(options: Pick<SearchOptions, 'clock' | 'lastSeen'>, owner: ConfirmationsOwner) {
+  constructor(options: Pick<SearchOptions, 'clock' | 'lastSeen' | 'times'>, owner: ConfirmationsOwner) {
     this.#options = options
     this.#owner = owner
+    this.#timeoutMs = options.times.confirmTimeoutMs
   }
 
   /** This priest serves the watches from now on. */
@@ -101,7 +102,7 @@ export class Confirmations {
     const id = this.#owner.nextId()
     const left = this.#timeoutMs
     this.#question = { ...question, id }
-    this.#stopTimer = this.#options.clock.after(left + GRACE_MS, () => {
+    this.#stopTimer = this.#options.clock.after(left + this.#options.times.graceMs, () => {
       this.#setTimeout(2 * left)
       this.#owner.failed(connection, lateError(connection.url))
     })
@@ -126,7 +127,8 @@ export class Confirmations {
   }
 
   #setTimeout(ms: number): void {
-    this.#timeoutMs = Math.min(WATCH_SILENCE_MS, Math.max(CONFIRM_TIMEOUT_MS, Math.ceil(ms)))
+    const { watchSilenceMs, confirmTimeoutMs } = this.#options.times
+    this.#timeoutMs = Math.min(watchSilenceMs, Math.max(confirmTimeoutMs, Math.ceil(ms)))
   }
 
   #endQuestion(): void {

@@ -1,7 +1,6 @@
 import type { Clock } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.js'
-import { IN_TOUCH_MS } from '../limits.js'
 import { type Moment, msSince } from '../moment.js'
 import type { WatchEvent } from './watch-event.js'
 
@@ -60,6 +59,8 @@ export interface KeyMirrorOptions {
   readonly clock: Clock
   readonly signal: AbortSignal | undefined
   readonly deadlineMs: number
+  /** For how long after a confirmation the mirror is in touch. */
+  readonly inTouchMs: number
   /** The error at the deadline if no priest has served the watch. */
   readonly notServed: () => ParliamentError
 }
@@ -97,7 +98,7 @@ export class KeyMirror implements Mirror {
   }
 
   get inTouch(): boolean {
-    return this.#confirmedAsOf !== null && msSince(this.#confirmedAsOf, this.#options.clock) < IN_TOUCH_MS
+    return this.#confirmedAsOf !== null && msSince(this.#confirmedAsOf, this.#options.clock) < this.#options.inTouchMs
   }
 
   get decree(): number {
@@ -221,11 +222,11 @@ export class KeyMirror implements Mirror {
   }
 
   #setConfirmed(asOf: Moment | null): void {
-    const { clock } = this.#options
+    const { clock, inTouchMs } = this.#options
     this.#stopTimer()
     this.#confirmedAsOf = asOf
     if (asOf !== null)
-      this.#stopTimer = clock.after(Math.max(0, IN_TOUCH_MS - msSince(asOf, clock)), () => this.#setConfirmed(null))
+      this.#stopTimer = clock.after(Math.max(0, inTouchMs - msSince(asOf, clock)), () => this.#setConfirmed(null))
     if (this.inTouch === this.#toldInTouch) return
     this.#toldInTouch = !this.#toldInTouch
     this.#tell(this.#touchListeners, this.#toldInTouch)

@@ -14,7 +14,7 @@ import type { PriestConnection, PriestConnectionOwner, Welcome } from '../connec
 import { PriestSearch, type SearchOptions } from '../connection/priest-search.js'
 import { Patience } from '../connection/probe.js'
 import { closedError, isFinal, lateError, wrongParliamentError } from '../errors.js'
-import { PRESIDENT_RETRY_MS, WATCH_IDLE_MS, WATCH_PROBE_MS, WATCH_SILENCE_MS } from '../limits.js'
+import { WATCH_IDLE_MS } from '../limits.js'
 import type { Moment } from '../moment.js'
 import { Confirmations } from './confirmations.js'
 
@@ -66,7 +66,7 @@ export class WatchFeed implements PriestConnectionOwner {
   #scout: PriestConnection | null = null
   /** How many statuses in a row have said that the priest hears none. */
   #withoutPresident = 0
-  readonly #patience = new Patience(WATCH_PROBE_MS)
+  readonly #patience: Patience
   /** When the present connection was made. */
   #since = 0
   #tryPresidentAt = Number.NEGATIVE_INFINITY
@@ -79,6 +79,7 @@ export class WatchFeed implements PriestConnectionOwner {
   constructor(options: SearchOptions) {
     this.#options = options
     const { chance, clock, lastSeen } = options
+    this.#patience = new Patience(options.times.watchProbeMs)
     // Citizens that know the same addresses begin at different ones.
     this.#search = new PriestSearch(options, this, chance())
     this.#confirmations = new Confirmations(options, {
@@ -108,7 +109,7 @@ export class WatchFeed implements PriestConnectionOwner {
     this.#stopIdle = null
     if (this.#welcome === null) return this.#connect()
     this.#connection?.send([this.#request(this.#lastId, follower)])
-    this.#alarm.setBy(this.#options.clock.now() + WATCH_SILENCE_MS)
+    this.#alarm.setBy(this.#options.clock.now() + this.#options.times.watchSilenceMs)
     if (follower.wantsConfirmations) this.#confirmations.askSoon()
   }
 
@@ -159,7 +160,7 @@ export class WatchFeed implements PriestConnectionOwner {
     }
     for (let i = 0; i < requests.length; i += REQUESTS_PER_FRAME)
       connection.send(requests.slice(i, i + REQUESTS_PER_FRAME))
-    this.#alarm.setBy(this.#since + WATCH_SILENCE_MS)
+    this.#alarm.setBy(this.#since + this.#options.times.watchSilenceMs)
     this.#confirmations.start(connection, name)
     this.#withoutPresident = 0
     connection.probe(this.#patience, 'anything', {
@@ -206,7 +207,7 @@ export class WatchFeed implements PriestConnectionOwner {
     if (url === null || !this.#followed.values().some(isLock)) return null
     const now = this.#options.clock.now()
     if (now < this.#tryPresidentAt) return null
-    this.#tryPresidentAt = now + PRESIDENT_RETRY_MS
+    this.#tryPresidentAt = now + this.#options.times.presidentRetryMs
     return url
   }
 
@@ -338,15 +339,15 @@ export class WatchFeed implements PriestConnectionOwner {
    * behind, or cut off from the majority. Another one may also be nearer to a decree that a watch waits for.
    */
   #check(): void {
-    const { clock } = this.#options
+    const { clock, times } = this.#options
     const connection = this.#connection
     if (connection === null || this.#welcome === null || this.#followed.size === 0) return
     const now = clock.now()
-    let dueAt = Math.max(this.#since, connection.heardAt) + WATCH_SILENCE_MS
+    let dueAt = Math.max(this.#since, connection.heardAt) + times.watchSilenceMs
     for (const { follower, askedAt } of this.#followed.values()) {
       if (askedAt === null) continue
-      dueAt = Math.min(dueAt, askedAt + WATCH_SILENCE_MS)
-      if (askedAt + WATCH_SILENCE_MS <= now) follower.delayed()
+      dueAt = Math.min(dueAt, askedAt + times.watchSilenceMs)
+      if (askedAt + times.watchSilenceMs <= now) follower.delayed()
     }
     if (now < dueAt) return this.#alarm.setBy(dueAt)
     connection.terminate()

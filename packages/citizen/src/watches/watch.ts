@@ -4,6 +4,7 @@ import { badRequest, checkOptions, nameValue, type Topic, textOf } from '@paxon/
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import { type ListInquiry, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCallOptions } from '../options.js'
+import type { Times } from '../times.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
 import { KeyMirror, type Mirror, type MirrorEvent } from './mirror.js'
 import type { WatchEvent } from './watch-event.js'
@@ -42,6 +43,7 @@ export interface PlaceEvent extends LockEvent {
 export interface WatchesOptions {
   readonly feed: WatchFeed
   readonly clock: Clock
+  readonly times: Times
   readonly deadlineMs: (given: number | undefined) => number
   readonly inquiry: LawCalls['inquiry']
   readonly list: ListInquiry
@@ -72,7 +74,7 @@ export class Watches {
     const topic = topicFrom(what)
     checkOptions('the options of a mirror', options, ['signal', 'deadlineMs'])
     warnOfIgnored('mirror', options, { signal: true, deadlineMs: true })
-    const { clock, feed } = this.#options
+    const { clock, feed, times } = this.#options
     const { signal } = options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
     const events = this.#follow<MirrorEvent>(
@@ -80,7 +82,14 @@ export class Watches {
       { signal, deadlineMs },
       { ...this.#readerOfKeys(topic), seen: () => null, confirmed: (asOf) => ({ kind: 'confirmed', asOf }) },
     )
-    return new KeyMirror({ events, clock, signal, deadlineMs, notServed: () => notServed(deadlineMs, feed.lastError) })
+    return new KeyMirror({
+      events,
+      clock,
+      signal,
+      deadlineMs,
+      inTouchMs: times.inTouchMs,
+      notServed: () => notServed(deadlineMs, feed.lastError),
+    })
   }
 
   watchLock(name: string, options: Pick<WatchOptions, 'signal'> = {}): AsyncIterableIterator<LockEvent, undefined> {

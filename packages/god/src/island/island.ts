@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path'
 import type { Disk } from '@paxon/ledger'
 import type { Clock, Network } from '@paxon/messenger'
 import type { Founding, Name } from '@paxon/synod'
-import { ParliamentError, shellWord } from '@paxon/wire'
+import { ParliamentError, shellWord, stretch } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { chamberPages, PRIEST_CHANGES, type PriestChange } from '../chamber.js'
 import { God } from '../god.js'
@@ -81,6 +81,8 @@ export interface IslandOptions extends IslandRequest, Pick<GodSecrets, 'acceptSe
   /** That many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
   readonly logger: Logger
+  /** As god has it. The priests get theirs with the flags of `launch`. */
+  readonly roundTripMs?: number | undefined
 }
 
 /**
@@ -459,7 +461,7 @@ export class Island {
     const pids = priests.flatMap((priest) => priest.pid ?? [])
     // `filter`, not `every`: each priest must be checked.
     const haveEnded = () => priests.filter((priest) => !priest.checkEnded()).length === 0
-    if (!(await waitUntil(clock, LEAVE_MS, POLL_MS, haveEnded))) {
+    if (!(await waitUntil(clock, stretch(LEAVE_MS, this.options.roundTripMs), POLL_MS, haveEnded))) {
       for (const priest of priests) priest.signal('SIGKILL')
       await waitUntil(clock, KILL_MS, POLL_MS, haveEnded)
     }

@@ -1,4 +1,4 @@
-import { CLOSE } from '@paxon/wire'
+import { CLOSE, stretch } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import { ConnectionRateLimit } from '../connection-rate-limit.js'
 import type {
@@ -15,7 +15,7 @@ import type {
 } from '../network.js'
 import { Keyring } from './keyring.js'
 import type { Mac, Secret } from './proofs.js'
-import { VerifyingDoor } from './verify-incoming.js'
+import { UNPROVED_MS, VerifyingDoor } from './verify-incoming.js'
 import { dialVerified } from './verify-outgoing.js'
 
 /**
@@ -38,6 +38,8 @@ export interface AuthenticationOptions {
   /** This many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
   readonly mac: Mac
+  /** The longest round trip to expect, ms. The time for a proof grows with it. */
+  readonly roundTripMs?: number | undefined
   /**
    * Called once for each host and reason, however often the host tries, and for at most {@link REPORTED_MAX} a
    * minute.
@@ -93,8 +95,9 @@ export class AuthenticatedNetwork implements Network {
     const admits = (address: string) => rateLimit.admit(address) && door.admits?.(address) !== false
     const onRejected = ({ remote }: Connection, reason: CloseReason) => this.report({ door: name, remote, ...reason })
     if (keyring !== null) {
-      const { clock, randomHex } = this.options
-      return new VerifyingDoor({ name, door, keyring, clock, randomHex, admits, onRejected })
+      const { clock, randomHex, roundTripMs } = this.options
+      const proofMs = stretch(UNPROVED_MS, roundTripMs)
+      return new VerifyingDoor({ name, door, keyring, clock, randomHex, proofMs, admits, onRejected })
     }
     const onConnection = (connection: Connection) => {
       if (connection.nonce === null) return door.onConnection(connection)

@@ -10,7 +10,7 @@ import type { AcceptedSecret, Keyring } from './keyring.js'
 export const UNPROVED_BYTES_MAX = 1_024
 /** How many there may be at each door. One more ends the oldest, so that those who know the secret always get in. */
 export const UNPROVED_MAX = 64
-/** How long the proof may take. */
+/** How long the proof may take at the usual round trip. */
 export const UNPROVED_MS = 3_000
 /**
  * How many bytes may still arrive after a refusal, until the dialler has read the reason. It may be in the middle of
@@ -25,6 +25,8 @@ export interface VerifyingDoorOptions {
   readonly keyring: Keyring
   readonly clock: Clock
   readonly randomHex: (bytes: number) => string
+  /** How long the proof may take. */
+  readonly proofMs: number
   /** Whether one more connection from this address is accepted now. */
   readonly admits: (address: string) => boolean
   readonly onRejected: (connection: Connection, reason: CloseReason) => void
@@ -39,7 +41,6 @@ const WRONG_SECRET: CloseReason = {
   reason: 'the two sides have different secrets: compare their secret files',
 }
 const FULL: CloseReason = { code: CLOSE.OVERLOADED, reason: 'all places are taken' }
-const LATE: CloseReason = { code: CLOSE.LATE, reason: `no proof of the secret in ${UNPROVED_MS} ms` }
 
 /**
  * Protects a door: a connection only reaches it after proving a secret that is accepted, and one with a wrong secret is
@@ -70,11 +71,13 @@ export class VerifyingDoor implements Door {
   }
 
   onConnection(connection: Connection): void {
-    const { clock, randomHex } = this.options
+    const { clock, randomHex, proofMs } = this.options
     this.endOldestIfFull()
     this.unproved.set(
       connection,
-      clock.after(UNPROVED_MS, () => this.refuse(connection, LATE)),
+      clock.after(proofMs, () =>
+        this.refuse(connection, { code: CLOSE.LATE, reason: `no proof of the secret in ${proofMs} ms` }),
+      ),
     )
     connection.limitIncoming(UNPROVED_BYTES_MAX)
     connection.onClose = () => this.forget(connection)
@@ -134,7 +137,7 @@ export class VerifyingDoor implements Door {
     connection.onFrame = () => {}
     connection.limitIncoming(REFUSED_BYTES_MAX)
     connection.close(reason.code, reason.reason)
-    if (reason !== LATE && reason !== FULL) this.options.onRejected(connection, reason)
+    if (reason.code !== CLOSE.LATE && reason !== FULL) this.options.onRejected(connection, reason)
   }
 
   private endOldestIfFull(): void {

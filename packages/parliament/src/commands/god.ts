@@ -110,6 +110,7 @@ export const god = command({
         urls: servesHttps(values) ? [String(values.chamber)] : [],
         names: found ?? [],
         isCautious: true,
+        roundTripMs: values['round-trip'],
         logger: log,
         listener: {
           onMet: () => {},

@@ -3,12 +3,12 @@ import type { PriestStatus } from '@paxon/wire'
 import { command } from '../command.js'
 import { judgeHealth, progressOf, type Trial } from '../output/health-report.js'
 import { EXIT, print } from '../output/print.js'
-import { countdown, secretFile } from '../settings/flags.js'
+import { countdown, networkDefault, roundTrip, secretFile } from '../settings/flags.js'
 import { at, dir, type PriestAddresses, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
 import { tlsCa, tlsFilesFrom } from '../settings/tls.js'
-import { accessWith, askStatus, statusIn, surveyPriests } from './survey.js'
+import { accessWith, askStatus, STATUS_ROUND_TRIPS, statusIn, surveyPriests } from './survey.js'
 
 /** The part of the deadline in which a priest has to answer, and afterwards to carry out the decree. */
 const ANSWER_SHARE = 1 / 5
@@ -22,10 +22,12 @@ const settings = {
   dir,
   'secret-file': secretFile,
   'tls-ca': tlsCa,
-  deadline: value('how long it may take; a priest that needs over a fifth of it is absent or lags', duration, {
-    defaultText: '5s',
-    default: 5_000,
-  }),
+  deadline: value(
+    'how long it may take; a priest that needs over a fifth of it is absent or lags',
+    duration,
+    networkDefault(5_000, STATUS_ROUND_TRIPS / ANSWER_SHARE),
+  ),
+  'round-trip': roundTrip,
 } satisfies Settings
 
 export const health = command({

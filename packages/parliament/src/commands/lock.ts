@@ -5,6 +5,7 @@ import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../command.js'
 import { EXIT, isOutage, print, printFailure, shown } from '../output/print.js'
 import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.js'
+import { networkDefault } from '../settings/flags.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { duration, durationOrNone, utf8Argument, wholeNumber } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
@@ -12,10 +13,7 @@ import { dieOfSignal, onSignals } from '../signals.js'
 
 const settings = {
   ...citizenSettings,
-  ttl: value('if this machine dies, the lock becomes free after this time', duration, {
-    default: 10_000,
-    defaultText: '10s',
-  }),
+  ttl: value('if this machine dies, the lock becomes free after this time', duration, networkDefault(10_000)),
   wait: value<number | null>('how long to wait while others hold the lock; 0s only tries', durationOrNone, {
     default: null,
     defaultText: 'as long as it takes',

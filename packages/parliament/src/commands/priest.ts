@@ -4,7 +4,7 @@ import { isTemporaryError } from '@paxon/ledger'
 import { WebSocketNetwork } from '@paxon/messenger'
 import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest, stoppedFile } from '@paxon/priest'
 import type { Name } from '@paxon/synod'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, stretch } from '@paxon/wire'
 import { type Call, command } from '../command.js'
 import { forCommandLine } from '../output/advice.js'
 import { logFormat, logLevel, openLog } from '../output/logger.js'
@@ -129,6 +129,7 @@ async function runPriest(
     resume: values.resume,
     tls: tlsFiles.tls,
     insecure: values.insecure,
+    roundTripMs: values['round-trip'],
     log,
     stoppedNote,
     http: httpDoor,
@@ -143,7 +144,7 @@ async function runPriest(
   })
   const ignoreSignals = onSignals((count) => {
     if (count > 1) stop(EXIT.DONE)
-    setTimeout(stop, LEAVE_MS, EXIT.DONE)
+    setTimeout(stop, stretch(LEAVE_MS, values['round-trip']), EXIT.DONE)
     void priest.leave() // `priest.done` settles then.
   })
   const stopReadingSecrets = secrets?.follow(log, (files) => priest.setSecrets(files.secrets))
@@ -191,7 +192,7 @@ const adviceFor = (exit: number): string =>
 
 async function printConfig({ values, origins, json }: Call<typeof settings>): Promise<number> {
   for (const setting of Object.keys(settings) as (keyof typeof settings)[]) {
-    const shown = textOf(values[setting])
+    const shown = setting === 'round-trip' ? `${values[setting]}ms` : textOf(values[setting])
     const from = origins[setting]
     print(
       json,

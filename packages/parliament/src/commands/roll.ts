@@ -1,6 +1,6 @@
 import type { RollStatus, RollWish } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, stretch } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
 import { EXIT, print } from '../output/print.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
@@ -85,7 +85,7 @@ export const preside = command({
 
 async function change({ values, json }: Call<typeof changeSettings>, wish: RollWish): Promise<number> {
   const tell = waitingTeller()
-  const reaching = { ...values, deadline: Math.min(values.deadline, REACH_MS) }
+  const reaching = { ...values, deadline: Math.min(values.deadline, stretch(REACH_MS, values['round-trip'])) }
   const roll = await asCitizen(reaching, (citizen, signal) =>
     citizen.changeRoll(wish, { signal, deadlineMs: values.deadline, onWait: tell }),
   ).catch(withAdvice)

@@ -1,3 +1,4 @@
+import { stretch } from '@paxon/wire'
 import { command } from '../command.js'
 import { EXIT, print, printText, wantsColours } from '../output/print.js'
 import { standingOf } from '../output/standing.js'
@@ -15,12 +16,12 @@ import {
   statusTable,
   storeOf,
 } from '../output/status-table.js'
-import { countdown, secretFile } from '../settings/flags.js'
+import { countdown, roundTrip, secretFile } from '../settings/flags.js'
 import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { tlsCa, tlsFilesFrom, warningsOnStderr } from '../settings/tls.js'
-import { accessWith, askStatus, type StatusLine, surveyPriests } from './survey.js'
+import { accessWith, askStatus, STATUS_ROUND_TRIPS, type StatusLine, surveyPriests } from './survey.js'
 
 const ANSWER_MS = 1_000
 const WATCH_MS = 1_000
@@ -36,6 +37,7 @@ const settings = {
     defaultText: '1s for each priest',
     default: null,
   }),
+  'round-trip': roundTrip,
   watch: flag('repeat it every second, until Ctrl-C; on a terminal the table is redrawn in place'),
 } satisfies Settings
 
@@ -53,11 +55,12 @@ export const status = command({
     const tlsFiles = await tlsFilesFrom(values)
     const access = accessWith(values['secret-file'], tlsFiles.tls)
     if (values.watch) tlsFiles.follow(warningsOnStderr, (tls) => access.network.set(tls))
+    const answerMs = stretch(ANSWER_MS, values['round-trip'], STATUS_ROUND_TRIPS)
     const asTable = !json && process.stdout.isTTY
     const redraws = asTable && values.watch
     if (redraws) printText(CLEAR)
     for (let isFirst = true; ; isFirst = false) {
-      const leftMs = values.deadline === null ? () => ANSWER_MS : countdown(values.deadline)
+      const leftMs = values.deadline === null ? () => answerMs : countdown(values.deadline)
       const lines = await surveyPriests(addresses, (url, parliament) =>
         askStatus(url, parliament, access, countdown(leftMs())),
       )

@@ -1,13 +1,13 @@
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { Citizen } from '@paxon/citizen'
+import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { ISLAND_NAMES, ISLAND_PORT, ISLAND_SIZE, Island } from '@paxon/god'
 import { type ErrorCode, ParliamentError, shellWord } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../command.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
-import { allowOrigin, historyFlag, messagebookFlag, secretFile, snapshotEvery } from '../settings/flags.js'
+import { allowOrigin, historyFlag, messagebookFlag, roundTrip, secretFile, snapshotEvery } from '../settings/flags.js'
 import { chamberSite, godEnvironment } from '../settings/god.js'
 import { checkLaw } from '../settings/law-module.js'
 import { ISLAND, islandDir } from '../settings/priests.js'
@@ -38,6 +38,7 @@ const settings = {
   'accept-secrets': acceptSecrets,
   rights: rightsFile,
   'allow-origin': allowOrigin,
+  'round-trip': roundTrip,
   'no-restart': flag('do not restart priests that have ended'),
   'log-level': logLevel,
   'log-format': stderrLogFormat,
@@ -65,6 +66,7 @@ export const up = command({
       size: values.priests,
       port: values.port,
       restarts: !values['no-restart'],
+      roundTripMs: values['round-trip'],
       site: chamberSite(),
       launch: { program: PROGRAM, flags: flagsOf(values) },
       logger: log,
@@ -80,8 +82,8 @@ export const up = command({
       const founding = await Promise.race([island.raise(), ended])
       if (founding === null) return EXIT.DONE
       try {
-        if (await answered(island, secrets?.value.secrets.secret, ended, log))
-          printReady(json, island, founding.parliament, values)
+        const options = { secret: secrets?.value.secrets.secret, roundTripMs: values['round-trip'] }
+        if (await answered(island, options, ended, log)) printReady(json, island, founding.parliament, values)
       } catch (error) {
         // Otherwise the priests would go on running without god.
         await island.giveUp()
@@ -122,6 +124,8 @@ const flagsOf = (values: Values<typeof settings>): string[] => [
   values.history,
   '--snapshot-every',
   `${values['snapshot-every']}`,
+  '--round-trip',
+  `${values['round-trip']}ms`,
   ...(values.messagebook === null ? [] : ['--messagebook', values.messagebook]),
   ...(values.law === null ? [] : ['--law', resolve(values.law)]),
   ...(values['secret-file'] === null ? [] : ['--secret-file', resolve(values['secret-file'])]),
@@ -137,11 +141,11 @@ const flagsOf = (values: Values<typeof settings>): string[] => [
  */
 async function answered(
   island: Island,
-  secret: string | undefined,
+  options: Pick<CitizenOptions, 'secret' | 'roundTripMs'>,
   ended: Promise<null>,
   log: Logger,
 ): Promise<true | null> {
-  const citizen = new Citizen({ secret, at: island.record.priests.flatMap(({ url }) => url ?? []), learn: false })
+  const citizen = new Citizen({ ...options, at: island.record.priests.flatMap(({ url }) => url ?? []), learn: false })
   const inquiry = async (): Promise<true> => {
     for (let tries = 1; ; tries++) {
       try {

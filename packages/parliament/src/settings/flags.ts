@@ -1,13 +1,31 @@
 import { isLoopback, secretWeakness } from '@paxon/messenger'
 import type { BookForm } from '@paxon/priest'
-import { cleanText, fileText, ParliamentError } from '@paxon/wire'
-import { duration, fileBytes, type HostPort, path, size, wholeNumber } from './readers.js'
+import { cleanText, fileText, ParliamentError, ROUND_TRIP_MS, stretch } from '@paxon/wire'
+import { duration, fileBytes, type HostPort, path, roundTripTime, size, wholeNumber } from './readers.js'
 import { flag, list, type Setting, switchWord, value } from './settings.js'
 
 // Flags that several commands share.
 
+/** `--round-trip` of every command that listens or connects. */
+export const roundTrip = value(
+  'the longest round trip to expect, up to 2s; default times grow with it',
+  roundTripTime,
+  {
+    env: 'PARLIAMENT_ROUND_TRIP',
+    defaultText: `${ROUND_TRIP_MS}ms`,
+    default: ROUND_TRIP_MS,
+  },
+)
+
+/** The default of a time that waits for the network, in whole seconds. The arguments are those of {@link stretch}. */
+export const networkDefault = (usualMs: number, roundTrips = 0) => ({
+  defaultText: `${usualMs / 1_000}s`,
+  default: usualMs,
+  defaultFor: (roundTripMs: number) => stretch(usualMs, roundTripMs, roundTrips),
+})
+
 /** `--deadline` of every command that asks a priest or god to do something. */
-export const deadline = value('how long to try', duration, { defaultText: '10s', default: 10_000 })
+export const deadline = value('how long to try', duration, networkDefault(10_000))
 
 /** Starts now. @returns how many ms are left: at least 1, since a socket cannot be given less */
 export function countdown(ms: number): () => number {
@@ -64,6 +82,7 @@ export function secretIn(bytes: Uint8Array): string {
 export const listenerSettings = {
   'secret-file': secretFile,
   insecure: flag('listen beyond this machine without a secret, although anyone can connect'),
+  'round-trip': roundTrip,
 }
 
 interface ListenerValues {

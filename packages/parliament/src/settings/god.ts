@@ -5,7 +5,7 @@ import { SITE } from '@paxon/chamber'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { countdown, deadline, secretFile } from './flags.js'
+import { countdown, deadline, roundTrip, secretFile } from './flags.js'
 import { islandDir } from './priests.js'
 import { urls } from './readers.js'
 import { list, type Resolved, type Settings } from './settings.js'
@@ -36,6 +36,7 @@ export const godSettings = {
   'secret-file': secretFile,
   'tls-ca': tlsCa,
   deadline,
+  'round-trip': roundTrip,
 } satisfies Settings
 
 /**

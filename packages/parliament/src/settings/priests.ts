@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { isOfTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
-import { ParliamentError, shellWord } from '@paxon/wire'
+import { ParliamentError, shellWord, stretch } from '@paxon/wire'
 import { onSignals } from '../signals.js'
-import { deadline, secretFile, secretFrom } from './flags.js'
+import { deadline, roundTrip, secretFile, secretFrom } from './flags.js'
 import { names, path, urls } from './readers.js'
 import { flag, list, type Setting, type Settings, type Values, value } from './settings.js'
 import { tlsCa, tlsFilesFrom, warningsOnStderr } from './tls.js'
@@ -129,6 +129,7 @@ export const citizenSettings = {
   'secret-file': secretFile,
   'tls-ca': tlsCa,
   deadline,
+  'round-trip': roundTrip,
 } satisfies Settings
 
 /**
@@ -148,6 +149,7 @@ export async function asCitizen<T>(
     tls: tlsFiles.tls,
     at: urls,
     deadlineMs: values.deadline,
+    roundTripMs: values['round-trip'],
   }
   const citizen = new Citizen(options)
   const stopRereading = tlsFiles.follow(warningsOnStderr, (tls) => citizen.setTls(tls))
@@ -187,17 +189,20 @@ const SIGN_OF_LIFE_MS = 2_000
 function explainWaiting(options: CitizenOptions & { readonly deadlineMs: number }, where: string): () => void {
   if (!process.stderr.isTTY) return () => {}
   const ended = new AbortController()
-  const timer = setTimeout(async () => {
-    // Not the citizen of the command: a watch does not need the connection that this opens.
-    const asking = new Citizen({ ...options, deadlineMs: SIGN_OF_LIFE_MS })
-    const why = await asking.status({ signal: ended.signal }).then(
-      ({ name, president }) => (president === null ? `${name} answers, but hears no president yet` : null),
-      () => `no priest answers yet at ${where}`,
-    )
-    asking.close()
-    if (why !== null && !ended.signal.aborted)
-      process.stderr.write(`parliament: ${why}, trying again (--deadline ${options.deadlineMs / 1_000} s)\n`)
-  }, WONDER_MS)
+  const timer = setTimeout(
+    async () => {
+      // Not the citizen of the command: a watch does not need the connection that this opens.
+      const asking = new Citizen({ ...options, deadlineMs: stretch(SIGN_OF_LIFE_MS, options.roundTripMs) })
+      const why = await asking.status({ signal: ended.signal }).then(
+        ({ name, president }) => (president === null ? `${name} answers, but hears no president yet` : null),
+        () => `no priest answers yet at ${where}`,
+      )
+      asking.close()
+      if (why !== null && !ended.signal.aborted)
+        process.stderr.write(`parliament: ${why}, trying again (--deadline ${options.deadlineMs / 1_000} s)\n`)
+    },
+    stretch(WONDER_MS, options.roundTripMs),
+  )
   return () => {
     clearTimeout(timer)
     ended.abort()

@@ -5,7 +5,15 @@ import { createInterface } from 'node:readline'
 import { addressesFrom } from '@paxon/citizen'
 import { KEY_TTL_MS_MAX, VALUE_BYTES_MAX } from '@paxon/law'
 import { isName, type Name, nameOf, SEATS_MAX } from '@paxon/synod'
-import { cleanText, encodingOf, hideCredentials, LEVELS, type Level, ParliamentError } from '@paxon/wire'
+import {
+  cleanText,
+  encodingOf,
+  hideCredentials,
+  LEVELS,
+  type Level,
+  ParliamentError,
+  ROUND_TRIP_MS_MAX,
+} from '@paxon/wire'
 import type { Reader } from './settings.js'
 
 // Readers of settings come first. Each takes a text as the user gave it, and throws a RangeError that says what to
@@ -31,6 +39,14 @@ export const keyTtl = durationUpTo(KEY_TTL_MS_MAX, `${KEY_TTL_MS_MAX / MS.d}d`)
 /** The same, or `0` with any unit or none. */
 export const durationOrNone = (text: string): number =>
   /^0\s*(?:ms|s|m|h)?$/i.test(cleanText(text)) ? 0 : duration(text)
+
+/** `800ms`, `0.8s`, `412.7 ms` as ping prints it: rounded to whole ms. */
+export function roundTripTime(text: string): number {
+  const [, number, unit] = /^(\d{1,9}(?:\.\d{1,9})?)\s*(ms|s)$/.exec(cleanText(text).toLowerCase()) ?? []
+  const ms = Number(number) * (unit === 's' ? MS.s : MS.ms)
+  if (ms > 0 && ms <= ROUND_TRIP_MS_MAX) return Math.max(1, Math.round(ms))
+  throw new RangeError(`write a duration such as 800ms or 1.5s, up to ${ROUND_TRIP_MS_MAX / MS.s}s`)
+}
 
 export const wholeNumber =
   (from: number, to: number) =>

@@ -14,6 +14,8 @@ export interface Setting<T> {
   readonly describe: string
   readonly env?: `PARLIAMENT_${string}`
   readonly default: T
+  /** For a time that waits for the network: its default with this value of `--round-trip`. */
+  readonly defaultFor?: (roundTripMs: number) => T
   /** How `--help` shows the default. */
   readonly defaultText?: string
   /** All values that are allowed, where these are a few words. */
@@ -46,7 +48,7 @@ export interface Sources {
   readonly config: { readonly path: string; readonly json: Readonly<Record<string, unknown>> } | null
 }
 
-type Options<T> = Pick<Setting<T>, 'env' | 'default' | 'defaultText' | 'isSecret' | 'isFlagOnly'>
+type Options<T> = Pick<Setting<T>, 'env' | 'default' | 'defaultFor' | 'defaultText' | 'isSecret' | 'isFlagOnly'>
 
 /** Reads one value. @throws RangeError which says what to write instead */
 export type Reader<T> = ((text: string) => T) & Pick<Setting<T>, 'choices' | 'isPath'>
@@ -89,6 +91,10 @@ export function resolveSettings<S extends Settings>(settings: S, sources: Source
     origins[name] = origin
     values[name] = texts === null ? setting.default : readOrRefuse(setting, origin, texts)
   }
+  const roundTripMs = values['round-trip']
+  for (const [name, { defaultFor }] of Object.entries(settings))
+    if (origins[name] === 'default' && defaultFor !== undefined && typeof roundTripMs === 'number')
+      values[name] = defaultFor(roundTripMs)
   return { values: values as Values<S>, origins: origins as Resolved<S>['origins'] }
 }
 

@@ -11,7 +11,7 @@ import {
   type Name,
   RangeMap,
 } from '@paxon/synod'
-import { CLOSE, type GodHello, type GodMessage, type PeerHello, type RollState } from '@paxon/wire'
+import { CLOSE, type GodHello, type GodMessage, type PeerHello, type RollState, stretch } from '@paxon/wire'
 import type { Environment } from '../environment.js'
 import type { Log } from '../logging/log.js'
 import { logUnfounded, logWrongSecret } from '../logging/member-log.js'
@@ -22,6 +22,8 @@ export interface GodClientOptions {
   readonly ledger: Ledger
   /** The addresses of all gods. */
   readonly god: readonly string[]
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs: number
   /** Where others find this priest. */
   readonly address: Address
   readonly law: { readonly name: string; readonly version: number }
@@ -104,6 +106,7 @@ export class GodClient {
       clock: environment.clock,
       chance: environment.chance,
       urls: [url],
+      roundTripMs: this.options.roundTripMs,
       hello: () => this.hello(link),
       onMessage: (message) => (message.type === 'god' ? this.metGod(link, message) : this.received(message)),
       onUp: () => this.presenceChanged(isPresent()),
@@ -197,7 +200,7 @@ export class GodClient {
     this.options.onAddresses(this.addresses)
     this.enterIfFounded()
     if (this.isFounded) return
-    this.remindAfter(UNFOUNDED_MS)
+    this.remindAfter(stretch(UNFOUNDED_MS, this.options.roundTripMs))
   }
 
   private remindAfter(ms: number): void {

@@ -8,6 +8,7 @@ import {
   GOD_FRAME_BYTES_MAX,
   type GodHello,
   type GodMessage,
+  stretch,
   tryDecode,
 } from '@paxon/wire'
 
@@ -18,6 +19,8 @@ export interface GodLinkOptions {
   readonly chance: () => number
   /** Where god may be, `ws://host:port`; tried in turn. May be empty. */
   readonly urls: readonly string[]
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs?: number | undefined
   /** What this priest says of itself; called for each connection. */
   readonly hello: () => GodHello
   readonly onMessage: (message: GodMessage) => void
@@ -100,12 +103,12 @@ export class GodLink {
   }
 
   private redialerFor(urls: readonly string[]): Redialer {
-    const { network, clock, chance } = this.options
+    const { network, clock, chance, roundTripMs } = this.options
     return new Redialer({
       network,
       clock,
       chance,
-      dial: { door: 'god', timeoutMs: DIAL_MS, maxFrameBytes: GOD_FRAME_BYTES_MAX },
+      dial: { door: 'god', timeoutMs: stretch(DIAL_MS, roundTripMs), maxFrameBytes: GOD_FRAME_BYTES_MAX },
       pauseFirstMs: PAUSE_FIRST_MS,
       pauseMaxMs: PAUSE_MAX_MS,
       urls,

@@ -1,4 +1,5 @@
 import type { LegislatorCore, Name } from '@paxon/synod'
+import { stretch } from '@paxon/wire'
 import type { Absence, RollCall } from '../attendance.js'
 import { Allowance } from './allowance.js'
 import type { Log } from './log.js'
@@ -29,8 +30,12 @@ export class AttendanceLog {
   /** Null once the roll has been called. */
   private gatheringSince: number | null
   private readonly told = new Map<Name, Told>()
+  private readonly gatheringMs: number
+  private readonly reconnectMs: number
 
-  constructor(log: Log, core: AttendanceLog['core'], now: number) {
+  constructor(log: Log, core: AttendanceLog['core'], roundTripMs: number, now: number) {
+    this.gatheringMs = stretch(GATHERING_MS, roundTripMs)
+    this.reconnectMs = stretch(RECONNECT_MS, roundTripMs)
     this.log = log
     this.core = core
     this.roll = core.roll
@@ -45,7 +50,7 @@ export class AttendanceLog {
       for (const name of this.told.keys()) if (!roll.some((seat) => seat.name === name)) this.told.delete(name)
     }
     if (this.gatheringSince !== null && this.mayHaveOldRoll) this.gatheringSince = now
-    if (this.gatheringSince !== null && call.absent.length > 0 && now - this.gatheringSince < GATHERING_MS) return
+    if (this.gatheringSince !== null && call.absent.length > 0 && now - this.gatheringSince < this.gatheringMs) return
     for (const { name } of roll) if (name !== me.name) this.checkSeat(name, call, now)
     if (this.gatheringSince === null) return
     this.gatheringSince = null
@@ -73,7 +78,7 @@ export class AttendanceLog {
     }
     if (isAbsent === told.isLoggedAbsent) return
     const mayReconnect = absence?.why === 'unreachable' && this.gatheringSince === null
-    if ((mayReconnect && now - told.changedAt < RECONNECT_MS) || !told.allowance.take(now)) return
+    if ((mayReconnect && now - told.changedAt < this.reconnectMs) || !told.allowance.take(now)) return
     const { changes } = told
     told.isLoggedAbsent = isAbsent
     told.changes = 0

@@ -70,7 +70,7 @@ function unfoundedReason(gods: 'reached' | 'unproved' | readonly string[]): stri
     )
   return gods.length === 0
     ? 'it was given no address of a god, who founds one: start this priest with --god ws://HOST:PORT'
-    : `no god answers at ${gods.join(', ')}: start one there, or start this priest with the right address (--god)`
+    : `no god answers at ${gods.join(', ')}: start one there, or start this priest with the right address (--god), and with --round-trip if god is far away`
 }
 
 /** Logs each change of the president that this priest follows. Its own presidency is a notice of the core. */

@@ -1,4 +1,5 @@
 import { type AskAnswer, type Effects, type Event, type LegislatorCore, type Name, whyText } from '@paxon/synod'
+import { ROUND_TRIP_MS_MAX, stretch } from '@paxon/wire'
 import type { RollCall } from '../attendance.js'
 import { ABSENCES, countFields, GATHERING_MS } from './attendance-log.js'
 import type { Log } from './log.js'
@@ -8,8 +9,8 @@ const NO_MAJORITY_MS = 500
 const NO_PRESIDENT_MS = 4_000
 /** How often it is logged again, ms. */
 const AGAIN_MS = 10_000
-/** The longest round trip between priests that the protocol's times are made for, ms. */
-const ROUND_TRIP_MS_MAX = 300
+/** The round trip to set is this many times the measured one, since round trips vary. */
+const HEADROOM = 1.25
 
 /** What a peer has answered when it was asked for a president. */
 interface Asked {
@@ -28,6 +29,8 @@ interface Obstacle {
 export class ObstacleLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'presidentName' | 'learnerReason' | 'me' | 'roll'>
+  /** The longest that this priest expects, ms. */
+  private readonly roundTripMs: number
   private hinderedSince: number | null = null
   private withoutMajoritySince: number | null = null
   private nextLineAt: number
@@ -35,10 +38,11 @@ export class ObstacleLog {
   /** Since a president was last heard. */
   private readonly asked = new Map<Name, Asked>()
 
-  constructor(log: Log, core: ObstacleLog['core'], now: number) {
+  constructor(log: Log, core: ObstacleLog['core'], roundTripMs: number, now: number) {
     this.log = log
     this.core = core
-    this.nextLineAt = now + GATHERING_MS
+    this.roundTripMs = roundTripMs
+    this.nextLineAt = now + stretch(GATHERING_MS, roundTripMs)
   }
 
   stepped(effects: Effects, event: Event, now: number): void {
@@ -62,7 +66,9 @@ export class ObstacleLog {
     this.hinderedSince ??= now
     this.withoutMajoritySince = lacksMajority ? (this.withoutMajoritySince ?? now) : null
     const ms = now - this.hinderedSince
-    const isDue = ms >= NO_PRESIDENT_MS || now - (this.withoutMajoritySince ?? now) >= NO_MAJORITY_MS
+    const isDue =
+      ms >= stretch(NO_PRESIDENT_MS, this.roundTripMs) ||
+      now - (this.withoutMajoritySince ?? now) >= stretch(NO_MAJORITY_MS, this.roundTripMs)
     if (!isDue || now < this.nextLineAt) return
     this.nextLineAt = now + AGAIN_MS
     this.isLogged = true
@@ -104,11 +110,7 @@ export class ObstacleLog {
     const roundTrips = answers.flatMap(([, { roundTripMs }]) => roundTripMs ?? []).sort((a, b) => a - b)
     // With this priest itself, so many of the nearest are a majority.
     const roundTripMs = roundTrips[majority - 2] ?? 0
-    if (roundTripMs > ROUND_TRIP_MS_MAX)
-      return {
-        fields: { why: 'too far away', roundTripMs },
-        text: `the other priests are too far away, or too busy: a majority answers after ${roundTripMs} ms, and elections need ${ROUND_TRIP_MS_MAX} ms or less`,
-      }
+    if (roundTripMs > this.roundTripMs) return tooFarAway(roundTripMs, this.roundTripMs)
     const [witness, { hears } = { hears: null }] = answers.find(([, asked]) => asked.hears !== null) ?? []
     const text =
       hears === null || hears === this.core.me.name
@@ -118,11 +120,27 @@ export class ObstacleLog {
   }
 }
 
+function tooFarAway(roundTripMs: number, expectedMs: number): Obstacle {
+  const roundedUp = 100 * Math.ceil((HEADROOM * roundTripMs) / 100)
+  const setRoundTripMs = roundTripMs > ROUND_TRIP_MS_MAX ? null : Math.min(ROUND_TRIP_MS_MAX, roundedUp)
+  const found = `a majority answers after ${roundTripMs} ms, and this priest expects ${expectedMs} ms or less`
+  const advice =
+    setRoundTripMs === null
+      ? `--round-trip goes up to ${ROUND_TRIP_MS_MAX}ms, so they must be nearer`
+      : `If it is the distance, start priests, god and commands with --round-trip ${setRoundTripMs}ms`
+  return {
+    fields: { why: 'too far away', roundTripMs, setRoundTripMs },
+    text: `the other priests are too far away, or too busy: ${found}. ${advice}`,
+  }
+}
+
+const NO_CONNECTION = 'no connection: down, cut off, or further away than --round-trip says'
+
 function noMajority({ present, seats, majority, absent }: RollCall): Obstacle {
   const count = `no majority, only ${present} of ${seats} present and ${majority} needed`
   const missed = [...new Set(absent.map(({ why }) => why))].map((why) => {
     const names = absent.filter((absence) => absence.why === why).map(({ name }) => name)
-    return `${names.join(', ')} (${why === 'unreachable' ? 'no connection: down, cut off or too far away' : ABSENCES[why]})`
+    return `${names.join(', ')} (${why === 'unreachable' ? NO_CONNECTION : ABSENCES[why]})`
   })
   const text = `${count}; it misses ${missed.join('; ')}`
   return absent.some(({ why }) => why === 'another secret')

@@ -17,6 +17,8 @@ interface StoryOptions {
   readonly attendance: Attendance
   /** The law is the built-in one, whose operations have names. */
   readonly isKeyValue: boolean
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs: number
 }
 
 /**
@@ -33,10 +35,10 @@ export class Story {
   private nextCheckAt = Number.NEGATIVE_INFINITY
 
   constructor(options: StoryOptions, now: number) {
-    const { log, core, attendance, isKeyValue } = options
+    const { log, core, attendance, isKeyValue, roundTripMs } = options
     this.options = options
-    this.attendanceLog = new AttendanceLog(log, core, now)
-    this.obstacleLog = new ObstacleLog(log, core, now)
+    this.attendanceLog = new AttendanceLog(log, core, roundTripMs, now)
+    this.obstacleLog = new ObstacleLog(log, core, roundTripMs, now)
     this.electionLog = new ElectionLog(log, core)
     this.passedLog = log.isLevelEnabled?.('info') === false ? null : new PassedLog(log, core, attendance, isKeyValue)
     this.debugLog = log.isLevelEnabled?.('debug') === true ? new DecreeDebugLog(log) : null

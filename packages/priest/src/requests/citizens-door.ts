@@ -10,6 +10,7 @@ import {
   ParliamentError,
   type PriestStatus,
   ROLL_VERSION,
+  stretch,
 } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
 import type { Refusal } from '../logging/refusal-log.js'
@@ -37,6 +38,8 @@ const PRIESTS_MAX = 64
 
 export interface DoorOptions {
   readonly me: Name
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs?: number | undefined
   readonly now: () => number
   /** Calls back once after this time; the function that it returns cancels that. */
   readonly after: (ms: number, call: () => void) => () => void
@@ -135,8 +138,9 @@ export class CitizensDoor implements Door {
       onReply: this.options.onReply,
     })
     this.citizens.add(citizen)
-    citizen.cancelHelloTimeout = this.options.after(HELLO_MS, () =>
-      citizen.close(CLOSE.LATE, `no hello in ${HELLO_MS} ms`),
+    const helloMs = stretch(HELLO_MS, this.options.roundTripMs)
+    citizen.cancelHelloTimeout = this.options.after(helloMs, () =>
+      citizen.close(CLOSE.LATE, `no hello in ${helloMs} ms`),
     )
   }
 

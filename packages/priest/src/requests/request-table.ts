@@ -14,7 +14,14 @@ import {
 } from '@paxon/law'
 import { type Clock, SharedTimer } from '@paxon/messenger'
 import { type LegislatorCore, type Name, NumberMap, type Tag } from '@paxon/synod'
-import { type CitizenReply, encodeRollAnswer, encodeSessionId, ParliamentError, type RollAnswer } from '@paxon/wire'
+import {
+  type CitizenReply,
+  encodeRollAnswer,
+  encodeSessionId,
+  ParliamentError,
+  type RollAnswer,
+  stretch,
+} from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
@@ -71,6 +78,8 @@ export interface RequestTableOptions {
   readonly parliament: string
   readonly life: Life
   readonly core: LegislatorCore
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs?: number | undefined
   readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'>
   readonly leases: Pick<LeaseKeeper, 'renewedBy' | 'mayRenew' | 'renew'>
   readonly sweeper: Pick<Sweeper, 'prepare'>
@@ -400,7 +409,8 @@ export class RequestTable {
     const tag = this.tag(request, now)
     request.forwardedTo = to
     const left = request.deadline - now
-    const leftThere = Math.max(0, Math.floor(left - Math.min(REPLY_MARGIN_MS, left / 10)))
+    const marginMs = Math.min(stretch(REPLY_MARGIN_MS, this.options.roundTripMs), left / 10)
+    const leftThere = Math.max(0, Math.floor(left - marginMs))
     return { ...request.message, id: tag, left: leftThere }
   }
 

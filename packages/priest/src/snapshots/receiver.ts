@@ -1,12 +1,15 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
+import { stretch } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 import type { Held, Piece, PieceWanted } from './parts.js'
 
 export interface SnapshotReceiverOptions {
   readonly store: SnapshotStore
   readonly clock: Clock
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs?: number | undefined
   readonly log: Log
   readonly isConnected: (name: Name) => boolean
   readonly send: (to: Name, part: PieceWanted) => void
@@ -101,7 +104,7 @@ export class SnapshotReceiver {
         giver: null,
         isAwaited: false,
         asked: new Map(),
-        waitMs: PIECE_MS_MIN,
+        waitMs: stretch(PIECE_MS_MIN, this.options.roundTripMs),
       }
     } catch (error) {
       return this.failed(info, error)
@@ -121,7 +124,8 @@ export class SnapshotReceiver {
     if (offset + bytes.length > transfer.info.bytes) return
     const { clock } = this.options
     const tookMs = clock.now() - (transfer.asked.get(from) ?? clock.now())
-    transfer.waitMs = Math.min(PIECE_MS_MAX, Math.max(PIECE_MS_MIN, SLOWER * tookMs))
+    const leastMs = stretch(PIECE_MS_MIN, this.options.roundTripMs)
+    transfer.waitMs = Math.min(PIECE_MS_MAX, Math.max(leastMs, SLOWER * tookMs))
     transfer.isAwaited = false
     transfer.asked.clear()
     this.cancelTimer()

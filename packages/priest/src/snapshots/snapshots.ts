@@ -43,6 +43,8 @@ export interface SnapshotsOptions {
   readonly ledger: Ledger
   readonly clock: Clock
   readonly log: Log
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs?: number | undefined
   readonly messenger: Carrier & { isConnected(name: Name): boolean; connectedNames(): Name[] }
   /** Something was given to the messenger, which has to be flushed. */
   readonly onSent: () => void
@@ -110,6 +112,7 @@ export class Snapshots {
       clock,
       log,
       isConnected: (name) => messenger.isConnected(name),
+      roundTripMs: options.roundTripMs,
       send,
       neededTo: () => this.neededTo,
       onReceived: () => options.onReceived(),

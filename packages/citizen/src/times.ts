@@ -1,0 +1,41 @@
+import { LEASE_TTL_MS_MIN } from '@paxon/law'
+import { stretch, stretched } from '@paxon/wire'
+import * as limits from './limits.js'
+
+/** The times of the client library that wait for the network. `limits.ts` explains each. */
+const USUAL = {
+  deadlineMs: limits.DEADLINE_MS,
+  leaseTtlMs: limits.LEASE_TTL_MS,
+  connectMsMax: limits.CONNECT_MS_MAX,
+  welcomeMsMax: limits.WELCOME_MS_MAX,
+  refusedMs: limits.REFUSED_MS,
+  switchEveryMs: limits.SWITCH_EVERY_MS,
+  presidentRetryMs: limits.PRESIDENT_RETRY_MS,
+  firstTimeoutMs: limits.FIRST_TIMEOUT_MS,
+  graceMs: limits.GRACE_MS,
+  probeMs: limits.PROBE_MS,
+  watchProbeMs: limits.WATCH_PROBE_MS,
+  silenceMsMax: limits.SILENCE_MS_MAX,
+  marginMs: limits.MARGIN_MS,
+  watchSilenceMs: limits.WATCH_SILENCE_MS,
+  inTouchMs: limits.IN_TOUCH_MS,
+  confirmTimeoutMs: limits.CONFIRM_TIMEOUT_MS,
+}
+
+/** A dial takes one round trip for TCP, and one for the WebSocket. With TLS it gets twice the time. */
+const CONNECT_ROUND_TRIPS = 3
+/**
+ * Through a priest that forwards it, a request takes three round trips. A lease is renewed after each quarter of its
+ * time, and one renewal must be answered before the next one is sent.
+ */
+const LEASE_ROUND_TRIPS = 4 * 3
+
+/** The times of a citizen that expects this round trip, all in ms. */
+export const timesFor = (roundTripMs: number) => ({
+  ...stretched(USUAL, roundTripMs),
+  roundTripMs,
+  connectMsMin: stretch(limits.CONNECT_MS_MIN, roundTripMs, CONNECT_ROUND_TRIPS),
+  leaseTtlMsMin: stretch(LEASE_TTL_MS_MIN, roundTripMs, LEASE_ROUND_TRIPS),
+})
+
+export type Times = Readonly<ReturnType<typeof timesFor>>

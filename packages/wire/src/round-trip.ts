@@ -1,0 +1,37 @@
+import { checkMs } from './options.js'
+
+// All times that wait for the network are written for one round trip, and grow with a longer one. That is a setting and
+// no measurement, because one frozen priest that answers late would slow down the next election.
+
+/** The longest round trip that the usual times are made for, and the longest that can be set, ms. */
+export const ROUND_TRIP_MS = 300
+export const ROUND_TRIP_MS_MAX = 2_000
+
+/**
+ * The round trips until two sides can talk: one each for TCP, the WebSocket, the secret and the hello, and up to two for
+ * TLS.
+ */
+export const HANDSHAKE_ROUND_TRIPS = 6
+
+/** Checks the option `roundTripMs`, or gives the default. @throws ParliamentError BAD_REQUEST */
+export const roundTripFrom = (given: unknown = ROUND_TRIP_MS): number =>
+  Math.max(ROUND_TRIP_MS, checkMs('roundTripMs', given, ROUND_TRIP_MS_MAX))
+
+/**
+ * A time that waits for the network, in proportion to the round trip. A short round trip shortens nothing.
+ * @param roundTrips how many must fit in. Some usual times count on a network that is much faster than ROUND_TRIP_MS,
+ * and would stay too short in proportion
+ */
+export function stretch(usualMs: number, roundTripMs = ROUND_TRIP_MS, roundTrips = 0): number {
+  if (roundTripMs <= ROUND_TRIP_MS) return usualMs
+  return Math.ceil(Math.max((usualMs * roundTripMs) / ROUND_TRIP_MS, roundTrips * roundTripMs))
+}
+
+/** A copy of a table in which the named times are stretched; all of them, unless some are named. */
+export function stretched<Name extends string>(
+  usual: Readonly<Record<Name, number>>,
+  roundTripMs: number,
+  names = Object.keys(usual) as NoInfer<Name>[],
+): Readonly<Record<Name, number>> {
+  return { ...usual, ...Object.fromEntries(names.map((name) => [name, stretch(usual[name], roundTripMs)])) }
+}
