@@ -139,6 +139,8 @@ export class Member implements LoopListener, MemberFacts {
   private lastRoll: { readonly state: RollState; readonly isRemoved: boolean }
   /** As president it has asked for a snapshot, and that decree has not passed. */
   private isSaveUnderWay = false
+  /** Whether citizens watch here, as the core was last told. */
+  private isWatched = false
   /** When the ledger last remembered how far its peers were, and what had passed by then. */
   private remembered: { readonly at: number; readonly passedTo: number }
 
@@ -451,6 +453,7 @@ export class Member implements LoopListener, MemberFacts {
     this.sweeper.advance()
     this.requestTable.dispatch()
     this.watches.turnEnds()
+    this.tellIfWatched()
     this.options.door.flushForwarded()
   }
 
@@ -463,6 +466,12 @@ export class Member implements LoopListener, MemberFacts {
     logRoll(options.log, options.me.name, lastRoll.state, state)
     if (state !== lastRoll.state) options.onRoll()
     if (isRemoved && !lastRoll.isRemoved) options.door.closeOlder()
+  }
+
+  private tellIfWatched(): void {
+    const isWatched = this.watches.size > 0
+    if (isWatched !== this.isWatched) this.loop.step({ type: 'Watched', isWatched })
+    this.isWatched = isWatched
   }
 
   /** As president, asks all priests for a snapshot once enough has passed since the last one. */

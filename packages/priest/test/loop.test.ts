@@ -255,7 +255,7 @@ test('in a quiet parliament seven of eight ticks are left out while heartbeats c
   expect(ticksIn(200, false).length).toBeGreaterThanOrEqual(2)
   hear()
   ticksIn(500)
-  bench.loop.post({ type: 'Inquiry', tag: 1 })
+  bench.loop.post({ type: 'Inquiry', tags: [1] })
   expect(ticksIn(200).length).toBeGreaterThanOrEqual(7)
 })
 

@@ -39,8 +39,8 @@ export type Event =
   /** `refused`: the peer's address refuses connections, so its process is gone. */
   | { readonly type: 'PeerLost'; readonly name: Name; readonly refused: boolean }
   | { readonly type: 'Petition'; readonly petitions: readonly { readonly decree: Decree; readonly tag: Tag }[] }
-  /** `canWait`: no beat is sent for it, and the next regular one confirms it; default false. */
-  | { readonly type: 'Inquiry'; readonly tag: Tag; readonly canWait?: boolean }
+  /** Inquiries that share a beat. `canWait`: none is sent for them, and the next regular one serves; default false. */
+  | { readonly type: 'Inquiry'; readonly tags: readonly Tag[]; readonly canWait?: boolean }
   /** The records up to this position, counted since the start, are durable, and this is the last batch. */
   | { readonly type: 'Synced'; readonly position: number; readonly batch: number }
   /** The caller has found that this ledger cannot be trusted, so this birth must never vote again. */
@@ -68,5 +68,7 @@ export type Event =
   | { readonly type: 'Law'; readonly answers: boolean }
   /** Whether the disk is so full from now on that petitions must be refused. Promises and votes still find room. */
   | { readonly type: 'Disk'; readonly full: boolean }
+  /** Whether citizens watch at this priest from now on, so that it should hear at once what has passed. */
+  | { readonly type: 'Watched'; readonly isWatched: boolean }
   /** The priest is to leave. `all`: everyone leaves, so no successor is named. */
   | { readonly type: 'Leave'; readonly all: boolean }

@@ -73,6 +73,7 @@ export class LegislatorCore {
   private left = false
   private wasBehind = false
   private hasCaughtUp = false
+  private isWatched = false
 
   constructor(options: LegislatorOptions) {
     const { me, founding, durableState } = options
@@ -317,7 +318,7 @@ export class LegislatorCore {
         for (const { tag } of event.petitions) this.context.effects.failed.push({ tag, why: 'unproposed' })
         return
       case 'Inquiry':
-        return this.inquiries.ask(event.tag, event.canWait ?? false)
+        return this.inquiries.ask(event.tags, event.canWait ?? false)
       case 'Synced':
         this.context.synced = event.position
         this.context.batch = event.batch
@@ -338,6 +339,9 @@ export class LegislatorCore {
         return
       case 'Disk':
         this.context.diskFullSince = event.full ? (this.context.diskFullSince ?? this.context.now) : null
+        return
+      case 'Watched':
+        this.isWatched = event.isWatched
         return
       case 'Leave':
         return this.departure.begin(event.all)
@@ -424,6 +428,7 @@ export class LegislatorCore {
       lawBehind: context.lawBehind,
       batch: context.batch,
       ...(context.plan?.isSettled === false ? { durableTo: log.durableTo } : {}),
+      ...(this.isWatched ? { isWatched: true } : {}),
     })
   }
 

@@ -123,6 +123,8 @@ export interface BeatAnswer {
   readonly batch: number
   /** While a change of the roll is not settled: the heldTo that the sender would have after a crash. */
   readonly durableTo?: number
+  /** Citizens watch at the sender, so Success should not wait for another message to carry it. */
+  readonly isWatched?: boolean
 }
 
 /**

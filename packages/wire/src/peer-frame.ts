@@ -63,6 +63,7 @@ export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
     lawBehind: whole,
     batch: whole,
     durableTo: optionalWhole,
+    isWatched: optionalFlag,
   },
   Ask: { round: whole, heldTo: whole },
   AskAnswer: { round: whole, role, hears: ballotOrNull, promised: ballotOrNull, heldTo: whole },

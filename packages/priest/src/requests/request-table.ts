@@ -349,12 +349,8 @@ export class RequestTable {
   }
 
   private giveToCore(): void {
-    const { core, clock, time, law, leases, sweeper, isSyncing, me } = this.options
-    for (const request of this.noLongerWaiting(this.inquiries.take(this.inquiries.length))) {
-      const { renews } = request
-      if (renews !== null && !leases.mayRenew(renews)) this.enqueue(request)
-      else this.loop?.step({ type: 'Inquiry', tag: this.tag(request, clock.now()), canWait: renews !== null })
-    }
+    const { core, clock, time, law, sweeper, isSyncing, me } = this.options
+    if (this.inquiries.length > 0) this.askForConfirmation()
     // Only the president refuses petitions for full disks. A decree costs every disk the same, whichever priest
     // forwarded it.
     if (this.petitions.length > 0 && core.refusesForDiskSpace) {
@@ -380,6 +376,21 @@ export class RequestTable {
       if (petitions.length > 0) this.loop?.step({ type: 'Petition', petitions })
       left = Math.min(left, core.petitionRoom)
     }
+  }
+
+  /** The core gets the inquiries together: if it got the first one alone, the others would wait for a second round. */
+  private askForConfirmation(): void {
+    const { clock, leases } = this.options
+    const now = clock.now()
+    const tags: Tag[] = []
+    let canWait = true
+    for (const request of this.noLongerWaiting(this.inquiries.take(this.inquiries.length))) {
+      const { renews } = request
+      if (renews !== null && !leases.mayRenew(renews)) this.enqueue(request)
+      else tags.push(this.tag(request, now))
+      canWait &&= renews !== null
+    }
+    if (tags.length > 0) this.loop?.step({ type: 'Inquiry', tags, canWait })
   }
 
   private forward(president: Name): void {

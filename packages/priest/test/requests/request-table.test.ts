@@ -94,7 +94,7 @@ test('a petition that the core did not propose waits for the next president; one
 test('a request that the core turns down waits for the next turn without asking for one', () => {
   const bench = new Bench()
   bench.onStep = (event) => {
-    if (event.type === 'Inquiry') bench.requestTable.failed(event.tag, 'unproposed')
+    if (event.type === 'Inquiry') for (const tag of event.tags) bench.requestTable.failed(tag, 'unproposed')
   }
   bench.ask(inquiry(1))
   bench.turnsAskedFor = 0
@@ -583,4 +583,11 @@ test('the later pages of the list of locks tell for how long they are held, as t
   const second = page({ ...inquiry(2, 'local'), body: locksQuestion({ ...first.next }), copy })
   expect(first.next).not.toBeNull()
   expect([first, second].map(({ places }) => places[0]?.[6])).toEqual([7_000, 7_000])
+})
+
+test('the inquiries of a turn go to the core in one step, so that they share a round', () => {
+  const bench = new Bench()
+  for (const id of [1, 2, 3]) bench.ask(inquiry(id))
+  bench.presidesNow()
+  expect(bench.events).toEqual([{ type: 'Inquiry', tags: [1, 2, 3], canWait: false }])
 })

@@ -39,12 +39,14 @@ export class LinearizableInquiries {
     this.president = president
   }
 
-  ask(tag: Tag, canWait: boolean): void {
-    if (this.president.ballot === null || this.waiting.length >= this.context.bounds.inquiries) {
-      this.context.effects.failed.push({ tag, why: 'unproposed' })
-      return
+  ask(tags: readonly Tag[], canWait: boolean): void {
+    const { context, waiting } = this
+    const before = waiting.length
+    for (const tag of tags) {
+      if (this.president.ballot !== null && waiting.length < context.bounds.inquiries) waiting.push(tag)
+      else context.effects.failed.push({ tag, why: 'unproposed' })
     }
-    this.waiting.push(tag)
+    if (waiting.length === before) return
     this.isUrgent ||= !canWait
     this.lastBeat = this.president.lastBeat
     this.advance()

@@ -368,6 +368,9 @@ export class President {
     inHand.hasPassedDecree = true
     inHand.lastProgressAt = this.context.now
     this.log.advance()
+    // The others hear of it with the next BeginBallot, or at the next tick.
+    for (const name of inHand.progress.watched)
+      this.context.send(name, { type: 'Success', ballot: inHand.ballot, upTo: this.log.passedTo })
   }
 
   // Heartbeats (section 3.3.1), and what else is due by the clock.

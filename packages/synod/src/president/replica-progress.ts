@@ -30,6 +30,8 @@ interface Replica {
   readonly leastLawBacklog: number
   /** The heldTo that it would have after a crash; 0 while it has not said. */
   readonly durableTo: number
+  /** Citizens watch there. */
+  readonly isWatched: boolean
 }
 
 /** Whether a priest could do its part on a new roll, or preside. */
@@ -44,7 +46,7 @@ export interface Readiness {
 
 /** What a priest says of itself in a BeatAnswer, or in a LastVote, which says nothing of its law. */
 type Answer = Pick<BeatAnswer, 'beat' | 'heldTo'> &
-  Partial<Pick<BeatAnswer, 'answers' | 'hasRoom' | 'lawBehind' | 'durableTo'>> &
+  Partial<Pick<BeatAnswer, 'answers' | 'hasRoom' | 'lawBehind' | 'durableTo' | 'isWatched'>> &
   Pick<LaggingReplica, 'full'>
 
 /**
@@ -82,7 +84,7 @@ export class ReplicaProgress {
 
   /** A priest has answered a beat, or sent a LastVote. @param passedTo this priest's own */
   onAnswer(who: Identity, answer: Answer, passedTo: number): void {
-    const { beat, heldTo, full, answers, hasRoom, lawBehind = 0, durableTo = 0 } = answer
+    const { beat, heldTo, full, answers, hasRoom, lawBehind = 0, durableTo = 0, isWatched = false } = answer
     if (!this.context.rolls.knows(who.name)) return
     const before = this.replicas.get(who.name)
     const latest = before?.who.birth === who.birth ? before : null
@@ -103,8 +105,17 @@ export class ReplicaProgress {
       lawBehind,
       lawBacklog,
       durableTo,
+      isWatched,
       leastLawBacklog: this.isLawNotNeeded(who, lawBehind, lawBacklog) ? lawBacklog : Math.min(lawBacklog, leastBefore),
     })
+  }
+
+  /** The priests that are present, and at which citizens watch. */
+  get watched(): Name[] {
+    const names: Name[] = []
+    for (const replica of this.replicas.values())
+      if (replica.isWatched && this.isRecent(replica)) names.push(replica.who.name)
+    return names
   }
 
   // Who is present.

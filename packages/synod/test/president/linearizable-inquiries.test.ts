@@ -153,6 +153,17 @@ alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1
     expect([...chamber.failed.keys()]).toEqual(tags.slice(2))
   })
 
+  test('inquiries that come together share the first round, as far as there is room', () => {
+    const chamber = new Chamber({ silent: true, bounds: { inquiries: 2 } })
+    chamber.preside('alpha', ['beta'])
+    chamber.vote('alpha', 'beta')
+    chamber.drop(null, null)
+    chamber.step('alpha', { type: 'Inquiry', tags: [1, 2, 3] })
+    chamber.deliver('alpha', 'beta', 'Beat')
+    chamber.deliver('beta', 'alpha', 'BeatAnswer')
+    expect([[...chamber.confirmed.keys()], [...chamber.failed.keys()]]).toEqual([[1, 2], [3]])
+  })
+
   test('a parliament of one answers at once', () => {
     const chamber = new Chamber({ priests: 1, silent: true })
     chamber.live(

@@ -71,7 +71,7 @@ export class Chamber extends ScriptedParliament {
   inquire(name: string, canWait = false): number {
     const tag = this.tag(`inquiry ${this.tags + 1}`)
     this.transcript.tell(() => `${name} is asked inquiry ${tag}`)
-    this.step(name, { type: 'Inquiry', tag, canWait })
+    this.step(name, { type: 'Inquiry', tags: [tag], canWait })
     return tag
   }
 
