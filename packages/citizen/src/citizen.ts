@@ -1,14 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-
-import {
-  deleteBody,
-  getQuestion,
-  limitBody,
-  readDeleteAnswer,
-  readGetAnswer,
-  readLimitAnswer,
-  shortPutBody,
-} from '@paxon/law'
+import { deleteBody, getQuestion, limitBody, readDeleteAnswer, readGetAnswer, readLimitAnswer } from '@paxon/law'
 import {
   AuthenticatedNetwork,
   type Clock,
@@ -119,9 +110,9 @@ export class Citizen {
   readonly #times: Times
   readonly #tls: ReturnType<typeof trusting>
   readonly #lawCalls: LawCalls = {
-    petition: (...call) => this.#petition(...call),
-    inquiry: (...call) => this.#inquiry(...call),
-    deadlineMs: (given) => this.#limits({ deadlineMs: given }).deadlineMs,
+    petition: (build, options, read) => this.#petition(build, options, read),
+    inquiry: (build, options, read) => this.#inquiry(build, options, read),
+    deadlineMs: (given) => (given === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(given)),
     times: () => this.#times,
   }
   readonly #leases: Leases
@@ -160,7 +151,7 @@ export class Citizen {
       clock,
       times,
       deadlineMs: this.#lawCalls.deadlineMs,
-      inquiry: (build, options, read) => this.#inquiry(build, options, read),
+      inquiry: this.#lawCalls.inquiry,
       list: this.#list,
       lastSeen: () => this.#lastSeen.decree,
     })
@@ -204,7 +195,7 @@ export class Citizen {
    * @example const { version } = await citizen.put('colour', 'green')
    */
   put(key: string, value: string, options?: PutOptions & KeyTtl): Promise<Put> {
-    const body = () => (options === undefined ? shortPutBody(key, value) : null) ?? putWith(key, value, options)
+    const body = () => putWith(key, value, options)
     return this.#petition(body, options, ({ decree, body: answer }) => {
       return { decree, version: versionIn(answer, options) }
     })
@@ -287,7 +278,7 @@ export class Citizen {
     }
     return this.#inquiry(question, options, ({ decree, by, body: answer }) => {
       const got = decode(readGetAnswer, answer, 'none')
-      return { decree, ...storedIn(got), ...(got.lease !== undefined && { lease: got.lease }), by }
+      return Object.assign({ decree }, storedIn(got), got.lease === undefined ? { by } : { lease: got.lease, by })
     })
   }
 
@@ -679,31 +670,28 @@ export class Citizen {
     })
   }
 
-  #inquiry<T>(build: () => Uint8Array, options: InquiryOptions = {}, read: (answer: Answer) => T): Promise<T> {
-    return this.#ask(build, options, {}, read)
-  }
-
   readonly #list: ListInquiry = (build, options, copy, read) => {
-    if (copy === null) return this.#ask(build, options, { pages: { keep: true } }, read)
-    // It shows a state from before what the citizen has seen since, and only one priest has it.
-    return this.#ask(build, options, { pages: { copy }, level: 'local', seen: 0 }, read)
+    if (copy === null) return this.#inquiry(build, options, read, { keep: true })
+    return this.#inquiry(build, options, read, { copy })
   }
 
-  #ask<T>(
+  #inquiry<T>(
     build: () => Uint8Array,
-    options: InquiryOptions,
-    as: Partial<Extract<Operation, { kind: 'inquiry' }>>,
+    options: InquiryOptions | undefined,
     read: (answer: Answer) => T,
+    pages?: Extract<Operation, { kind: 'inquiry' }>['pages'],
   ): Promise<T> {
     return new Promise((resolve, fail) => {
       const limits = this.#limits(options)
       const question = checkedBytes(build())
-      const level = levelFrom(options)
+      let level = levelFrom(options)
       const { decree: lastSeen } = this.#lastSeen
-      const seen = Math.max(lastSeen, options.atLeast ?? 0)
+      let seen = Math.max(lastSeen, options?.atLeast ?? 0)
       const hasSeen = seen > 0 && seen === lastSeen
+      // A later page shows a state from before what the citizen has seen since, and only one priest has it.
+      if (pages !== undefined && 'copy' in pages) [level, seen] = ['local', 0]
       const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
-      this.#calls.add({ kind: 'inquiry', question, level, seen, hasSeen, done, ...as }, limits, fail)
+      this.#calls.add({ kind: 'inquiry', question, level, seen, hasSeen, pages, done }, limits, fail)
     })
   }
 

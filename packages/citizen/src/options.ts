@@ -186,7 +186,7 @@ export function parliamentFrom(text: string | undefined): string | null {
 }
 
 /** The level of an inquiry. @throws ParliamentError BAD_REQUEST */
-export function levelFrom({ level, atLeast }: InquiryOptions): Level {
+export function levelFrom({ level, atLeast }: InquiryOptions = {}): Level {
   if (atLeast !== undefined && !(Number.isSafeInteger(atLeast) && atLeast >= 0))
     throw badRequest(`atLeast is ${nameValue(atLeast)}: it must be the number of a decree.`)
   if (level === undefined) return atLeast === undefined ? 'linearizable' : 'at-least'

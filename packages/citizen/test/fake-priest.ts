@@ -3,6 +3,7 @@ import { type Connection, type Listener, MemoryNetwork, WebSocketNetwork } from 
 import {
   type CitizenReply,
   type CitizenRequest,
+  decodeFrame,
   decodeRequests,
   ERROR_CODES,
   type ErrorCode,
@@ -155,6 +156,8 @@ export class FakePriest {
   readonly requests: CitizenRequest[] = []
   /** How many requests each frame had. */
   readonly frames: number[] = []
+  /** The head of the last frame, as it was sent. */
+  lastHead: unknown = null
   readonly connections = new Set<Connection>()
   /** How many connections were ever made. */
   met = 0
@@ -271,6 +274,7 @@ export class FakePriest {
     connection.onFrame = (frame) => {
       const requests = decodeRequests(frame)
       this.frames.push(requests.length)
+      this.lastHead = decodeFrame(frame).head
       this.requests.push(...requests)
       const replies = requests.flatMap((request) => this.script(request, this, connection) ?? [])
       if (replies.length > 0) connection.send(encodeReplies(replies))

@@ -48,6 +48,17 @@ describe('lock', () => {
     expect(await world.until(bob.lock('l', ({ token }) => token))).toBeGreaterThan(first)
   })
 
+  test('has one signal, which a copy has too, and which says why even if it is first looked at after the loss', async () => {
+    const { world, ada } = setUp()
+    const [copied, unseen] = await world.until(Promise.all([ada.acquire('copied'), ada.acquire('unseen')]))
+    const { signal } = { ...copied }
+    expect(signal).toBe(copied.signal)
+    expect(signal.aborted).toBe(false)
+    ada.close()
+    for (const lost of [signal, unseen.signal])
+      expect(lost).toMatchObject({ aborted: true, reason: { code: 'CLOSED' } })
+  })
+
   test('lets contenders work one after another, also those of one citizen, in the order in which they came', async () => {
     const { world, ada, bob } = setUp()
     const story: string[] = []

@@ -19,3 +19,18 @@ test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
   }
   expect(priest.requests.map(({ type }) => type)).toEqual(['hello', 'session', 'petition', 'petition'])
 })
+
+test.each([
+  [2, [{ type: 'inquiry' }, { type: 'inquiry' }]],
+  [3, [{ type: 'inquiries' }]],
+])('reads share a head only if the priest knows that: version %i', async (version, head) => {
+  const world = new World()
+  const script: typeof serving = (request, priest) => {
+    const reply = priest.answer(request)
+    return reply?.type === 'welcome' ? { ...reply, version } : reply
+  }
+  const priest = new FakePriest(world, 'alpha', new FakeParliament(), { script })
+  const citizen = world.citizen({ at: priest.url })
+  await world.until(Promise.all([citizen.get('a'), citizen.get('b')]))
+  expect(priest.lastHead).toMatchObject(head)
+})

@@ -1,37 +1,19 @@
 import { KEY_BYTES_MAX } from '@paxon/law'
 import * as z from 'zod'
 import { textOf, utf8 } from './bytes.js'
-import { AnswersReader, answerText, petitionText, readPetitions } from './citizen-fast-path.js'
 import { ERROR_CODES } from './errors.js'
-import {
-  BadFrame,
-  ByteReader,
-  encodeFrame,
-  encodeFrameOf,
-  type FrameParts,
-  HEAD_AT,
-  headEnd,
-  parseHead,
-} from './frame.js'
+import { BadFrame, ByteReader, encodeFrameOf, type FrameParts, headEnd, INQUIRIES_VERSION } from './frame.js'
+import { HeadCodec } from './head-codec.js'
 import { MESSAGES_MAX } from './limits.js'
 import { rollStateSchema, wantedSchema } from './roll.js'
-import {
-  columnSchema,
-  nameSchema,
-  numberSchema,
-  parliamentSchema,
-  parseHeadAs,
-  recordSchema,
-  versionsSchema,
-} from './schemas.js'
+import { columnSchema, nameSchema, numberSchema, parliamentSchema, recordSchema, versionsSchema } from './schemas.js'
 import { object, withoutEval } from './without-eval.js'
 
 /**
  * What citizens and priests send each other. A citizen numbers its requests from 1 (`id`), and each answer names the
  * id of its request. Petitions, inquiries and answers have a body behind the head, which says how long it is
- * (`bytes`). `left` is how many ms are left until the request's deadline. There are many petitions and answers, so
- * the head of a frame has one list for each property in which they differ (`ids`, `seqs`, ...), and what they have in
- * common once.
+ * (`bytes`). `left` is how many ms are left until the request's deadline. There are many of them, so the head of a
+ * frame has one list for each property in which they differ (`ids`, `seqs`, ...), and what they have in common once.
  */
 const digestSchema = z.string().regex(/^[0-9a-f]{16}$/)
 const bytesSchema = z.number().int().min(0)
@@ -106,6 +88,18 @@ const requestSchema = z.discriminatedUnion('type', [
     copy: object({ decree: numberSchema, by: nameSchema }).optional(),
     bytes: bytesSchema,
   }),
+  /** From version 3 on. Inquiries that differ only in their ids and questions. */
+  withoutEval(() =>
+    object({
+      type: z.literal('inquiries'),
+      level: z.enum(LEVELS),
+      seen: numberSchema,
+      hasSeen: z.literal(true).optional(),
+      left: leftSchema,
+      ids: columnOfNumbersSchema,
+      bytes: columnOfNumbersSchema,
+    }).refine(({ ids, bytes }) => haveOneLength(ids, bytes), LENGTHS_DIFFER),
+  ),
   object({ type: z.literal('status'), id: numberSchema }),
   /**
    * From version 2 on. Follows what changes after the decree `after`. If that is null, or if the priest does not keep
@@ -322,119 +316,85 @@ type State = Omit<StateHead, 'bytes'> & { readonly body: Uint8Array }
 type InquiryHead = Extract<RequestHead, { type: 'inquiry' }>
 type Inquiry = Omit<InquiryHead, 'bytes'> & { readonly body: Uint8Array }
 /** What a citizen asks for, with its body. */
-export type CitizenRequest = Petition | Inquiry | Exclude<RequestHead, { type: 'petitions' | 'inquiry' }>
+export type CitizenRequest = Petition | Inquiry | Exclude<RequestHead, { type: 'petitions' | 'inquiry' | 'inquiries' }>
 /** What a citizen is answered, with its body. */
 export type CitizenReply = Answer | WatchEvent | State | Exclude<ReplyHead, { type: 'answers' | 'events' | 'state' }>
 
-/**
- * Collects the heads of one frame. Petitions or answers that follow one another share a head if the rest of them is
- * the same.
- */
-class Heads {
-  readonly list: unknown[] = []
-  readonly bodies: Uint8Array[] = []
-  private petitions: { of: Petition; ids: number[]; seqs: number[]; bytes: number[] } | null = null
-  private answers: { of: Answer; ids: number[]; decrees: number[]; bytes: number[] } | null = null
-  private events: { ids: number[]; decrees: number[]; bytes: number[] } | null = null
+const requestHeads = new HeadCodec(requestSchema, 'request of a citizen')
+const replyHeads = new HeadCodec(replySchema, 'reply of a priest')
 
-  add(message: CitizenRequest | CitizenReply): void {
-    switch (message.type) {
-      case 'petition':
-        return this.addPetition(message)
-      case 'answer':
-        return this.addAnswer(message)
-      case 'event':
-        return this.addEvent(message)
-      case 'state':
-      case 'inquiry': {
-        const { body, ...head } = message
-        return this.addOther({ ...head, bytes: this.addBody(body) })
-      }
-      default:
-        return this.addOther(message)
-    }
+/** @param version of the messages that the receiver speaks; by default the first one */
+export function encodeRequests(requests: readonly CitizenRequest[], version = 1): FrameParts {
+  const heads: RequestHead[] = []
+  for (const request of requests) {
+    if (request.type === 'petition') addPetition(heads, request)
+    else if (request.type === 'inquiry') addInquiry(heads, request, version)
+    else heads.push(request)
   }
-
-  private addPetition(petition: Petition): void {
-    const { session, acked, left } = petition
-    const { of } = this.petitions ?? {}
-    if (this.petitions === null || of?.session !== session || of.acked !== acked || of.left !== left) {
-      this.petitions = { of: petition, ids: [], seqs: [], bytes: [] }
-      const { ids, seqs, bytes } = this.petitions
-      this.list.push({ type: 'petitions', session, acked, left, ids, seqs, bytes } satisfies RequestHead)
-    }
-    this.petitions.ids.push(petition.id)
-    this.petitions.seqs.push(petition.seq)
-    this.petitions.bytes.push(this.addBody(petition.body))
-  }
-
-  private addAnswer(answer: Answer): void {
-    const { parliament, by } = answer
-    if (this.answers === null || this.answers.of.parliament !== parliament || this.answers.of.by !== by) {
-      this.answers = { of: answer, ids: [], decrees: [], bytes: [] }
-      this.events = null
-      const { ids, decrees, bytes } = this.answers
-      this.list.push({ type: 'answers', parliament, by, ids, decrees, bytes } satisfies ReplyHead)
-    }
-    this.answers.ids.push(answer.id)
-    this.answers.decrees.push(answer.decree)
-    this.answers.bytes.push(this.addBody(answer.body))
-  }
-
-  private addEvent({ id, decree, body }: WatchEvent): void {
-    if (this.events === null) {
-      this.events = { ids: [], decrees: [], bytes: [] }
-      this.answers = null
-      this.list.push({ type: 'events', ...this.events } satisfies ReplyHead)
-    }
-    this.events.ids.push(id)
-    this.events.decrees.push(decree)
-    this.events.bytes.push(this.addBody(body))
-  }
-
-  private addOther(head: unknown): void {
-    this.list.push(head)
-    this.petitions = null
-    this.answers = null
-    this.events = null
-  }
-
-  private addBody(body: Uint8Array): number {
-    if (body.length > 0) this.bodies.push(body)
-    return body.length
-  }
+  return encodeFrameOf(requestHeads.write(heads), bodiesOf(requests))
 }
 
-/** A priest with many watchers sends most of its frames with nothing but events. */
-function encodeEvents(events: readonly WatchEvent[]): FrameParts {
-  let [ids, decrees, bytes] = ['', '', '']
-  for (const { id, decree, body } of events) {
-    const comma = ids === '' ? '' : ','
-    ids += comma + id
-    decrees += comma + decree
-    bytes += comma + body.length
+export function encodeReplies(replies: readonly CitizenReply[]): FrameParts {
+  const heads: ReplyHead[] = []
+  for (const reply of replies) {
+    if (reply.type === 'answer') addAnswer(heads, reply)
+    else if (reply.type === 'event') addEvent(heads, reply)
+    else heads.push(reply.type === 'state' ? headOf(reply) : reply)
   }
-  const text = `[{"type":"events","ids":[${ids}],"decrees":[${decrees}],"bytes":[${bytes}]}]`
-  return encodeFrameOf(
-    text,
-    events.map(({ body }) => body),
-  )
+  return encodeFrameOf(replyHeads.write(heads), bodiesOf(replies))
 }
 
-function encode(messages: readonly (CitizenRequest | CitizenReply)[]): FrameParts {
-  const [first] = messages
-  if (messages.length === 1 && first?.type === 'petition') {
-    const { session, acked, left, id, seq, body } = first
-    return encodeFrameOf(petitionText(session, acked, left, id, seq, body.length), [body])
-  }
-  if (messages.length === 1 && first?.type === 'answer') {
-    const { parliament, by, id, decree, body } = first
-    return encodeFrameOf(answerText(parliament, by, id, decree, body.length), [body])
-  }
-  if (messages.every((message) => message.type === 'event')) return encodeEvents(messages)
-  const heads = new Heads()
-  for (const message of messages) heads.add(message)
-  return encodeFrame(heads.list, heads.bodies)
+// A message joins the last head if it has the rest of that head in common with those before it.
+
+function addPetition(heads: RequestHead[], { id, session, seq, acked, left, body }: Petition): void {
+  const last = heads.at(-1)
+  if (last?.type === 'petitions' && last.session === session && last.acked === acked && last.left === left) {
+    last.ids.push(id)
+    last.seqs.push(seq)
+    last.bytes.push(body.length)
+  } else heads.push({ type: 'petitions', session, acked, left, ids: [id], seqs: [seq], bytes: [body.length] })
+}
+
+function addInquiry(heads: RequestHead[], inquiry: Inquiry, version: number): void {
+  const { id, level, seen, hasSeen, left, body } = inquiry
+  const last = heads.at(-1)
+  const isAlike =
+    last?.type === 'inquiries' &&
+    last.level === level &&
+    last.seen === seen &&
+    last.hasSeen === hasSeen &&
+    last.left === left
+  if (version < INQUIRIES_VERSION || inquiry.keep || inquiry.copy) heads.push(headOf(inquiry))
+  else if (isAlike) {
+    last.ids.push(id)
+    last.bytes.push(body.length)
+  } else heads.push({ type: 'inquiries', level, seen, hasSeen, left, ids: [id], bytes: [body.length] })
+}
+
+function addAnswer(heads: ReplyHead[], { id, parliament, decree, by, body }: Answer): void {
+  const last = heads.at(-1)
+  if (last?.type === 'answers' && last.parliament === parliament && last.by === by) {
+    last.ids.push(id)
+    last.decrees.push(decree)
+    last.bytes.push(body.length)
+  } else heads.push({ type: 'answers', parliament, by, ids: [id], decrees: [decree], bytes: [body.length] })
+}
+
+function addEvent(heads: ReplyHead[], { id, decree, body }: WatchEvent): void {
+  const last = heads.at(-1)
+  if (last?.type === 'events') {
+    last.ids.push(id)
+    last.decrees.push(decree)
+    last.bytes.push(body.length)
+  } else heads.push({ type: 'events', ids: [id], decrees: [decree], bytes: [body.length] })
+}
+
+const headOf = <M extends Inquiry | State>({ body, ...head }: M) => ({ ...head, bytes: body.length })
+
+function bodiesOf(messages: readonly (CitizenRequest | CitizenReply)[]): Uint8Array[] {
+  const bodies: Uint8Array[] = []
+  for (const message of messages) if ('body' in message) bodies.push(message.body)
+  return bodies
 }
 
 /**
@@ -456,39 +416,26 @@ export function decodeSessionId(body: Uint8Array): number | null {
   return /^[1-9]\d{0,15}$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : null
 }
 
-const requestsSchema = z.array(requestSchema).min(1).max(MESSAGES_MAX)
-const repliesSchema = z.array(replySchema).min(1).max(MESSAGES_MAX)
-
-export const encodeRequests = (requests: readonly CitizenRequest[]): FrameParts => encode(requests)
-export const encodeReplies = (replies: readonly CitizenReply[]): FrameParts => encode(replies)
-
-function requestHeads(frame: Uint8Array, end: number): RequestHead[] {
-  const petitions = readPetitions(frame, HEAD_AT, end, LEFT_MS_MAX)
-  return petitions === null ? parseHeadAs(requestsSchema, parseHead(frame, end), 'request of a citizen') : [petitions]
-}
-
-const answersReader = new AnswersReader()
-
-function replyHeads(frame: Uint8Array, end: number): ReplyHead[] {
-  const answers = answersReader.read(frame, HEAD_AT, end)
-  if (answers !== null) return [answers]
-  const heads = parseHeadAs(repliesSchema, parseHead(frame, end), 'reply of a priest')
-  for (const head of heads) if (head.type === 'answers') answersReader.learn(head)
-  return heads
-}
-
 /** @throws BadFrame */
 export function decodeRequests(frame: Uint8Array): CitizenRequest[] {
   const end = headEnd(frame)
   const reader = new ByteReader(frame, end)
   const requests: CitizenRequest[] = []
-  for (const head of requestHeads(frame, end)) {
+  for (const head of requestHeads.read(frame, end)) {
     switch (head.type) {
       case 'petitions': {
         const { session, acked, left, ids, seqs } = head
         for (let i = 0; i < ids.length && requests.length <= MESSAGES_MAX; i++) {
           const body = reader.take(head.bytes[i] ?? 0)
           requests.push({ type: 'petition', id: ids[i] ?? 0, session, seq: seqs[i] ?? 0, acked, left, body })
+        }
+        break
+      }
+      case 'inquiries': {
+        const { level, seen, hasSeen, left, ids } = head
+        for (let i = 0; i < ids.length && requests.length <= MESSAGES_MAX; i++) {
+          const body = reader.take(head.bytes[i] ?? 0)
+          requests.push({ type: 'inquiry', id: ids[i] ?? 0, level, seen, hasSeen, left, body })
         }
         break
       }
@@ -509,7 +456,7 @@ export function decodeReplies(frame: Uint8Array): CitizenReply[] {
   const end = headEnd(frame)
   const reader = new ByteReader(frame, end)
   const replies: CitizenReply[] = []
-  for (const head of replyHeads(frame, end)) {
+  for (const head of replyHeads.read(frame, end)) {
     if (head.type === 'state') {
       const { bytes: length, ...rest } = head
       replies.push({ ...rest, body: reader.take(length) })
@@ -521,7 +468,8 @@ export function decodeReplies(frame: Uint8Array): CitizenReply[] {
     }
     const { ids, decrees } = head
     for (let i = 0; i < ids.length && replies.length <= MESSAGES_MAX; i++) {
-      const [id = 0, decree = 0] = [ids[i], decrees[i]]
+      const id = ids[i] ?? 0
+      const decree = decrees[i] ?? 0
       const body = reader.take(head.bytes[i] ?? 0)
       if (head.type === 'events') replies.push({ type: 'event', id, decree, body })
       else replies.push({ type: 'answer', id, parliament: head.parliament, decree, by: head.by, body })

@@ -20,6 +20,8 @@ export const CITIZEN_VERSIONS: readonly [lowest: number, highest: number] = [1, 
 export const WATCH_VERSION = 2
 /** From this version on there are requests about the roll, and a citizen learns from each `welcome`. */
 export const ROLL_VERSION = 3
+/** From this version on inquiries may share a head. */
+export const INQUIRIES_VERSION = 3
 /** From this version on a citizen knows the code FORBIDDEN. */
 export const FORBIDDEN_VERSION = 3
 

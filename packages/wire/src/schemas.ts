@@ -23,7 +23,7 @@ export const versionsSchema = z.tuple([z.number().int().min(1), z.number().int()
  * because a schema for each number would cost more than everything else that is done with the number.
  */
 export const columnSchema = (valueMax: number, lengthMax: number) =>
-  z.custom<readonly number[]>((json) => isColumn(json, valueMax, lengthMax), {
+  z.custom<number[]>((json) => isColumn(json, valueMax, lengthMax), {
     message: `expected a list of up to ${lengthMax} whole numbers from 0 to ${valueMax}`,
   })
 

@@ -1,6 +1,5 @@
 import type { Message } from '@paxon/synod'
 import fc from 'fast-check'
-import { AnswersReader, readPetitions } from '../src/citizen-fast-path.js'
 import {
   BadFrame,
   ByteReader,
@@ -10,10 +9,11 @@ import {
   encodeFrame,
   encodeReplies,
   encodeRequests,
+  INQUIRIES_VERSION,
   utf8,
 } from '../src/index.js'
 import { frequentMessageIn, frequentMessageText, messageIn, messageText } from '../src/peer-frame.js'
-import { joined, message } from './arbitraries.js'
+import { joined, message, reply, request } from './arbitraries.js'
 import { messageOf } from './builders.js'
 
 /** Values of the wrong type, and of the right one but out of range. */
@@ -99,12 +99,21 @@ describe('messages between priests that are frequent', () => {
   })
 })
 
-describe('petitions and answers', () => {
-  const LEFT_MS_MAX = 3_600_000
+describe('heads with columns', () => {
   const PARLIAMENT = 'a'.repeat(32)
   const BODY = new Uint8Array([1, 2, 3])
   const PETITIONS = '[{"type":"petitions","session":7,"acked":0,"left":5000,"ids":[4,51],"seqs":[6,70],"bytes":[1,2]}]'
   const ANSWERS = `[{"type":"answers","parliament":"${PARLIAMENT}","by":"alpha","ids":[4,51],"decrees":[60,7],"bytes":[1,2]}]`
+  const INQUIRIES =
+    '[{"type":"inquiries","level":"local","seen":7,"hasSeen":true,"left":5000,"ids":[4,51],"bytes":[1,2]}]'
+  const EVENTS =
+    '[{"type":"events","ids":[4],"decrees":[60],"bytes":[1]},{"type":"events","ids":[5],"decrees":[7],"bytes":[2]}]'
+  const KINDS = [
+    ['petitions', decodeRequests, PETITIONS],
+    ['inquiries', decodeRequests, INQUIRIES],
+    ['answers', decodeReplies, ANSWERS],
+    ['events', decodeReplies, EVENTS],
+  ] as const
 
   function frameOf(head: string): Uint8Array {
     const length = new Uint8Array(4)
@@ -121,7 +130,7 @@ describe('petitions and answers', () => {
     }
   }
 
-  /** A space makes no difference to JSON, and the fast path leaves every head with one to the schema. */
+  /** A space makes no difference to JSON, and every head with one is left to the schema. */
   const bySchema = (decode: (frame: Uint8Array) => unknown, head: string): unknown => outcome(decode, ` ${head}`)
 
   const piece = fc.constantFrom(
@@ -157,15 +166,12 @@ describe('petitions and answers', () => {
       )
       .map(([at, left, other]) => text.slice(0, at) + other + text.slice(at + left))
 
-  test.each([
-    ['petitions', decodeRequests, PETITIONS],
-    ['answers', decodeReplies, ANSWERS],
-  ] as const)('%s that are read byte by byte are what the schema makes of them', (_, decode, head) => {
-    // The beginning of answers is learnt from the first ones.
+  test.each(KINDS)('%s that are read byte by byte are what the schema makes of them', (_, decode, head) => {
+    // Names are learnt from the first head.
     expect(outcome(decode, head)).toHaveLength(2)
     expect(outcome(decode, head)).toEqual(bySchema(decode, head))
     const same = (other: string) => expect(outcome(decode, other)).toEqual(bySchema(decode, other))
-    fc.assert(fc.property(twisted(head), same), { numRuns: 5_000 })
+    fc.assert(fc.property(twisted(head), same), { numRuns: 2_000 })
     const [fields] = JSON.parse(head)
     fc.assert(
       fc.property(changed(fields), (other) => same(JSON.stringify([other]))),
@@ -173,81 +179,59 @@ describe('petitions and answers', () => {
     )
   })
 
-  test('are read byte by byte in their usual form, and in no other', () => {
-    const reader = new AnswersReader()
-    const petitions = (head: string) => readPetitions(utf8(head), 0, utf8(head).length, LEFT_MS_MAX)
-    const answers = (head: string) => reader.read(utf8(head), 0, utf8(head).length)
-    expect(petitions(PETITIONS)).toEqual(JSON.parse(PETITIONS)[0])
-    expect(answers(ANSWERS)).toBe(null)
-    const ofBeta = ANSWERS.replace('alpha', 'beta')
-    for (const head of [ANSWERS, ofBeta]) reader.learn(JSON.parse(head)[0])
-    for (const head of [ANSWERS, ofBeta, ANSWERS]) expect(answers(head)).toEqual(JSON.parse(head)[0])
-    expect(answers(ANSWERS.replace('alpha', 'alphb'))).toBe(null)
-    for (const [from, to] of [
-      ['7', '0'],
-      ['7', '07'],
-      ['5000', String(LEFT_MS_MAX + 1)],
-      ['[6,70]', '[6]'],
-      ['[6,70]', '[6,0]'],
-      ['[4,51]', '[]'],
-      ['51', '9'.repeat(16)],
-      ['[1,2]', '[1,2'],
-      [']}]', ']}] '],
-    ] as const)
-      expect(petitions(PETITIONS.replace(from, to))).toBe(null)
-    for (const [from, to] of [
-      ['[60,7]', '[60]'],
-      ['[1,2]', '[1,2,3]'],
-      ['51', '051'],
-    ] as const)
-      expect(answers(ANSWERS.replace(from, to))).toBe(null)
+  test.each(KINDS)('%s in their usual form need no JSON parser', (_, decode, head) => {
+    decode(frameOf(head))
+    const parse = jest.spyOn(JSON, 'parse')
+    try {
+      decode(frameOf(head))
+      decode(frameOf(head.replace(',"hasSeen":true', '').replace(':7,', `:${2 ** 53 - 1},`)))
+      expect(parse).not.toHaveBeenCalled()
+    } finally {
+      parse.mockRestore()
+    }
   })
 
-  test('a single one is written as several are', () => {
-    const whole = fc.oneof(fc.nat(20), fc.maxSafeNat())
-    const positive = whole.map((n) => Math.max(1, n))
-    const body = fc.uint8Array({ maxLength: 9 })
-    const petition = fc.record({
-      type: fc.constant('petition' as const),
-      id: whole,
-      session: positive,
-      seq: positive,
-      acked: whole,
-      left: fc.nat(LEFT_MS_MAX),
-      body,
-    })
-    const answer = fc.record({
-      type: fc.constant('answer' as const),
-      id: whole,
-      parliament: fc.constant(PARLIAMENT),
-      decree: whole,
-      by: fc.constantFrom('alpha', 'beta-2') as fc.Arbitrary<never>,
-      body,
-    })
-    const check = (one: Uint8Array, two: Uint8Array) => {
-      expect(headIn(one)).toBe(JSON.stringify(JSON.parse(headIn(one))))
-      expect(fieldsIn(one)).toEqual(fieldsIn(two))
+  test.each(KINDS)('each number of %s has the bounds of the schema', (_, decode, head) => {
+    decode(frameOf(head))
+    const edges = ['0', '1', '07', '3600000', '3600001', '9007199254740991', '9007199254740992', '9007199254740993']
+    for (const { index, 0: number } of head.matchAll(/\d+/g))
+      for (const edge of [...edges, '', '1,1']) {
+        const other = head.slice(0, index) + edge + head.slice(index + number.length)
+        expect(outcome(decode, other)).toEqual(bySchema(decode, other))
+      }
+  })
+
+  test('are written as JSON.stringify writes them, and read back', () => {
+    // Each message comes twice, so that some share a head.
+    const twice = <M>(one: fc.Arbitrary<M>) =>
+      fc.array(one, { minLength: 1, maxLength: 3 }).map((some) => some.flatMap((each) => [each, each]))
+    fc.assert(
+      fc.property(twice(request), twice(reply), (requests, replies) => {
+        const [asked, answered] = [joined(encodeRequests(requests, INQUIRIES_VERSION)), joined(encodeReplies(replies))]
+        expect([decodeRequests(asked), decodeReplies(answered)]).toEqual([requests, replies])
+        for (const head of [asked, answered].map(headIn)) expect(head).toBe(JSON.stringify(JSON.parse(head)))
+      }),
+    )
+  })
+
+  test('inquiries share a head only if the priest knows that, and only their ids and questions differ', () => {
+    const first = { type: 'inquiry', id: 1, level: 'local', seen: 7, left: 9, body: BODY } as const
+    const types = (second: object, version = INQUIRIES_VERSION) => {
+      const requests = [first, { ...first, id: 2, ...second }]
+      const frame = joined(encodeRequests(requests, version))
+      expect(decodeRequests(frame)).toEqual(requests)
+      return JSON.parse(headIn(frame)).map(({ type }: { type: string }) => type)
     }
-    fc.assert(
-      fc.property(petition, (one) => {
-        const frame = joined(encodeRequests([one]))
-        expect(decodeRequests(frame)).toEqual([one])
-        check(frame, joined(encodeRequests([one, one])))
-      }),
-    )
-    fc.assert(
-      fc.property(answer, (one) => {
-        const frame = joined(encodeReplies([one]))
-        expect(decodeReplies(frame)).toEqual([one])
-        check(frame, joined(encodeReplies([one, one])))
-      }),
-    )
+    expect(types({})).toEqual(['inquiries'])
+    expect(types({}, INQUIRIES_VERSION - 1)).toEqual(['inquiry', 'inquiry'])
+    for (const other of [{ level: 'linearizable' }, { seen: 8 }, { hasSeen: true }, { left: 10 }])
+      expect(types(other)).toEqual(['inquiries', 'inquiries'])
+    for (const page of [{ keep: true }, { copy: { decree: 7, by: 'alpha' } }])
+      expect(types(page)).toEqual(['inquiries', 'inquiry'])
   })
 
   const headIn = (frame: Uint8Array): string =>
     new TextDecoder().decode(frame.subarray(4, 4 + new DataView(frame.buffer, frame.byteOffset).getUint32(0, true)))
-
-  const fieldsIn = (frame: Uint8Array): string[] => Object.keys(JSON.parse(headIn(frame))[0])
 })
 
 test('a head that is not ASCII has the length of its bytes', () => {
@@ -256,14 +240,4 @@ test('a head that is not ASCII has the length of its bytes', () => {
     const frame = joined(encodeFrame({ text }, [body]))
     expect(decodeFrame(frame)).toEqual({ head: { text }, bytes: body })
   }
-})
-
-test('the fast path reads petitions of a session with an id of its own, and no number that is not exact', () => {
-  const read = (session: string) => {
-    const head = utf8(`[{"type":"petitions","session":${session},"acked":0,"left":1,"ids":[1],"seqs":[1],"bytes":[0]}]`)
-    return readPetitions(head, 0, head.length, 1)?.session ?? null
-  }
-  expect(read(`${2 ** 53 - 1}`)).toBe(2 ** 53 - 1)
-  for (const inexact of ['9007199254740992', '9007199254740993', '9999999999999999', '10000000000000000'])
-    expect(read(inexact)).toBeNull()
 })

@@ -51,7 +51,7 @@ export type Operation =
       /** This citizen has seen that decree in an answer. */
       readonly hasSeen: boolean
       /** For lists: the state is kept for their next pages, or was kept for this one. */
-      readonly pages?: { readonly keep: true } | { readonly copy: StateCopy }
+      readonly pages?: { readonly keep: true } | { readonly copy: StateCopy } | undefined
       readonly done: (answer: Answer) => unknown
     }
   /** Has the state saved. The answer names the decree as of which it is. */
@@ -128,7 +128,7 @@ export class Call {
   /** The deadline that the program has given, if this is only a step of its call. */
   wholeMs: number | undefined = undefined
   /** Stops listening to the caller's AbortSignal. */
-  stopListening: () => void = () => {}
+  stopListening: (() => void) | null = null
 
   constructor(
     id: number,
@@ -238,7 +238,8 @@ export class Call {
         }
       case 'inquiry': {
         const { level, seen, hasSeen, pages, question: body } = operation
-        return { type: 'inquiry', id, level, seen, ...(hasSeen ? { hasSeen } : {}), ...pages, left, body }
+        const inquiry = { type: 'inquiry', id, level, seen, hasSeen: hasSeen || undefined, left, body } as const
+        return pages === undefined ? inquiry : { ...inquiry, ...pages }
       }
       case 'save':
         return { type: 'save', id, left }

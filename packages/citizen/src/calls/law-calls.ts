@@ -80,10 +80,10 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
  * refused: the name would have no UTF-8, so the command line could not write it, and would print different ones alike.
  * @throws ParliamentError BAD_REQUEST
  */
-export function checkText(name: string, text: unknown, isOfKeys = isKeyName(name)): asserts text is string {
+export function checkText(name: string, text: unknown, isOfKeys = false): asserts text is string {
   if (typeof text !== 'string') throw badRequest(`${name} is ${nameValue(text)}: it must be a string.`)
   // Browsers from before 2023 do not have the method.
-  if (isOfKeys && (text as { readonly isWellFormed?: () => boolean }).isWellFormed?.() === false)
+  if ((text as { readonly isWellFormed?: () => boolean }).isWellFormed?.() === false && (isOfKeys || isKeyName(name)))
     throw badRequest(`${name} has half of a character (a lone surrogate): cut texts between whole characters.`)
 }
 

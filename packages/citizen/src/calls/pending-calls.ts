@@ -222,7 +222,7 @@ export class PendingCalls implements ConnectionManagerOwner {
       case 'save':
       case 'saved':
         this.#settle(call)
-        return callEnded(call, answer, operation.done({ decree, by, body }))
+        return callEnded(call, answer, operation.done(answer))
       case 'roll':
         this.#settle(call)
         return callEnded(call, answer, operation.done({ decree, by, body, isRepeated: call.isDoubtful }))
@@ -231,7 +231,7 @@ export class PendingCalls implements ConnectionManagerOwner {
         // states.
         if (decree >= operation.seen) {
           this.#settle(call)
-          return callEnded(call, answer, operation.done({ decree, by, body }))
+          return callEnded(call, answer, operation.done(answer))
         }
         this.#retryLater(call, behindError(by, decree, operation.seen))
         this.#connections.switchFrom(connection, 'BEHIND')
@@ -339,7 +339,7 @@ export class PendingCalls implements ConnectionManagerOwner {
   #settle(call: Call): void {
     this.#byId.delete(call.id)
     this.#queue.remove(call)
-    call.stopListening()
+    call.stopListening?.()
     if (call === this.#connectCall) this.#connectCall = null
     this.#sendSoon()
   }
@@ -354,7 +354,7 @@ export class PendingCalls implements ConnectionManagerOwner {
     const fail = () => this.#fail(call, abortedError(signal, call.outcome))
     if (!isTimeout(signal)) return fail()
     // A timeout is judged by the clock, so that an answer which has arrived by then is read first.
-    call.stopListening()
+    call.stopListening?.()
     call.stopListening = this.#options.clock.after(0, fail)
   }
 

@@ -5,9 +5,27 @@ import { FRAME_FILL_BYTES, INQUIRIES_MAX, PETITION_BYTES_MAX, REQUEST_HEAD_BYTES
 import type { Times } from '../times.js'
 import type { Call, Session } from './call.js'
 
+/** Calls that were not sent yet, in the order of their ids. A `Set` would make garbage with each few that pass. */
+class Line {
+  readonly calls = new NumberMap<Call>()
+  /** No call here has an id below this one. */
+  #firstId = 0
+
+  add(call: Call): void {
+    this.#firstId = this.calls.size === 0 ? call.id : Math.min(this.#firstId, call.id)
+    this.calls.set(call.id, call)
+  }
+
+  first(): Call | undefined {
+    if (this.calls.size === 0) return undefined
+    while (!this.calls.has(this.#firstId)) this.#firstId += 1
+    return this.calls.get(this.#firstId)
+  }
+}
+
 /** Calls that need no session. */
 interface Queue {
-  readonly unsent: Set<Call>
+  readonly unsent: Line
   /** How many were sent at least once and are not settled. */
   sent: number
 }
@@ -22,13 +40,12 @@ export class SendQueue {
   /** The calls about the roll that are not settled. */
   readonly rollCalls = new Set<Call>()
   /** Petitions that have no number in a session yet. */
-  readonly #petitions = new NumberMap<Call>()
-  /** No petition in the queue has an id below this one. */
-  #firstId = 0
+  readonly #petitions = new Line()
+  /** The id of the latest petition. */
   #lastId = 0
   /** What a priest answers by itself has a queue of its own, so that it never waits for what needs a majority. */
-  readonly #forPriest: Queue = { unsent: new Set(), sent: 0 }
-  readonly #forMajority: Queue = { unsent: new Set(), sent: 0 }
+  readonly #forPriest: Queue = { unsent: new Line(), sent: 0 }
+  readonly #forMajority: Queue = { unsent: new Line(), sent: 0 }
   /** Calls to be sent again. */
   readonly #retries = new Set<Call>()
   /** Bytes of the petitions that are at a priest. */
@@ -46,19 +63,18 @@ export class SendQueue {
 
   /** Petitions that wait for a session, or for room in it. */
   get petitions(): readonly Call[] {
-    return this.#petitions.values()
+    return this.#petitions.calls.values()
   }
 
   get petitionCount(): number {
-    return this.#petitions.size
+    return this.#petitions.calls.size
   }
 
   /** Adds a new call. Each has a higher id than the last. */
   add(call: Call): void {
     if (call.operation.kind === 'roll') this.rollCalls.add(call)
     if (call.operation.kind === 'petition') {
-      if (this.#petitions.size === 0) this.#firstId = call.id
-      this.#petitions.set(call.id, call)
+      this.#petitions.add(call)
       this.#lastId = call.id
     } else this.#queueOf(call)?.unsent.add(call)
   }
@@ -71,8 +87,7 @@ export class SendQueue {
     call.attempts = 0
     call.attemptsNotSlow = 0
     call.hasChangedSession = true
-    this.#petitions.set(call.id, call)
-    this.#firstId = Math.min(this.#firstId, call.id)
+    this.#petitions.add(call)
   }
 
   /** The call is to be sent again, not before `until` (ms of the clock). */
@@ -113,13 +128,14 @@ export class SendQueue {
       take(call)
     }
     for (const queue of [this.#forPriest, this.#forMajority]) {
-      for (const call of queue.unsent) {
-        if (isFull() || queue.sent >= INQUIRIES_MAX) break
+      while (queue.sent < INQUIRIES_MAX && !isFull()) {
+        const call = queue.unsent.first()
+        if (call === undefined) break
         take(call)
       }
     }
     while (this.session?.hasRoom === true && !isFull()) {
-      const call = this.#firstPetition()
+      const call = this.#petitions.first()
       if (call === undefined) break
       if (this.#isFullOfPetitions) {
         this.#waitedForRoom = this.#lastId
@@ -157,12 +173,6 @@ export class SendQueue {
     return call.needsMajority ? this.#forMajority : this.#forPriest
   }
 
-  #firstPetition(): Call | undefined {
-    if (this.#petitions.size === 0) return undefined
-    while (this.#firstId < this.#lastId && !this.#petitions.has(this.#firstId)) this.#firstId += 1
-    return this.#petitions.get(this.#firstId)
-  }
-
   /** The call's request, as sent from now on; null when it is too late for another attempt. */
   #send(call: Call, connection: PriestConnection, now: number): CitizenRequest | null {
     const left = call.priestTimeoutMs(now, this.#times)
@@ -192,8 +202,8 @@ export class SendQueue {
   #leaveState(call: Call): void {
     switch (call.state.at) {
       case 'queue':
-        if (call.operation.kind === 'petition') this.#petitions.delete(call.id)
-        else this.#queueOf(call)?.unsent.delete(call)
+        if (call.operation.kind === 'petition') this.#petitions.calls.delete(call.id)
+        else this.#queueOf(call)?.unsent.calls.delete(call.id)
         break
       case 'pause':
         this.#retries.delete(call)

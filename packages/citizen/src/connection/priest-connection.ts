@@ -199,7 +199,7 @@ export class PriestConnection implements Probed {
 
   /** Sends one frame. Only after the welcome. */
   send(requests: readonly CitizenRequest[]): void {
-    const frame = encodeRequests(requests)
+    const frame = encodeRequests(requests, this.version)
     const bytes = frame.reduce((sum, { length }) => sum + length, 0)
     if (bytes > LARGE_FRAME_BYTES)
       this.#sendingUntil = Math.max(this.#sendingUntil, this.#clock.now()) + bytes / SLOW_BYTES_PER_MS

@@ -1,4 +1,4 @@
-import { putBody, shortPutBody, UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { putBody, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import type { OptionNames } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { checkKeys, checkText, encode, type LawCalls } from '../calls/law-calls.js'
@@ -102,7 +102,7 @@ function checkedEntries(entries: Iterable<readonly [string, string]>): ReadonlyM
     checkText(`The key of entry ${all.size}`, key, true)
     if (all.has(key)) throw badRequest(`The entries have the key ${quoted(key)} twice: give each key once.`)
     try {
-      if (shortPutBody(key, value) === null) encode(() => putBody(key, value), { key, value })
+      encode(() => putBody(key, value), { key, value })
     } catch (error) {
       if (!(error instanceof ParliamentError)) throw error
       throw new ParliamentError(error.code, `Entry ${all.size}, ${quoted(key)}: ${error.message}`)

@@ -72,15 +72,28 @@ export type Transacted<Then extends readonly TransactStep[], Else extends readon
 const LISTS = ['if', 'then', 'else'] as const
 /** What a condition and a step may have: the field that says its kind, and those that go with it. */
 const FIELDS = {
-  if: { key: ['is', 'version'], held: ['token'] },
-  then: {
+  if: itemFieldsOf({ key: ['is', 'version'], held: ['token'] }),
+  then: itemFieldsOf({
     put: ['value', 'lease', 'ttlMs', 'keepTtl'],
     increment: ['by', 'ttlMs'],
     delete: [],
     deletePrefix: [],
     get: [],
-  },
+  }),
 }
+
+/** For each field, the kinds that it goes with; none for one that says the kind itself. */
+type ItemFields = ReadonlyMap<string, readonly string[]>
+
+function itemFieldsOf(kinds: Readonly<Record<string, readonly string[]>>): ItemFields {
+  const kindsWith = (name: string) => Object.keys(kinds).filter((kind) => kinds[kind]?.includes(name))
+  return new Map(
+    Object.entries(kinds)
+      .flat(2)
+      .map((name) => [name, kindsWith(name)]),
+  )
+}
+
 /** How the fields without texts are read. Texts are checked together with those of other calls. */
 const READERS: Readonly<Record<string, (name: string, given: unknown) => unknown>> = {
   version: (_, version) => version,
@@ -137,28 +150,23 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
  * @param place names it in messages: `then[0]`
  * @param texts gets its texts, by their places
  */
-function checkedItem(
-  place: string,
-  item: unknown,
-  kinds: Readonly<Record<string, readonly string[]>>,
-  texts: Record<string, string>,
-): object {
+function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Record<string, string>): object {
   if (typeof item !== 'object' || item === null || Array.isArray(item))
     throw badRequest(`${place} is ${nameValue(item)}: it must be an object.`)
-  const fields = [...new Set(Object.entries(kinds).flat(2))]
   const checked: Record<string, unknown> = {}
   for (const [name, value] of Object.entries(item)) {
     if (value === undefined) continue
     // What is left out here changes what the transaction means, so nothing is let through.
-    if (!fields.includes(name)) throw badRequest(`${place} has "${name}", and may only have ${fields.join(', ')}.`)
+    if (!fields.has(name))
+      throw badRequest(`${place} has "${name}", and may only have ${[...fields.keys()].join(', ')}.`)
     const read = READERS[name]
     if (read === undefined && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
     checked[name] = read === undefined ? value : read(`${place}.${name}`, value)
   }
   // The law ignores what belongs to another kind. Where no kind is given, or several, it refuses the transaction.
-  const given = Object.keys(kinds).filter((kind) => kind in checked)
-  for (const name of given.length === 0 ? [] : Object.keys(checked)) {
-    const owners = Object.keys(kinds).filter((kind) => kinds[kind]?.includes(name))
+  const names = Object.keys(checked)
+  for (const name of names.some((each) => fields.get(each)?.length === 0) ? names : []) {
+    const owners = fields.get(name) ?? []
     if (owners.length > 0 && !owners.some((kind) => kind in checked))
       throw badRequest(`${place} has "${name}", which only goes with "${owners.join('" or "')}".`)
   }

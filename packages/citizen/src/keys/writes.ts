@@ -71,7 +71,7 @@ const OF_EXPIRING_PUT: OptionNames<PutOptions & KeyTtl> = { ...OF_WRITE, ttlMs: 
 const OF_INCREMENT: OptionNames<IncrementOptions> = { by: true, ttlMs: true, ...OF_EVERY_CALL }
 const PUT_OPTIONS = [...CALL_OPTIONS, 'lease']
 const INCREMENT_OPTIONS = Object.keys(OF_INCREMENT)
-const CONDITIONS = ['if', 'ifVersion', 'ifAbsent']
+const CHANGE_FIELDS = ['to', 'if', 'ifVersion', 'ifAbsent']
 const OF_CHANGE = { to: true, if: true, ifVersion: true, ifAbsent: true, lease: true } as const
 const OF_EXPIRING_CHANGE = { ...OF_CHANGE, ttlMs: true } as const
 
@@ -86,7 +86,8 @@ const expires = (options: (PutOptions & KeyTtl) | undefined): boolean =>
   options?.ttlMs !== undefined && options.lease === undefined
 
 /** The body of a `put`. @throws ParliamentError BAD_REQUEST, TOO_LARGE */
-export function putWith(key: string, value: string, options: PutOptions & KeyTtl = {}): Uint8Array {
+export function putWith(key: string, value: string, options?: PutOptions & KeyTtl): Uint8Array {
+  if (options === undefined) return encode(() => putBody(key, value), { key, value })
   checkOptions('the options of a put', options, PUT_OPTIONS)
   if (expires(options)) {
     checkOptionsOf('put', options, OF_EXPIRING_PUT)
@@ -137,7 +138,7 @@ export function leaseFor(call: string, options: PutOptions | undefined): number 
 
 /** Compares and sets. @throws ParliamentError in its promise */
 export async function cas(calls: LawCalls, key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
-  checkOptions('the new value and condition of cas', change, ['to', ...CONDITIONS])
+  checkOptions('the new value and condition of cas', change, CHANGE_FIELDS)
   const { to, if: value } = change as { readonly to: string; readonly if?: string }
   const body = encode(() => casBody(key, change), value === undefined ? { key, to } : { key, to, if: value })
   const lease = leaseOfCas(change, options)

@@ -176,13 +176,14 @@ export class Leases {
    * this one is due, the alarm renews it together with all others that are due by then.
    */
   check(lease: KeptLease): void {
-    if (this.#checkedAt === null || msSince(this.#checkedAt, this.#clock) >= CHECK_MS_MIN) this.#checkAll()
-    else if (this.#kept.has(lease) && this.#check([lease])) this.#alarm.setBy(this.#clock.now())
+    const moment = momentOf(this.#clock)
+    if (this.#checkedAt === null || msBetween(this.#checkedAt, moment) >= CHECK_MS_MIN) this.#checkAll()
+    else if (this.#kept.has(lease) && this.#check([lease], moment)) this.#alarm.setBy(moment.now)
   }
 
   #checkAll(): void {
     this.#checkedAt = momentOf(this.#clock)
-    if (!this.#check(this.#kept)) return
+    if (!this.#check(this.#kept, this.#checkedAt)) return
     const now = this.#clock.now()
     const isNearlyDue = ({ askedAt, ttlMs, isIdle }: KeptLease) =>
       !isIdle && now - askedAt >= RENEWED_ALONG_AFTER * ttlMs
@@ -190,9 +191,8 @@ export class Leases {
   }
 
   /** Finds which of these are lost, and sets the alarm for the others. @returns whether one is due for a renewal */
-  #check(leases: Iterable<KeptLease>): boolean {
+  #check(leases: Iterable<KeptLease>, moment: Moment): boolean {
     let isAnyDue = false
-    const moment = momentOf(this.#clock)
     const { now } = moment
     let next = Number.POSITIVE_INFINITY
     for (const lease of leases) {

@@ -98,6 +98,8 @@ export function checkLockName(name: unknown): void {
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function checkLockText(what: 'name' | 'value', text: unknown): void {
   checkText(what, text)
+  // JSON has at most six bytes for a code unit.
+  if (6 * text.length <= LOCK_TEXT_BYTES_MAX) return
   const bytes = utf8(JSON.stringify(text)).length - 2
   if (bytes > LOCK_TEXT_BYTES_MAX)
     throw new ParliamentError(

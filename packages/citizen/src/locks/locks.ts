@@ -177,7 +177,7 @@ export class Locks {
     const release = () =>
       this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), this.#calls.times().deadlineMs))
     const { token } = place
-    if (token !== null && !place.signal.aborted && !signal?.aborted) return new OwnLock(place, token, release)
+    if (token !== null && !place.isLost && !signal?.aborted) return new OwnLock(place, token, release)
     if (token === null && !waits) {
       this.#leave(shared, name)
       return null
@@ -189,12 +189,12 @@ export class Locks {
     if (signal?.aborted && turn !== undefined) await released
     if (signal?.aborted) throw abortedError(signal, 'none')
     if (place.isTaken) return 'taken away'
-    if (place.signal.aborted) return token === null ? 'lease lost behind others' : 'lease lost'
+    if (place.isLost) return token === null ? 'lease lost behind others' : 'lease lost'
     await released
     return null
   }
 
-  async #ask({ name, op, permits, value, limits }: Wish, place: Place, wait: boolean): Promise<void> {
+  #ask({ name, op, permits, value, limits }: Wish, place: Place, wait: boolean): Promise<void> {
     const { id: lease } = place.lease
     const build = {
       lock: () => lockBody(name, { lease, permits, value, wait }),
@@ -202,7 +202,7 @@ export class Locks {
       steal: () => stealBody(name, lease, value),
     }
     const body = () => encode(build[op], {})
-    await this.#calls.petition(body, limits, ({ decree, body: answer }) => {
+    return this.#calls.petition(body, limits, ({ decree, body: answer }) => {
       const { token } = decode(readLockAnswer, answer, 'unknown')
       if (token === null) place.queuedIn = decree
       else place.grant(token)
@@ -212,18 +212,20 @@ export class Locks {
 
   /** Waits until the lock is granted or its lease is lost, the time is over, or the signal aborts. */
   async #wait(place: Place, ms: number, signal: AbortSignal | undefined): Promise<void> {
-    if (signal?.aborted) return
+    if (signal?.aborted || place.isLost) return
     const stop = new AbortController()
     const endings: (() => void)[] = []
     const over = new Promise<void>((resolve) => {
+      place.onSettled = resolve
       if (ms < Number.POSITIVE_INFINITY) endings.push(this.#clock.after(ms, resolve))
       if (signal !== undefined) endings.push(onAbort(signal, resolve))
     })
     // If this fails, the renewals still say what the lease holds, only later.
     this.#follow(place, stop.signal).catch(() => {})
-    await Promise.race([place.settled, over])
+    await over
     for (const end of endings) end()
-    stop.abort()
+    // Without a reason it would make an error, with a stack trace.
+    stop.abort(null)
   }
 
   async #follow(place: Place, signal: AbortSignal): Promise<void> {
@@ -240,7 +242,7 @@ export class Locks {
     const { name, lease } = place
     // If the process stood still, the lock may be lost without a timer having said so.
     this.#leases.check(lease)
-    const wasHeld = !place.signal.aborted
+    const wasHeld = !place.isLost
     place.isLeaving = true
     try {
       return !place.isTaken && (await this.#unlock(lease, name, deadlineMs)) && wasHeld
@@ -315,8 +317,9 @@ export class Locks {
   /** Each who waits for the same lock has a lease of its own, and a request must not look at thousands of them. */
   #offer(shared: SharedLease): void {
     this.#shared.add(shared)
+    if (this.#shared.size <= OFFERED_MAX) return
     const [oldest] = this.#shared
-    if (this.#shared.size > OFFERED_MAX && oldest !== undefined) this.#shared.delete(oldest)
+    if (oldest !== undefined) this.#shared.delete(oldest)
   }
 
   /** The lease has no place in the lock any more, as far as it is known. */
@@ -396,8 +399,10 @@ class SharedLease {
 class Place implements Claim {
   readonly name: string
   readonly lease: KeptLease
-  /** Resolves when the lock is granted, or the lease is lost. */
-  readonly settled: Promise<void>
+  /** Called when the lock is granted, or the lease is lost. */
+  onSettled: (() => void) | null = null
+  /** Called when the lock is lost since somebody has freed or stolen it. */
+  onTaken: (() => void) | null = null
   /** The decree that entered it into the queue. What was granted before was an earlier place. */
   queuedIn = Number.POSITIVE_INFINITY
   token: number | null = null
@@ -406,25 +411,29 @@ class Place implements Claim {
   isTaken = false
   /** What was granted before this decree is known to be stolen. */
   #stolenIn = 0
-  readonly #loss = new AbortController()
-  #settle: () => void = () => {}
+  #whyLost: ParliamentError | null = null
+  #loss: AbortController | null = null
 
   constructor(name: string, lease: KeptLease) {
     this.name = name
     this.lease = lease
-    this.settled = new Promise((resolve) => {
-      this.#settle = resolve
-    })
   }
 
+  get isLost(): boolean {
+    return this.#whyLost !== null
+  }
+
+  /** It is made when it is first asked for: in Node that is the most expensive part of taking a lock. */
   get signal(): AbortSignal {
+    this.#loss ??= new AbortController()
+    if (this.isLost) this.#loss.abort(this.#whyLost)
     return this.#loss.signal
   }
 
   grant(token: number): void {
     this.token ??= token
     if (this.token < this.#stolenIn) this.#taken()
-    this.#settle()
+    this.onSettled?.()
   }
 
   held(token: number): void {
@@ -447,8 +456,11 @@ class Place implements Claim {
   }
 
   lost(why: ParliamentError): void {
-    this.#loss.abort(why)
-    this.#settle()
+    if (this.isLost) return
+    this.#whyLost = why
+    if (this.isTaken) this.onTaken?.()
+    this.#loss?.abort(why)
+    this.onSettled?.()
   }
 }
 
@@ -456,18 +468,27 @@ class Place implements Claim {
 class OwnLock implements HeldLock {
   readonly name: string
   readonly token: number
-  readonly signal: AbortSignal
+  declare readonly signal: AbortSignal
+  readonly #place: Place
   readonly #release: () => Promise<boolean>
   #released: Promise<boolean> | null = null
 
+  /** A getter of each lock itself and not of the class, so that `{ ...held }` has the signal too. */
+  static readonly #SIGNAL = {
+    enumerable: true,
+    get(this: OwnLock): AbortSignal {
+      return this.#place.signal
+    },
+  }
+
   constructor(place: Place, token: number, release: () => Promise<boolean>) {
-    const { name, signal } = place
-    this.name = name
+    this.name = place.name
     this.token = token
-    this.signal = signal
+    this.#place = place
     this.#release = release
+    Object.defineProperty(this, 'signal', OwnLock.#SIGNAL)
     // Work that was stolen from may never end, and its lease would be renewed for ever.
-    signal.addEventListener('abort', () => place.isTaken && this.release())
+    place.onTaken = () => void this.release()
   }
 
   release(): Promise<boolean> {
@@ -481,12 +502,12 @@ class OwnLock implements HeldLock {
 }
 
 /** Rejects with ABORTED as soon as the signal aborts. */
-async function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return await promise
-  if (signal.aborted) throw abortedError(signal, 'none')
+function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return promise
+  if (signal.aborted) return Promise.reject(abortedError(signal, 'none'))
   let stopListening = () => {}
   const aborted = new Promise<never>((_, reject) => {
     stopListening = onAbort(signal, () => reject(abortedError(signal, 'none')))
   })
-  return await Promise.race([promise, aborted]).finally(stopListening)
+  return Promise.race([promise, aborted]).finally(stopListening)
 }

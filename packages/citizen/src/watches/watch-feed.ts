@@ -198,8 +198,8 @@ export class WatchFeed implements PriestConnectionOwner {
   }
 
   /**
-   * The address of the president, if a lock is watched. Who waits for a lock hears there of its grant about 16 ms
-   * earlier than at any other priest. If it cannot be reached, any other one does.
+   * The address of the president, if a lock is watched. Who waits for a lock hears there of its grant earlier
+   * than at any other priest. If it cannot be reached, any other one does.
    */
   #nearerForLocks(connection: PriestConnection, welcome: Welcome): string | null {
     const url = this.#search.presidentUrl(connection, welcome, welcome.president)

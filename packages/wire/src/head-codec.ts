@@ -1,0 +1,187 @@
+import * as z from 'zod'
+import { utf8 } from './bytes.js'
+import { HEAD_AT, parseHead } from './frame.js'
+import { MESSAGES_MAX } from './limits.js'
+import type { JsonObject } from './message-fields.js'
+import { parseHeadAs } from './schemas.js'
+
+type Heads = z.ZodDiscriminatedUnion<readonly z.ZodObject[]>
+
+/**
+ * Writes and reads the list of heads in a frame of a citizen or for one. Most frames only have heads with columns, and
+ * for a single message `JSON` and a schema cost more than everything else that is done with the frame. So these heads
+ * are put together as text and read byte by byte, in the one form that `JSON.stringify` gives them. The schema decides
+ * on any other form, valid or not. A test compares the two ways.
+ */
+export class HeadCodec<Schema extends Heads> {
+  private readonly schema: z.ZodType<z.output<Schema>[]>
+  private readonly what: string
+  private readonly layouts: readonly Layout[]
+
+  /** @param what each head should be, for the error text */
+  constructor(heads: Schema, what: string) {
+    this.schema = z.array(heads).min(1).max(MESSAGES_MAX)
+    this.what = what
+    this.layouts = heads.options.filter(({ shape }) => 'ids' in shape).map((head) => new Layout(head))
+  }
+
+  write(heads: readonly (z.output<Schema> & JsonObject)[]): string {
+    let text = ''
+    for (const head of heads) text += (text && ',') + (this.layoutOf(head)?.write(head) ?? JSON.stringify(head))
+    return `[${text}]`
+  }
+
+  /** @param end where the head of the frame ends @throws BadFrame */
+  read(frame: Uint8Array, end: number): z.output<Schema>[] {
+    const scanned = this.scan(new Scanner(frame, HEAD_AT), end)
+    if (scanned !== null) return scanned as z.output<Schema>[]
+    const heads = parseHeadAs(this.schema, parseHead(frame, end), this.what)
+    for (const head of heads as JsonObject[]) this.layoutOf(head)?.learn(head)
+    return heads
+  }
+
+  private layoutOf({ type }: JsonObject): Layout | undefined {
+    return this.layouts.find((layout) => layout.type === type)
+  }
+
+  private scan(scanner: Scanner, end: number): JsonObject[] | null {
+    const heads: JsonObject[] = []
+    while (heads.length < MESSAGES_MAX && scanner.skipByte(heads.length === 0 ? LIST : COMMA)) {
+      const head = this.layouts.find(({ start }) => scanner.skip(start))?.read(scanner)
+      if (head === undefined) return null
+      heads.push(head)
+    }
+    return heads.length > 0 && scanner.skipByte(LIST_END) && scanner.at === end ? heads : null
+  }
+}
+
+/** One kind of head: its type, and then whole numbers, columns, and words that JSON does not escape. */
+class Layout {
+  readonly type: unknown
+  readonly start: Uint8Array
+  private readonly startText: string
+  private readonly fields: readonly Field[]
+  /** What its schema was refined with. */
+  private readonly rules: readonly ((head: JsonObject) => unknown)[]
+
+  constructor({ shape: { type, ...fields }, def }: z.ZodObject) {
+    this.type = type.value
+    this.startText = `{"type":"${this.type}"`
+    this.start = utf8(this.startText)
+    this.fields = Object.entries(fields).map(([name, schema]) => new Field(name, schema))
+    this.rules = (def.checks ?? []).map((check) => (check as z.ZodCustom).def.fn)
+  }
+
+  write(head: JsonObject): string {
+    let text = this.startText
+    for (const field of this.fields) text += field.write(head[field.name])
+    return `${text}}`
+  }
+
+  /** Reads what follows the type. Undefined where the schema has to decide. */
+  read(scanner: Scanner): JsonObject | undefined {
+    const head: JsonObject = { type: this.type }
+    for (const field of this.fields) {
+      const value = field.read(scanner)
+      if (value !== undefined) head[field.name] = value
+      else if (!field.isOptional) return undefined
+    }
+    return scanner.skipByte(OBJECT_END) && this.rules.every((holds) => holds(head)) ? head : undefined
+  }
+
+  /** @param head one that the schema has accepted */
+  learn(head: JsonObject): void {
+    for (const field of this.fields) field.learn(head[field.name])
+  }
+}
+
+/** One process may have citizens at several priests. */
+const WORDS_MAX = 8
+
+class Field {
+  readonly name: string
+  readonly isOptional: boolean
+  /** Undefined if the field does not come next, or its value is wrong. */
+  readonly read: (scanner: Scanner) => unknown
+  private readonly label: string
+  /** The last names and flags that the schema has accepted here, so that they need not be read and checked again. */
+  private readonly words: { readonly value: unknown; readonly bytes: Uint8Array }[] = []
+
+  constructor(name: string, schema: z.ZodType) {
+    this.name = name
+    this.isOptional = schema instanceof z.ZodOptional
+    this.label = `,"${name}":`
+    const label = utf8(this.label)
+    if (schema instanceof z.ZodNumber) {
+      const [min, max] = [schema.minValue ?? 0, schema.maxValue ?? 0]
+      this.read = (scanner) => (scanner.skip(label) ? scanner.number(min, max) : undefined)
+    } else if (schema instanceof z.ZodCustom)
+      this.read = (scanner) => (scanner.skip(label) ? scanner.column() : undefined)
+    else this.read = (scanner) => this.words.find(({ bytes }) => scanner.skip(bytes))?.value
+  }
+
+  write(value: unknown): string {
+    if (value === undefined) return ''
+    if (Array.isArray(value)) return `${this.label}[${value.length === 1 ? value[0] : value.join()}]`
+    return typeof value === 'string' ? `${this.label}"${value}"` : this.label + value
+  }
+
+  learn(value: unknown): void {
+    if ((typeof value !== 'string' && value !== true) || this.words.some((word) => word.value === value)) return
+    if (this.words.unshift({ value, bytes: utf8(this.write(value)) }) > WORDS_MAX) this.words.pop()
+  }
+}
+
+const [COMMA, ZERO, LIST, LIST_END, OBJECT_END] = [0x2c, 0x30, 0x5b, 0x5d, 0x7d]
+
+/** Reads bytes from front to back. */
+class Scanner {
+  at: number
+  private readonly bytes: Uint8Array
+
+  constructor(bytes: Uint8Array, at: number) {
+    this.bytes = bytes
+    this.at = at
+  }
+
+  /** Skips these bytes if they come next, and tells whether they did. */
+  skip(expected: Uint8Array): boolean {
+    const { at, bytes } = this
+    for (let i = 0; i < expected.length; i++) if (bytes[at + i] !== expected[i]) return false
+    this.at = at + expected.length
+    return true
+  }
+
+  skipByte(expected: number): boolean {
+    if (this.bytes[this.at] !== expected) return false
+    this.at += 1
+    return true
+  }
+
+  /** A whole number as JSON has it; undefined for anything else. @param max one that JavaScript knows exactly */
+  number(min: number, max: number): number | undefined {
+    const { at, bytes } = this
+    let end = at
+    let value = 0
+    while (value <= max) {
+      const digit = (bytes[end] ?? 0) - ZERO
+      if (digit < 0 || digit > 9) break
+      value = 10 * value + digit
+      end += 1
+    }
+    if (end === at || (end > at + 1 && bytes[at] === ZERO) || value < min || value > max) return undefined
+    this.at = end
+    return value
+  }
+
+  /** A list with a whole number for each message. */
+  column(): number[] | undefined {
+    const numbers: number[] = []
+    while (numbers.length < MESSAGES_MAX && this.skipByte(numbers.length === 0 ? LIST : COMMA)) {
+      const number = this.number(0, Number.MAX_SAFE_INTEGER)
+      if (number === undefined) return undefined
+      numbers.push(number)
+    }
+    return numbers.length > 0 && this.skipByte(LIST_END) ? numbers : undefined
+  }
+}
