@@ -1,4 +1,4 @@
-import { base64 } from './encoding.js'
+import { base64, decodeUtf8 } from './encoding.js'
 import {
   type BallotNumber,
   decodeEnvelope,
@@ -6,7 +6,8 @@ import {
   type Envelope,
   SESSION_ID_MIN,
 } from './executor/envelope.js'
-import { type Operation, plainPutText, readOperation, readQuestion } from './key-value/operations.js'
+import { type Operation, readOperation, readQuestion } from './key-value/operations.js'
+import { isPlainPut } from './key-value/put-json-writer.js'
 import type { GetQuestion, Question } from './key-value/questions.js'
 import { KEY_VALUE } from './law.js'
 
@@ -66,10 +67,10 @@ export function decreeJson(decree: Uint8Array, law: string): DecreeJson {
 /** {@link decreeJson} as JSON text. For the most frequent kind of decree it needs no parser. */
 export function decreeJsonString(decree: Uint8Array, law: string): string {
   const envelope = law === KEY_VALUE ? decodeEnvelope(decree) : null
-  const put = envelope?.kind === 'decree' && envelope.owner === undefined ? plainPutText(envelope.body) : null
-  if (envelope?.kind !== 'decree' || put === null) return JSON.stringify(decreeJson(decree, law))
-  const { session, seq, acked, time } = envelope
-  return `{"session":${session},"seq":${seq},"acked":${acked},"time":${time},"body":${put}}`
+  if (envelope?.kind !== 'decree' || envelope.owner !== undefined || !isPlainPut(envelope.body))
+    return JSON.stringify(decreeJson(decree, law))
+  const { session, seq, acked, time, body } = envelope
+  return `{"session":${session},"seq":${seq},"acked":${acked},"time":${time},"body":${decodeUtf8(body)}}`
 }
 
 /** A decree as a short text, such as `put KEY VALUE`, or `b64 …` where there is no better form. */

@@ -32,26 +32,6 @@ export function readInteger(bytes: Uint8Array, at: number): number {
   return high * TWO_TO_32 + (low >>> 0)
 }
 
-/** The view of a larger buffer is not kept, since it would keep the buffer in memory. */
-const VIEW_KEPT_BYTES_MAX = 1024 * 1024
-/** Kept beside the view, because reading the property `buffer` of a view is slow. */
-let lastBuffer: ArrayBufferLike = new ArrayBuffer(0)
-let lastView: DataView = new DataView(new ArrayBuffer(0))
-
-/**
- * A view of a buffer; the same view as long as the buffer is the same. Decrees that pass together lie in one buffer,
- * and a new view for each would cost as much as reading it.
- */
-export function viewOf(buffer: ArrayBufferLike): DataView {
-  if (lastBuffer === buffer) return lastView
-  const view = new DataView(buffer)
-  if (buffer.byteLength <= VIEW_KEPT_BYTES_MAX) {
-    lastBuffer = buffer
-    lastView = view
-  }
-  return view
-}
-
 /** Writes into a buffer that grows. */
 export class ByteWriter {
   private buffer = new Uint8Array(1024)
@@ -179,9 +159,9 @@ export function encodeUtf8(text: string): Uint8Array {
   return bytes
 }
 
-/** Writes as much of the text as there is room for from `at` on. @returns the number of bytes written */
-export const encodeUtf8Into = (text: string, to: Uint8Array, at: number): number =>
-  encoder.encodeInto(text, to.subarray(at)).written
+/** Writes as much of the text as there is room for. @returns how many code units and how many bytes that is */
+export const encodeUtf8Into = (text: string, to: Uint8Array): { readonly read: number; readonly written: number } =>
+  encoder.encodeInto(text, to)
 
 /**
  * Null where the bytes are not UTF-8. A decoder that replaces bad bytes would give the same text for different bytes.

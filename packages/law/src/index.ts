@@ -35,10 +35,9 @@ export {
   UNACKED_ANSWERS_MAX,
 } from './executor/sessions.js'
 export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
-export { KEY_BYTES_MAX, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter, VALUE_BYTES_MAX } from './key-value/ascii-put.js'
 export { memoryOf } from './key-value/entries.js'
 export { KEY_TTL_MS_MAX } from './key-value/expiry.js'
-export type { Reason } from './key-value/fields.js'
+export { KEY_BYTES_MAX, type Reason, VALUE_BYTES_MAX } from './key-value/fields.js'
 export * from './key-value/key-value-law.js'
 export {
   type EndAnswer,
@@ -113,6 +112,7 @@ export {
   transactBody,
   unlockBody,
 } from './key-value/operations.js'
+export { PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from './key-value/put-json-writer.js'
 export {
   EMPTY_QUESTION,
   type GetQuestion,

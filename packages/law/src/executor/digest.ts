@@ -1,13 +1,13 @@
-import { viewOf } from '../encoding.js'
-
 /** Looked up once: in some contexts, such as that of a test, reading a global is slow, and this runs for each word. */
 const imul = Math.imul
 
 const WORD_BYTES = 4
 const PAIR_BYTES = 8
 
-/** From this length on reading words with a view is faster than reading single bytes. */
-const VIEWED_BYTES_MIN = 24
+/** Bytes are copied here to be read as words. That takes less time than to make a view of where they are. */
+const BLOCK_BYTES = 16 * 1024
+const block = new Uint8Array(BLOCK_BYTES + PAIR_BYTES)
+const blockWords = new DataView(block.buffer)
 
 /**
  * A running hash of 64 bits, over all that was added so far. It shows that two priests went apart; it does not protect
@@ -29,20 +29,20 @@ export class Digest {
 
   addBytes(bytes: Uint8Array): void {
     this.addNumber(bytes.length)
+    if (bytes.length <= BLOCK_BYTES) this.addBlock(bytes)
+    else for (let at = 0; at < bytes.length; at += BLOCK_BYTES) this.addBlock(bytes.subarray(at, at + BLOCK_BYTES))
+  }
+
+  /** Zeros fill the last pair of words. */
+  private addBlock(bytes: Uint8Array): void {
+    const { length } = bytes
+    block.set(bytes)
+    blockWords.setFloat64(length, 0)
     // Local variables, since writing the fields for each word is slower.
     let { a, b } = this
-    let from = 0
-    if (bytes.length >= VIEWED_BYTES_MIN) {
-      const view = viewOf(bytes.buffer)
-      const at = bytes.byteOffset
-      for (; from + PAIR_BYTES <= bytes.length; from += PAIR_BYTES) {
-        a = mixA(a, view.getInt32(at + from, true))
-        b = mixB(b, view.getInt32(at + from + WORD_BYTES, true) ^ a)
-      }
-    }
-    for (; from < bytes.length; from += PAIR_BYTES) {
-      a = mixA(a, wordAt(bytes, from))
-      b = mixB(b, wordAt(bytes, from + WORD_BYTES) ^ a)
+    for (let at = 0; at < length; at += PAIR_BYTES) {
+      a = mixA(a, blockWords.getInt32(at, true))
+      b = mixB(b, blockWords.getInt32(at + WORD_BYTES, true) ^ a)
     }
     this.a = a
     this.b = b
@@ -73,9 +73,5 @@ function mixB(b: number, word: number): number {
   const x = b ^ imul(word, 0x1b873593)
   return (imul((x << 15) | (x >>> 17), 5) + 0x561ccd1b) | 0
 }
-
-/** Reads zeros where the bytes end. */
-const wordAt = (bytes: Uint8Array, at: number): number =>
-  (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)
 
 const hex = (word: number): string => (word >>> 0).toString(16).padStart(8, '0')

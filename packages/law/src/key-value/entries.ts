@@ -113,7 +113,7 @@ export class Entries {
     if (version > this.newest) this.newest = version
     if (before === undefined || before.version <= this.sharedUpTo) {
       this.leftEntryBytes += before?.bytes ?? 0
-      const sortKey = before?.sortKey ?? ownCopyOf(sortKeyOf(key))
+      const sortKey = before?.sortKey ?? sortKeyOf(key)
       const entry = {
         sortKey,
         value,
@@ -204,13 +204,3 @@ export const keyOf = (sortKey: string): string =>
 const ANY_HIGH = /[\ud800-\uffff]/
 const ALL_HIGH = /[\ud800-\uffff]/g
 const shifted = (unit: string, by: number): string => String.fromCharCode(unit.charCodeAt(0) + by)
-
-/**
- * Copies a key. One that was cut out of the text of a decree would keep the whole text in memory, including the key's
- * first value.
- */
-function ownCopyOf(key: string): string {
-  const units = new Array<number>(key.length)
-  for (let i = 0; i < key.length; i++) units[i] = key.charCodeAt(i)
-  return String.fromCharCode(...units)
-}

@@ -1,7 +1,12 @@
-import { decodeUtf8, encodeUtf8, utf8Length } from '../encoding.js'
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from './ascii-put.js'
+import { decodeUtf8, isCostlyJson, utf8Length } from '../encoding.js'
+import { encodeJson, readPlainJson } from '../plain-json.js'
 
 /** What the JSON of operations, questions and answers is checked with. */
+
+/** The longest key, in bytes of UTF-8. */
+export const KEY_BYTES_MAX = 1_024
+/** The longest value, in bytes of UTF-8. */
+export const VALUE_BYTES_MAX = 1_048_576
 
 /** Why the law refuses an operation or a question, as a sentence. */
 export type Reason = string
@@ -28,14 +33,25 @@ export const isVersion = (version: unknown): version is number => Number.isSafeI
 export const fits = (text: string, bytesMax: number): boolean =>
   3 * text.length <= bytesMax || (text.length <= bytesMax && utf8Length(text) <= bytesMax)
 
-export function decodeFields<T>(bytes: Uint8Array): Fields<T> | null {
-  const text = decodeUtf8(bytes)
-  return text === null ? null : parseFields(text)
+/** How many of these fields are there. */
+export const countGiven = (a: unknown, b: unknown, c: unknown, d?: unknown): number =>
+  Number(a !== undefined) + Number(b !== undefined) + Number(c !== undefined) + Number(d !== undefined)
+
+/** Null for bytes that are no JSON object in UTF-8. */
+export const decodeFields = <T>(bytes: Uint8Array): Fields<T> | null => fieldsOf(readPlainJson(bytes) ?? parsed(bytes))
+
+/**
+ * The same for bytes that anybody may have sent.
+ * @param valuesMax as for {@link isCostlyJson}; at least 16
+ */
+export function decodeUnlessCostly<T>(bytes: Uint8Array, valuesMax: number): Fields<T> | 'costly' | null {
+  const plain = readPlainJson(bytes)
+  return plain === null && isCostlyJson(bytes, valuesMax) ? 'costly' : fieldsOf(plain ?? parsed(bytes))
 }
 
-function parseFields<T>(text: string): Fields<T> | null {
+function parsed(bytes: Uint8Array): unknown {
   try {
-    return fieldsOf(JSON.parse(text))
+    return JSON.parse(decodeUtf8(bytes) ?? 'null')
   } catch {
     return null
   }
@@ -54,5 +70,5 @@ export function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
 /** @throws RangeError with the reason, if it is one */
 export function encodeChecked(json: object | Reason): Uint8Array {
   if (typeof json === 'string') throw new RangeError(json)
-  return encodeUtf8(JSON.stringify(json))
+  return encodeJson(json)
 }

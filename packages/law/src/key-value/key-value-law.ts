@@ -1,7 +1,7 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
 import { EXPIRY_LEVEL, FIRST_LEVEL } from '../feature-level.js'
 import { KEY_VALUE, type Law } from '../law.js'
-import { readPlainPut } from './ascii-put.js'
+import { encodeJson } from '../plain-json.js'
 import { incremented } from './counters.js'
 import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
 import { EXPIRY_BYTES, readingOf, swept, UNSWEPT } from './expiry.js'
@@ -13,10 +13,10 @@ import { endOfLocksPage } from './lock-list.js'
 import { type Moment, placeBytes } from './locks.js'
 import {
   type Answer,
-  encodeJson,
   encodePutAnswer,
   type GetAnswer,
   type Operation,
+  type Put,
   readOperation,
   readQuestion,
 } from './operations.js'
@@ -142,18 +142,19 @@ export class KeyValueLaw implements Law {
    * @param asker the entry of the rights that asks, for which others' leases have ended; null for the shared secret
    */
   apply(decree: Uint8Array, number: number, time = 0, asker: string | null = null): Uint8Array {
-    const plain = readPlainPut(decree)
-    if (plain !== null) {
-      const { key, value } = plain
-      const refusal = this.put(key, value, number, key.length + value.length)
-      if (refusal !== null) return encodeJson({ refused: refusal })
-      if (this.onChanges !== null) this.onChanges(number, [{ key, value, version: number }])
-      return encodePutAnswer(number)
-    }
     const operation = readOperation(decree, this.level)
     if (typeof operation === 'string') return encodeJson({ refused: operation })
+    if (operation.op === 'put' && !('lease' in operation)) return this.applyPut(operation, number)
     const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker))
     return encodeJson(typeof answer === 'string' ? { refused: answer } : answer)
+  }
+
+  /** The same result by a shorter way, for the most frequent decree. */
+  private applyPut({ key, value }: Put, version: number): Uint8Array {
+    const refusal = this.put(key, value, version)
+    if (refusal !== null) return encodeJson({ refused: refusal })
+    this.onChanges?.(version, [{ key, value, version }])
+    return encodePutAnswer(version)
   }
 
   private carryOut(operation: Operation, now: Moment, asker: string | null): Answer | Reason {
@@ -164,14 +165,15 @@ export class KeyValueLaw implements Law {
       case 'put': {
         const { key, value } = operation
         const lease = 'lease' in operation ? operation.lease : 0
-        return this.putAny(key, value, number, lease) ?? { version: number }
+        return this.put(key, value, number, lease) ?? { version: number }
       }
       case 'delete':
         return { deleted: this.delete(operation.key) }
       case 'cas': {
-        const ok = matches(operation, this.entries.get(operation.key))
-        const refusal = ok ? this.putAny(operation.key, operation.to, number) : null
-        return refusal ?? { ok, ...this.stored(this.entries.get(operation.key), now.time) }
+        const { key, to } = operation
+        const entry = this.entries.get(key)
+        if (!matches(operation, entry)) return { ok: false, ...this.stored(entry, now.time) }
+        return this.put(key, to, number) ?? { ok: true, value: to, version: number }
       }
       case 'limit':
         this.bytesMax = operation.bytes
@@ -184,23 +186,16 @@ export class KeyValueLaw implements Law {
     }
   }
 
-  private putAny(key: string, value: string, version: number, lease = 0): Reason | null {
+  /** @returns null, or a refusal, and then nothing has changed */
+  private put(key: string, value: string, version: number, lease = 0): Reason | null {
     if (lease !== 0 && !this.leases.has(lease)) return leaseEnded(lease)
-    return this.put(key, value, version, memoryOf(key) + memoryOf(value), lease)
-  }
-
-  /**
-   * @param textBytes the memory for the characters of the key and the value
-   * @returns null, or a refusal where there is no room, and then nothing has changed
-   */
-  private put(key: string, value: string, version: number, textBytes: number, lease = 0): Reason | null {
     const entry = this.entries.get(key)
     if (entry === undefined) {
       const refusal = this.refusalForKeys(this.entries.size + 1)
       if (refusal !== null) return refusal
     }
     const more = value.length + (entry === undefined ? key.length : -entry.value.length)
-    const bytes = textBytes + ENTRY_BYTES
+    const bytes = bytesOf(key, value, 0)
     const moreBytes = bytes - (entry?.bytes ?? 0)
     const refusal = this.refusalForSize(this.units, more, this.bytes, moreBytes)
     if (refusal !== null) return refusal
@@ -279,26 +274,27 @@ export class KeyValueLaw implements Law {
     }
     this.written = []
     const result = work()
-    const changes = [...this.changesOfKeys(this.written, number), ...this.changesOfLocks()]
+    const changes = this.changesOfKeys(this.written, number)
+    for (const lock of this.leases.takeChanged()) changes.push(this.changeOfLock(lock))
     this.written = null
     if (changes.length > 0) this.onChanges(number, changes)
     return result
   }
 
   private changesOfKeys(written: readonly Written[], number: number): Change[] {
-    const first = new Map<string, Written>()
-    for (const each of written) if (!first.has(each.key)) first.set(each.key, each)
-    return [...first.values()].flatMap(({ key, before }) => {
+    const changes: Change[] = []
+    const told = written.length > 1 ? new Set<string>() : null
+    for (const { key, before } of written) {
+      if (told?.has(key)) continue
+      told?.add(key)
       const value = this.entries.get(key)?.value ?? null
-      return value === null && before === undefined ? [] : [{ key, value, version: number }]
-    })
+      if (value !== null || before !== undefined) changes.push({ key, value, version: number })
+    }
+    return changes
   }
 
-  private changesOfLocks(): Change[] {
-    return Array.from(this.leases.takeChanged(), (lock) => ({
-      lock,
-      holders: this.leases.holdersOf(lock).map(({ token, value, lease }) => ({ token, value, lease })),
-    }))
+  private changeOfLock(lock: string): LockChange {
+    return { lock, holders: this.leases.holdersOf(lock).map(({ token, value, lease }) => ({ token, value, lease })) }
   }
 
   private transact({ if: conditions, then, else: otherwise }: Transact, now: Moment): TransactAnswer | Reason {
@@ -346,7 +342,7 @@ export class KeyValueLaw implements Law {
       } else if ('delete' in operation) results.push({ deleted: this.delete(operation.delete) })
       else if ('get' in operation) {
         const result = this.stored(this.entries.get(operation.get), time)
-        answerBytes += encodeUtf8(JSON.stringify(result.value)).length
+        answerBytes += encodeJson(result.value).length
         if (answerBytes > TRANSACT_ANSWER_BYTES_MAX) return ANSWER_TOO_LONG
         results.push(result)
       } else {
@@ -628,7 +624,7 @@ export class KeyValueLaw implements Law {
   private *pieces(): Generator<Uint8Array, undefined> {
     let writer = new ByteWriter()
     const line = (json: unknown) => {
-      writer.bytes(encodeUtf8(JSON.stringify(json)))
+      writer.bytes(encodeJson(json))
       writer.byte(LINE_END)
     }
     const { name, version, level, bytesMax } = this
@@ -719,7 +715,7 @@ function encodePage<T>(start: string, items: Iterable<T>, limit: number, end: (n
   let last: T | null = null
   let isCut = false
   for (const item of items) {
-    const json = encodeUtf8(JSON.stringify(item))
+    const json = encodeJson(item)
     isCut = count >= limit || (count > 0 && writer.size + json.length > PAGE_BYTES_MAX)
     if (isCut) break
     if (count > 0) writer.byte(COMMA)

@@ -96,6 +96,8 @@ export class Leases {
 
   /** All that live, from this number on, in the order of their numbers. */
   *from(number: number): Generator<{ readonly lease: number; readonly ttl: number }, undefined> {
+    // The president asks in each turn, and mostly there is none.
+    if (number > (this.living.maxKey() ?? 0)) return
     for (const [lease, { ttl }] of this.living.entries(number)) yield { lease, ttl }
   }
 
@@ -253,7 +255,7 @@ export class Leases {
   /** @param level the feature level */
   stateOf({ lock, lease }: LockQuestion, time: number, level: number): LockState {
     const state = this.locks.stateOf(lock, time, lease)
-    return level < LOCK_MODES_LEVEL ? state : { ...state, waitingCount: this.locks.waitingFor(lock) }
+    return level < LOCK_MODES_LEVEL ? state : Object.assign(state, { waitingCount: this.locks.waitingFor(lock) })
   }
 
   locksIn(range: LockRange, time: number): Iterable<LockEntry> {

@@ -118,8 +118,8 @@ export class Locks {
   leave(name: string, lease: number, now: Moment): void {
     const before = this.lockOf(name)
     const { holders, waiting } = before
-    const waiter = this.queues.remove(name, lease)
-    const place = waiter ?? this.holderOf(name, lease)
+    const waiter = waiting === 0 ? undefined : this.queues.remove(name, lease)
+    const place = waiter ?? holders.find((holder) => holder.lease === lease)
     if (place === undefined) return
     this.forget(name, place)
     const after =

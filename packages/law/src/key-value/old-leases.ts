@@ -1,6 +1,5 @@
 import { decodeUtf8, joined } from '../encoding.js'
-import { VALUE_BYTES_MAX } from './ascii-put.js'
-import { isKey, isValue, isVersion } from './fields.js'
+import { isKey, isValue, isVersion, VALUE_BYTES_MAX } from './fields.js'
 
 /** The leases in the state with which another parliament begins, and what belongs to them. */
 export interface OldLeases {

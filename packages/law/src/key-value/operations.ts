@@ -1,11 +1,12 @@
-import { decodeUtf8, digitsOf, encodeUtf8, isCostlyJson, SHORT_JSON_BYTES, writeDecimal } from '../encoding.js'
+import { digitsOf, encodeUtf8, SHORT_JSON_BYTES, writeDecimal } from '../encoding.js'
 import { EXPIRY_LEVEL, FIRST_LEVEL, LATEST_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
-import { type Put, plainKeyLength, plainPutBody, readPlainPut } from './ascii-put.js'
 import {
   BAD_KEY,
   BAD_LEASE,
   BAD_VALUE,
+  countGiven,
   decodeFields,
+  decodeUnlessCostly,
   encodeChecked,
   type Fields,
   isKey,
@@ -36,6 +37,7 @@ import {
   type UnlockAnswer,
 } from './lease-operations.js'
 import { isLocksAnswer, type LocksAnswer } from './lock-list.js'
+import { isPlainPut } from './put-json-writer.js'
 import { isListAnswer, isRenewal, type ListAnswer, type Question, questionOf } from './questions.js'
 import {
   isTransactAnswer,
@@ -65,6 +67,12 @@ export type Operation =
   | Limit
   | Transact
   | LeaseOperation
+
+export interface Put {
+  readonly op: 'put'
+  readonly key: string
+  readonly value: string
+}
 
 /** A put whose key ends with a lease. It is an operation from feature level 3 on; before, the lease is not read. */
 export interface LeasedPut extends Put {
@@ -129,24 +137,27 @@ export type Answer =
  * @param lease the key ends with it
  * @throws RangeError if the key or the value is over its limit, or the lease is no whole number from 1
  */
-export function putBody(key: string, value: string, lease?: number): Uint8Array {
-  if (lease !== undefined) return bodyOf({ op: 'put', lease, key, value })
-  return shortPutBody(key, value) ?? bodyOf({ op: 'put', key, value })
-}
+export const putBody = (key: string, value: string, lease?: number): Uint8Array =>
+  bodyOf({ op: 'put', key, value, lease })
 
 /**
  * The same for a short key and value of printable ASCII, without a quote or a backslash. Null for all else, also for
  * what is no text, so that nothing has to be checked before.
  */
-export const shortPutBody = (key: unknown, value: unknown): Uint8Array | null =>
-  isKey(key) && isValue(value) ? plainPutBody(key, value) : null
+export function shortPutBody(key: unknown, value: unknown): Uint8Array | null {
+  const body = isKey(key) && isValue(value) && value.length < SHORT_PUT_BYTES_MAX ? putBody(key, value) : null
+  return body !== null && body.length <= SHORT_PUT_BYTES_MAX && isPlainPut(body) ? body : null
+}
+const SHORT_PUT_BYTES_MAX = 1_024
 
 /** @throws RangeError if the key is over its limit */
 export const deleteBody = (key: string): Uint8Array => bodyOf({ op: 'delete', key })
 
 /** @throws RangeError if the key or a value is over its limit, or there is not exactly one condition */
-export const casBody = (key: string, change: { readonly to: string } & CasCondition): Uint8Array =>
-  bodyOf({ ...change, op: 'cas', key })
+export function casBody(key: string, change: { readonly to: string } & CasCondition): Uint8Array {
+  const { to, if: value, ifVersion, ifAbsent }: Fields<typeof change> = change
+  return bodyOf({ op: 'cas', key, to, if: value, ifVersion, ifAbsent })
+}
 
 /** @throws RangeError unless the limit is a whole number from {@link MEMORY_MAX_LEAST} on */
 export const limitBody = (bytes: number): Uint8Array => bodyOf({ op: 'limit', bytes })
@@ -160,13 +171,13 @@ export const leaseBody = (ttlMs: number): Uint8Array => bodyOf({ op: 'lease', tt
 /** @throws RangeError if the lease is no whole number from 1 */
 export const endBody = (lease: number): Uint8Array => bodyOf({ op: 'end', lease })
 /** @throws RangeError if the name or the value is over its limit, or a number is out of range */
-export const lockBody = (lock: string, request: Omit<LockRequest, 'op' | 'lock'>): Uint8Array =>
-  bodyOf({ ...request, op: 'lock', lock })
+export const lockBody = (lock: string, { lease, permits, value, wait }: Omit<LockRequest, 'op' | 'lock'>): Uint8Array =>
+  bodyOf({ op: 'lock', lock, lease, permits, value, wait })
 /** @throws RangeError if the name is over its limit, or the lease is no whole number from 1 */
 export const unlockBody = (lock: string, lease: number): Uint8Array => bodyOf({ op: 'unlock', lock, lease })
 /** @throws RangeError as {@link lockBody}; so do the next two */
-export const shareBody = (lock: string, request: Omit<ShareRequest, 'op' | 'lock'>): Uint8Array =>
-  bodyOf({ ...request, op: 'share', lock })
+export const shareBody = (lock: string, { lease, value, wait }: Omit<ShareRequest, 'op' | 'lock'>): Uint8Array =>
+  bodyOf({ op: 'share', lock, lease, value, wait })
 export const stealBody = (lock: string, lease: number, value: string): Uint8Array =>
   bodyOf({ op: 'steal', lock, lease, value })
 export const freeBody = (lock: string, lease: number, token: number): Uint8Array =>
@@ -176,10 +187,7 @@ export const freeBody = (lock: string, lease: number, token: number): Uint8Array
  * The functions from here on read answers. @throws RangeError if the bytes are no such answer: they are of another law
  * or version
  */
-export function readPutAnswer(answer: Uint8Array): PutAnswer | Refusal {
-  const version = plainVersion(answer)
-  return version === null ? readAnswer(answer, isPutAnswer) : { version }
-}
+export const readPutAnswer = (answer: Uint8Array): PutAnswer | Refusal => readAnswer(answer, isPutAnswer)
 export const readDeleteAnswer = (answer: Uint8Array): DeleteAnswer | Refusal => readAnswer(answer, isDeleteAnswer)
 export const readCasAnswer = (answer: Uint8Array): CasAnswer | Refusal => readAnswer(answer, isCasAnswer)
 export const readLimitAnswer = (answer: Uint8Array): LimitAnswer | Refusal => readAnswer(answer, isLimitAnswer)
@@ -202,10 +210,8 @@ export const isRefusal = (answer: Answer): answer is Refusal => 'refused' in ans
  * @param level the feature level, on which it depends which operations there are
  */
 export function readOperation(body: Uint8Array, level = LATEST_LEVEL): Operation | Reason {
-  const put = readPlainPut(body)
-  if (put !== null) return put
-  if (isCostlyJson(body, valuesMax(level))) return `${NO_OPERATION}: ${tangled(level)}`
-  const fields = decodeFields<Operation>(body)
+  const fields = decodeUnlessCostly<Operation>(body, valuesMax(level))
+  if (fields === 'costly') return `${NO_OPERATION}: ${tangled(level)}`
   const read = fields === null ? NOT_JSON : operationOf(fields, level)
   return typeof read === 'object' && read.op === 'transact2' && !maySetTtl(body) ? OP_NOT_AT_START : read
 }
@@ -224,20 +230,15 @@ export function levelOfOperation(body: Uint8Array): number {
   return LEVEL_STARTS.find(({ start }) => startsWith(body, start))?.level ?? FIRST_LEVEL
 }
 
-/** The JSON text of a body that is an ASCII put (see ascii-put.ts); null for any other body. */
-export const plainPutText = (body: Uint8Array): string | null => (plainKeyLength(body) < 0 ? null : decodeUtf8(body))
-
 /** Returns the question, or the reason why these bytes are none. @param level the feature level */
 export function readQuestion(question: Uint8Array, level = LATEST_LEVEL): Question | Reason {
-  if (isCostlyJson(question, valuesMax(level))) return `not a question to this law: ${tangled(level)}`
-  const fields = decodeFields<Question>(question)
+  const fields = decodeUnlessCostly<Question>(question, valuesMax(level))
+  if (fields === 'costly') return `not a question to this law: ${tangled(level)}`
   const read = fields === null ? NOT_JSON : questionOf(fields, level)
   // The president renews only what it recognises by its start. Without this, a lease would end although its owner was
   // told that it lives.
   return typeof read === 'object' && 'renew' in read && !isRenewal(question) ? NOT_AT_START : read
 }
-
-export const encodeJson = (json: Answer): Uint8Array => encodeUtf8(JSON.stringify(json))
 
 const NOT_AT_START = 'not a question to this law: one that renews leases begins with {"renew":'
 const OP_NOT_AT_START = 'not an operation of this law: a transact2 begins with {"op":"transact2",'
@@ -251,31 +252,17 @@ const LEVEL_STARTS = [
   ...['transact', 'lease', 'end', 'lock', 'unlock'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: 3 })),
   ...['share', 'steal', 'free'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: LOCK_MODES_LEVEL })),
 ]
-const PUT_ANSWER_START = encodeUtf8('{"version":')
-const [DIGIT_0, DIGIT_9, BRACE] = [0x30, 0x39, 0x7d]
 
-/** Writes the most frequent answer, faster than {@link encodeJson}. */
+const PUT_ANSWER_START = encodeUtf8('{"version":')
+const BRACE = 0x7d
+
+/** Writes the most frequent answer, faster than `encodeJson`. */
 export function encodePutAnswer(version: number): Uint8Array {
   const from = PUT_ANSWER_START.length
   const bytes = new Uint8Array(from + digitsOf(version) + 1)
   for (let i = 0; i < from; i++) bytes[i] = PUT_ANSWER_START[i] ?? 0
   bytes[writeDecimal(bytes, from, version)] = BRACE
   return bytes
-}
-
-/** Reads the version from what {@link encodePutAnswer} wrote. Null for other bytes, which need the JSON parser. */
-function plainVersion(answer: Uint8Array): number | null {
-  const end = answer.length - 1
-  const from = PUT_ANSWER_START.length
-  if (end <= from || answer[end] !== BRACE || answer[from] === DIGIT_0) return null
-  for (let i = 0; i < from; i++) if (answer[i] !== PUT_ANSWER_START[i]) return null
-  let version = 0
-  for (let i = from; i < end; i++) {
-    const digit = answer[i] ?? 0
-    if (digit < DIGIT_0 || digit > DIGIT_9) return null
-    version = 10 * version + digit - DIGIT_0
-  }
-  return isVersion(version) ? version : null
 }
 
 /** How many values long JSON may have. Without transactions and renewals there are 4 at most. */
@@ -303,7 +290,7 @@ const BAD_CONDITION =
 
 const BAD_LIMIT = `a limit has "bytes", a whole number from ${MEMORY_MAX_LEAST}`
 
-function bodyOf(fields: Operation): Uint8Array {
+function bodyOf(fields: Fields<Operation>): Uint8Array {
   return encodeChecked(operationOf(fields, LATEST_LEVEL))
 }
 
@@ -319,13 +306,8 @@ function operationOf(fields: Fields<Operation>, level: number): Operation | Reas
     }
     case 'delete':
       return isKey(key) ? { op, key } : BAD_KEY
-    case 'cas': {
-      const { to } = fields
-      if (!isKey(key)) return BAD_KEY
-      if (!isValue(to)) return BAD_VALUE
-      const condition = conditionOf(fields)
-      return typeof condition === 'string' ? condition : { op, key, to, ...condition }
-    }
+    case 'cas':
+      return casOf(fields)
     case 'limit': {
       const { bytes } = fields
       // The first release answers this operation like any that it does not know.
@@ -350,13 +332,14 @@ function operationOf(fields: Fields<Operation>, level: number): Operation | Reas
   }
 }
 
-function conditionOf(fields: Fields<Operation>): CasCondition | Reason {
-  const { if: value, ifVersion, ifAbsent } = fields
-  const given = [value, ifVersion, ifAbsent].filter((condition) => condition !== undefined)
-  if (given.length !== 1) return BAD_CONDITION
-  if (value !== undefined) return isValue(value) ? { if: value } : BAD_VALUE
-  if (ifVersion !== undefined) return isVersion(ifVersion) ? { ifVersion } : BAD_CONDITION
-  return ifAbsent === true ? { ifAbsent } : BAD_CONDITION
+function casOf({ key, to, if: value, ifVersion, ifAbsent }: Fields<Operation>): Operation | Reason {
+  const op = 'cas'
+  if (!isKey(key)) return BAD_KEY
+  if (!isValue(to)) return BAD_VALUE
+  if (countGiven(value, ifVersion, ifAbsent) !== 1) return BAD_CONDITION
+  if (value !== undefined) return isValue(value) ? { op, key, to, if: value } : BAD_VALUE
+  if (ifVersion !== undefined) return isVersion(ifVersion) ? { op, key, to, ifVersion } : BAD_CONDITION
+  return ifAbsent === true ? { op, key, to, ifAbsent } : BAD_CONDITION
 }
 
 /** @param isForm whether an object has all fields of T, each with a value of its type */

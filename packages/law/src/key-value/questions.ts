@@ -1,6 +1,5 @@
 import { encodeUtf8 } from '../encoding.js'
 import { FIRST_LEVEL, LATEST_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
-import { KEY_BYTES_MAX } from './ascii-put.js'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -11,6 +10,7 @@ import {
   isKey,
   isValue,
   isVersion,
+  KEY_BYTES_MAX,
   type Reason,
   startsWith,
 } from './fields.js'

@@ -3,6 +3,7 @@ import {
   BAD_KEY,
   BAD_LEASE,
   BAD_VALUE,
+  countGiven,
   type Fields,
   fieldsOf,
   isKey,
@@ -118,15 +119,12 @@ export function transactionOf(
   if (size > TRANSACTION_SIZE_MAX)
     return `the transaction has ${size} conditions and operations, and may have ${TRANSACTION_SIZE_MAX}`
   const stepOf = op === 'transact' ? operationOf : laterOperationOf
-  const read = [
-    readAll('if', conditions, conditionOf),
-    readAll('then', then, stepOf),
-    readAll('else', otherwise, stepOf),
-  ] as const
-  const reason = read.find((each) => typeof each === 'string')
-  const [ifs, thens, elses] = read
-  if (typeof ifs === 'string' || typeof thens === 'string' || typeof elses === 'string') return reason ?? BAD_LISTS
-  return { op, if: ifs, then: thens, else: elses }
+  const ifs = readAll('if', conditions, conditionOf)
+  if (typeof ifs === 'string') return ifs
+  const thens = readAll('then', then, stepOf)
+  if (typeof thens === 'string') return thens
+  const elses = readAll('else', otherwise, stepOf)
+  return typeof elses === 'string' ? elses : { op, if: ifs, then: thens, else: elses }
 }
 
 function readAll<T extends object>(
@@ -135,9 +133,9 @@ function readAll<T extends object>(
   read: (fields: Fields<T>) => T | Reason,
 ): readonly T[] | Reason {
   const items: T[] = []
-  for (const [i, each] of all.entries()) {
+  for (const each of all) {
     const item = read(fieldsOf<T>(each) ?? NO_FIELDS)
-    if (typeof item === 'string') return `"${list}" ${i + 1} of the transaction: ${item}`
+    if (typeof item === 'string') return `"${list}" ${items.length + 1} of the transaction: ${item}`
     items.push(item)
   }
   return items
@@ -154,9 +152,9 @@ function conditionOf({ key, is, version, held, token }: Fields<Condition>): Cond
 }
 
 function operationOf(fields: Fields<TransactOperation>): TransactOperation | Reason {
-  const { value, lease, delete: deleted, deletePrefix, get } = fields
-  const [key, ...others] = kindsIn(fields)
-  if (key === undefined || others.length > 0) return BAD_OPERATION
+  const { put, value, lease, delete: deleted, deletePrefix, get } = fields
+  if (countGiven(put, deleted, deletePrefix, get) !== 1) return BAD_OPERATION
+  const key = put ?? deleted ?? deletePrefix ?? get
   if (!isKey(key)) return BAD_KEY
   if (deleted !== undefined) return { delete: key }
   if (deletePrefix !== undefined) return { deletePrefix: key }
@@ -170,7 +168,7 @@ function laterOperationOf(fields: Fields<TransactOperation>): TransactOperation 
   const { increment, by = 1, ttlMs, keepTtl } = fields
   if (ttlMs !== undefined && !(isVersion(ttlMs) && ttlMs <= KEY_TTL_MS_MAX)) return BAD_TTL
   if (increment !== undefined) {
-    if (kindsIn(fields).length > 0) return BAD_INCREMENT
+    if (countGiven(fields.put, fields.delete, fields.deletePrefix, fields.get) > 0) return BAD_INCREMENT
     if (!isKey(increment)) return BAD_KEY
     if (typeof by !== 'number' || !Number.isSafeInteger(by)) return BAD_BY
     return ttlMs === undefined ? { increment, by } : { increment, by, ttlMs }
@@ -180,9 +178,6 @@ function laterOperationOf(fields: Fields<TransactOperation>): TransactOperation 
   if (keepTtl === undefined) return ttlMs === undefined ? step : Object.assign(step, { ttlMs })
   return keepTtl === true && ttlMs === undefined ? Object.assign(step, { keepTtl }) : BAD_KEEP
 }
-
-const kindsIn = ({ put, delete: deleted, deletePrefix, get }: Fields<TransactOperation>): unknown[] =>
-  [put, deleted, deletePrefix, get].filter((each) => each !== undefined)
 
 export const isTransactAnswer = (fields: Fields<TransactAnswer>): boolean =>
   typeof fields.ok === 'boolean' && Array.isArray(fields.results) && fields.results.every(isResult)

@@ -149,7 +149,12 @@ export function removeIfThere(disk: Disk, path: string): void {
 export const noSpaceError = (): NodeJS.ErrnoException =>
   Object.assign(new Error('the disk takes no more bytes'), { code: 'ENOSPC' })
 
-export const ZEROS: Uint8Array = Buffer.alloc(256 * 1024)
+const ZEROS: Uint8Array = Buffer.alloc(256 * 1024)
+
+/** So many zeros, in parts that take no memory of their own. */
+export function* zeroParts(length: number): Generator<Uint8Array> {
+  for (let left = length; left > 0; left -= ZEROS.length) yield ZEROS.subarray(0, left)
+}
 
 /** Writes zeros before it returns. */
 export function writeZeros(file: DiskFile, from: number, to: number): void {

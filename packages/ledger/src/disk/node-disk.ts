@@ -2,7 +2,15 @@ import childProcess from 'node:child_process'
 import fs from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { ParliamentError } from '@paxon/wire'
-import { type Disk, type DiskFile, errorCode, isDiskFullError, isTemporaryError, noSpaceError, ZEROS } from './disk.js'
+import {
+  type Disk,
+  type DiskFile,
+  errorCode,
+  isDiskFullError,
+  isTemporaryError,
+  noSpaceError,
+  zeroParts,
+} from './disk.js'
 import { closeDescriptor, takeKernelLock } from './kernel-lock.js'
 
 type Failure = NodeJS.ErrnoException
@@ -197,7 +205,8 @@ class NodeFile implements DiskFile {
 
   fill(from: number, to: number, done: (error: Failure | null) => void): void {
     if (from >= to) return this.sync(done)
-    fs.write(this.fd, ZEROS, 0, Math.min(ZEROS.length, to - from), from, (error, written) => {
+    // In one call, since each further one would wait for a turn of the loop.
+    fs.writev(this.fd, [...zeroParts(to - from)], from, (error, written) => {
       if (error === null && written > 0) this.fill(from + written, to, done)
       else done(error ?? noSpaceError())
     })

@@ -53,8 +53,9 @@ export class DecreeIndex {
   put(range: DecreeRange): void {
     const { open } = this
     const last = this.ranges.at(-1)
-    const joined = open !== null && canExtend(open, range) ? { ...open, to: range.to, end: range.end } : range
+    const joined = open !== null && canExtend(open, range) ? extended(open, range) : range
     if (last === undefined || last.to < joined.from) this.ranges.push(joined)
+    else if (last === open && joined !== range) this.ranges[this.ranges.length - 1] = joined
     else this.supersede(joined)
     this.open = joined
   }
@@ -151,6 +152,10 @@ export class DecreeIndex {
 
 const canExtend = (open: DecreeRange, next: DecreeRange): boolean =>
   open.page === next.page && open.to + 1 === next.from && next.end - open.offset <= RANGE_BYTES_MAX
+
+function extended({ from, page, offset }: DecreeRange, { to, end }: DecreeRange): DecreeRange {
+  return { from, to, page, offset, end }
+}
 
 /** Decrees of one record, with consecutive numbers. `ballot` is null where they were learnt without a vote. */
 export interface StoredRun {

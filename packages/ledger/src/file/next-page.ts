@@ -191,6 +191,11 @@ export function preallocateNow(disk: Disk, folder: string, size: number): Preall
 
 /** How many zeros are written and synced at a time. Between two such steps a batch has its turn at the disk. */
 const STEP_BYTES = 256 * 1024
+/**
+ * So many steps are taken as one where they are all due. With large values a batch fills several times as much of the
+ * page as one step does of the next, and each full page would have to wait.
+ */
+const STEPS_AT_ONCE_MAX = 8
 
 /**
  * How many times the size of the page before it a file may have: an opening ends with a small page, and the pages after
@@ -285,7 +290,9 @@ export class PagePreallocator {
     if (filling.filledTo >= this.dueBytes && this.taker === null) return
     filling.isStepping = true
     this.fileOperations.run((done) => {
-      const to = Math.min(filling.filledTo + STEP_BYTES, filling.size)
+      const due = Math.ceil((this.dueBytes - filling.filledTo) / STEP_BYTES)
+      const steps = Math.min(Math.max(1, due), STEPS_AT_ONCE_MAX)
+      const to = Math.min(filling.filledTo + steps * STEP_BYTES, filling.size)
       const stepped = (error: NodeJS.ErrnoException | null): void => {
         filling.isStepping = false
         this.stepped(filling.file, to, error)

@@ -57,6 +57,16 @@ test('the next file is filled in few steps, and is ready before the page is full
   expect(taken.map(({ size }) => size)).toEqual([8 * STEP])
 })
 
+test('steps that are all due share a sync, but no more than eight', () => {
+  const { supply, endSync, written } = setUp(32 * STEP)
+  supply.prepare(32 * STEP, 0)
+  supply.written(2 * STEP)
+  expect(written()).toBe(3 * STEP)
+  supply.written(20 * STEP)
+  endSync()
+  expect(written()).toBe(11 * STEP)
+})
+
 test('a file is at most twice as large as the page before it', () => {
   const { supply, endSync, written } = setUp(8 * STEP)
   supply.prepare(STEP, 0)

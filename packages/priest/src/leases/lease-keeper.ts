@@ -117,7 +117,8 @@ export class LeaseKeeper {
     this.addNew(leases)
     if (this.leases.size === 0 && !leases.isUnfinished) return
     const now = this.time.now()
-    if (this.underWay !== null || core.petitionRoom === 0) return
+    const mayBeDue = !this.isNamed || now >= this.nextEndAt || leases.isUnfinished
+    if (!mayBeDue || this.underWay !== null || core.petitionRoom === 0) return
     const { round, by } = ballot
     const named: BallotNumber = [round, by.name, by.incarnation]
     if (!this.isNamed) {

@@ -1,24 +1,11 @@
-import { decodeUtf8, encodeUtf8, encodeUtf8Into, viewOf, writeDecimal } from '../encoding.js'
+import { encodeUtf8, writeDecimal } from '../encoding.js'
 import { DECREE_HEAD_BYTES, INTEGERS_AT, isDecree } from '../executor/envelope.js'
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from './fields.js'
 
 /**
- * A fast path for the most frequent decree of the key-value law: a put whose key and value are printable ASCII without
- * characters that JSON escapes. It is read and written byte by byte, and gives the same result as the JSON parser,
- * which handles all other bodies.
- *
- * "Plain" below means: text that stands in JSON as it is.
+ * Writes the most frequent decree into messagebooks without a parser: a plain put. Its key and value are printable
+ * ASCII without characters that JSON escapes, so its body is already the JSON that a messagebook shows.
  */
-
-/** The longest key, in bytes of UTF-8. */
-export const KEY_BYTES_MAX = 1_024
-/** The longest value, in bytes of UTF-8. */
-export const VALUE_BYTES_MAX = 1_048_576
-
-export interface Put {
-  readonly op: 'put'
-  readonly key: string
-  readonly value: string
-}
 
 /** Compares bytes with fixed ones, four at a time. The last four may overlap those before. */
 class BytePattern {
@@ -27,7 +14,7 @@ class BytePattern {
   private readonly last: number
 
   constructor(bytes: Uint8Array) {
-    const view = viewOf(bytes.buffer)
+    const view = new DataView(bytes.buffer)
     this.lastAt = bytes.length - 4
     this.last = view.getInt32(bytes.byteOffset + this.lastAt)
     for (let at = 0; at < this.lastAt; at += 4) this.words.push(view.getInt32(bytes.byteOffset + at))
@@ -48,93 +35,20 @@ const MIDDLE_PATTERN = new BytePattern(MIDDLE)
 const END_WORD = 0x227d
 const AROUND_BYTES = START.length + MIDDLE.length + END.length
 
-/** Bodies up to this length share a buffer, which is cheaper to make and to copy from than a buffer for each. */
-const SHORT_BYTES_MAX = 1_024
-const SHARED_BYTES = 8 * 1_024
-/** For texts up to this length a loop is faster than the platform's encoder. */
-const LOOP_CHARS_MAX = 40
-let shared = new Uint8Array(0)
-let sharedView = new DataView(shared.buffer)
-let sharedTo = 0
+/** Whether a body is a plain put. */
+export const isPlainPut = (body: Uint8Array): boolean =>
+  isPlainPutIn(new DataView(body.buffer), body.byteOffset, body.byteOffset + body.length)
 
-/**
- * Writes the body of a put. Null for a long body and for one that is not plain. @param key has at least one character
- */
-export function plainPutBody(key: string, value: string): Uint8Array | null {
-  const length = AROUND_BYTES + key.length + value.length
-  if (length > SHORT_BYTES_MAX) return null
-  if (sharedTo + length > shared.length) {
-    shared = new Uint8Array(SHARED_BYTES)
-    sharedView = new DataView(shared.buffer)
-    sharedTo = 0
-  }
-  const from = sharedTo
-  const keyAt = from + START.length
-  const valueAt = keyAt + key.length + MIDDLE.length
-  if (!writePlain(key, keyAt) || !writePlain(value, valueAt)) return null
-  sharedTo = from + length
-  writeBytes(START, shared, from)
-  writeBytes(MIDDLE, shared, valueAt - MIDDLE.length)
-  writeBytes(END, shared, sharedTo - END.length)
-  return new Uint8Array(sharedView.buffer, from, length)
-}
-
-/** Writes into the shared buffer. @returns false for text that is not plain, of which a part may have been written */
-function writePlain(text: string, at: number): boolean {
-  if (text.length > LOOP_CHARS_MAX)
-    return encodeUtf8Into(text, shared, at) === text.length && areAllPlain(sharedView, at, at + text.length)
-  for (let i = 0; i < text.length; i++) {
-    const unit = text.charCodeAt(i)
-    if (!isPlain(unit)) return false
-    shared[at + i] = unit
-  }
-  return true
-}
-
-/** Reads the body of a put. Null for other bodies, and for a put that is not plain. */
-export function readPlainPut(body: Uint8Array): Put | null {
-  const keyLength = plainKeyLength(body)
-  if (keyLength < 0) return null
-  const keyEnd = START.length + keyLength
-  if (keyLength > KEPT_KEY_CHARS_MAX) {
-    const value = decodeUtf8(body.subarray(keyEnd + MIDDLE.length, body.length - END.length))
-    return value === null ? null : { op: 'put', key: asciiAt(body, START.length, keyEnd), value }
-  }
-  const text = decodeUtf8(body)
-  if (text === null) return null
-  const key = keyLength < REFERENCE_CHARS_MIN ? text.slice(START.length, keyEnd) : asciiAt(body, START.length, keyEnd)
-  return { op: 'put', key, value: text.slice(keyEnd + MIDDLE.length, text.length - END.length) }
-}
-
-/** V8 makes a slice of this length or more into a reference to the whole text, and compares it more slowly. */
-const REFERENCE_CHARS_MIN = 13
-/** A value that refers to the whole text keeps its key in memory a second time, which the store does not count. */
-const KEPT_KEY_CHARS_MAX = 16
-
-function asciiAt(bytes: Uint8Array, from: number, to: number): string {
-  const codes = new Array<number>(to - from)
-  for (let i = 0; i < codes.length; i++) codes[i] = bytes[from + i] ?? 0
-  return String.fromCharCode(...codes)
-}
-
-/** The length of the key of a plain put; -1 for other bodies. */
-export function plainKeyLength(body: Uint8Array): number {
-  const { byteOffset } = body
-  return plainKeyLengthIn(viewOf(body.buffer), byteOffset, byteOffset + body.length)
-}
-
-/** The same for a body that lies between other bytes. */
-export function plainKeyLengthIn(view: DataView, from: number, to: number): number {
+function isPlainPutIn(view: DataView, from: number, to: number): boolean {
   const keyAt = from + START.length
   const valueEnd = to - END.length
-  if (to - from <= AROUND_BYTES || !START_PATTERN.isAt(view, from)) return -1
+  if (to - from <= AROUND_BYTES || !START_PATTERN.isAt(view, from)) return false
   let keyEnd = keyAt
   while (keyEnd < valueEnd && isPlain(view.getUint8(keyEnd))) keyEnd += 1
   const valueAt = keyEnd + MIDDLE.length
-  if (keyEnd === keyAt || keyEnd - keyAt > KEY_BYTES_MAX || valueEnd < valueAt) return -1
-  if (valueEnd - valueAt > VALUE_BYTES_MAX || !MIDDLE_PATTERN.isAt(view, keyEnd)) return -1
-  if (view.getUint16(valueEnd) !== END_WORD) return -1
-  return areAllPlain(view, valueAt, valueEnd) ? keyEnd - keyAt : -1
+  if (keyEnd === keyAt || keyEnd - keyAt > KEY_BYTES_MAX || valueEnd < valueAt) return false
+  if (valueEnd - valueAt > VALUE_BYTES_MAX || !MIDDLE_PATTERN.isAt(view, keyEnd)) return false
+  return view.getUint16(valueEnd) === END_WORD && areAllPlain(view, valueAt, valueEnd)
 }
 
 /** Whether a character is ASCII that stands in a JSON string as it is. */
@@ -162,10 +76,6 @@ function marksOf(word: number): number {
   const isFromSpace = word + 0x60606060
   const isDelete = word + 0x01010101
   return word | isDelete | ~(isNotQuote & isNotBackslash & isFromSpace)
-}
-
-function writeBytes(bytes: Uint8Array, to: Uint8Array, at: number): void {
-  for (let i = 0; i < bytes.length; i++) to[at + i] = bytes[i] ?? 0
 }
 
 /** The most bytes that {@link PutJsonWriter} writes beside the body of a decree. */
@@ -278,7 +188,7 @@ export class PutJsonWriter {
       target.set(decree, bodyAt - DECREE_HEAD_BYTES)
     }
     const end = bodyAt + decree.length - DECREE_HEAD_BYTES
-    if (plainKeyLengthIn(view, bodyAt, end) < 0) return -1
+    if (!isPlainPutIn(view, bodyAt, end)) return -1
     target.set(head.text, at)
     target[end] = BRACE
     target[end + 1] = CLOSE
