@@ -53,6 +53,8 @@ describe('lock', () => {
     const [copied, unseen] = await world.until(Promise.all([ada.acquire('copied'), ada.acquire('unseen')]))
     const { signal } = { ...copied }
     expect(signal).toBe(copied.signal)
+    // Frameworks for pages keep their state behind proxies.
+    expect(new Proxy(copied, {}).signal).toBe(signal)
     expect(signal.aborted).toBe(false)
     ada.close()
     for (const lost of [signal, unseen.signal])

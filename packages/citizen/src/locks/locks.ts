@@ -464,12 +464,15 @@ class Place implements Claim {
   }
 }
 
+/** No private field, since a getter could not read that through a Proxy. */
+const SIGNAL_OF = Symbol('signal')
+
 /** What the user gets. */
 class OwnLock implements HeldLock {
   readonly name: string
   readonly token: number
   declare readonly signal: AbortSignal
-  readonly #place: Place
+  declare readonly [SIGNAL_OF]: () => AbortSignal
   readonly #release: () => Promise<boolean>
   #released: Promise<boolean> | null = null
 
@@ -477,15 +480,15 @@ class OwnLock implements HeldLock {
   static readonly #SIGNAL = {
     enumerable: true,
     get(this: OwnLock): AbortSignal {
-      return this.#place.signal
+      return this[SIGNAL_OF]()
     },
   }
 
   constructor(place: Place, token: number, release: () => Promise<boolean>) {
     this.name = place.name
     this.token = token
-    this.#place = place
     this.#release = release
+    Object.defineProperty(this, SIGNAL_OF, { value: () => place.signal })
     Object.defineProperty(this, 'signal', OwnLock.#SIGNAL)
     // Work that was stolen from may never end, and its lease would be renewed for ever.
     place.onTaken = () => void this.release()
