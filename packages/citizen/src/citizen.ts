@@ -555,6 +555,23 @@ export class Citizen {
   }
 
   /**
+   * The status together with the last decrees of that priest, if it tells them. This is for the chamber page.
+   * @internal
+   */
+  static glance(
+    citizen: Citizen,
+    options: CallOptions,
+  ): Promise<{ status: PriestStatus; decrees: [number: number, text: string][] | undefined }> {
+    return new Promise((resolve, fail) =>
+      citizen.#calls.add(
+        { kind: 'status', decrees: true, done: (status, decrees) => resolve({ status, decrees }) },
+        citizen.#limits(options),
+        fail,
+      ),
+    )
+  }
+
+  /**
    * Tells who has a seat, who only learns, and what a change of the roll waits for. The president answers.
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release have seats; others as {@link get}
    * @example const { seats, waitsFor } = await citizen.roll()

@@ -29,6 +29,7 @@ import { Attendance } from './attendance.js'
 import type { Carrier } from './carrier.js'
 import type { Environment } from './environment.js'
 import { DIGESTS, decodeDigests, encodeDigests } from './law/digests.js'
+import { LastDecrees } from './law/last-decrees.js'
 import { LawKeeper } from './law/law-keeper.js'
 import { ParliamentTime } from './law/parliament-time.js'
 import { replayLedger } from './law/replay.js'
@@ -125,6 +126,7 @@ export class Member implements LoopListener, MemberFacts {
   private readonly leaseKeeper: LeaseKeeper
   private readonly sweeper: Sweeper
   readonly watches: Watches
+  readonly lastDecrees: LastDecrees
   private readonly messagebook: Messagebook | null
   private readonly options: MemberOptions
   private readonly time: ParliamentTime
@@ -160,12 +162,16 @@ export class Member implements LoopListener, MemberFacts {
       return done(error instanceof Error ? error : new Error(String(error)))
     }
     const upTo = heldToOf(durableState)
-    const replayed = (error: Error | null) => done(error ?? new Member(options, durableState, executor, firstState))
+    const lastDecrees = new LastDecrees(options.law.name)
+    const replayed = (error: Error | null) =>
+      done(error ?? new Member(options, durableState, executor, firstState, lastDecrees))
     restoreLaw({ ledger, executor, firstState, upTo, log }, (error) => {
       if (!isWanted()) return
       if (error !== null) return done(error)
-      const onApplied = (number: number, decree: Decree, outcome: DecreeOutcome) =>
+      const onApplied = (number: number, decree: Decree, outcome: DecreeOutcome) => {
+        lastDecrees.add(number, decree, outcome)
         snapshots.applied(number, decree, outcome, executor)
+      }
       replayLedger(ledger, executor, upTo, replayed, { isWanted, onApplied })
     })
   }
@@ -179,10 +185,12 @@ export class Member implements LoopListener, MemberFacts {
     durableState: DurableState,
     executor: LawExecutor,
     firstState: Uint8Array,
+    lastDecrees: LastDecrees,
   ) {
     const { me, founding, doubted, batch, ledger, messenger, environment, timing, bounds } = options
     const { clock, chance, endOfTurn, endOfCall } = environment
     this.options = options
+    this.lastDecrees = lastDecrees
     this.store = options.law instanceof KeyValueLaw ? options.law : null
     this.time = new ParliamentTime(clock)
     this.core = new LegislatorCore({
@@ -215,7 +223,10 @@ export class Member implements LoopListener, MemberFacts {
       clock,
       roll: () => this.core.roll,
       log: options.log,
-      onCarriedOut: (number, decree, outcome) => options.snapshots.applied(number, decree, outcome, executor),
+      onCarriedOut: (number, decree, outcome) => {
+        lastDecrees.add(number, decree, outcome)
+        options.snapshots.applied(number, decree, outcome, executor)
+      },
       onWrong: () => options.snapshots.lawWasWrong(),
       onDigests: () => this.sendDigests(...messenger.connectedNames()),
       onApplied: (number, outcome) => this.appliedInRebuild(number, outcome),

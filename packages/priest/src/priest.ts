@@ -172,6 +172,7 @@ export class Priest {
       president: () => this.member?.core.presidentName ?? null,
       citizensUrls: () => this.citizensUrls(),
       status: () => this.status(),
+      lastDecrees: () => this.member?.lastDecrees.lines ?? [],
       requestTable: () => this.member?.requestTable ?? null,
       backups: () => this.member?.backups ?? null,
       watches: () => this.member?.watches ?? null,

@@ -100,7 +100,8 @@ const requestSchema = z.discriminatedUnion('type', [
       bytes: columnOfNumbersSchema,
     }).refine(({ ids, bytes }) => haveOneLength(ids, bytes), LENGTHS_DIFFER),
   ),
-  object({ type: z.literal('status'), id: numberSchema }),
+  /** With `decrees` the answer has the last decrees as short texts, unless rights are limited or the priest is older. */
+  object({ type: z.literal('status'), id: numberSchema, decrees: z.literal(true).optional() }),
   /**
    * From version 2 on. Follows what changes after the decree `after`. If that is null, or if the priest does not keep
    * the changes since then any more, it first sends the state. It begins once its law has the decrees `after` and
@@ -257,7 +258,12 @@ const replySchema = z.discriminatedUnion('type', [
     message: z.string(),
     outcome: z.enum(['none', 'unknown']),
   }),
-  object({ type: z.literal('status'), id: numberSchema, status: statusSchema }),
+  object({
+    type: z.literal('status'),
+    id: numberSchema,
+    status: statusSchema,
+    decrees: z.array(z.tuple([numberSchema, z.string()])).optional(),
+  }),
   /** A watch begins after this decree, as its citizen has asked. */
   object({ type: z.literal('watching'), id: numberSchema, decree: numberSchema }),
   /**

@@ -64,7 +64,11 @@ export type Operation =
       readonly done: (answer: Answer) => void
     }
   | { readonly kind: 'roll'; readonly request: RollRequest; readonly done: (answer: RollReply) => void }
-  | { readonly kind: 'status'; readonly done: (status: PriestStatus) => void }
+  | {
+      readonly kind: 'status'
+      readonly decrees?: true
+      readonly done: (status: PriestStatus, decrees?: [number: number, text: string][]) => void
+    }
 
 /** Where a call is. Times are ms of the clock. */
 type State =
@@ -248,7 +252,7 @@ export class Call {
       case 'roll':
         return { ...operation.request, id, left }
       case 'status':
-        return { type: 'status', id }
+        return { type: 'status', id, ...(operation.decrees && { decrees: true }) }
     }
   }
 }

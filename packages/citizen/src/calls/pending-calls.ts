@@ -242,12 +242,12 @@ export class PendingCalls implements ConnectionManagerOwner {
     }
   }
 
-  #gotStatus({ id, status }: Reply<'status'>): void {
+  #gotStatus({ id, status, decrees }: Reply<'status'>): void {
     const call = this.#byId.get(id)
     if (call?.operation.kind !== 'status') return
     const { done } = call.operation
     this.#settle(call)
-    done(status)
+    done(status, decrees)
     callEnded(call, { by: status.name })
   }
 

@@ -53,6 +53,7 @@ export interface DoorOptions {
   /** Where citizens find each priest, `ws://host:port`. */
   readonly citizensUrls: () => ReadonlyMap<Name, string>
   readonly status: () => PriestStatus
+  readonly lastDecrees: () => [number: number, text: string][]
   /** Null until this priest belongs to a parliament and its law has caught up with its ledger. */
   readonly requestTable: () => RequestTable | null
   /** Null as long as there is no request table. */
@@ -284,7 +285,8 @@ export class CitizensDoor implements Door {
       this.status ??= status()
       // Short values can be guessed from the digests.
       const shown = rights === null ? this.status : { ...this.status, law: null, entry: rights.name }
-      return citizen.reply({ type: 'status', id: asked.id, status: shown })
+      const ledger = asked.decrees && rights === null ? { decrees: this.options.lastDecrees() } : {}
+      return citizen.reply({ type: 'status', id: asked.id, status: shown, ...ledger })
     }
     const table = requestTable()
     const watches = this.options.watches()

@@ -61,6 +61,7 @@ function openDoor(status?: () => PriestStatus) {
     submit: (request: PendingRequest) => requesters.push(request.requester),
   } as unknown as RequestTable
   const door = new CitizensDoor({
+    lastDecrees: () => [],
     me: nameOf('alpha'),
     now: () => 0,
     after: () => () => {},
