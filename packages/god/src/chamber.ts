@@ -17,6 +17,8 @@ export interface ChamberFacts {
   readonly hasSecret: boolean
   /** What whoever has the token may do to a priest. */
   readonly changes: readonly PriestChange[]
+  /** Why processes cannot answer, where god runs them itself. One that has `ended` was not killed from the page. */
+  readonly troubles?: Readonly<Record<string, 'killed' | 'frozen' | 'ended'>>
 }
 
 export interface ChamberOptions {

@@ -488,6 +488,7 @@ export class Island {
         priests: this.current.priests.flatMap(({ name, url }) => (url === null ? [] : { name, url })),
         hasSecret: this.options.secret !== undefined,
         changes: PRIEST_CHANGES,
+        troubles: Object.fromEntries(this.priests.flatMap(({ name, trouble }) => (trouble ? [[name, trouble]] : []))),
       }),
       change: (name, change) => this.changePriest(name, change),
     })

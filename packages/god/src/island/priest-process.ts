@@ -99,6 +99,13 @@ export class PriestProcess {
     return this.state.state === 'child' || this.state.state === 'adopted'
   }
 
+  /** Null while the process runs, as far as god knows. */
+  get trouble(): 'killed' | 'frozen' | 'ended' | null {
+    if (this.isKilled) return 'killed'
+    if (!this.isAlive) return 'ended'
+    return this.isFrozen ? 'frozen' : null
+  }
+
   get isAdopted(): boolean {
     return this.state.state === 'adopted'
   }
@@ -216,6 +223,7 @@ export class PriestProcess {
   private ended(code: number | null, since: number): void {
     const { clock, logger, folder, onPid, onExit, onStopped } = this.options
     const wasChild = this.state.state === 'child'
+    this.isFrozen = false
     const isShort = clock.now() - since < RESTART_MAX_MS
     this.shortLives = isShort ? this.shortLives + 1 : 0
     this.usageExits = isShort && code === USAGE_EXIT ? this.usageExits + 1 : 0
