@@ -10,7 +10,7 @@ const names = Object.keys(JSON.parse(read('packages/floors.json')).packages)
 
 /** Modules that do something when they are imported. */
 const sideEffects: Readonly<Record<string, readonly string[]>> = {
-  chamber: ['./dist/page/live.js', './dist/page/main.js'],
+  chamber: ['./dist/page/start.js'],
   parliament: ['./bin/parliament.js', './dist/main.js', './dist/running/guard-process.js', './dist/try-law.js'],
 }
 

@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync } from 'node:fs'
+import { copyFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
@@ -11,8 +11,26 @@ import { build } from 'esbuild'
 const PACKAGE = fileURLToPath(new URL('../packages/chamber', import.meta.url))
 const [, , folder = join(PACKAGE, 'dist/site')] = process.argv
 
+/**
+ * Each schema of zod refers to the code that would turn it into JSON Schema, so a bundler keeps 17 kB that no page
+ * calls. If another version of zod writes these lines differently, nothing is removed, and the bundle only grows.
+ */
+const withoutJsonSchema = {
+  name: 'zod without JSON Schema',
+  setup: (bundle) =>
+    bundle.onLoad({ filter: /zod[\\/]v4[\\/]classic[\\/]schemas\.js$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8')
+        .replaceAll(/^ *inst\._zod\.processJSONSchema = .*;$/gm, '')
+        .replaceAll(/create(?:Standard|To)JSONSchemaMethod\(this, [^)]*\)/g, 'undefined'),
+    })),
+}
+
 await build({
-  entryPoints: { chamber: join(PACKAGE, 'dist/page/main.js'), live: join(PACKAGE, 'dist/page/live.js') },
+  // Both pages have one script, since they share the drawing and much of the protocol.
+  entryPoints: [
+    { in: join(PACKAGE, 'dist/page/start.js'), out: 'chamber' },
+    { in: join(PACKAGE, 'page/chamber.css'), out: 'chamber' },
+  ],
   bundle: true,
   platform: 'browser',
   // Browsers load no modules from files that were opened by a double click.
@@ -21,7 +39,7 @@ await build({
   minify: true,
   logLevel: 'warning',
   outdir: folder,
+  plugins: [withoutJsonSchema],
 })
-mkdirSync(folder, { recursive: true })
-for (const file of ['index.html', 'live.html', 'chamber.css', 'icon.svg'])
+for (const file of ['index.html', 'live.html', 'icon.svg'])
   copyFileSync(join(PACKAGE, 'page', file), join(folder, file))

@@ -1,7 +1,10 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { nameOf } from '@paxon/synod'
+import { CLOSE } from '@paxon/wire'
 import { changesText } from '../src/live/follower.js'
-import { type LivePriest, liveScene, presidentOf } from '../src/live/scene.js'
+import { History, SAMPLES_MAX } from '../src/live/history.js'
+import { rollOf } from '../src/live/roll.js'
+import { type LivePriest, liveScene, pauseOf, presidentOf } from '../src/live/scene.js'
 
 const STATUS: PriestStatus = {
   name: 'alpha',
@@ -75,4 +78,97 @@ test('a decree’s text stays short, however much it has changed', () => {
   expect(changesText([change('a', 'b'), change('c', null)])).toBe('a = b, c deleted')
   expect(changesText([change('a', 'x'.repeat(1e6))]).length).toBeLessThanOrEqual(160)
   expect(changesText(Array.from({ length: 1_000 }, () => change('key', 'value'))).length).toBeLessThanOrEqual(160)
+})
+
+/** The roll of alpha, beta and gamma, as a priest sees it that hears these. */
+const hearing = (...heard: string[]) => ({
+  seats: ['alpha', 'beta', 'gamma'].map((name) => ({ name: nameOf(name), present: heard.includes(name) })),
+})
+const ALL = hearing('alpha', 'beta', 'gamma')
+const LEADERLESS = { president: null, ballot: null }
+const CUT_OFF = `closed (${CLOSE.ABSENT})`
+const killed = (name: string): LivePriest => ({ ...priest(name, ALL, 'refused'), trouble: 'killed' })
+const healthy = (status: Partial<PriestStatus> = {}) =>
+  ['alpha', 'beta', 'gamma'].map((name) => priest(name, { ...ALL, ...status }))
+
+describe('the majority', () => {
+  test('is not lost because the page alone cannot reach two priests', () => {
+    expect(pauseOf([priest('alpha', ALL), priest('beta', ALL, 'silent'), priest('gamma', ALL, 'silent')])).toBeNull()
+  })
+
+  test('is lost where all answer the page and none hears another', () => {
+    const alone = ['alpha', 'beta', 'gamma'].map((name) => priest(name, { ...hearing(name), ...LEADERLESS }))
+    expect(pauseOf(alone)).toBe('no majority')
+  })
+
+  test('stays lost while the last answer of a priest that has gone still names another', () => {
+    const left = priest('alpha', { ...hearing('alpha'), ...LEADERLESS })
+    expect(pauseOf([left, killed('beta'), priest('gamma', hearing('alpha', 'gamma'))])).toBe('no majority')
+  })
+
+  test('is judged by the president, since followers do not miss each other', () => {
+    expect(pauseOf([priest('alpha', ALL), priest('beta', hearing('beta')), killed('gamma')])).toBe('no majority')
+  })
+
+  test('is lost where nobody answers, but not before anybody was asked', () => {
+    expect(pauseOf(['alpha', 'beta', 'gamma'].map(killed))).toBe('no majority')
+    expect(pauseOf([{ name: 'alpha', status: null, silence: null, ledger: [] }])).toBeNull()
+  })
+})
+
+test('an election is drawn from the death of the president until the letters of the next one', () => {
+  const during = liveScene([priest('alpha', ALL), killed('beta'), priest('gamma', ALL)])
+  expect([during.pause, ...during.priests.map(({ role }) => role)]).toEqual(['election', 'stands', 'none', 'stands'])
+  const next = { ...ALL, president: 'gamma', ballot: [4, 'gamma'] } satisfies Partial<PriestStatus>
+  const { pause, letters } = liveScene([priest('alpha', next), killed('beta'), priest('gamma', next)], true)
+  expect(pause).toBeNull()
+  expect(letters).toMatchObject([{ from: 'gamma', to: 'alpha', kind: 'NextBallot', ballot: { round: 4 } }])
+})
+
+test('what god says of a process counts only while its priest is silent', () => {
+  const back = { ...priest('delta'), trouble: 'frozen' } as const
+  const scene = liveScene([priest('alpha', {}, CUT_OFF), killed('beta'), priest('gamma', {}, 'silent'), back])
+  expect(scene.priests.map(({ absence }) => absence)).toEqual(['cut off', 'killed', 'no answer', null])
+  expect(scene.cuts).toEqual([['alpha']])
+})
+
+describe('the history', () => {
+  test('has each thing that happens once', () => {
+    const history = new History()
+    const next = { president: 'gamma', ballot: [4, 'gamma'] } satisfies Partial<PriestStatus>
+    const electing = [priest('alpha', ALL), killed('beta'), priest('gamma', ALL)]
+    const alone = [priest('alpha', { ...hearing('alpha'), ...LEADERLESS }), killed('beta'), killed('gamma')]
+    const moments = [healthy(), healthy(), electing, electing, alone, healthy(next), healthy(next)]
+    for (const [at, priests] of moments.entries()) history.add(at, priests)
+    expect(history.happenings.map(({ at, kind }) => `${at} ${kind}`).reverse()).toEqual([
+      ...['0 election', '2 absence', '2 election', '4 absence', '4 lost'],
+      ...['5 return', '5 return', '5 return', '5 election'],
+    ])
+    expect(history.electedAt).toBe(5)
+  })
+
+  test('has a sample a second, a gap where nobody looked, and no more than a minute', () => {
+    const history = new History()
+    history.latencyMs = 3
+    for (let at = 0; at <= 2_000; at += 250) history.add(at, healthy({ passed: 5_000 + at / 10 }))
+    expect(history.samples).toEqual(Array(2).fill({ decreesPerSecond: 100, latencyMs: 3, usedBytes: null }))
+    history.add(3_600_000, healthy({ passed: 5_200 }))
+    expect(history.samples.map((one) => one.decreesPerSecond)).toEqual([...Array(SAMPLES_MAX - 1).fill(null), 0])
+  })
+})
+
+test('the roll tells seats from learners, and what a change waits for', () => {
+  const seats = ['alpha', 'beta'].map((name) => ({ name, since: 1 }))
+  const told = { decree: 9, president: 'beta', seats, leaving: ['zeta'], learners: ['delta', 'epsilon'], unready: [] }
+  const { rows, change } = rollOf({ ...told, wanted: ['alpha', 'delta'], waitsFor: 'delta lags' }, healthy())
+  expect(Object.fromEntries(rows.map(({ name, place }) => [name, place]))).toEqual({
+    alpha: 'seat',
+    beta: 'seat, to be removed',
+    gamma: 'no seat',
+    delta: 'waits for a seat',
+    epsilon: 'learner',
+    zeta: 'leaving',
+  })
+  expect(change).toContain('delta lags')
+  expect(rollOf(null, healthy())).toMatchObject({ change: null, rows: Array(3).fill({ place: 'seat' }) })
 })

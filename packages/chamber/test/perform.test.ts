@@ -9,7 +9,8 @@ import {
   type TourName,
   verdicts,
 } from '../src/index.js'
-import { explanation } from '../src/scene/explain.js'
+import { headingOf, invariantVerdicts } from '../src/scene/conditions.js'
+import { contents, explanation } from '../src/scene/explain.js'
 
 const SEVEN: Play & { kind: 'story' } = {
   kind: 'story',
@@ -178,5 +179,29 @@ describe('by hand', () => {
       { at: 0, do: 'leave', priest: 'no name' },
     ]
     expect(passedBy(lastScene(perform(stage, acts)))).toEqual([[], [], []])
+  })
+})
+
+describe('for learners', () => {
+  const scenesOf = (tour: TourName) => {
+    const recording = perform({ kind: 'tour', tour })
+    return recording.frames.map(({ broken }, step) => ({ scene: recording.sceneAt(step), broken: broken ?? [] }))
+  }
+
+  test('a letter names both priests, its ballot and its decree', () => {
+    const told = scenesOf('death').flatMap(({ scene }) => scene.letters.map((one) => contents(one, scene).join('|')))
+    for (const head of ['BeginBallot: alpha → beta', 'Voted: beta → alpha', 'LastVote: beta → gamma'])
+      expect(told).toContainEqual(expect.stringMatching(`^${head}.*Ballot \\d:\\w+.*Decree 2: olive tax`))
+  })
+
+  test('the storm stays in the scene, and the heading changes as soon as anything is broken', () => {
+    const steps = scenesOf('minority')
+    expect([steps[0]?.scene.cuts, steps.at(-1)?.scene.cuts]).toEqual([undefined, [['alpha', 'beta']]])
+    const early = steps.find(({ broken }) => broken.length > 0)
+    if (early === undefined) throw new Error('nothing breaks')
+    const conditions = verdicts(early.scene)
+    expect(conditions.every(({ holds }) => holds)).toBe(true)
+    const headings = [conditions, [...conditions, ...invariantVerdicts(early.broken)], verdicts(early.scene, false)]
+    expect(new Set(headings.map(headingOf)).size).toBe(3)
   })
 })

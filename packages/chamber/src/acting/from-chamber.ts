@@ -30,8 +30,27 @@ const letterInScene = ({ id, from, to, message }: Letter): LetterInScene => ({
   to,
   kind: message.type,
   ballot: 'ballot' in message ? message.ballot : null,
+  numbers: numbersIn(message),
   text: messageText(message),
 })
+
+const numbersOf = ({ from, decrees }: Run): number[] => decrees.map((_, place) => from + place)
+
+function numbersIn(message: Letter['message']): number[] {
+  switch (message.type) {
+    case 'BeginBallot':
+    case 'Page':
+      return numbersOf(message)
+    case 'LastVote':
+      return [...message.passed, ...message.votes].flatMap(numbersOf)
+    case 'Voted':
+      return Array.from({ length: message.to - message.from + 1 }, (_, place) => message.from + place)
+    case 'Success':
+      return [message.upTo]
+    default:
+      return []
+  }
+}
 
 const textOf = (decree: Decree): string => (isOliveDay(decree) ? 'olive-day' : new TextDecoder().decode(decree))
 

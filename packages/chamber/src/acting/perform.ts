@@ -58,7 +58,8 @@ class Performance {
       const say = (caption: string) => {
         this.caption = caption
       }
-      const stage = new Stage({ priests, quorum, tell, watch })
+      const onCut = (side: readonly Name[]) => void this.events.push({ type: 'cut', side })
+      const stage = new Stage({ priests, quorum, tell, watch, onCut })
       stage.open()
       this.stage = stage
       this.chamber = stage.chamber

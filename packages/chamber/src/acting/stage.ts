@@ -7,6 +7,7 @@ export interface StageOptions {
   readonly quorum: number | null
   readonly tell: (event: StoryEvent) => void
   readonly watch: (event: ChamberEvent) => void
+  readonly onCut: (side: readonly Name[]) => void
 }
 
 /** How long priests wait before they write in their ledgers that decrees have passed. */
@@ -21,11 +22,13 @@ const BEAT_MS = 150
 export class Stage {
   readonly chamber: Chamber
   readonly chronicle: Chronicle
-  /** Letters that cannot arrive, because a storm lies between these priests. */
-  isCut: (letter: Letter) => boolean = () => false
+  /** A storm lies between these priests and the others. */
+  private side: readonly Name[] = []
+  private readonly onCut: StageOptions['onCut']
   private readonly tell: (event: StoryEvent) => void
 
-  constructor({ priests, quorum, tell, watch }: StageOptions) {
+  constructor({ priests, quorum, tell, watch, onCut }: StageOptions) {
+    this.onCut = onCut
     this.tell = tell
     this.chronicle = chronicleOf(priests)
     this.chamber = new Chamber({
@@ -55,8 +58,15 @@ export class Stage {
     }
   }
 
+  /** From now on all letters between these priests and the others are lost. */
+  cut(side: readonly Name[]): void {
+    this.side = side
+    this.onCut(side)
+  }
+
   private loseCut(): void {
-    for (const letter of this.chamber.onTheWay) if (this.isCut(letter)) this.chamber.lose(letter.id)
+    for (const { id, from, to } of this.chamber.onTheWay)
+      if (this.side.includes(from) !== this.side.includes(to)) this.chamber.lose(id)
   }
 
   /** Delivers letters until something is so. The step in which it became so is not over yet. */

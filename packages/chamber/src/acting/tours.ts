@@ -1,4 +1,4 @@
-import { type Name, nameOf } from '@paxon/synod'
+import { nameOf } from '@paxon/synod'
 import type { Stage } from './stage.js'
 
 export interface Tour {
@@ -135,12 +135,11 @@ function* twoPresidents(stage: Stage, say: (caption: string) => void): Generator
 }
 
 function* aMinorityDecides(stage: Stage, say: (caption: string) => void): Generator<void> {
-  const west: readonly Name[] = [ALPHA, BETA]
   say('Here a condition is switched off: these five priests are content with a quorum of two. Gamma is on a voyage.')
   stage.chamber.leave(GAMMA)
   yield
   say('A storm cuts the island in two, and no letter gets through. Alpha stands for president on one side.')
-  stage.isCut = ({ from, to }) => west.includes(from) !== west.includes(to)
+  stage.cut([ALPHA, BETA])
   stage.stand(ALPHA)
   yield
   yield* stage.deliver()

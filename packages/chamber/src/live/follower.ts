@@ -1,10 +1,16 @@
-import { Citizen, type KeyChange, ParliamentError, type PriestStatus } from '@paxon/citizen'
-import type { Line } from '../scene/scene.js'
+import { Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
+import { systemClock } from '@paxon/messenger'
+import type { Absence, Line } from '../scene/scene.js'
+import { History } from './history.js'
 import type { LivePriest } from './scene.js'
 
 /** How often each priest is asked for its status, and how long it may take to answer. */
 const ASK_MS = 250
 const ANSWER_MS = 1_000
+/** Answers that come within this time are shown together, so that the numbers on the screen are of one moment. */
+const ROUND_MS = 150
+/** How often the president is asked for the roll. */
+const ROLL_MS = 1_000
 /** The pause before a watch that has failed is begun again. */
 const RETRY_MS = 1_000
 /** So many decrees are kept until the priests have told that they have them. */
@@ -17,7 +23,7 @@ const LINES_MAX = 8
 const LETTERS_MAX = 160
 
 const LIMITED =
-  'No keys are shown: the page follows all of them, and the rights of this secret do not allow it to read them all.'
+  'The rights of this secret do not allow it to read all decrees. Under Keys, type a prefix that it may read.'
 
 export interface Passed {
   readonly number: number
@@ -44,11 +50,19 @@ export class Follower {
   readonly citizen: Citizen
   /** Why the decrees themselves cannot be shown; null where they can. */
   unread: string | null = null
+  /** As of the last round of questions. */
+  priests: readonly LivePriest[]
+  /** What the president has said last; null while it does not answer. */
+  roll: RollStatus | null = null
+  /** What god says of the processes. */
+  troubles: Readonly<Record<string, Absence>> = {}
+  readonly history = new History()
   private readonly options: FollowerOptions
   private readonly known: Map<string, LivePriest>
+  /** What the watch has told. */
   private decrees: Passed[] = []
-  /** How many decrees have changed keys since the page was opened. */
-  private count = 0
+  private isWatching = false
+  private nextRollAt = 0
   private readonly end = new AbortController()
 
   constructor(options: FollowerOptions) {
@@ -56,21 +70,16 @@ export class Follower {
     const { priests } = options
     this.known = new Map(priests.map(({ name }) => [name, { name, status: null, silence: null, ledger: [] }]))
     this.citizen = this.citizenOf(priests.map(({ url }) => url))
-    for (const { name, url } of priests) void this.ask(name, this.citizenOf([url]))
-    void this.watch()
+    this.priests = [...this.known.values()]
+    void this.askAll(new Map(priests.map(({ name, url }) => [name, this.citizenOf([url])])))
   }
 
-  get priests(): readonly LivePriest[] {
-    return [...this.known.values()]
-  }
-
-  /** The last decrees that have changed keys, the latest one first. */
+  /** The last decrees, the latest one first. */
   latest(most: number): Passed[] {
-    return this.decrees.slice(-most).reverse()
-  }
-
-  get heard(): number {
-    return this.count
+    if (this.isWatching) return this.decrees.slice(-most).reverse()
+    const ledgers = this.priests.map(({ ledger }) => ledger.map(({ number, decree }) => ({ number, text: decree })))
+    const [furthest = []] = ledgers.sort((a, b) => (b.at(-1)?.number ?? 0) - (a.at(-1)?.number ?? 0))
+    return furthest.slice(-most).reverse()
   }
 
   close(): void {
@@ -87,21 +96,51 @@ export class Follower {
     return new Citizen({ at, learn: false, ...(secret === null ? {} : { secret }) })
   }
 
-  private async ask(name: string, citizen: Citizen): Promise<void> {
+  private async askAll(citizens: ReadonlyMap<string, Citizen>): Promise<void> {
+    const open = new Map<string, Promise<unknown>>()
     while (!this.isOver) {
-      const answer = await citizen.status({ deadlineMs: ANSWER_MS }).catch((error: unknown) => error)
+      for (const [name, citizen] of citizens) {
+        if (open.has(name)) continue
+        const asked = this.ask(name, citizen).then(() => open.delete(name))
+        open.set(name, asked)
+      }
+      if (systemClock.now() >= this.nextRollAt) void this.askRoll()
+      await Promise.race([Promise.all(open.values()), pause(ROUND_MS)])
       if (this.isOver) break
-      if (answer instanceof ParliamentError && answer.code === 'WRONG_SECRET') this.options.onWrongSecret()
-      const before = this.known.get(name)
-      const isAnswer = !(answer instanceof Error)
-      const status = isAnswer ? (answer as PriestStatus) : (before?.status ?? null)
-      const silence = isAnswer ? null : whyOf(answer)
-      this.known.set(name, { name, status, silence, ledger: this.ledgerTo(status?.passed ?? 0, before?.ledger ?? []) })
-      this.options.onChange()
+      this.endRound()
       await pause(ASK_MS)
       await this.options.whenSeen()
     }
-    citizen.close()
+    for (const citizen of citizens.values()) citizen.close()
+  }
+
+  private async ask(name: string, citizen: Citizen): Promise<void> {
+    const { status: before = null, ledger = [] } = this.known.get(name) ?? {}
+    try {
+      const { status, decrees } = await Citizen.glance(citizen, { deadlineMs: ANSWER_MS })
+      if (decrees === undefined && !this.isWatching) void this.watch()
+      const lines = decrees?.map(lineOf) ?? this.ledgerTo(status.passed, ledger)
+      this.known.set(name, { name, status, silence: null, ledger: lines })
+    } catch (error) {
+      if (this.isOver) return
+      if (error instanceof ParliamentError && error.code === 'WRONG_SECRET') this.options.onWrongSecret()
+      this.known.set(name, { name, status: before, silence: whyOf(error), ledger })
+    }
+  }
+
+  private endRound(): void {
+    this.priests = [...this.known.values()].map((priest) => ({ ...priest, trouble: this.troubles[priest.name] }))
+    this.history.add(systemClock.now(), this.priests)
+    this.options.onChange()
+  }
+
+  /** The president answers this like a linearizable read, so it also measures the latency, and writes nothing. */
+  private async askRoll(): Promise<void> {
+    this.nextRollAt = Number.POSITIVE_INFINITY
+    const begin = systemClock.now()
+    this.roll = await this.citizen.roll({ deadlineMs: 2 * ANSWER_MS }).catch(() => null)
+    this.history.latencyMs = this.roll === null ? null : systemClock.now() - begin
+    this.nextRollAt = begin + ROLL_MS
   }
 
   /** The last lines of a ledger that goes up to this decree. A priest that is far behind keeps the lines it had. */
@@ -111,11 +150,15 @@ export class Follower {
     while (end > 0 && (decrees[end - 1]?.number ?? 0) > passed) end -= 1
     if (end === 0) return before
     const lines = decrees.slice(Math.max(0, end - LINES_MAX), end)
-    return lines.map(({ number, text }) => ({ number, decree: text, ballot: null, hasPassed: true }))
+    return lines.map(({ number, text }) => lineOf([number, text]))
   }
 
-  /** Watches all keys. What they had long before is not asked for, since it may be much. */
+  /**
+   * Watches all keys, where priests do not tell their last decrees: older ones, and any if rights are limited.
+   * What they had long before is not asked for, since it may be much.
+   */
   private async watch(): Promise<void> {
+    this.isWatching = true
     const { signal } = this.end
     let after: number | undefined
     while (!this.isOver) {
@@ -140,12 +183,13 @@ export class Follower {
   }
 
   private heardOf(number: number, changes: readonly KeyChange[]): void {
-    this.count += 1
     this.decrees.push({ number, text: changesText(changes) })
     if (this.decrees.length > 2 * DECREES_MAX) this.decrees = this.decrees.slice(-DECREES_MAX)
     this.options.onChange()
   }
 }
+
+const lineOf = ([number, decree]: [number, string]): Line => ({ number, decree, ballot: null, hasPassed: true })
 
 /** `colour = blue`, and `colour deleted`. */
 export function changesText(changes: readonly KeyChange[]): string {
@@ -159,7 +203,7 @@ export function changesText(changes: readonly KeyChange[]): string {
 }
 
 /** What the last attempt has met with says more than that there was no answer in time. */
-function whyOf(error: unknown): string {
+export function whyOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   return error.cause instanceof ParliamentError ? error.cause.message : error.message
 }

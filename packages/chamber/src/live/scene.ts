@@ -1,6 +1,7 @@
 import type { PriestStatus } from '@paxon/citizen'
-import { type Ballot, legislatorText, parseBallot, parseLegislator } from '@paxon/synod'
-import type { Line, PriestInScene, Scene } from '../scene/scene.js'
+import { type Ballot, ballotText, legislatorText, parseBallot, parseLegislator, SEATS_MAX } from '@paxon/synod'
+import { CLOSE } from '@paxon/wire'
+import type { Absence, Line, PriestInScene, Scene } from '../scene/scene.js'
 
 /** What is known of a living priest. */
 export interface LivePriest {
@@ -9,25 +10,85 @@ export interface LivePriest {
   readonly status: PriestStatus | null
   /** Why it does not answer; null while it does. */
   readonly silence: string | null
+  /** What god says of its process. */
+  readonly trouble?: Absence | undefined
   /** The last decrees in its ledger, as far as they were heard of. */
   readonly ledger: readonly Line[]
 }
 
-/** The scene of a living parliament. Votes and letters are not told, so it has none. */
-export function liveScene(priests: readonly LivePriest[]): Scene {
+/**
+ * The scene of a living parliament. Letters are not told to clients, so it has only those that must have been sent.
+ * @param isNewBallot the president has just been elected: it has asked all others for their promises
+ */
+export function liveScene(priests: readonly LivePriest[], isNewBallot = false): Scene {
   const seated = seatedOf(priests)
-  const passed = seated.map(({ status }) => status?.passed ?? 0).sort((a, b) => b - a)
-  // Priests are asked one after another, so under load each is asked at another decree. This is the last one that a
-  // majority is known to have.
-  const number = passed[Math.floor(passed.length / 2)] ?? 0
+  const number = passedOf(priests)
+  const pause = pauseOf(priests)
   const ballot = presidentOf(priests)?.ballot ?? null
   const holders = seated.filter(({ status }) => status !== null && status.passed >= number).map(sceneName)
   const record = { ballot, decree: new Uint8Array(0), quorum: null, voters: new Set(holders) }
   return {
-    priests: priests.map(priestInScene),
-    letters: [],
+    priests: priests.map((priest) => priestInScene(priest, pause === 'election' && seated.includes(priest))),
+    letters: isNewBallot ? nextBallots(priests) : [],
+    cuts: priests.filter((priest) => absenceOf(priest) === 'cut off').map((priest) => [sceneName(priest)]),
+    pause,
     ballots: number === 0 || ballot === null ? new Map() : new Map([[number, [{ ...record, ballot }]]]),
   }
+}
+
+function nextBallots(priests: readonly LivePriest[]): Scene['letters'] {
+  const president = presidentOf(priests)
+  if (president === null) return []
+  const { name: from, ballot } = president
+  const [kind, text] = ['NextBallot', `NextBallot ${ballotText(ballot)}`]
+  return seatedOf(priests).flatMap((priest, seat) => {
+    const to = sceneName(priest)
+    const letter = { id: ballot.round * SEATS_MAX + seat, from, to, kind, ballot, numbers: [], text, isHeld: false }
+    return to !== from && isPresent(priest) && ballotOf(priest)?.round === ballot.round ? [letter] : []
+  })
+}
+
+/** The last decree that a majority is known to have. Under load each priest answers at another one. */
+export function passedOf(priests: readonly LivePriest[]): number {
+  const passed = seatedOf(priests).map(({ status }) => status?.passed ?? 0)
+  return passed.sort((a, b) => b - a)[Math.floor(passed.length / 2)] ?? 0
+}
+
+/**
+ * How many seats are taken. The priests know it better than the page, which may reach one that is cut off from the
+ * others, and miss one that works. The president knows it best, since only it hears from all others.
+ */
+export function attendanceOf(priests: readonly LivePriest[]): { readonly present: number; readonly seats: number } {
+  const seated = seatedOf(priests)
+  const there = seated.filter(isPresent)
+  const president = there.find((priest) => sceneName(priest) === presidentOf(priests)?.name)
+  // The last answer of a priest that has just gone still names all others, so both must hear each other.
+  const misses = (name: string, other: LivePriest) =>
+    there
+      .find((priest) => priest.name === name)
+      ?.status?.seats?.some((seat) => seat.name === other.name && !seat.present)
+  const heard = (president ? [president] : there).map(
+    (one) => one.status?.seats?.filter(({ name, present }) => present && !misses(name, one)).length ?? there.length,
+  )
+  return { present: Math.max(0, ...heard), seats: seated.length }
+}
+
+/** Why no decree passes; null while they do, and until the page has heard something of each priest. */
+export function pauseOf(priests: readonly LivePriest[]): NonNullable<Scene['pause']> | null {
+  if (priests.length === 0 || priests.some(({ status, silence }) => status === null && silence === null)) return null
+  const { present, seats } = attendanceOf(priests)
+  if (2 * present <= seats) return 'no majority'
+  // A president that only the page cannot reach may go on presiding.
+  const isGone = (name: string) =>
+    priests.some((priest) => priest.name === name && ![null, 'no answer'].includes(absenceOf(priest)))
+  const isLed = priests.filter(isPresent).some(({ status }) => status?.president && !isGone(status.president))
+  return isLed ? null : 'election'
+}
+
+/** Null for a priest that is there, or has not been asked yet. */
+export function absenceOf({ status, silence, trouble }: LivePriest): Absence | null {
+  if (silence === null) return status?.present === false ? 'cut off' : null
+  return trouble ?? (silence.includes(`(${CLOSE.ABSENT}`) ? 'cut off' : 'no answer')
 }
 
 /** Those on the roll, as the priest knows it that has got furthest. Older releases tell none, and all have seats there. */
@@ -49,6 +110,10 @@ export function presidentOf(priests: readonly LivePriest[]): { readonly name: st
   return presiding.sort((a, b) => b.ballot.round - a.ballot.round)[0] ?? null
 }
 
+/** Such a parliament has no keys and no locks. Older releases tell neither a roll nor a store. */
+export const hasOwnLaw = (priests: readonly LivePriest[]): boolean =>
+  priests.some(({ status }) => status?.roll !== undefined && status.store === undefined)
+
 const ballotOf = ({ status }: LivePriest): Ballot | null =>
   status === null || status.ballot === null ? null : parseBallot(status.ballot)
 
@@ -66,13 +131,14 @@ function presides(priest: LivePriest): boolean {
   return isPresent(priest) && president !== null && (president === priest.name || president === sceneName(priest))
 }
 
-function priestInScene(priest: LivePriest): PriestInScene {
+function priestInScene(priest: LivePriest, isElecting: boolean): PriestInScene {
   const ballot = ballotOf(priest)
   const isPresident = presides(priest)
   return {
     name: sceneName(priest),
     isPresent: isPresent(priest),
-    role: isPresident ? 'presides' : 'none',
+    absence: absenceOf(priest),
+    role: isPresident ? 'presides' : isElecting && isPresent(priest) ? 'stands' : 'none',
     ballot: isPresident ? ballot : null,
     promised: ballot,
     ledger: priest.ledger,

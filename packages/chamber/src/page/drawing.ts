@@ -1,6 +1,6 @@
 import { type Ballot, ballotText, compareBallots } from '@paxon/synod'
 import type { LetterInScene, SceneEvent } from '../scene/events.js'
-import type { Line, PriestInScene, Scene } from '../scene/scene.js'
+import type { Absence, Line, PriestInScene, Scene } from '../scene/scene.js'
 import { svg } from './elements.js'
 
 interface Point {
@@ -62,6 +62,14 @@ const GREEK_NAMES =
 /** As long as the transitions in the style sheet take. */
 const LEAVING_MS = 700
 
+/** What stands in a medallion instead of the initial: a cross, a snowflake or a question mark. */
+const SIGNS: Readonly<Partial<Record<Absence, string>>> = {
+  killed: 'M-13 -13L13 13M13 -13L-13 13',
+  ended: 'M-13 -13L13 13M13 -13L-13 13',
+  frozen: 'M0 -18V18M-16 -9L16 9M16 -9L-16 9M-5 -16L0 -11L5 -16M-5 16L0 11L5 16',
+  'no answer': 'M-8 -8a8 8 0 1 1 12 7q-4 2 -4 7M0 14v1',
+}
+
 /** In such a window a ledger has no room for words. */
 const PHONE = matchMedia('(max-width: 700px)')
 
@@ -81,6 +89,8 @@ export class Drawing {
   private readonly options: DrawingOptions
   private readonly benches = svg('g', { class: 'benches' })
   private readonly vote = svg('g', { class: 'vote', 'aria-hidden': true })
+  private readonly cuts = svg('g', { class: 'cuts' })
+  private readonly routes = svg('g', { class: 'routes', 'aria-hidden': true })
   private readonly priests = svg('g', { class: 'priests' })
   private readonly letters = svg('g', { class: 'letters' })
   private readonly byLetter = new Map<number, { readonly element: SVGGElement; readonly width: number }>()
@@ -94,7 +104,7 @@ export class Drawing {
   constructor(options: DrawingOptions) {
     this.options = options
     this.element = svg('svg', { class: 'drawing', role: 'group', 'aria-label': 'The chamber' })
-    this.element.append(this.benches, this.vote, this.letters, this.priests)
+    this.element.append(this.benches, this.cuts, this.routes, this.vote, this.letters, this.priests)
     this.chooseForm()
     PHONE.addEventListener('change', () => {
       this.chooseForm()
@@ -110,6 +120,7 @@ export class Drawing {
     this.element.classList.toggle('still', events === null)
     this.seat(scene.priests.map(({ name }) => name))
     this.noteNews(events ?? [])
+    this.drawCuts(scene)
     this.drawVote(scene)
     this.drawPriests(scene)
     this.drawLetters(scene, events ?? [])
@@ -157,8 +168,33 @@ export class Drawing {
 
   /** Where a priest sits. The first one is at the top, and the others follow clockwise. */
   private place(name: string): Point {
-    const angle = (2 * Math.PI * Math.max(0, this.names.indexOf(name))) / this.names.length - Math.PI / 2
-    return { x: this.centre.x + this.ring.x * Math.cos(angle), y: this.centre.y + this.ring.y * Math.sin(angle) }
+    return this.onRing(Math.max(0, this.names.indexOf(name)))
+  }
+
+  /** @param seat may lie between two seats @param radius 1 for the ring itself */
+  private onRing(seat: number, radius = 1): Point {
+    const angle = (2 * Math.PI * seat) / this.names.length - Math.PI / 2
+    const { centre, ring } = this
+    return { x: centre.x + radius * ring.x * Math.cos(angle), y: centre.y + radius * ring.y * Math.sin(angle) }
+  }
+
+  /** A jagged line around each group of neighbours that is cut off from the others. */
+  private drawCuts({ cuts = [] }: Scene): void {
+    const cracks = cuts.map((side) => {
+      const seats = side.map((name) => this.names.indexOf(name))
+      const [first, last] = [Math.min(...seats), Math.max(...seats)]
+      const half = Math.min(0.5, this.names.length / 9)
+      const inner = this.onRing((first + last) / 2, first === last ? 0.46 : 0.2)
+      const points = [this.onRing(first - half, 1.08), this.onRing(last + half, 1.08)].map((outer) =>
+        Array.from({ length: 13 }, (_, step) => beside(inner, outer, step / 12, step === 0 ? 0 : step % 2 ? 4 : -4)),
+      )
+      return svg(
+        'path',
+        { d: points.map(pathThrough).join(''), role: 'img' },
+        svg('title', {}, `The network is cut between ${side.join(', ')} and the others`),
+      )
+    })
+    this.cuts.replaceChildren(...cracks)
   }
 
   /** On which side of a priest its ledger lies: 1 for the right, -1 for the left. */
@@ -167,7 +203,13 @@ export class Drawing {
   }
 
   /** In the middle: the latest ballot, and who has voted in it. */
-  private drawVote({ ballots }: Scene): void {
+  private drawVote({ ballots, pause }: Scene): void {
+    this.vote.setAttribute('transform', `translate(${this.centre.x} ${this.centre.y})`)
+    if (pause)
+      return this.vote.replaceChildren(
+        svg('circle', { class: `pause ${pause === 'election' ? 'election' : 'lost'}`, r: 58 }),
+        svg('text', { dy: '0.3em' }, pause),
+      )
     const number = Math.max(0, ...ballots.keys())
     const last = [...(ballots.get(number) ?? [])].sort((a, b) => compareBallots(a.ballot, b.ballot)).at(-1)
     if (last === undefined) return this.vote.replaceChildren()
@@ -179,7 +221,6 @@ export class Drawing {
         r: 5.5,
       }),
     )
-    this.vote.setAttribute('transform', `translate(${this.centre.x} ${this.centre.y})`)
     this.vote.replaceChildren(
       svg('text', { y: -14 }, `decree ${number}`),
       svg('text', { class: 'ballot', y: 3 }, `ballot ${ballotText(last.ballot)}`),
@@ -197,7 +238,8 @@ export class Drawing {
   }
 
   private priest(priest: PriestInScene, disputed: ReadonlySet<number>): SVGGElement {
-    const { name, isPresent, role, promised } = priest
+    const { name, isPresent, absence, role, promised } = priest
+    const sign = absence ? SIGNS[absence] : undefined
     const { x, y } = this.place(name)
     const medallion = svg(
       'g',
@@ -216,7 +258,9 @@ export class Drawing {
         r: MEDALLION + 3,
       }),
       svg('circle', { class: 'face', r: MEDALLION - 2 }),
-      svg('text', { class: 'initial', dy: '0.34em' }, initialOf(name)),
+      sign === undefined
+        ? svg('text', { class: 'initial', dy: '0.34em' }, initialOf(name))
+        : svg('path', { class: 'sign', d: sign }),
       ...(role === 'none' ? [] : [wreath(role)]),
       svg('text', { class: 'name', y: MEDALLION + 27 }, name),
       // On a phone many notes would cover each other. Rings, wreaths and dashes tell the same.
@@ -230,6 +274,7 @@ export class Drawing {
       'g',
       {
         class: `priest ${this.colourOf(name)} ${isPresent ? 'present' : 'absent'} ${role} ${this.news.has(name) ? 'hears' : ''}`,
+        'data-absence': absence ?? null,
       },
       this.ledger(priest, disputed),
       medallion,
@@ -310,7 +355,21 @@ export class Drawing {
       taken.push(box)
       moveTo(element, box.middle)
     }
+    this.routes.replaceChildren(...scene.letters.flatMap((letter) => this.route(letter, letter.id === next)))
     for (const [id, { element }] of this.byLetter) if (!shown.has(id)) this.removeLetter(id, element, events)
+  }
+
+  /** An arrow from the sender of a letter to its receiver. */
+  private route(letter: LetterInScene, isNext: boolean): SVGPathElement[] {
+    const [a, b] = [this.place(letter.from), this.place(letter.to)]
+    const clear = (MEDALLION + 13) / Math.hypot(b.x - a.x, b.y - a.y)
+    if (clear >= 0.5) return []
+    const at = (step: number) => this.onTheWay(letter, clear + ((1 - 2 * clear) * step) / 12)
+    const [tip, before] = [at(12), at(11)]
+    const back = 9 / Math.hypot(tip.x - before.x, tip.y - before.y)
+    const head = [beside(tip, before, back, 5), tip, beside(tip, before, back, -5)]
+    const d = pathThrough(Array.from({ length: 13 }, (_, step) => at(step))) + pathThrough(head)
+    return [svg('path', { class: `${this.colourOf(letter.from)} ${isNext ? 'next' : ''}`, d })]
   }
 
   /** The priests with their names, and the text in the middle. */
@@ -330,20 +389,21 @@ export class Drawing {
   private pointsFor(letter: LetterInScene, width: number, part: number): Point[] {
     if (letter.from === letter.to) {
       const { x, y } = this.place(letter.from)
-      const beside = x - this.sideOf(letter.from) * (MEDALLION + 14 + width / 2)
-      return [0, 1, -1, 2, -2].map((row) => ({ x: beside, y: y + row * (LETTER_HEIGHT + 4) }))
+      const aside = x - this.sideOf(letter.from) * (MEDALLION + 14 + width / 2)
+      return [0, 1, -1, 2, -2].map((row) => ({ x: aside, y: y + row * (LETTER_HEIGHT + 4) }))
     }
     // Between neighbours on a full ring there is more room towards the middle.
-    return [0, 0.15, 0.3, 0.45, -0.15].flatMap((inwards) =>
-      [0, 0.08, -0.08, 0.16, -0.16, 0.24, -0.24].map((shift) =>
+    return [0, 0.15, 0.3, 0.45, -0.15, -0.3].flatMap((inwards) =>
+      [0, 0.08, -0.08, 0.16, -0.16, 0.24, -0.24, 0.32, -0.32].map((shift) =>
         between(this.onTheWay(letter, part + shift), this.centre, inwards),
       ),
     )
   }
 
   private newLetter(letter: LetterInScene): { readonly element: SVGGElement; readonly width: number } {
-    const label = this.form === NARROW || this.names.length > 5 ? shortKind(letter.kind) : letter.kind
-    const width = 20 + label.length * 7.2
+    const isShort = this.form === NARROW || this.names.length > ROOMY
+    const label = `${initialOf(letter.from)}→${initialOf(letter.to)} ${isShort ? shortKind(letter.kind) : letter.kind}`
+    const width = (isShort ? 12 : 18) + label.length * 7.2
     const element = svg(
       'g',
       {
@@ -402,6 +462,15 @@ const between = (a: Point, b: Point, part: number): Point => ({
   y: a.y + (b.y - a.y) * part,
 })
 
+/** A point between two others, at a distance from the line through them. */
+function beside(a: Point, b: Point, part: number, distance: number): Point {
+  const { x, y } = between(a, b, part)
+  const scale = distance / (Math.hypot(b.x - a.x, b.y - a.y) || 1)
+  return { x: x - (b.y - a.y) * scale, y: y + (b.x - a.x) * scale }
+}
+
+const pathThrough = (points: readonly Point[]): string => `M${points.map(({ x, y }) => `${x} ${y}`).join('L')}`
+
 function moveTo(element: SVGGElement, { x, y }: Point): void {
   element.style.transform = `translate(${x.toFixed(1)}px, ${y.toFixed(1)}px)`
 }
@@ -435,10 +504,10 @@ function shortened(text: string, width: number): string {
 /** `NB` for `NextBallot`. */
 const shortKind = (kind: string): string => kind.replaceAll(/[^A-Z]/g, '')
 
-function noteOf({ isPresent, role, ballot, promised }: PriestInScene): string {
-  if (!isPresent) return 'absent'
+function noteOf({ isPresent, absence, role, ballot, promised }: PriestInScene): string {
+  if (!isPresent) return absence ?? 'absent'
   if (role === 'presides') return `presides ${ballotText(ballot)}`
-  if (role === 'stands') return `stands ${ballotText(ballot)}`
+  if (role === 'stands') return ballot === null ? 'seeks a president' : `stands ${ballotText(ballot)}`
   return promised === null ? '' : `promised ${ballotText(promised)}`
 }
 

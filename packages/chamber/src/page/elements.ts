@@ -1,7 +1,7 @@
 const SVG = 'http://www.w3.org/2000/svg'
 
 type Attributes = Readonly<Record<string, string | number | boolean | null>>
-type Child = Element | string
+export type Child = Element | string
 
 /** An element of HTML. Strings become text and never markup, whoever wrote them. */
 export function html<K extends keyof HTMLElementTagNameMap>(
@@ -28,6 +28,62 @@ function filled<E extends Element>(element: E, attributes: Attributes, children:
   element.append(...children)
   return element
 }
+
+/** A button that submits no form. */
+export function button(label: string, act: () => void, attributes: Attributes = {}): HTMLButtonElement {
+  const element = html('button', { type: 'button', ...attributes }, label)
+  element.onclick = act
+  return element
+}
+
+/** A table. Each row has the id by which {@link patch} finds it again, and its first cell is its heading. */
+export function table(
+  head: readonly string[],
+  rows: readonly { readonly id: string; readonly cells: readonly Child[]; readonly attributes?: Attributes }[],
+): HTMLTableElement {
+  const body = rows.map(({ id, cells: [first = '', ...others], attributes }) =>
+    html(
+      'tr',
+      { 'data-name': id, ...attributes },
+      html('th', { scope: 'row' }, first),
+      ...others.map((cell, index) => html('td', { 'data-head': head[index + 1] ?? null }, cell)),
+    ),
+  )
+  const titles = head.map((title) => html('th', { scope: 'col' }, title))
+  return html('table', {}, html('thead', {}, html('tr', {}, ...titles)), html('tbody', {}, ...body))
+}
+
+/**
+ * Like `replaceChildren`, but elements that are there already stay. So focus, selection and a press on a button outlast
+ * a redrawing. Of listeners only `onclick` is carried over.
+ */
+export function patch(parent: Element, ...children: readonly (Node | string)[]): void {
+  const spare = [...parent.childNodes]
+  const nodes = children.map((child) => {
+    const wanted = typeof child === 'string' ? document.createTextNode(child) : child
+    const index = spare.findIndex((node) => node.nodeName === wanted.nodeName && nameOf(node) === nameOf(wanted))
+    const [old] = index < 0 ? [] : spare.splice(index, 1)
+    if (old === undefined) return wanted
+    if (old instanceof Element && wanted instanceof Element) assimilate(old, wanted)
+    else if (old.nodeValue !== wanted.nodeValue) old.nodeValue = wanted.nodeValue
+    return old
+  })
+  for (const node of spare) node.remove()
+  for (const [index, node] of nodes.entries())
+    if (parent.childNodes[index] !== node) parent.insertBefore(node, parent.childNodes[index] ?? null)
+}
+
+const nameOf = (node: Node): string | null => (node instanceof Element ? node.getAttribute('data-name') : null)
+
+function assimilate(old: Element, wanted: Element): void {
+  for (const name of old.getAttributeNames()) if (!wanted.hasAttribute(name)) old.removeAttribute(name)
+  for (const { name, value } of wanted.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value)
+  if (old instanceof HTMLElement && wanted instanceof HTMLElement) old.onclick = wanted.onclick
+  patch(old, ...wanted.childNodes)
+}
+
+/** A remark in small letters. */
+export const remark = (...children: readonly Child[]): HTMLElement => html('p', { class: 'why' }, ...children)
 
 /** The element of the page with this id. */
 export function byId(id: string): HTMLElement {

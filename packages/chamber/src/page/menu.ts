@@ -8,7 +8,7 @@ export interface MenuItem {
 }
 
 /** Shows what can be done with a letter or a priest, beside it. */
-export function showMenu(at: Element, title: string, items: readonly MenuItem[]): void {
+export function showMenu(at: Element, lines: readonly string[], items: readonly MenuItem[]): void {
   const menu = byId('menu')
   const choose = (item: MenuItem, text: string) => {
     menu.hidePopover()
@@ -19,7 +19,7 @@ export function showMenu(at: Element, title: string, items: readonly MenuItem[])
     if (again instanceof SVGElement) again.focus()
   }
   menu.replaceChildren(
-    html('p', {}, title),
+    ...lines.map((line) => html('p', {}, line)),
     ...items.map((item) => {
       const button = html('button', { type: 'submit' }, item.label)
       const input =

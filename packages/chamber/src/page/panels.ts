@@ -1,5 +1,5 @@
 import { type BrokenInvariant, ballotText } from '@paxon/synod'
-import { invariantVerdicts, type Verdict, verdicts } from '../scene/conditions.js'
+import { headingOf, invariantVerdicts, type Verdict, verdicts } from '../scene/conditions.js'
 import type { Recording } from '../scene/recording.js'
 import type { Scene } from '../scene/scene.js'
 import { byId, html } from './elements.js'
@@ -15,8 +15,9 @@ export function showConditions(scene: Scene, broken: readonly BrokenInvariant[] 
       html('span', { class: 'why' }, verdict.why),
     ),
   )
-  const invariants = broken === null ? [] : [invariantRow(invariantVerdicts(broken))]
-  const title = all.every(({ holds }) => holds !== false) ? 'Why nothing breaks' : 'What has broken'
+  const ofProof = broken === null ? [] : invariantVerdicts(broken)
+  const invariants = broken === null ? [] : [invariantRow(ofProof)]
+  const title = headingOf([...all, ...ofProof])
   byId('conditions').replaceChildren(html('h2', {}, title), html('ul', {}, ...rows), ...invariants)
 }
 

@@ -52,12 +52,19 @@ export function verdicts(scene: Scene, isComplete = true): Verdict[] {
     const why = breach ?? (latest === undefined ? 'No ballot has begun yet.' : reason(latest))
     return { name, claim, holds: breach === undefined, why }
   }
-  return [
+  const conditions = [
     judge('B1', 'Each ballot has a number of its own.', breachesOfB1, whyB1),
     judge('B2', 'Any two quorums have a priest in common.', breachesOfB2, whyB2),
     isComplete ? judge('B3', B3, breachesOfB3, whyB3) : { name: 'B3', claim: B3, holds: null, why: NOT_TOLD },
-    agreement(scene, isComplete),
   ]
+  const isProved = conditions.every(({ holds }) => holds)
+  return [...conditions, agreement(scene, isProved)]
+}
+
+/** The heading above verdicts. It promises no more than all of them together. */
+export function headingOf(all: readonly Verdict[]): string {
+  if (all.some(({ holds }) => holds === false)) return 'What has broken'
+  return all.every(({ holds }) => holds) ? 'Why nothing breaks' : 'What can be judged'
 }
 
 const listed = (names: Iterable<string>): string => {
@@ -90,7 +97,7 @@ function whyB3({ number, ballots }: Decided): string {
 }
 
 /** The claim of theorem 2: what has passed is the same in all ledgers. */
-function agreement({ priests }: Scene, isComplete: boolean): Verdict {
+function agreement({ priests }: Scene, isProved: boolean): Verdict {
   const name = 'Agreement'
   const claim = 'No two ledgers hold different decrees as passed.'
   const first = new Map<number, { readonly by: string; readonly decree: string }>()
@@ -108,9 +115,9 @@ function agreement({ priests }: Scene, isComplete: boolean): Verdict {
   const why =
     first.size === 0
       ? 'No decree has passed yet.'
-      : isComplete
+      : isProved
         ? 'This follows from B1, B2 and B3.'
-        : 'This is so for all that was heard of.'
+        : 'This is so for all that was heard of so far.'
   return { name, claim, holds: true, why }
 }
 

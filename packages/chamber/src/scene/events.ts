@@ -1,8 +1,8 @@
 import type { Ballot } from '@paxon/synod'
 
 /**
- * What the chamber page draws. Every source speaks in these events: the acted-out Synod, a messagebook, and a living
- * parliament. They are plain data, so they can be sent as JSON.
+ * What the chamber page draws. The acted-out Synod and messagebooks speak in these events.
+ * They are plain data, so they can be sent as JSON.
  *
  * Decrees are texts, and equal decrees have equal texts. Priests are named as in logs (`alpha.2`).
  */
@@ -10,6 +10,8 @@ export type SceneEvent =
   /** The priest is in the Chamber. Of its ledger it knows that the decrees up to `passedTo` have passed. */
   | { readonly type: 'entered'; readonly priest: string; readonly passedTo: number }
   | { readonly type: 'left'; readonly priest: string }
+  /** From now on no letter gets through between these priests and the others. */
+  | { readonly type: 'cut'; readonly side: readonly string[] }
   | { readonly type: 'sent'; readonly letter: LetterInScene }
   | { readonly type: 'arrived'; readonly letter: number }
   | { readonly type: 'lost'; readonly letter: number }
@@ -44,6 +46,8 @@ export interface LetterInScene {
   /** The type of its message, for example `LastVote`. */
   readonly kind: string
   readonly ballot: Ballot | null
+  /** The numbers of the decrees that it is about, where its source tells them. */
+  readonly numbers?: readonly number[]
   /** The whole message in words. */
   readonly text: string
 }

@@ -1,4 +1,4 @@
-import { ballotText } from '@paxon/synod'
+import { ballotText, sameBallot } from '@paxon/synod'
 import type { LetterInScene, SceneEvent } from './events.js'
 import type { Frame } from './recording.js'
 import type { Scene } from './scene.js'
@@ -14,6 +14,24 @@ export function explanation({ events }: Frame, before: Scene): string | null {
 
 /** What a letter is for. */
 export const purpose = (letter: LetterInScene): string => asSentence(arrival(letter))
+
+/** So many decrees of a letter are named. */
+const DECREES_NAMED = 3
+
+/** What a letter says, a line for each fact. */
+export function contents(letter: LetterInScene, { ballots, priests }: Scene): string[] {
+  const { from, to, kind, ballot, numbers, text } = letter
+  const head = [`${kind}: ${from} → ${to}`, purpose(letter), ...(ballot ? [`Ballot ${ballotText(ballot)}`] : [])]
+  if (numbers === undefined) return [...head, text]
+  const decreeAt = (number: number) => {
+    // A LastVote is about earlier ballots than its own, which has not begun when it is sent.
+    const begun = ballots.get(number)?.find((one) => kind !== 'LastVote' && ballot && sameBallot(one.ballot, ballot))
+    if (begun !== undefined) return new TextDecoder().decode(begun.decree)
+    return priests.find(({ name }) => name === from)?.ledger.find((line) => line.number === number)?.decree ?? '…'
+  }
+  const decrees = numbers.slice(-DECREES_NAMED).map((number) => `Decree ${number}: ${decreeAt(number)}`)
+  return [...head, ...(decrees.length === 0 ? ['It names no decree.'] : decrees)]
+}
 
 /** Names are written small, but not at the beginning of a sentence. */
 export const asSentence = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1)

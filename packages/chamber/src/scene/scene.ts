@@ -10,9 +10,13 @@ export interface Line {
   readonly hasPassed: boolean
 }
 
+/** Why a living priest is not there. One that has `ended` was not killed from the page. */
+export type Absence = 'cut off' | 'killed' | 'frozen' | 'ended' | 'no answer'
+
 export interface PriestInScene {
   readonly name: string
   readonly isPresent: boolean
+  readonly absence?: Absence | null
   readonly role: 'none' | 'stands' | 'presides'
   /** The ballot in which it stands or presides. */
   readonly ballot: Ballot | null
@@ -29,6 +33,10 @@ export interface Scene {
   readonly letters: readonly (LetterInScene & { readonly isHeld: boolean })[]
   /** The ballots of each decree number, for the conditions. */
   readonly ballots: ReadonlyMap<number, readonly BallotOnRecord[]>
+  /** Each of these groups of priests gets no letter from the others. */
+  readonly cuts?: readonly (readonly string[])[]
+  /** Why no decree passes in a living parliament. */
+  readonly pause?: 'election' | 'no majority' | null
 }
 
 /** Older decrees are forgotten, so that a scene stays small however long its source speaks. */
@@ -61,6 +69,8 @@ export function after(scene: Scene, event: SceneEvent): Scene {
       }))
     case 'left':
       return withPriest(scene, event.priest, () => ({ isPresent: false, role: 'none', ballot: null }))
+    case 'cut':
+      return { ...scene, cuts: [event.side] }
     case 'sent':
       return { ...scene, letters: [...scene.letters, { ...event.letter, isHeld: false }] }
     case 'arrived':

@@ -58,7 +58,19 @@ inBrowser('the page', isFile, (newPage) => {
     expect(await page.locator('#caption .said').textContent()).toBe(recording.captionAt(recording.length - 1))
     const broken = await page.locator('#conditions li.broken b').allTextContents()
     expect(broken).toEqual(tour === 'minority' ? ['B2', 'Agreement'] : [])
+    expect(await page.locator('.cuts path').count()).toBe(tour === 'minority' ? 1 : 0)
     expect(await page.locator('.drawing .priest').count()).toBe(TOURS[tour].priests)
+  })
+
+  test('the first screen has the usual words, and a letter tells its way, its ballot and its decree', async () => {
+    await open()
+    expect(await page.locator('#legend').textContent()).toMatch(/leader.*term.*log entry/)
+    const { frames } = perform({ kind: 'tour', tour: 'decree' })
+    const step = frames.findIndex(({ events }) => events.some((one) => one.type === 'begun' && one.from === 2))
+    await page.getByRole('slider').fill(`${step}`)
+    await page.locator('.letter', { hasText: 'α→β BeginBallot' }).press('Enter')
+    expect(await page.locator('#menu').textContent()).toMatch(/alpha → beta.*Ballot 1:alpha.*Decree 2: olive tax/)
+    expect(await page.locator('.routes path').count()).toBeGreaterThan(1)
   })
 
   test('the text for seed 7 is that of the command', async () => {

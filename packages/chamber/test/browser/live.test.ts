@@ -1,18 +1,20 @@
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { Citizen } from '@paxon/citizen'
 import type { Page } from 'playwright-core'
 import { PROGRAM } from '../../../parliament/test/processes/command.js'
-import { eventually } from '../../../parliament/test/processes/eventually.js'
+import { DEADLINE_MS, eventually } from '../../../parliament/test/processes/eventually.js'
 import { Island } from '../../../parliament/test/processes/island.js'
 import { HOSTILE } from '../book.js'
 import { inBrowser } from './in-browser.js'
 
 const ROOT = join(__dirname, '../../../..')
+const ILLEGIBLE = readFileSync(join(__dirname, 'illegible.js'), 'utf8')
 
 jest.setTimeout(240_000)
 
@@ -34,8 +36,16 @@ test('god serves the page, and says where the priests are but not the token', as
   const facts = await (await fetch(new URL('/parliament.json', address))).text()
   const priests = island.ready.priests.map(({ name, url }) => ({ name, url }))
   const changes = ['absent', 'freeze', 'kill', 'back']
-  expect(JSON.parse(facts)).toEqual({ priests, hasSecret: false, changes, origin: new URL(address).origin })
+  expect(JSON.parse(facts)).toEqual({
+    priests,
+    hasSecret: false,
+    changes,
+    troubles: {},
+    origin: new URL(address).origin,
+  })
 })
+
+const patientCitizen = () => new Citizen({ at: island.ready.priests.map(({ url }) => url), deadlineMs: DEADLINE_MS })
 
 const isHere = ({ hostname }: URL): boolean => hostname === '127.0.0.1' || hostname === 'localhost'
 
@@ -56,6 +66,24 @@ inBrowser('the live page', isHere, (newPage) => {
   const choose = async (name: string, item: string) => {
     await page.locator(`[data-priest=${name}]`).click()
     await page.locator('#menu').getByRole('button', { name: item }).click()
+  }
+  const show = (view: string) => page.getByRole('link', { name: view, exact: true }).press('Enter')
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).press('Enter')
+  const row = (name: string, hasText = '') =>
+    page.locator('.view:not([hidden]) tbody tr', { has: page.getByRole('rowheader', { name, exact: true }), hasText })
+  /** Looks at the view on a phone and in a wide window, one dark and one light. */
+  const expectLegible = async () => {
+    for (const [width, colorScheme] of [
+      [360, 'dark'],
+      [1_280, 'light'],
+    ] as const) {
+      await page.setViewportSize({ width, height: 1_800 })
+      await page.emulateMedia({ colorScheme, reducedMotion: 'reduce' })
+      expect(await page.evaluate(`${ILLEGIBLE}; illegible(4.5, 11)`)).toEqual([])
+      const widths = `[...document.querySelectorAll('html, main')].map((one) => one.scrollWidth)`
+      expect(await page.evaluate(widths)).toEqual([width, width])
+    }
+    expect(await page.locator('img, [onerror]').count()).toBe(0)
   }
   /** Waits until the page says of each priest what the priest says of itself. */
   const agrees = async () =>
@@ -80,19 +108,138 @@ inBrowser('the live page', isHere, (newPage) => {
     await page.locator('#decrees li', { hasText: HOSTILE }).waitFor()
     await page.locator('.drawing .decree', { hasText: '<img' }).first().waitFor()
     expect(await page.locator('img, [onerror]').count()).toBe(0)
-    expect(await page.title()).toBe('The Chamber: live')
+    expect(await page.title()).toMatch(/The Chamber(: live)?$/)
+  })
+
+  test('shows the last decrees when it opens, and keys and locks, all by keyboard', async () => {
+    const citizen = patientCitizen()
+    try {
+      await citizen.putAll(Array.from({ length: 30 }, (_, index) => [`users/${10 + index}`, HOSTILE] as const))
+      const lease = await citizen.lease({ ttlMs: 600_000 })
+      const { version } = await citizen.put('node', 'one\r\ntwo', { lease })
+      const held = await citizen.acquire(HOSTILE, { value: 'first', ttlMs: 600_000 })
+      const waiter = citizen.acquire(HOSTILE, { value: 'second', ttlMs: 600_000 })
+      waiter.catch(() => {})
+      await page.goto(address)
+      await page.locator('#decrees li', { hasText: `${version}put node one` }).waitFor()
+      await page.locator('#plots [data-name=usedBytes]', { hasText: /KiB.*limit 128 MiB/ }).waitFor()
+      await page.locator('#plots [data-name=latencyMs] b', { hasText: /\d ms/ }).waitFor()
+
+      await page.getByLabel('Key', { exact: true }).fill('node')
+      await press('Write')
+      await page.locator('dialog pre', { hasText: 'one' }).waitFor()
+      await page.keyboard.press('Escape')
+
+      await show('Keys')
+      await row('node', `${version}${lease.id}`).waitFor()
+      await press('users/')
+      await row('users/34', HOSTILE).waitFor()
+      await press('Next')
+      await row('users/35').waitFor()
+      await citizen.put('users/36', 'changed')
+      await row('users/36', 'changed').waitFor()
+      expect(await page.evaluate('document.activeElement.textContent')).toBe('Next')
+      await press('Up')
+
+      await press('node')
+      const value = page.getByRole('dialog').getByLabel('Value')
+      await value.fill('mine\ntoo')
+      await citizen.put('node', 'theirs\r\n', { lease })
+      await press('Save')
+      await page.locator('dialog pre', { hasText: 'theirs' }).waitFor()
+      expect((await citizen.get('node')).value).toBe('theirs\r\n')
+      await page.getByRole('button', { name: 'go on with my text' }).press('Enter')
+      await press('Save')
+      await row('node', 'mine').waitFor()
+      expect(await citizen.get('node')).toMatchObject({ value: 'mine\r\ntoo', lease: lease.id })
+
+      await press('New key…')
+      await page.getByRole('dialog').getByLabel('Key').fill(HOSTILE)
+      await page.getByLabel('Time to live').fill('36000')
+      await page.keyboard.press('Enter')
+      await row(HOSTILE, ' h').waitFor()
+      const isCalm = 'document.querySelector(".changed") === null && document.getAnimations().length === 0'
+      await eventually('no row is marked', async () => ((await page.evaluate(isCalm)) ? true : null))
+      await expectLegible()
+      await press(HOSTILE)
+      await press('Delete…')
+      await press('Delete')
+      await row(HOSTILE).waitFor({ state: 'detached' })
+
+      await show('Locks')
+      await row(HOSTILE, `token ${held.token}`).locator('ol', { hasText: 'second' }).waitFor()
+      await expectLegible()
+      const free = page.getByRole('button', { name: `token ${held.token}` })
+      await free.press('Enter')
+      // The question opens with the focus on the answer that does nothing.
+      await page.keyboard.press('Enter')
+      await page.locator('dialog').waitFor({ state: 'detached' })
+      expect((await citizen.lockStatus(HOSTILE)).holders).toMatchObject([{ token: held.token }])
+      await free.press('Enter')
+      await press('Free')
+      await row(HOSTILE, `token ${(await waiter).token}`).waitFor()
+    } finally {
+      await citizen[Symbol.asyncDispose]()
+    }
+  })
+
+  test('shows an election, a change of the roll that waits, and a lost majority in every view', async () => {
+    const citizen = patientCitizen()
+    try {
+      await citizen.put('motto', 'agree')
+      await page.goto(address)
+      const old = await island.president()
+      await page.locator('#happenings', { hasText: `${old} presides` }).waitFor()
+      await choose(old, 'Make it absent')
+      const president = await island.president(old)
+      await page
+        .locator('#happenings .election', { hasText: `${president} presides` })
+        .first()
+        .waitFor()
+      const third = String(island.ready.priests.find(({ name }) => name !== old && name !== president)?.name)
+      // Of the other two only one is there, so this would leave no majority.
+      const stop = new AbortController()
+      const change = citizen.changeRoll({ remove: [third] }, { signal: stop.signal }).catch(() => {})
+      await show('Roll')
+      await row(third, 'to be removed').waitFor()
+      await page.locator('#roll .waits', { hasText: old }).waitFor()
+      await expectLegible()
+      stop.abort()
+      await change
+      await citizen.cancelRollChange()
+
+      await show('Live')
+      await choose(third, 'Make it absent')
+      await page.getByRole('alert').getByText('1 of 3').waitFor()
+      await eventually('the title tells it', async () => ((await page.title()).includes('No majority') ? true : null))
+      await show('Keys')
+      await row('motto').waitFor()
+      await page.locator('#alarm').waitFor()
+      await show('Live')
+      for (const name of [old, third]) {
+        await page.locator(`[data-absence] [data-priest=${name}]`).waitFor()
+        await choose(name, 'Bring it back')
+      }
+      await page.locator('#alarm').waitFor({ state: 'hidden' })
+      await island.president()
+    } finally {
+      citizen.close()
+    }
   })
 
   test.each([
-    ['Make it absent', /absent/],
-    ['Freeze its process', /no answer/],
-    ['Kill its process', /no answer/],
+    ['Make it absent', 'cut off'],
+    ['Freeze its process', 'frozen'],
+    ['Kill its process', 'killed'],
   ])('can do to a priest: %s, and bring it back', async (what, state) => {
     await page.goto(address)
     await page.locator('#priests [data-name=beta]', { hasText: 'legislator' }).waitFor()
     await choose('beta', what)
     await page.locator('#priests [data-name=beta]', { hasText: state }).waitFor()
     await page.locator('#caption', { hasText: 'beta is not there' }).waitFor()
+    await page.locator(`[data-absence="${state}"] [data-priest=beta]`).waitFor()
+    await page.locator('#happenings .absence', { hasText: state }).first().waitFor()
+    expect(await page.locator('.cuts path').count()).toBe(state === 'cut off' ? 1 : 0)
     expect(await island.status('beta')).toBeNull()
     await choose('beta', 'Bring it back')
     await page.locator('#priests [data-name=beta]', { hasText: 'legislator' }).waitFor()
@@ -136,26 +283,24 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#caption', { hasText: 'presides' }).waitFor()
       expect(await page.evaluate('JSON.stringify([{ ...localStorage }, { ...sessionStorage }])')).toBe('[{},{}]')
 
-      for (const value of ['blue', 'green', HOSTILE]) await write('colour', value)
+      for (const [index, value] of ['blue', 'green', HOSTILE].entries()) await write(`colour-${index}`, value)
       const president = await page.locator('.drawing .presides .name').textContent()
       const folder = join(guarded.dir, String(president))
       const ledger = execFileSync(process.execPath, [PROGRAM, 'ledger', folder], { encoding: 'utf8' })
       const passed = [...ledger.matchAll(/^Decree (\d+), .*passed: (.*)$/gm)].map(
         ([, number, text]) => `${number} ${text}`,
       )
+      const words = page.locator('.ledger-words', { has: page.locator('h3', { hasText: String(president) }) })
       const shown = async () => {
-        const lines = await page
-          .locator('.ledger-words', { hasText: String(president) })
-          .locator('li')
-          .all()
+        const lines = await words.locator('li').all()
         return await Promise.all(
           lines.map(async (line) => `${await line.getAttribute('value')} ${await line.textContent()}`),
         )
       }
-      const changes = passed.filter((line) => line.includes('colour'))
-      expect(changes).toHaveLength(3)
-      await eventually('the live page has the whole ledger', async () => ((await shown()).length === 3 ? true : null))
-      expect(await shown()).toEqual(changes.map((line) => line.replace('put colour ', 'colour = ')))
+      const isWrite = (line: string) => line.includes('colour')
+      expect(passed.filter(isWrite)).toHaveLength(3)
+      await words.getByText(HOSTILE).waitFor({ state: 'attached' })
+      expect((await shown()).filter(isWrite)).toEqual(passed.filter(isWrite))
 
       await page.goto(new URL('/index.html', String(guarded.up.said[0]?.chamber)).href)
       await page.setInputFiles('#book', join(folder, 'messagebook.jsonl'))
@@ -170,7 +315,7 @@ inBrowser('the live page', isHere, (newPage) => {
     }
   })
 
-  test('a secret with limited rights is shown the priests, and told why it is shown no keys', async () => {
+  test('a secret with limited rights is shown the priests, and only the keys and locks within them', async () => {
     const limited = new Island()
     const dir = mkdtempSync(join(tmpdir(), 'parliament-rights-'))
     const [shared, billing] = ['f0'.repeat(16), 'b1'.repeat(16)]
@@ -186,6 +331,16 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#decrees .why', { hasText: 'rights' }).waitFor()
       await write('billing/plan', 'gold')
       expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual(['legislator', 0])
+      await show('Locks')
+      await page.locator('#locks .bad', { hasText: 'billing' }).waitFor()
+      await show('Keys')
+      await page.locator('#keys .bad', { hasText: 'billing' }).waitFor()
+      await page.locator('#keys input').fill('billing/')
+      await row('billing/plan', 'gold').waitFor()
+      await press('New key…')
+      await page.getByRole('dialog').getByLabel('Key').fill('payroll')
+      await press('Save')
+      await page.getByRole('dialog').getByRole('alert').getByText('payroll').waitFor()
     } finally {
       limited.up.kill('SIGTERM')
       await limited.up.end()

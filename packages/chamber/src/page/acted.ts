@@ -3,7 +3,7 @@ import { type Play, perform } from '../acting/perform.js'
 import { TOURS, type TourName } from '../acting/tours.js'
 import { LINES_MAX, replayBook } from '../replay/book.js'
 import type { LetterInScene } from '../scene/events.js'
-import { asSentence, explanation, purpose } from '../scene/explain.js'
+import { asSentence, contents, explanation } from '../scene/explain.js'
 import { Recording } from '../scene/recording.js'
 import { type Address, addressText, PRIESTS_MAX, parseAddress, STORY, STORY_FIELDS } from './address.js'
 import { Drawing } from './drawing.js'
@@ -11,7 +11,6 @@ import { byId, html } from './elements.js'
 import { type MenuItem, showMenu } from './menu.js'
 import { showConditions, showLedgers, Words } from './panels.js'
 import { Player } from './player.js'
-import { startTheme } from './theme.js'
 
 /** What is said before anything has happened. */
 const NOTHING_YET = 'Choose a priest, and let it stand for president. Once it presides, ask it for a decree.'
@@ -25,14 +24,16 @@ type Source =
   | { readonly kind: 'play'; readonly play: Play }
   | { readonly kind: 'book'; readonly name: string; readonly isCut: boolean }
 
-class Page {
+/** Shows the protocol, acted out or replayed from a messagebook. */
+export class ActedPage {
   private source: Source = { kind: 'play', play: STORY }
   private acts: readonly Act[] = []
   private recording = new Recording([])
   private readonly drawing = new Drawing({
     onForm: () => this.show(this.player.shown, null),
-    onPriest: (name, at) => showMenu(at, name, this.priestItems(name)),
-    onLetter: (letter, at) => showMenu(at, purpose(letter), this.letterItems(letter)),
+    onPriest: (name, at) => showMenu(at, [name], this.priestItems(name)),
+    onLetter: (letter, at) =>
+      showMenu(at, contents(letter, this.recording.sceneAt(this.player.shown)), this.letterItems(letter)),
   })
   private readonly player = new Player((step, from) => this.show(step, from))
   private readonly words = new Words((step) => {
@@ -255,6 +256,3 @@ class Page {
 }
 
 type DistributiveOmit<T, K extends PropertyKey> = T extends unknown ? Omit<T, K> : never
-
-startTheme()
-new Page().start()

@@ -1,0 +1,20 @@
+/** Numbers as the page shows them. */
+
+export const countText = (count: number): string =>
+  count.toLocaleString('en', { maximumFractionDigits: count < 10 ? 1 : 0 })
+
+export function bytesText(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB']
+  const power = Math.max(
+    0,
+    units.findLastIndex((_, place) => bytes >= 1_024 ** place),
+  )
+  return `${countText(bytes / 1_024 ** power)} ${units[power]}`
+}
+
+export function timeText(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1_000))
+  if (seconds < 120) return `${seconds} s`
+  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`
+  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`
+}

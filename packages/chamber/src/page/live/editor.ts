@@ -1,0 +1,117 @@
+import type { Citizen, Got } from '@paxon/citizen'
+import { type Basis, changeKey, lineEndOf } from '../../live/keys.js'
+import { timeText } from '../../live/units.js'
+import { button, html, remark } from '../elements.js'
+import { askFirst, openDialog, textOf } from './dialog.js'
+
+const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
+
+const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, value)
+
+/** A dialog that creates a key, or shows its whole value and changes it. */
+class Editor {
+  private readonly citizen: Citizen
+  /** Null while a new key is being named. A text field cannot hold every key. */
+  private readonly key: string | null
+  private basis: Basis = { version: null }
+  private lineEnd = '\n'
+  private readonly name = html('input', { required: true, autocomplete: 'off' })
+  private readonly value = html('textarea', { rows: 7, spellcheck: 'false' })
+  private readonly ttl = html('input', { type: 'number', min: 0.001, step: 'any', placeholder: 'for ever' })
+  private readonly facts = remark()
+  private readonly answer = html('div', { role: 'alert', class: 'bad', tabindex: -1 })
+  private readonly save = html('button', { class: 'main' }, 'Save')
+  private readonly dialog: HTMLDialogElement
+
+  constructor(citizen: Citizen, key: string, got: Got | null, draft: string | null) {
+    this.citizen = citizen
+    this.key = got === null ? null : key
+    this.name.value = key
+    this.value.value = draft ?? got?.value ?? ''
+    const value = html('label', {}, 'Value', this.value)
+    const fields = got
+      ? [this.facts, value]
+      : [html('label', {}, 'Key', this.name), value, html('label', {}, 'Time to live, in seconds', this.ttl)]
+    const buttons = [
+      ...(got ? [button('Delete…', () => this.askDelete(key), { class: 'danger' })] : []),
+      button('Cancel', () => this.dialog.close()),
+      this.save,
+    ]
+    const form = html('form', {}, ...fields, this.answer, html('p', { class: 'buttons' }, ...buttons))
+    form.onsubmit = (event) => {
+      event.preventDefault()
+      void this.write()
+    }
+    this.dialog = openDialog(got ? key : 'A new key', form)
+    if (got) this.restOn(got)
+    if (draft !== null && typeof got?.value === 'string')
+      this.answer.append(html('p', {}, 'This key exists. Saving replaces its value:'), shown(got.value))
+  }
+
+  private restOn(got: Got): void {
+    const { value, version, ttlMs, lease } = got
+    const lineEnd = lineEndOf(value ?? '')
+    this.basis = got
+    this.lineEnd = lineEnd ?? '\n'
+    this.value.readOnly = this.save.disabled = lineEnd === null
+    this.answer.textContent = lineEnd === null ? MIXED : ''
+    const ends = lease ? ` It ends with lease ${lease}.` : ttlMs === undefined ? '' : ` It ends in ${timeText(ttlMs)}.`
+    this.facts.textContent =
+      version === null ? 'It does not exist now.' : `Version ${version}.${ends}${ends && ' Saving keeps that.'}`
+  }
+
+  private async write(): Promise<void> {
+    const key = this.key ?? this.name.value
+    const value = this.value.value.replaceAll('\n', this.lineEnd)
+    const ttlMs = this.ttl.value === '' ? undefined : Math.round(1_000 * Number(this.ttl.value))
+    this.save.disabled = true
+    try {
+      if ((await changeKey(this.citizen, key, this.basis, value, ttlMs)) !== null) return this.dialog.close()
+      if (this.key === null) this.answer.textContent = 'Nothing was written: this key exists already.'
+      else this.showConflict(await this.citizen.get(key))
+    } catch (error) {
+      this.answer.textContent = textOf(error)
+    }
+    this.save.disabled = false
+    this.answer.focus()
+  }
+
+  /** The user's text stays. Saving is refused until the user has accepted to replace what the other has written. */
+  private showConflict(now: Got): void {
+    const goOn = () => {
+      this.restOn(now)
+      this.value.focus()
+    }
+    const what = now.value === null ? 'deleted this key' : `written version ${now.version}`
+    this.answer.replaceChildren(
+      html('p', {}, `Nothing was written: somebody has ${what} meanwhile.`),
+      ...(now.value === null ? [] : [shown(now.value)]),
+      button('I have seen it: go on with my text', goOn),
+    )
+  }
+
+  private askDelete(key: string): void {
+    askFirst('Delete this key?', key, 'Delete', async () => {
+      if ((await changeKey(this.citizen, key, this.basis, null)) === null)
+        return 'Nothing was deleted: somebody has changed this key meanwhile. Open it again.'
+      this.dialog.close()
+      return null
+    })
+  }
+}
+
+/** @param prefix with which its name begins */
+export const createKey = (citizen: Citizen, prefix: string): unknown => new Editor(citizen, prefix, null, null)
+
+/**
+ * Reads a key, and opens it.
+ * @param draft stands in the field instead of its value
+ */
+export async function editKey(citizen: Citizen, key: string, level: 'linearizable' | 'local', draft?: string) {
+  try {
+    new Editor(citizen, key, await citizen.get(key, { level }), draft ?? null)
+  } catch (error) {
+    const close = button('Close', () => dialog.close())
+    const dialog = openDialog(key, html('p', { role: 'alert', class: 'bad' }, textOf(error)), close)
+  }
+}

@@ -1,0 +1,98 @@
+import { STORE_WARN_PERCENT } from '@paxon/wire'
+import type { Follower } from '../../live/follower.js'
+import { SAMPLES_MAX, type Sample, storeOf } from '../../live/history.js'
+import { rollOf, stateOf } from '../../live/roll.js'
+import { attendanceOf, type LivePriest, pauseOf } from '../../live/scene.js'
+import { bytesText, countText, timeText } from '../../live/units.js'
+import { byId, html, patch, remark, svg, table } from '../elements.js'
+
+// The panels of the live page that only show how the parliament is.
+
+const DECREES_SHOWN = 40
+const PLOT_HEIGHT = 30
+
+/** A lost majority is said above every view, and in the title of the tab. */
+export function showAlarm(priests: readonly LivePriest[]): void {
+  const isLost = pauseOf(priests) === 'no majority'
+  const { present, seats } = attendanceOf(priests)
+  const text =
+    present === 0
+      ? 'No majority can be seen: no priest with a seat answers this page.'
+      : `No majority: only ${present} of ${seats} priests can vote together, and a decree needs ${Math.floor(seats / 2) + 1}. Nothing can be written.`
+  patch(byId('alarm'), ...(isLost ? [text] : []))
+  document.title = isLost ? 'No majority! The Chamber' : 'The Chamber: live'
+}
+
+export function showPriests(priests: readonly LivePriest[]): void {
+  const rows = priests.map((priest) => {
+    const { name, status, silence } = priest
+    const said = silence === null ? status : null
+    const cells = [name, stateOf(priest), said?.president ?? '–', `${status?.passed ?? '–'}`, `${said?.lag ?? '–'}`]
+    return { id: name, cells, attributes: { title: silence } }
+  })
+  patch(byId('priests'), html('h2', {}, 'Priests'), table(['priest', 'state', 'president', 'passed', 'lag'], rows))
+}
+
+export function showPlots({ history: { samples }, priests }: Follower): void {
+  const store = storeOf(priests)
+  const limit = store?.limitBytes ?? null
+  /** @param top the value at the upper edge; null for the largest one */
+  const plot = (field: keyof Sample, title: string, text: (value: number) => string, top: number | null = null) => {
+    const values = samples.map((sample) => sample[field])
+    const most = Math.max(0, ...values.map((value) => value ?? 0))
+    const points = values.map((value, index) => {
+      if (value === null) return ''
+      const point = `${SAMPLES_MAX - values.length + index} ${PLOT_HEIGHT * (1 - value / (Math.max(top ?? 0, most) || 1))}`
+      return (values[index - 1] ?? null) === null ? `M${point}h0` : `L${point}`
+    })
+    const last = values.at(-1) ?? null
+    const isFull = field === 'usedBytes' && (store?.usedPercent ?? 0) >= STORE_WARN_PERCENT
+    return html(
+      'figure',
+      { 'data-name': field, class: isFull ? 'bad' : null },
+      html('figcaption', {}, remark(title), html('b', {}, last === null ? '–' : text(last))),
+      svg(
+        'svg',
+        { viewBox: `0 0 ${SAMPLES_MAX - 1} ${PLOT_HEIGHT}`, preserveAspectRatio: 'none', 'aria-hidden': true },
+        svg('path', { class: 'limit', d: top === null ? '' : `M0 0H${SAMPLES_MAX - 1}` }),
+        svg('path', { d: points.join('') }),
+      ),
+      remark(top !== null ? `limit ${text(top)}` : field === 'usedBytes' ? 'no limit set' : `peak ${text(most)}`),
+    )
+  }
+  patch(
+    byId('plots'),
+    html('h2', {}, 'The last minute'),
+    plot('decreesPerSecond', 'writes a second', countText),
+    plot('latencyMs', 'read latency', (ms) => `${countText(ms)} ms`),
+    plot('usedBytes', 'memory of keys', bytesText, limit),
+  )
+}
+
+export function showHappenings({ history }: Follower, now: number): void {
+  const items = history.happenings.map(({ at, kind, text }) =>
+    html('li', { class: kind }, text, html('small', {}, `${timeText(now - at)} ago`)),
+  )
+  patch(byId('happenings'), html('h2', {}, 'What has happened'), html('ol', { tabindex: 0 }, ...items))
+}
+
+export function showDecrees(follower: Follower): void {
+  const latest = follower.latest(DECREES_SHOWN)
+  const why = follower.unread ?? (latest.length === 0 ? 'No decree was heard of yet.' : null)
+  const items = latest.map(({ number, text }) => html('li', {}, html('small', {}, `${number}`), text))
+  patch(byId('decrees'), html('h2', {}, 'Decrees'), ...(why === null ? [] : [remark(why)]), html('ol', {}, ...items))
+}
+
+export function showRoll({ roll, priests }: Follower): void {
+  const { rows, change } = rollOf(roll, priests)
+  const lines = rows.map(({ name, place, since, state }) => ({
+    id: name,
+    cells: [name, place, `${since ?? ''}`, state],
+  }))
+  patch(
+    byId('roll'),
+    html('p', { class: change === null ? null : 'waits' }, change ?? 'No change of the roll waits.'),
+    html('div', { class: 'list' }, table(['priest', 'place', 'since decree', 'state'], lines)),
+    remark('The roll is the list of members: only they have a seat and vote. A learner only copies the ledger.'),
+  )
+}

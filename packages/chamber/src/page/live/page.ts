@@ -1,0 +1,289 @@
+import { systemClock } from '@paxon/messenger'
+import { ballotText } from '@paxon/synod'
+import { Follower } from '../../live/follower.js'
+import { type Basis, changeKey } from '../../live/keys.js'
+import { absenceOf, hasOwnLaw, type LivePriest, liveScene, pauseOf, presidentOf, seatedOf } from '../../live/scene.js'
+import type { SceneEvent } from '../../scene/events.js'
+import { asSentence, contents } from '../../scene/explain.js'
+import type { Absence, Scene } from '../../scene/scene.js'
+import { Drawing } from '../drawing.js'
+import { byId, html, patch, remark } from '../elements.js'
+import { type MenuItem, showMenu } from '../menu.js'
+import { showLedgers } from '../panels.js'
+import { textOf } from './dialog.js'
+import { editKey } from './editor.js'
+import { showAlarm, showDecrees, showHappenings, showPlots, showPriests, showRoll } from './health.js'
+import { KeysView, LocksView } from './lists.js'
+
+/** What god tells at `/parliament.json`. */
+interface Facts {
+  readonly priests: readonly { readonly name: string; readonly url: string }[]
+  readonly hasSecret: boolean
+  readonly changes: readonly string[]
+  readonly troubles?: Readonly<Record<string, Absence>>
+  /** Where the page has to be opened: priests refuse browsers that show it from elsewhere. */
+  readonly origin: string
+}
+
+/** How often god is asked for the priests and their processes. */
+const FACTS_MS = 1_000
+/** For so long the letters of a new president are drawn. */
+const ELECTED_MS = 2_500
+/** The ids of the views, and their titles. The first one is shown unless the address names another. */
+const VIEWS = { overview: 'Live', keys: 'Keys', locks: 'Locks', roll: 'Roll' } as const
+/** For those who may change priests. */
+const HINT = 'Choose a priest to see what you can do to it. Writes pass while a majority is there.'
+
+const LABELS: Readonly<Record<string, string>> = {
+  absent: 'Cut it off: make it absent',
+  freeze: 'Freeze its process',
+  kill: 'Kill its process',
+  back: 'Bring it back',
+}
+
+/** Shows a living parliament. God serves this page and says where the priests are; they tell the rest themselves. */
+class LivePage {
+  private readonly facts: Facts
+  private view = 'overview'
+  private lists: Readonly<Record<string, KeysView | LocksView>> = {}
+  private readonly drawing = new Drawing({
+    onForm: () => {
+      this.shown = null
+      this.changed()
+    },
+    onPriest: (name, at) => showMenu(at, [asSentence(this.about(name))], this.itemsFor(name)),
+    onLetter: (letter, at) => this.shown && showMenu(at, contents(letter, this.shown), []),
+  })
+  private follower: Follower | null = null
+  private shown: Scene | null = null
+  private isDrawn = true
+  /**
+   * A priest is drawn anew with each change, and a browser takes a press on the old one and its end on the new one for
+   * no click.
+   */
+  private isPressed = false
+
+  constructor(facts: Facts) {
+    this.facts = facts
+  }
+
+  private get token(): string | null {
+    return addressFields().get('token')
+  }
+
+  start(): void {
+    window.addEventListener('hashchange', () => this.showView())
+    this.showView()
+    void this.followGod()
+    byId('drawing').append(this.drawing.element)
+    this.drawing.element.addEventListener('pointerdown', () => {
+      this.isPressed = true
+    })
+    for (const end of ['pointerup', 'pointercancel'])
+      window.addEventListener(end, () =>
+        setTimeout(() => {
+          this.isPressed = false
+          this.changed()
+        }),
+      )
+    if (this.facts.hasSecret) this.askSecret('This parliament has a secret. The page keeps it until you close it.')
+    else this.follow(null)
+  }
+
+  /** Until a priest has connected to god, nobody knows where it is. The page may talk only to those known when it came. */
+  private async followGod(): Promise<void> {
+    // If god has ended, the priests go on without it, and so does the page.
+    const { priests, troubles = {} } = await readFacts().catch(() => ({ ...this.facts, troubles: {} }))
+    if (this.follower !== null) this.follower.troubles = troubles
+    const isEditing = document.querySelector('dialog') !== null
+    if (JSON.stringify(priests) !== JSON.stringify(this.facts.priests) && !isEditing) return location.reload()
+    setTimeout(() => whenSeen().then(() => this.followGod()), FACTS_MS)
+  }
+
+  /** Shows the view that the address names. The form for the secret is in the first one. */
+  private showView(): void {
+    const fields = addressFields()
+    const wanted = fields.get('view') ?? ''
+    this.view = this.follower !== null && Object.hasOwn(VIEWS, wanted) ? wanted : 'overview'
+    const links = Object.entries(VIEWS).map(([id, title]) => {
+      byId(id).hidden = id !== this.view
+      fields.set('view', id)
+      return html('a', { href: `#${fields}`, 'aria-current': id === this.view ? 'page' : null }, title)
+    })
+    patch(byId('tabs'), ...links)
+    this.changed()
+  }
+
+  private follow(secret: string | null): void {
+    const onChange = () => this.changed()
+    const follower = new Follower({
+      priests: this.facts.priests,
+      secret,
+      whenSeen,
+      onChange,
+      onWrongSecret: () => this.askSecret('The parliament has another secret. Try again.'),
+    })
+    this.follower = follower
+    follower.troubles = this.facts.troubles ?? {}
+    this.lists = { keys: new KeysView('keys', follower, onChange), locks: new LocksView('locks', follower, onChange) }
+    this.showWriting(follower)
+    this.showView()
+  }
+
+  private askSecret(why: string): void {
+    this.follower?.close()
+    this.follower = null
+    const input = html('input', { type: 'password', required: true, autocomplete: 'off', 'aria-label': 'Secret' })
+    const form = html('form', { id: 'secret' }, html('p', {}, why), input, html('button', {}, 'Open'))
+    form.addEventListener('submit', (event) => {
+      event.preventDefault()
+      try {
+        this.follow(input.value)
+      } catch (error) {
+        this.askSecret(textOf(error))
+      }
+    })
+    byId('caption').replaceChildren(form)
+    byId('write').replaceChildren()
+    this.showView()
+    input.focus()
+  }
+
+  /** However often something changes, the page is drawn once a frame, and only while somebody can see it. */
+  private changed(): void {
+    if (!this.isDrawn) return
+    this.isDrawn = false
+    requestAnimationFrame(() => {
+      this.isDrawn = true
+      if (this.follower !== null && !this.isPressed) this.draw(this.follower)
+    })
+  }
+
+  private draw(follower: Follower): void {
+    showAlarm(follower.priests)
+    if (this.view === 'overview') this.drawOverview(follower)
+    else if (this.view === 'roll') showRoll(follower)
+    else this.lists[this.view]?.draw()
+  }
+
+  private drawOverview(follower: Follower): void {
+    const { priests, history } = follower
+    const now = systemClock.now()
+    const scene = liveScene(priests, now - history.electedAt < ELECTED_MS)
+    // What is drawn anew loses the pointer that is on it, so that happens only where something has changed.
+    if (this.shown === null || lookOf(scene) !== lookOf(this.shown)) {
+      this.drawing.show(scene, this.shown === null ? null : news(this.shown, scene))
+      this.shown = scene
+      // An empty ledger here means that nothing was heard of it.
+      showLedgers({ ...scene, priests: scene.priests.filter(({ ledger }) => ledger.length > 0) })
+    }
+    byId('write').hidden = hasOwnLaw(priests)
+    showPriests(priests)
+    showPlots(follower)
+    showHappenings(follower, now)
+    showDecrees(follower)
+    const isElsewhere = location.origin !== this.facts.origin && priests.every(({ silence }) => silence !== null)
+    const caption = isElsewhere
+      ? `No priest answers. Open the page at ${this.facts.origin}: priests may refuse it elsewhere.`
+      : captionOf(priests)
+    patch(byId('caption'), html('p', { class: 'said' }, caption), remark(this.token === null ? '' : HINT))
+  }
+
+  private showWriting({ citizen }: Follower): void {
+    const key = html('input', { name: 'key', required: true, placeholder: 'key', 'aria-label': 'Key' })
+    const value = html('input', { name: 'value', placeholder: 'value', 'aria-label': 'Value' })
+    const answer = html('output', {})
+    const form = byId('write')
+    form.replaceChildren(key, value, html('button', {}, 'Write'), answer)
+    /** What this form has written last. Any other key that exists is shown before it is replaced. */
+    let own: (Basis & { readonly key: string }) | null = null
+    const write = async (name: string, text: string) => {
+      const version = await changeKey(citizen, name, own?.key === name ? own : { version: null }, text)
+      own = version === null ? null : { key: name, version }
+      if (version !== null) return `decree ${version}`
+      await editKey(citizen, name, 'linearizable', text)
+      return ''
+    }
+    form.onsubmit = async (event) => {
+      event.preventDefault()
+      answer.value = '…'
+      answer.value = await write(key.value, value.value).catch(textOf)
+    }
+  }
+
+  // What is done to priests.
+
+  private priest(name: string): LivePriest | undefined {
+    // In the drawing it may be `alpha.2`.
+    return this.follower?.priests.find((priest) => priest.name === name.split('.')[0])
+  }
+
+  private about(name: string): string {
+    const priest = this.priest(name)
+    const { status = null, silence = null } = priest ?? {}
+    const absence = priest ? absenceOf(priest) : null
+    if (absence === 'no answer') return `${name} does not answer. ${silence}`
+    if (absence !== null) return `${name} neither votes nor answers: ${absence}.`
+    return status === null ? name : `${name}: ${status.state}; it has ${status.passed} decrees. ${status.why ?? ''}`
+  }
+
+  private itemsFor(name: string): MenuItem[] {
+    const priest = this.priest(name)
+    if (this.token === null || priest === undefined) return []
+    // One that is only silent may be slow, or frozen by somebody else, so everything is offered for it.
+    const absence = absenceOf(priest)
+    return this.facts.changes
+      .filter((change) => absence === 'no answer' || (change === 'back') === (absence !== null))
+      .map((change) => ({ label: LABELS[change] ?? change, act: () => void this.change(priest.name, change) }))
+  }
+
+  private async change(priest: string, change: string): Promise<void> {
+    const body = JSON.stringify({ token: this.token, priest, change })
+    const why = await fetch('priests', { method: 'POST', body }).then(
+      async (answer) => (answer.ok ? null : await answer.text()),
+      textOf,
+    )
+    if (why === null) return
+    const at = this.drawing.element.querySelector(`[data-priest^="${CSS.escape(priest)}"]`)
+    if (at !== null) showMenu(at, [why], [])
+  }
+}
+
+/** Equal for scenes that look the same. */
+const lookOf = ({ ballots, ...rest }: Scene): string =>
+  JSON.stringify([rest, [...ballots].map(([number, [last]]) => [number, ...(last?.voters ?? [])])])
+
+/** The lines that have come to a ledger and the letters that have arrived, which the drawing highlights. */
+function news(before: Scene, { priests, letters }: Scene): SceneEvent[] {
+  const arrived = before.letters.filter(({ id }) => !letters.some((letter) => letter.id === id))
+  const written = priests.flatMap(({ name, ledger }) => {
+    const last = before.priests.find((priest) => priest.name === name)?.ledger.at(-1)?.number ?? 0
+    const lines = ledger.filter(({ number }) => number > last)
+    return lines.map(({ number, decree }) => ({ type: 'passed', priest: name, number, decree }) as const)
+  })
+  return [...written, ...arrived.map(({ id }) => ({ type: 'arrived', letter: id }) as const)]
+}
+
+function captionOf(priests: readonly LivePriest[]): string {
+  const president = presidentOf(priests)
+  const away = seatedOf(priests).filter(({ status, silence }) => silence !== null || status?.present === false)
+  const nobody = pauseOf(priests) === 'election' ? 'The priests elect a president.' : 'Nobody presides.'
+  const who = president === null ? nobody : `${president.name} presides in ballot ${ballotText(president.ballot)}.`
+  if (away.length === 0) return asSentence(who)
+  const names = away.map(({ name }) => name).join(', ')
+  return `${asSentence(who)} ${asSentence(names)} ${away.length === 1 ? 'is' : 'are'} not there.`
+}
+
+async function whenSeen(): Promise<void> {
+  while (document.hidden)
+    await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }))
+}
+
+const readFacts = async (): Promise<Facts> => (await fetch('parliament.json')).json()
+
+/** The part of the address after `#`, which browsers send to no server. */
+const addressFields = (): URLSearchParams => new URLSearchParams(location.hash.slice(1))
+
+export async function startLive(): Promise<void> {
+  new LivePage(await readFacts()).start()
+}
