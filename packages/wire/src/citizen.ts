@@ -100,7 +100,7 @@ const requestSchema = z.discriminatedUnion('type', [
       bytes: columnOfNumbersSchema,
     }).refine(({ ids, bytes }) => haveOneLength(ids, bytes), LENGTHS_DIFFER),
   ),
-  /** With `decrees` the answer has the last decrees as short texts, unless rights are limited or the priest is older. */
+  /** With `decrees` the answer has the last decrees as texts, unless rights are limited or the priest is older. */
   object({ type: z.literal('status'), id: numberSchema, decrees: z.literal(true).optional() }),
   /**
    * From version 2 on. Follows what changes after the decree `after`. If that is null, or if the priest does not keep

@@ -23,7 +23,7 @@ export class LastDecrees {
     this.law = law
   }
 
-  /** Of a run of decrees that do nothing only the last is kept. One passes each second while keys have a time to live. */
+  /** Of a run of decrees that do nothing only the last is kept. One passes each second while keys can expire. */
   add(number: number, decree: Decree, outcome: DecreeOutcome): void {
     const isIdle = outcome.kind === 'olive-day' || (outcome.kind === 'swept' && outcome.keys === 0)
     // A law that is rebuilt carries its decrees out again.

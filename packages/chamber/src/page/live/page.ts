@@ -90,7 +90,7 @@ class LivePage {
     else this.follow(null)
   }
 
-  /** Until a priest has connected to god, nobody knows where it is. The page may talk only to those known when it came. */
+  /** The page may talk only to the priests that were known when it was loaded, so it loads again for others. */
   private async followGod(): Promise<void> {
     // If god has ended, the priests go on without it, and so does the page.
     const { priests, troubles = {} } = await readFacts().catch(() => ({ ...this.facts, troubles: {} }))
