@@ -28,6 +28,11 @@ const TESTS = {
   pauses: { priests: 5, seconds: 40, acknowledgedMin: 20_000, roundsMin: 9, faultMinimum: { pairShare: 1 / 3 } },
   three: { priests: 3, seconds: 20, acknowledgedMin: 10_000, roundsMin: 8, faultMinimum: {} },
 }
+/** Each kind of round at least once. */
+const SHORT = {
+  kills: { seconds: 20, acknowledgedMin: 10_000, roundsMin: 8, faultMinimum: { pairs: 6, presidentShare: 0.5 } },
+  pauses: { seconds: 20, acknowledgedMin: 10_000 },
+}
 /** A ledger always keeps the last 8,192 decrees, and is cut by whole pages. */
 const CUT_ACKNOWLEDGED_MIN = 20_000
 const SETTLE_MS = 10_000
@@ -40,12 +45,14 @@ const { values } = parseArgs({
     pauses: { type: 'boolean' },
     three: { type: 'boolean' },
     cut: { type: 'boolean' },
+    short: { type: 'boolean' },
     seed: { type: 'string' },
   },
 })
 const test = values.pauses === true ? 'pauses' : values.three === true ? 'three' : 'kills'
-const { priests, seconds: secondsMin, roundsMin, faultMinimum } = TESTS[test]
-const acknowledgedMin = Math.max(TESTS[test].acknowledgedMin, values.cut === true ? CUT_ACKNOWLEDGED_MIN : 0)
+const plan = { ...TESTS[test], ...(values.short === true && SHORT[test]) }
+const { priests, seconds: secondsMin, roundsMin, faultMinimum } = plan
+const acknowledgedMin = Math.max(plan.acknowledgedMin, values.cut === true ? CUT_ACKNOWLEDGED_MIN : 0)
 const seed = Number(values.seed ?? Date.now() % 1_000_000)
 const text = (count) => count.toLocaleString('en-US')
 

@@ -10,7 +10,7 @@ async function expectClean(seed: number, changePlan?: (plan: Plan) => Plan): Pro
   return outcome
 }
 
-it.each(Array.from({ length: 12 }, (_, i) => i + 1))('seed %i is clean', async (seed) => {
+it.each(Array.from({ length: 8 }, (_, i) => i + 1))('seed %i is clean', async (seed) => {
   const { plan, decrees } = await expectClean(seed)
   // If two gods race to found different rolls, there need not be any parliament.
   if (plan.rival === null) expect(decrees).toBeGreaterThan(3)

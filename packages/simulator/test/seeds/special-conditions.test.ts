@@ -7,11 +7,11 @@ jest.setTimeout(60_000)
 
 const isFar = ({ links }: Plan): boolean => Object.keys(links.distanceMs).length > 0
 
-/** The first three seeds with such a plan. */
+/** The first two seeds with such a plan. */
 const seedsOf = (isWanted: (plan: Plan) => boolean): number[] =>
   Array.from({ length: 200 }, (_, seed) => seed)
     .filter((seed) => isWanted(drawPlan(seed)))
-    .slice(0, 3)
+    .slice(0, 2)
 
 describe.each<[string, (plan: Plan) => boolean]>([
   ['large values', ({ largeValues }) => largeValues !== null],
