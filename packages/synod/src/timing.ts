@@ -31,6 +31,16 @@ export const TIMING: Timing = {
   pageMs: 200,
 }
 
+/** 160 kbit/s. */
+const SLOWEST_BYTES_PER_MS = 20
+
+/**
+ * For how long votes or decrees of so many bytes are not sent again, or a slow network would carry only copies. They
+ * are lost only with a connection, and half an election time leaves room for a repeat before a ballot is given up.
+ */
+export const underWayMs = (bytes: number, { electionMs }: Timing): number =>
+  Math.min(electionMs / 2, Math.floor(bytes / SLOWEST_BYTES_PER_MS))
+
 /** Limits of what the core keeps, and of what it sends at once. They are explained in docs/LIMITS.md. */
 export interface Bounds {
   /** Bytes of decrees in one LastVote page or one repeated BeginBallot. */

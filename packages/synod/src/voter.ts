@@ -4,14 +4,13 @@ import type { DecreeLog } from './decrees/decree-log.js'
 import type { LegislatorContext } from './legislator-context.js'
 import type { BeginBallot, LastVote, NextBallot, Refused } from './messages.js'
 import type { Identity, Name } from './names.js'
+import { underWayMs } from './timing.js'
 
 /**
  * How many requests of one author are answered within a beat. Its NextBallots count, and its BeginBallots above the
  * promise: each costs a write, or sends all votes again.
  */
 const REQUESTS_PER_BEAT_MAX = 8
-/** The slowest network for which a LastVote gets enough time to arrive: 8 Mbit/s. */
-const SLOWEST_BYTES_PER_MS = 1_000
 
 /** The voter's half of a legislator: steps 2 and 4 (sections 2.3 and 3.1). */
 export class Voter {
@@ -115,8 +114,7 @@ export class Voter {
 
   private noteSent(ballot: Ballot, bytes: number, to: number): void {
     const { now, timing } = this.context
-    const ms = Math.min(timing.electionMs / 2, Math.floor(bytes / SLOWEST_BYTES_PER_MS))
-    this.lastSent = { ballot, to, until: now + ms }
+    this.lastSent = { ballot, to, until: now + underWayMs(bytes, timing) }
   }
 
   /** Tells the author of a ballot that this priest has promised a higher one. */

@@ -46,6 +46,10 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
     await expectClean(43_002_138)
   })
 
+  it('copies of 8 KB of votes and decrees filled a slow link, and no president lasted (seed 44000055)', async () => {
+    await expectClean(44_000_055)
+  })
+
   it('the linear order of a counter with 45 unknown additions is found quickly (seed 9112380)', async () => {
     expect(await simulate({ seed: 9_112_380, changePlan: withFixedRoll })).toMatchObject({
       ending: 'clean',

@@ -7,12 +7,10 @@ import type { Roll, SeatSet } from '../membership/rolls.js'
 import type { BeginBallot } from '../messages.js'
 import { type Identity, type Legislator, type Name, sameLegislators } from '../names.js'
 import { RangeMap, type ValueRange } from '../range-map.js'
+import { underWayMs } from '../timing.js'
 import type { Voter } from '../voter.js'
 import { chooseRuns, type Settled } from './b3-and-gaps.js'
 import { announcePassedTo, type BallotInHand, freeNumbers } from './ballot-in-hand.js'
-
-/** With fewer bytes than these under way, all of it may be repeated at each beat without filling a slow network. */
-const FEW_BYTES = 16 * 1024
 
 /** A decree to propose. The tag is that of the citizen's petition, if it is one. */
 export interface Proposed {
@@ -126,23 +124,15 @@ export class Proposer {
   beginAgain(inHand: BallotInHand): void {
     const { ballot } = inHand
     const { now, timing, bounds } = this.context
+    const sentBefore = now - Math.max(timing.beatMs, underWayMs(this.inFlight.bytes, timing))
     const repeated: ProposedRun[] = []
     for (const to of inHand.progress.keepingUp()) {
-      for (const run of this.inFlight.withoutVoteOf(to, now - this.repeatAfterMs, bounds.pageBytes)) {
+      for (const run of this.inFlight.withoutVoteOf(to, sentBefore, bounds.pageBytes)) {
         this.context.send(to, { type: 'BeginBallot', ballot, upTo: announcePassedTo(inHand, this.log), ...run })
         repeated.push(run)
       }
     }
     this.inFlight.onRepeated(repeated, now - timing.beatMs)
-  }
-
-  /**
-   * After how long BeginBallot is repeated, ms. Large decrees wait for half an election time, or a slow network would
-   * carry only copies. They are lost only with a connection, and are repeated before this president would resign.
-   */
-  private get repeatAfterMs(): number {
-    const { beatMs, electionMs } = this.context.timing
-    return this.inFlight.bytes < FEW_BYTES ? beatMs : electionMs / 2
   }
 }
 

@@ -309,6 +309,8 @@ test('pages that were made before and after passedTo moved are not taken for a c
     chamber.deliver('beta', 'gamma', 'NextBallot', { keep: true })
     chamber.settle('gamma')
     chamber.deliver('alpha', 'gamma', 'Success')
+    // Until the first LastVote can have arrived, there is no second one.
+    chamber.quietly(() => chamber.wait(10))
     chamber.deliver('beta', 'gamma', 'NextBallot')
     chamber.settle('gamma')
     // The first page of the first LastVote arrives, and the last page of the second one. x is in neither.

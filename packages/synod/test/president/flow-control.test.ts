@@ -79,13 +79,13 @@ describe('a LastVote over a slow network', () => {
     ).length
   }
 
-  test('it is not sent again before it can have arrived', () => {
-    const chamber = betaVotedForMuch('x'.repeat(20 * KIB))
+  test.each([1, 20])('with votes of %i KiB it is not sent again before it can have arrived', (kib) => {
+    const chamber = betaVotedForMuch('x'.repeat(kib * KIB))
     expect(decrees(chamber)).toBe(10)
     chamber.drop('beta', null)
     chamber.wait(TIMING.beatMs)
     expect(decrees(chamber)).toBe(0)
-    chamber.wait(4 * TIMING.beatMs)
+    chamber.wait(TIMING.electionMs / 2 - TIMING.beatMs)
     expect(decrees(chamber)).toBe(10)
   })
 
@@ -101,7 +101,7 @@ describe('a LastVote over a slow network', () => {
   })
 })
 
-test('a new president repeats large decrees only after twice the time that the first LastVote took', () => {
+test.each([8, 20])('a president does not repeat decrees of %i KiB before they can have arrived', (kib) => {
   const chamber = new Chamber({ silent: true })
   chamber.elect('gamma', ['beta'])
   // Its own disk is faster than the network.
@@ -111,7 +111,7 @@ test('a new president repeats large decrees only after twice the time that the f
   chamber.settle('beta')
   chamber.wait(200)
   chamber.deliverAll('beta', 'gamma', 'LastVote')
-  chamber.petition('gamma', 'x'.repeat(20 * KIB))
+  chamber.petition('gamma', 'x'.repeat(kib * KIB))
   chamber.settle('gamma')
   chamber.drop(null, null)
   const isSaidAgain = () => chamber.letters('gamma', 'beta', 'BeginBallot').length > 0
