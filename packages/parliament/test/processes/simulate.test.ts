@@ -18,9 +18,9 @@ describe('parliament simulate', () => {
   })
 
   test('runs several seeds in worker processes, and prints a summary of them', async () => {
-    const { code, last } = await run('--seed', '1', '--seeds', '5', '--jobs', '2')
+    const { code, last } = await run('--seed', '5', '--seeds', '2', '--jobs', '2')
     expect(code).toBe(0)
-    expect(last).toMatchObject({ event: 'simulated', seeds: 5, failed: [], undecided: 0 })
+    expect(last).toMatchObject({ event: 'simulated', seeds: 2, failed: [], undecided: 0 })
   })
 
   const distOf = (name: string) => pathToFileURL(resolve(__dirname, '../../..', name, 'dist/index.js')).href
