@@ -8,8 +8,8 @@ export const ROUND_TRIP_MS = 300
 export const ROUND_TRIP_MS_MAX = 2_000
 
 /**
- * The round trips until two sides can talk: one each for TCP, the WebSocket, the secret and the hello, and up to two for
- * TLS.
+ * The round trips until two sides can talk: one each for TCP, the WebSocket, the secret and the hello, and up to two
+ * for TLS.
  */
 export const HANDSHAKE_ROUND_TRIPS = 6
 

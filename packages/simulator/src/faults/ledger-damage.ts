@@ -57,7 +57,8 @@ export class LedgerCondition {
 
   /**
    * The priest has opened its ledger.
-   * @param isWantedAgain whether the name of a ledger has left the roll and was wanted since. Then its priest begins anew.
+   * @param isWantedAgain whether the name of a ledger has left the roll and was wanted since. Then its priest begins
+   * anew.
    * @returns what is wrong with the result; null if nothing is
    */
   opened({ me, durableState }: LedgerReading, isWantedAgain: (birth: Birth) => boolean): string | null {
