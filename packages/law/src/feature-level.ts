@@ -12,6 +12,12 @@
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
 export const LATEST_LEVEL = 4
+/** From this level on a decree can set the memory limit of the key-value law. */
+export const MEMORY_LIMIT_LEVEL = 2
+/** From this level on the key-value law has transactions. */
+export const TRANSACTIONS_LEVEL = 3
+/** From this level on the key-value law has leases and locks, and other questions than `get`. */
+export const LEASES_LEVEL = 3
 /** From this level on snapshots are saved, and ledgers may be cut: an older priest could never catch up with one. */
 export const SNAPSHOTS_LEVEL = 3
 /** From this level on the names on the roll may change. */

@@ -3,6 +3,7 @@ import {
   EXPIRY_LEVEL,
   FIRST_LEVEL,
   LATEST_LEVEL,
+  LEASES_LEVEL,
   MEMBERSHIP_LEVEL,
   RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
@@ -436,7 +437,7 @@ export class LawExecutor {
    * it has no effect once a later ballot was named.
    */
   private carryOutOfPresident(number: number, envelope: PresidesEnvelope | ExpireEnvelope): DecreeOutcome {
-    if (this.featureLevel < 3) return UNREADABLE
+    if (this.featureLevel < LEASES_LEVEL) return UNREADABLE
     const presides = this.rollHistory.preside(envelope.ballot)
     if (envelope.kind === 'presides') return { kind: 'presides' }
     const ended = presides ? this.builtIn?.expire(envelope.leases, number, this.lastTime) : []

@@ -1,5 +1,5 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
-import { EXPIRY_LEVEL, FIRST_LEVEL } from '../feature-level.js'
+import { EXPIRY_LEVEL, FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
 import { KEY_VALUE, type Law } from '../law.js'
 import { encodeJson } from '../plain-json.js'
 import { incremented } from './counters.js'
@@ -664,7 +664,7 @@ export class KeyValueLaw implements Law {
     for (const line of lines) {
       const json = parseLine(line)
       const [key, value, version, lease = 0, endsAt = 0] = json
-      if (count === 0 && level >= 3 && (key === null || typeof key === 'number')) {
+      if (count === 0 && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
         if (!leases.read(json)) throw notASnapshot('a lease or a lock has another form')
         continue
       }

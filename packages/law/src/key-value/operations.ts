@@ -1,5 +1,13 @@
 import { digitsOf, encodeUtf8, SHORT_JSON_BYTES, writeDecimal } from '../encoding.js'
-import { EXPIRY_LEVEL, FIRST_LEVEL, LATEST_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
+import {
+  EXPIRY_LEVEL,
+  FIRST_LEVEL,
+  LATEST_LEVEL,
+  LEASES_LEVEL,
+  LOCK_MODES_LEVEL,
+  MEMORY_LIMIT_LEVEL,
+  TRANSACTIONS_LEVEL,
+} from '../feature-level.js'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -248,8 +256,9 @@ const PUT_START = encodeUtf8('{"op":"put",')
 const LEASED_PUT_START = encodeUtf8('{"op":"put","lease":')
 const LEVEL_STARTS = [
   { start: TRANSACT2_START, level: EXPIRY_LEVEL },
-  { start: encodeUtf8('{"op":"limit",'), level: 2 },
-  ...['transact', 'lease', 'end', 'lock', 'unlock'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: 3 })),
+  { start: encodeUtf8('{"op":"limit",'), level: MEMORY_LIMIT_LEVEL },
+  { start: encodeUtf8('{"op":"transact",'), level: TRANSACTIONS_LEVEL },
+  ...['lease', 'end', 'lock', 'unlock'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: LEASES_LEVEL })),
   ...['share', 'steal', 'free'].map((op) => ({ start: encodeUtf8(`{"op":"${op}",`), level: LOCK_MODES_LEVEL })),
 ]
 
@@ -266,7 +275,7 @@ export function encodePutAnswer(version: number): Uint8Array {
 }
 
 /** How many values long JSON may have. Without transactions and renewals there are 4 at most. */
-const valuesMax = (level: number): number => (level < 3 ? 16 : 1_024)
+const valuesMax = (level: number): number => (level < TRANSACTIONS_LEVEL ? 16 : 1_024)
 
 /** The smallest memory limit: with less, hardly a value would fit. */
 export const MEMORY_MAX_LEAST = 1024 * 1024
@@ -301,7 +310,7 @@ function operationOf(fields: Fields<Operation>, level: number): Operation | Reas
       const { value, lease } = fields
       if (!isKey(key)) return BAD_KEY
       if (!isValue(value)) return BAD_VALUE
-      if (lease === undefined || level < 3) return { op, key, value }
+      if (lease === undefined || level < LEASES_LEVEL) return { op, key, value }
       return isVersion(lease) ? { op, lease, key, value } : BAD_LEASE
     }
     case 'delete':
@@ -315,14 +324,14 @@ function operationOf(fields: Fields<Operation>, level: number): Operation | Reas
       return isVersion(bytes) && bytes >= MEMORY_MAX_LEAST ? { op, bytes } : BAD_LIMIT
     }
     case 'transact':
-      return level < 3 ? unknownOperation(level) : transactionOf(op, fields)
+      return level < TRANSACTIONS_LEVEL ? unknownOperation(level) : transactionOf(op, fields)
     case 'transact2':
       return level < EXPIRY_LEVEL ? unknownOperation(level) : transactionOf(op, fields)
     case 'lease':
     case 'end':
     case 'lock':
     case 'unlock':
-      return level < 3 ? unknownOperation(level) : leaseOperationOf(op, fields)
+      return level < LEASES_LEVEL ? unknownOperation(level) : leaseOperationOf(op, fields)
     case 'share':
     case 'steal':
     case 'free':

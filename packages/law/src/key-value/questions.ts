@@ -1,5 +1,5 @@
 import { encodeUtf8 } from '../encoding.js'
-import { FIRST_LEVEL, LATEST_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
+import { FIRST_LEVEL, LATEST_LEVEL, LEASES_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -117,7 +117,7 @@ export function questionOf(fields: Fields<Question>, level = LATEST_LEVEL): Ques
   const { op, key, list, lock, renew } = fields
   if (op === 'get') return isKey(key) ? { op, key } : BAD_KEY
   // The first releases answer the other questions like any that they do not know.
-  if (level < 3) return `${NO_QUESTION}: "op" is not get`
+  if (level < LEASES_LEVEL) return `${NO_QUESTION}: "op" is not get`
   if (op !== undefined) return `${NO_QUESTION}: "op" is not get`
   const { lease, queues, locks }: Partial<typeof fields> = level < LOCK_MODES_LEVEL ? {} : fields
   if (lock !== undefined) return lockQuestionOf(lock, lease)
