@@ -1,5 +1,6 @@
 /** The limits and defaults of the client library. Each is in docs/LIMITS.md. */
 import { ENVELOPE_HEAD_BYTES_MAX } from '@paxon/law'
+import { SEATS_MAX } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
 
 /** The most bytes that `propose` and `inquire` take. */
@@ -33,7 +34,7 @@ export const FRAME_FILL_BYTES = 512 * 1024
 /** A generous estimate for the JSON of one request. */
 export const REQUEST_HEAD_BYTES = 200
 /** Addresses learnt from priests. A parliament has no more priests than that. */
-export const LEARNT_MAX = 31
+export const LEARNT_MAX = SEATS_MAX
 
 /**
  * How long a connection may take to be made, and then again the welcome. The first value is the start, so that a few

@@ -1,4 +1,4 @@
-import { type Address, isBirth, isName } from '@paxon/synod'
+import { type Address, isBirth, isName, SEATS_MAX } from '@paxon/synod'
 import * as z from 'zod'
 import { BadFrame } from './frame.js'
 import { object } from './without-eval.js'
@@ -75,7 +75,7 @@ export const lawSchema = object({ name: z.string().min(1).max(200), version: z.n
 
 export const foundingSchema = object({
   parliament: parliamentSchema,
-  roll: z.array(seatSchema).min(1).max(31),
+  roll: z.array(seatSchema).min(1).max(SEATS_MAX),
   alpha: z.number().int().min(1).max(65_536),
   law: lawSchema,
   format: z.number().int().min(1),

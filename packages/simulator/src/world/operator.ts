@@ -18,7 +18,8 @@ const LATE_MS = [50, 3_000] as const
 const SECOND_MS = [1, 1_000] as const
 /** How likely a priest has died for good just before a command. */
 const DEATH_SHARE = 0.25
-const SEATS_MAX = 5
+/** The most priests that a command asks for. */
+const WANTED_MAX = 5
 /** The most priests that go on running without a seat, since each makes a run slower. */
 const LEARNERS_MAX = 2
 
@@ -219,7 +220,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
       [some(3), some(wanted.length)],
       [some(4), wanted.length],
     ] as const)
-    const add = this.pickSome(spares, Math.min(added, SEATS_MAX - wanted.length + Math.min(removed, wanted.length)))
+    const add = this.pickSome(spares, Math.min(added, WANTED_MAX - wanted.length + Math.min(removed, wanted.length)))
     // To remove the president is the harder case.
     const first = wanted.filter((name) => name === roll.president && chance.happens(0.4))
     const leavers = [...new Set([...first, ...this.pickSome(wanted, wanted.length)])]
