@@ -12,7 +12,7 @@ import type { Secrets } from './rights/secrets.js'
 import type { SnapshotIntervals } from './snapshots/snapshots.js'
 import type { StoppedNote } from './stopping.js'
 
-export interface PriestOptions extends Omit<Secrets, 'secret'> {
+export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   /** `[a-z][a-z0-9-]{0,30}` */
   readonly name: string
   /**
@@ -57,15 +57,8 @@ export interface PriestOptions extends Omit<Secrets, 'secret'> {
   readonly log?: Log | undefined
   /** Start although a STOPPED.json says that this priest has stopped by itself. */
   readonly resume?: boolean | undefined
-  readonly environment?: Environment | undefined
-  /** The size of the ledger's pages; default: the ledger's own. */
-  readonly pageBytes?: number | undefined
-  /** Default: `STOPPED.json` in the priest's folder. */
-  readonly stoppedNote?: StoppedNote | undefined
   /** Record all messages in a messagebook, with decrees whole or as digests; none unless given. */
   readonly messagebook?: BookForm | undefined
-  /** Default: `messagebook.jsonl` in the priest's folder. */
-  readonly openBookFile?: ((path: string) => BookFile) | undefined
   /**
    * How many bytes of old decrees the ledger keeps at least, once snapshots stand for them; default 64 MiB. `all` keeps
    * every decree. The ledger always keeps what priests need that were away for a short time.
@@ -73,14 +66,29 @@ export interface PriestOptions extends Omit<Secrets, 'secret'> {
   readonly history?: number | 'all' | undefined
   /** After how much the parliament saves a snapshot of its law, when this priest presides. */
   readonly snapshotIntervals?: Optional<SnapshotIntervals> | undefined
+}
+
+/** The options for tuning and tests. Most programs need none of them. */
+interface PriestTuning {
+  /** The times of the protocol. Those that are given here do not grow with `roundTripMs`. */
   readonly timing?: Optional<Timing> | undefined
+  /** Limits of what the protocol keeps, and of what it sends at once. */
   readonly bounds?: Optional<Bounds> | undefined
+  /** How many requests may wait in this priest, and how many bytes they may have. */
   readonly requestLimits?: Optional<RequestLimits> | undefined
+  /** The size of the ledger's pages; default: the ledger's own. */
+  readonly pageBytes?: number | undefined
   /**
    * The highest feature level that this priest supports; default: all that the program does. Tests of upgrades use a
    * lower one to get an older release.
    */
   readonly latestLevel?: number | undefined
+  /** Clock, network, disk and random numbers; default: those of this machine. */
+  readonly environment?: Environment | undefined
+  /** Default: `STOPPED.json` in the priest's folder. */
+  readonly stoppedNote?: StoppedNote | undefined
+  /** Default: `messagebook.jsonl` in the priest's folder. */
+  readonly openBookFile?: ((path: string) => BookFile) | undefined
 }
 
 const ALL_OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
