@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import {
   AuthenticatedNetwork,
   type Clock,
@@ -29,6 +28,7 @@ import {
   nameValue,
   ParliamentError,
 } from '@paxon/wire'
+import { nodeRandomHex } from './random-hex.js'
 
 /** A command for a running god. */
 export interface GodCommand {
@@ -182,6 +182,6 @@ export async function setPresence(options: PresenceOptions): Promise<void> {
     deadlineMs,
     network: new WebSocketNetwork(),
     clock: systemClock,
-    randomHex: (bytes) => randomBytes(bytes).toString('hex'),
+    randomHex: nodeRandomHex,
   })
 }

@@ -16,3 +16,4 @@ export {
   readIsland,
 } from './island/island-file.js'
 export type { Pages } from './listen.js'
+export { nodeRandomHex } from './random-hex.js'

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { firstStateInPieces, type OldLeases, type Pieces } from '@paxon/law'
@@ -8,6 +7,7 @@ import { birthOf, type Founding, type Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { GOD_LOCK } from '../island/folders.js'
 import { ISLAND_FILE, islandText, UNFINISHED, unstartedIsland } from '../island/island-file.js'
+import { nodeRandomHex } from '../random-hex.js'
 import { finished, type LedgerWriterOptions, writeLedgers } from './write-ledgers.js'
 
 // Founds a parliament that begins with a state, by writing the folder of its island.
@@ -65,7 +65,7 @@ export const nodeIslandWriter = (): IslandWriterOptions => ({
   disk: new NodeDisk(),
   removeFolder: (path) => rmSync(path, { recursive: true, force: true }),
   later: (call) => setImmediate(call),
-  randomHex: (bytes) => randomBytes(bytes).toString('hex'),
+  randomHex: nodeRandomHex,
   unixMs: Date.now,
 })
 

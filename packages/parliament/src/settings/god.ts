@@ -1,7 +1,7 @@
-import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { SITE } from '@paxon/chamber'
+import { nodeRandomHex } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
@@ -17,7 +17,7 @@ export const godEnvironment = () => ({
   network: new WebSocketNetwork(),
   clock: systemClock,
   chance: Math.random,
-  randomHex: (bytes: number) => randomBytes(bytes).toString('hex'),
+  randomHex: nodeRandomHex,
 })
 
 /** The folder with the chamber page; undefined if only the sources were compiled, and the page was not built. */

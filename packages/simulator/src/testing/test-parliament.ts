@@ -1,6 +1,5 @@
-import { randomBytes } from 'node:crypto'
 import { Citizen, type CitizenOptions, type RollWish } from '@paxon/citizen'
-import { God, ISLAND_NAMES } from '@paxon/god'
+import { God, ISLAND_NAMES, nodeRandomHex } from '@paxon/god'
 import type { Law } from '@paxon/law'
 import { type OptionNames, systemClock, WebSocketNetwork, warnOfIgnored } from '@paxon/messenger'
 import { type Log, silentLog } from '@paxon/priest'
@@ -208,7 +207,7 @@ async function foundingGod(names: readonly Name[]): Promise<{ god: God; founded:
     network: new WebSocketNetwork(),
     clock: systemClock,
     chance: Math.random,
-    randomHex: (bytes) => randomBytes(bytes).toString('hex'),
+    randomHex: nodeRandomHex,
     // God uses only the four methods of a Log, though its option has the type of a pino logger.
     logger: silentLog as unknown as ConstructorParameters<typeof God>[0]['logger'],
     listener: { onMet: () => {}, onLost: () => {}, onFounded, onStopped, onDown: async () => {} },

@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto'
+import { nodeRandomHex } from '@paxon/god'
 import type { Law } from '@paxon/law'
 import { SimulatedDisk } from '@paxon/ledger'
 import {
@@ -75,7 +75,7 @@ export class TestPriest {
         network: new ProcessNetwork(cuts.networkOf(name, network), process, null, (frame) => frame),
         disk: this.disk,
         chance: Math.random,
-        randomHex: (bytes) => randomBytes(bytes).toString('hex'),
+        randomHex: nodeRandomHex,
         endOfTurn: process.endOfTurn,
         endOfCall: (call) => queueMicrotask(() => process.run(call)),
         residentBytes: () => globalThis.process.memoryUsage.rss(),
