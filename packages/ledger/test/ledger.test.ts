@@ -4,7 +4,6 @@ import { birthOf, heldToOf, type LedgerRecord, type Run } from '@paxon/synod'
 import { chanceOf } from '../../synod/test/chance.js'
 import { type Disk, type Ledger, NodeDisk, openLedger, SimulatedDisk } from '../src/index.js'
 import { ALPHA, ballot, learnt, passedTo, promised, textOf, voted } from './kit.js'
-import { MemoryLedger } from './memory-ledger.js'
 
 const later = (call: () => void): void => {
   setImmediate(call)
@@ -19,18 +18,6 @@ const openOn = (disk: Disk, folder: string, end: () => void): ReturnType<LedgerK
       done({ ledger, end: () => new Promise((ended) => ledger.close(() => ended(end()))) })
     })
   })
-
-ledgerConformance({
-  name: 'in memory',
-  open: async () => ({
-    ledger: new MemoryLedger({
-      me: { name: ALPHA, incarnation: 1, birth: birthOf('00000000000000b1') },
-      later,
-      now: () => 7,
-    }),
-    end: async () => undefined,
-  }),
-})
 
 ledgerConformance({
   name: 'on a simulated disk',

@@ -1,4 +1,5 @@
 import { KeyValueLaw, LawExecutor } from '@paxon/law'
+import type { Ledger } from '@paxon/ledger'
 import {
   birthOf,
   type DurableState,
@@ -11,12 +12,12 @@ import {
   nameOf,
   type Tag,
 } from '@paxon/synod'
-import { MemoryLedger } from '../../ledger/test/memory-ledger.js'
 import type { BookForm } from '../src/index.js'
 import { type LoopListener, PriestLoop } from '../src/index.js'
 import { encodeReadmission } from '../src/law/roll.js'
 import { TICK_MS } from '../src/loop.js'
 import { Messagebook } from '../src/messagebook/messagebook.js'
+import { simulatedLedger } from './simulated-ledger.js'
 
 const identity = (name: string, digit: string): Identity => ({
   name: nameOf(name),
@@ -36,8 +37,8 @@ const FOUNDING: Founding = {
 export const BALLOT = { round: 1, by: BETA }
 
 /**
- * The loop of alpha with a ledger and a messenger in memory. Turns, timers and syncs happen when the test calls for
- * them.
+ * The loop of alpha with a simulated disk and a messenger in memory. Turns, timers and syncs happen when the test
+ * calls for them.
  */
 export class Bench {
   nowMs = 0
@@ -56,7 +57,7 @@ export class Bench {
   onTurnEnds: () => void = () => {}
   readonly core: LegislatorCore
   readonly loop: PriestLoop
-  readonly ledger: MemoryLedger
+  readonly ledger: Ledger
 
   /** What was written in the messagebook. */
   readonly book: string[] = []
@@ -79,7 +80,7 @@ export class Bench {
         }
       },
     }
-    this.ledger = new MemoryLedger({ me: ALPHA, later: (call) => this.syncs.push(call), now: clock.now })
+    this.ledger = simulatedLedger({ me: ALPHA, later: (call) => this.syncs.push(call), now: clock.now })
     this.core = new LegislatorCore({
       me: ALPHA,
       founding: FOUNDING,

@@ -1,15 +1,16 @@
 import { encodeEnvelope, getQuestion, KeyValueLaw, LawExecutor } from '@paxon/law'
+import type { Ledger } from '@paxon/ledger'
 import { birthOf, type Decree, nameOf, type Seat } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import fc from 'fast-check'
 import { bufferBytes } from '../../../law/test/retained.js'
-import { MemoryLedger } from '../../../ledger/test/memory-ledger.js'
 import { digestText } from '../../src/law/digests.js'
 import { LawKeeper } from '../../src/law/law-keeper.js'
 import { ParliamentTime } from '../../src/law/parliament-time.js'
 import { replayLedger } from '../../src/law/replay.js'
 import { silentLog } from '../../src/logging/log.js'
 import { stopReasonOf } from '../../src/stopping.js'
+import { simulatedLedger } from '../simulated-ledger.js'
 
 const MIB = 1024 * 1024
 
@@ -41,7 +42,7 @@ class Bench {
   readonly executor = new LawExecutor(this.law)
   readonly told: number[] = []
   readonly broken: Error[] = []
-  readonly ledger: MemoryLedger
+  readonly ledger: Ledger
   readonly keeper: LawKeeper
   private calls: (() => void)[] = []
   private nowMs = 0
@@ -50,7 +51,7 @@ class Bench {
   rulingMs = 0
 
   constructor(decrees: readonly Decree[]) {
-    const ledger = new MemoryLedger({ me: ALPHA, later: (call) => this.calls.push(call), now: () => 0 })
+    const ledger = simulatedLedger({ me: ALPHA, later: (call) => this.calls.push(call) })
     this.ledger = ledger
     ledger.append([
       { type: 'Voted', ballot: BALLOT, from: 1, decrees },

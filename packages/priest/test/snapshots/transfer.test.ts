@@ -1,14 +1,15 @@
-import type { SnapshotInfo } from '@paxon/ledger'
+import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, type Name, nameOf } from '@paxon/synod'
-import { MemoryLedger } from '../../../ledger/test/memory-ledger.js'
+import { PIECE_BYTES } from '../../../ledger/src/snapshots/snapshot-file.js'
 import { silentLog } from '../../src/logging/log.js'
-import { PIECE_BYTES_MAX, type SnapshotPart } from '../../src/snapshots/parts.js'
+import type { SnapshotPart } from '../../src/snapshots/parts.js'
 import { SnapshotReceiver } from '../../src/snapshots/receiver.js'
 import { SnapshotSender } from '../../src/snapshots/sender.js'
+import { simulatedLedger } from '../simulated-ledger.js'
 
 const [ALPHA, BETA, GAMMA] = ['alpha', 'beta', 'gamma'].map(nameOf) as [Name, Name, Name]
-const CONTENT = Uint8Array.from({ length: 5 * PIECE_BYTES_MAX + 7 }, (_, i) => i % 251)
+const CONTENT = Uint8Array.from({ length: 5 * PIECE_BYTES + 7 }, (_, i) => i % 251)
 
 /** Alpha and beta have the same snapshot of decree 100, and gamma lacks all decrees. */
 class World {
@@ -24,7 +25,7 @@ class World {
   wayMs = 1
   heldTo = 0
   readonly store = this.ledgerOf(GAMMA)
-  readonly givers = new Map<Name, { readonly ledger: MemoryLedger; readonly sender: SnapshotSender }>()
+  readonly givers = new Map<Name, { readonly ledger: Ledger; readonly sender: SnapshotSender }>()
   receiver = this.newReceiver()
 
   static async made(): Promise<World> {
@@ -51,7 +52,7 @@ class World {
       log: silentLog,
       isConnected: (name) => !this.gone.has(name),
       send: (to, wanted) => {
-        this.asked.push(`${to} ${wanted.offset / PIECE_BYTES_MAX}`)
+        this.asked.push(`${to} ${wanted.offset / PIECE_BYTES}`)
         this.clock.after(1, () => {
           if (!this.gone.has(to)) this.givers.get(to)?.sender.wanted(GAMMA, wanted)
         })
@@ -61,12 +62,12 @@ class World {
     })
   }
 
-  private ledgerOf(name: Name): MemoryLedger {
-    const me = { name, incarnation: 1, birth: birthOf('a'.repeat(16)) }
-    return new MemoryLedger({ me, later: (call) => this.clock.after(0, call), now: () => 0 })
+  private ledgerOf(name: Name): Ledger {
+    const me = { name, birth: birthOf('a'.repeat(16)) }
+    return simulatedLedger({ me, later: (call) => this.clock.after(0, call) })
   }
 
-  async save({ snapshots }: MemoryLedger, number: number): Promise<void> {
+  async save({ snapshots }: Ledger, number: number): Promise<void> {
     const writer = snapshots.write(number)
     writer.write(CONTENT, () => writer.finish(() => snapshots.agree(number)))
     this.pass(10)
@@ -92,11 +93,14 @@ class World {
   }
 }
 
-const content = (world: World): Promise<Uint8Array> =>
-  new Promise((resolve) => {
-    world.store.snapshots.read(100, 0, CONTENT.length, (bytes) => resolve(bytes ?? new Uint8Array(0)))
-    world.pass(5)
-  })
+function content(world: World): Uint8Array {
+  const pieces: Uint8Array[] = []
+  for (let offset = 0; offset < CONTENT.length; offset += PIECE_BYTES) {
+    world.store.snapshots.read(100, offset, PIECE_BYTES, (bytes) => pieces.push(bytes ?? new Uint8Array(0)))
+    world.pass(1)
+  }
+  return Buffer.concat(pieces)
+}
 
 test('a snapshot comes in pieces, one at a time and from one priest', async () => {
   const world = await World.made()
@@ -105,7 +109,7 @@ test('a snapshot comes in pieces, one at a time and from one priest', async () =
   world.pass(100)
   expect(world.asked).toEqual([0, 1, 2, 3, 4, 5].map((piece) => `beta ${piece}`))
   expect(world.received).toMatchObject([{ number: 100, bytes: CONTENT.length, agreed: true }])
-  expect(Buffer.compare(await content(world), CONTENT)).toBe(0)
+  expect(Buffer.compare(content(world), CONTENT)).toBe(0)
 })
 
 test('if the priest goes, another one is asked for the rest', async () => {
@@ -145,7 +149,7 @@ test('pieces that take seconds to arrive are asked for only a few times, then on
   expect(world.received).toHaveLength(1)
 })
 
-test('while nobody can be reached it waits, and then goes on where it was', async () => {
+test('while nobody can be reached it waits, and then goes on as after a restart', async () => {
   const world = await World.made()
   world.tell(BETA)
   while (world.asked.length < 3) world.pass(1)
@@ -156,7 +160,7 @@ test('while nobody can be reached it waits, and then goes on where it was', asyn
   world.gone.delete(BETA)
   world.tell(BETA)
   world.pass(100)
-  expect(world.asked.slice(3)).toEqual(['beta 2', 'beta 3', 'beta 4', 'beta 5'])
+  expect(world.asked.slice(3)).toEqual(['beta 1', 'beta 2', 'beta 3', 'beta 4', 'beta 5'])
   expect(world.received).toHaveLength(1)
 })
 
@@ -174,7 +178,7 @@ test('it goes on at once when the only priest with the snapshot can be reached a
   expect(world.received).toHaveLength(1)
 })
 
-test('after a restart it goes on where it was', async () => {
+test('after a restart it goes on with the last piece that it wrote, which may be torn', async () => {
   const world = await World.made()
   world.tell(BETA)
   while (world.asked.length < 4) world.pass(1)
@@ -182,12 +186,12 @@ test('after a restart it goes on where it was', async () => {
   world.receiver = world.newReceiver()
   world.tell(ALPHA)
   world.pass(100)
-  expect(world.asked.slice(4)).toEqual(['alpha 3', 'alpha 4', 'alpha 5'])
+  expect(world.asked.slice(4)).toEqual(['alpha 2', 'alpha 3', 'alpha 4', 'alpha 5'])
   expect(world.received).toHaveLength(1)
 })
 
 /** Gamma ends while it fetches beta's snapshot, and then beta saves two more. */
-async function endedBetweenPieces(): Promise<{ world: World; ledger: MemoryLedger }> {
+async function endedBetweenPieces(): Promise<{ world: World; ledger: Ledger }> {
   const world = await World.made()
   world.tell(BETA)
   while (world.asked.length < 4) world.pass(1)
@@ -204,7 +208,7 @@ test('after a restart it goes on with the same snapshot, though there are later 
   world.receiver = world.newReceiver()
   world.tell(BETA)
   world.pass(100)
-  expect(world.asked.slice(4)).toEqual(['beta 3', 'beta 4', 'beta 5'])
+  expect(world.asked.slice(4)).toEqual(['beta 2', 'beta 3', 'beta 4', 'beta 5'])
   expect(world.received).toMatchObject([{ number: 100 }])
 })
 
