@@ -178,10 +178,9 @@ describe('arguments', () => {
   let at: readonly string[]
   beforeAll(async () => {
     own = new Terminal()
-    const up = own.start(['up', '--priests', '1', '--port', '0', '--json'])
-    const { priests } = JSON.parse(await up.line('ready')) as { priests: { url: string }[] }
+    const { url } = await own.raiseOnePriest()
     // The switch comes last, directly before an argument that might be taken for its value.
-    at = [...priests.flatMap(({ url }) => ['--at', url]), '--json']
+    at = ['--at', url, '--json']
   })
   afterAll(() => own.clear())
 

@@ -23,11 +23,10 @@ while [ -e "works.$$" ]; do sleep 0.05; done
 `
 
 beforeAll(async () => {
-  const up = terminal.start(['up', '--priests', '1', '--port', '0', '--json'])
-  const { priests } = JSON.parse(await up.line('ready')) as { priests: { url: string; pid: number }[] }
-  at = priests.flatMap(({ url }) => ['--at', url])
-  priest = priests[0]?.pid ?? Number.NaN
-  citizen = await Citizen.connect({ at: priests.map(({ url }) => url) })
+  const { url, pid } = await terminal.raiseOnePriest()
+  at = ['--at', url]
+  priest = pid
+  citizen = await Citizen.connect({ at: url })
   writeFileSync(terminal.path('job.sh'), JOB)
   writeFileSync(terminal.path('package.json'), JSON.stringify({ scripts: { job: 'sh job.sh; echo done' } }))
 })

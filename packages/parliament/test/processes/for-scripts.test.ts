@@ -9,9 +9,7 @@ import { Terminal } from './terminal.js'
 const terminal = new Terminal()
 let at: readonly string[]
 beforeAll(async () => {
-  const up = terminal.start(['up', '--priests', '1', '--port', '0', '--json'])
-  const { priests } = JSON.parse(await up.line('ready')) as { priests: { url: string }[] }
-  at = priests.flatMap(({ url }) => ['--at', url])
+  at = ['--at', (await terminal.raiseOnePriest()).url]
 })
 afterAll(() => terminal.clear())
 

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { encodeGodMessage, encodeHello, encodePeerFrame, encodeRequests, type GodMessage } from '@paxon/wire'
 import fc from 'fast-check'
+import { drawer } from '../../../priest/test/host.js'
 import { godMessage, joined, peerFrame, peerHello, request } from '../../../wire/test/arbitraries.js'
 import { HostileFrames, sampled } from '../../../wire/test/hostile-frames.js'
 import { soon } from './eventually.js'
@@ -22,11 +23,7 @@ const MIB = 1024 * 1024
 const GROWTH_MAX = 24 * MIB
 
 /** A random generator with a fixed seed: all runs send the same. */
-let state = 17
-const chance = (): number => {
-  state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
-  return state / 2 ** 32
-}
+const chance = drawer(17)
 
 /** Commands are not sent: without a secret god would obey them. */
 const isHarmless = (message: GodMessage) => message.type !== 'command'

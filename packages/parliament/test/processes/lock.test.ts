@@ -11,10 +11,9 @@ const terminal = new Terminal()
 let at: readonly string[]
 let priest: number
 beforeAll(async () => {
-  const up = terminal.start(['up', '--priests', '1', '--port', '0', '--json'])
-  const { priests } = JSON.parse(await up.line('ready')) as { priests: { url: string; pid: number }[] }
-  at = priests.flatMap(({ url }) => ['--at', url])
-  priest = priests[0]?.pid ?? Number.NaN
+  const { url, pid } = await terminal.raiseOnePriest()
+  at = ['--at', url]
+  priest = pid
 })
 afterAll(() => terminal.clear())
 

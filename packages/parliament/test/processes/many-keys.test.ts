@@ -9,8 +9,7 @@ const terminal = new Terminal()
 let url: string
 let citizen: Citizen
 beforeAll(async () => {
-  const up = terminal.start(['up', '--priests', '1', '--port', '0', '--json'])
-  url = JSON.parse(await up.line('ready')).priests[0].url
+  url = (await terminal.raiseOnePriest()).url
   citizen = new Citizen({ at: url })
 })
 afterAll(() => {

@@ -26,8 +26,7 @@ afterAll(async () => {
 })
 
 test('an older client sees readers, waits for them like a writer, and hears that its lock was freed', async () => {
-  const up = terminal.start(['up', '--priests', '1', '--port', '0', '--json'])
-  const at: string = JSON.parse(await up.line('ready')).priests[0].url
+  const { url: at } = await terminal.raiseOnePriest()
   const citizen = await Citizen.connect({ at })
   const readers = await Promise.all([1, 2].map(() => citizen.acquire('l', { mode: 'shared', ttlMs: 600_000 })))
   const args = ['--input-type=module', '-e', OLD_PROGRAM, pathToFileURL(release.citizen).href, at]

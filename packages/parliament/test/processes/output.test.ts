@@ -90,13 +90,12 @@ describe('on a terminal', () => {
   })
 
   test('a command that waits for a lock does not say that nobody answers, although frozen priests come first', async () => {
-    const up = terminal.start(['up', '--priests', '1', '--port', '0', '--json'])
-    const { priests } = JSON.parse(await up.line('ready')) as { readonly priests: readonly { readonly url: string }[] }
+    const priest = await terminal.raiseOnePriest()
     const frozen = [createServer(), createServer()]
     try {
       for (const server of frozen) await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
       const urls = frozen.map((server) => `ws://127.0.0.1:${(server.address() as AddressInfo).port}`)
-      const at = [...urls, priests[0]?.url].map((url) => `--at ${url}`).join(' ')
+      const at = [...urls, priest.url].map((url) => `--at ${url}`).join(' ')
       const holding = terminal.start(['lock', 'l', '--', 'sh', '-c', 'echo held; sleep 60'])
       await holding.line('held')
       const waiting = terminal.run([], { shell: onTerminal(`lock l ${at} --wait 5s -- true`) })

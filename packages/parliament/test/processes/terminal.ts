@@ -93,6 +93,12 @@ export class Terminal {
     return running
   }
 
+  /** Starts `up` with one priest, and waits until it is ready. */
+  async raiseOnePriest(): Promise<{ readonly url: string; readonly pid: number }> {
+    const up = this.start(['up', '--priests', '1', '--port', '0', '--json'])
+    return JSON.parse(await up.line('ready')).priests[0]
+  }
+
   /** Runs a command to its end, in the shared process for short commands if that is possible. */
   run(args: readonly string[], options: StartOptions = {}): Promise<Ended> {
     const { env = {}, input, shell } = options
