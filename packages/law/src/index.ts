@@ -37,7 +37,7 @@ export {
 export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
 export { memoryOf } from './key-value/entries.js'
 export { KEY_TTL_MS_MAX } from './key-value/expiry.js'
-export { KEY_BYTES_MAX, type Reason, VALUE_BYTES_MAX } from './key-value/fields.js'
+export { KEY_BYTES_MAX, type Reason, startsWith, VALUE_BYTES_MAX } from './key-value/fields.js'
 export * from './key-value/key-value-law.js'
 export {
   type EndAnswer,
@@ -147,3 +147,4 @@ export {
 export type { Law } from './law.js'
 export type { Pieces } from './piece-reader.js'
 export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './readable.js'
+export { shortLivedBytes } from './short-lived-bytes.js'

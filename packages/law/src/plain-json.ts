@@ -1,4 +1,5 @@
 import { decodeUtf8, encodeUtf8, encodeUtf8Into, SHORT_JSON_BYTES, writeDecimal } from './encoding.js'
+import { HEAP_BYTES_MAX, SHARING_BYTES_MAX, shortLivedBytes } from './short-lived-bytes.js'
 
 /**
  * JSON straight from bytes and to bytes. Operations, questions and answers are small objects, for which the platform
@@ -259,28 +260,11 @@ function writeAscii(text: string): void {
   for (let i = 0; i < text.length; i++) scratch[at++] = text.charCodeAt(i)
 }
 
-/** V8 makes an array up to this length within its heap. A buffer for a longer one takes ten times as long. */
-const HEAP_BYTES_MAX = 64
-/** So results up to this length share a buffer. */
-const SHARING_BYTES_MAX = 1_024
-const SHARED_BYTES = 8 * 1_024
-let shared = new ArrayBuffer(0)
-let sharedLeft = 0
-
 function copyOfWritten(): Uint8Array {
   const length = at
   if (length > SHARING_BYTES_MAX) return scratch.slice(0, length)
-  if (length <= HEAP_BYTES_MAX) {
-    const bytes = new Uint8Array(length)
-    for (let i = 0; i < length; i++) bytes[i] = scratch[i] ?? 0
-    return bytes
-  }
-  if (length > sharedLeft) {
-    shared = new ArrayBuffer(SHARED_BYTES)
-    sharedLeft = SHARED_BYTES
-  }
-  const bytes = new Uint8Array(shared, SHARED_BYTES - sharedLeft, length)
-  sharedLeft -= length
-  bytes.set(scratchPart(0, length))
+  const bytes = shortLivedBytes(length)
+  if (length > HEAP_BYTES_MAX) bytes.set(scratchPart(0, length))
+  else for (let i = 0; i < length; i++) bytes[i] = scratch[i] ?? 0
   return bytes
 }

@@ -2,7 +2,15 @@ import { KEY_BYTES_MAX } from '@paxon/law'
 import * as z from 'zod'
 import { textOf, utf8 } from './bytes.js'
 import { ERROR_CODES } from './errors.js'
-import { BadFrame, ByteReader, encodeFrameOf, type FrameParts, headEnd, INQUIRIES_VERSION } from './frame.js'
+import {
+  BadFrame,
+  ByteReader,
+  encodeFrameAround,
+  encodeFrameOf,
+  type FrameParts,
+  headEnd,
+  INQUIRIES_VERSION,
+} from './frame.js'
 import { HeadCodec } from './head-codec.js'
 import { MESSAGES_MAX } from './limits.js'
 import { rollStateSchema, wantedSchema } from './roll.js'
@@ -337,7 +345,7 @@ export function encodeRequests(requests: readonly CitizenRequest[], version = 1)
     else if (request.type === 'inquiry') addInquiry(heads, request, version)
     else heads.push(request)
   }
-  return encodeFrameOf(requestHeads.write(heads), bodiesOf(requests))
+  return encodeFrameAround(requestHeads.write(heads), bodiesOf(requests))
 }
 
 export function encodeReplies(replies: readonly CitizenReply[]): FrameParts {

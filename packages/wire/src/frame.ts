@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, isCostlyJson, LATEST_LEVEL } from '@paxon/law'
+import { FIRST_LEVEL, isCostlyJson, LATEST_LEVEL, shortLivedBytes } from '@paxon/law'
 import { asciiInto, bytesOf, copyParts, textOf, utf8 } from './bytes.js'
 import { HEAD_BYTES_MAX, RUN_MAX } from './limits.js'
 
@@ -74,7 +74,7 @@ export const encodeFrame = (head: unknown, bytes: readonly Uint8Array[]): FrameP
 /** @param json the head as text */
 export function encodeFrameOf(json: string, bytes: readonly Uint8Array[]): FrameParts {
   // Nearly all heads are ASCII: the length of their text is that of their bytes, so they are encoded in place.
-  let frame = new Uint8Array(HEAD_AT + json.length + bytesOf(bytes))
+  let frame = shortLivedBytes(HEAD_AT + json.length + bytesOf(bytes))
   let length = json.length
   if (!asciiInto(json, frame.subarray(HEAD_AT, HEAD_AT + length))) {
     const head = utf8(json)
@@ -86,6 +86,16 @@ export function encodeFrameOf(json: string, bytes: readonly Uint8Array[]): Frame
   copyParts(frame, HEAD_AT + length, bytes)
   return [frame]
 }
+
+/** From this average length on, to hand the parts of a frame to the kernel one by one is faster than to join them. */
+const LONG_PART_BYTES = 16 * 1024
+
+/**
+ * The same, but long parts are not copied. They must not change any more, and what they are views of is kept until they
+ * are sent. So this is not for replies, whose reader may be slow on purpose.
+ */
+export const encodeFrameAround = (json: string, bytes: readonly Uint8Array[]): FrameParts =>
+  bytesOf(bytes) > LONG_PART_BYTES * bytes.length ? [...encodeFrameOf(json, []), ...bytes] : encodeFrameOf(json, bytes)
 
 /** Where the head ends. @throws BadFrame */
 export function headEnd(frame: Uint8Array): number {

@@ -3,6 +3,7 @@ import { utf8 } from './bytes.js'
 import { HEAD_AT, parseHead } from './frame.js'
 import { MESSAGES_MAX } from './limits.js'
 import type { JsonObject } from './message-fields.js'
+import { COMMA, LIST, LIST_END, OBJECT_END, Scanner, Words } from './scanner.js'
 import { parseHeadAs } from './schemas.js'
 
 type Heads = z.ZodDiscriminatedUnion<readonly z.ZodObject[]>
@@ -95,17 +96,13 @@ class Layout {
   }
 }
 
-/** One process may have citizens at several priests. */
-const WORDS_MAX = 8
-
 class Field {
   readonly name: string
   readonly isOptional: boolean
   /** Undefined if the field does not come next, or its value is wrong. */
   readonly read: (scanner: Scanner) => unknown
   private readonly label: string
-  /** The last names and flags that the schema has accepted here, so that they need not be read and checked again. */
-  private readonly words: { readonly value: unknown; readonly bytes: Uint8Array }[] = []
+  private readonly words = new Words()
 
   constructor(name: string, schema: z.ZodType) {
     this.name = name
@@ -117,7 +114,7 @@ class Field {
       this.read = (scanner) => (scanner.skip(label) ? scanner.number(min, max) : undefined)
     } else if (schema instanceof z.ZodCustom)
       this.read = (scanner) => (scanner.skip(label) ? scanner.column() : undefined)
-    else this.read = (scanner) => this.words.find(({ bytes }) => scanner.skip(bytes))?.value
+    else this.read = (scanner) => this.words.scan(scanner)
   }
 
   write(value: unknown): string {
@@ -127,61 +124,6 @@ class Field {
   }
 
   learn(value: unknown): void {
-    if ((typeof value !== 'string' && value !== true) || this.words.some((word) => word.value === value)) return
-    if (this.words.unshift({ value, bytes: utf8(this.write(value)) }) > WORDS_MAX) this.words.pop()
-  }
-}
-
-const [COMMA, ZERO, LIST, LIST_END, OBJECT_END] = [0x2c, 0x30, 0x5b, 0x5d, 0x7d]
-
-/** Reads bytes from front to back. */
-class Scanner {
-  at: number
-  private readonly bytes: Uint8Array
-
-  constructor(bytes: Uint8Array, at: number) {
-    this.bytes = bytes
-    this.at = at
-  }
-
-  /** Skips these bytes if they come next, and tells whether they did. */
-  skip(expected: Uint8Array): boolean {
-    const { at, bytes } = this
-    for (let i = 0; i < expected.length; i++) if (bytes[at + i] !== expected[i]) return false
-    this.at = at + expected.length
-    return true
-  }
-
-  skipByte(expected: number): boolean {
-    if (this.bytes[this.at] !== expected) return false
-    this.at += 1
-    return true
-  }
-
-  /** A whole number as JSON has it; undefined for anything else. @param max one that JavaScript knows exactly */
-  number(min: number, max: number): number | undefined {
-    const { at, bytes } = this
-    let end = at
-    let value = 0
-    while (value <= max) {
-      const digit = (bytes[end] ?? 0) - ZERO
-      if (digit < 0 || digit > 9) break
-      value = 10 * value + digit
-      end += 1
-    }
-    if (end === at || (end > at + 1 && bytes[at] === ZERO) || value < min || value > max) return undefined
-    this.at = end
-    return value
-  }
-
-  /** A list with a whole number for each message. */
-  column(): number[] | undefined {
-    const numbers: number[] = []
-    while (numbers.length < MESSAGES_MAX && this.skipByte(numbers.length === 0 ? LIST : COMMA)) {
-      const number = this.number(0, Number.MAX_SAFE_INTEGER)
-      if (number === undefined) return undefined
-      numbers.push(number)
-    }
-    return numbers.length > 0 && this.skipByte(LIST_END) ? numbers : undefined
+    if (typeof value === 'string' || value === true) this.words.learn(value, this.write(value))
   }
 }

@@ -2,7 +2,7 @@ import {
   type AskAnswer,
   addDecree,
   type Ballot,
-  ballotJson,
+  ballotJsonText,
   type Decree,
   type Legislator,
   legislatorText,
@@ -11,6 +11,7 @@ import {
   parseLegislator,
   type Refused,
   type Run,
+  SEATS_MAX,
   type VoteRun,
 } from '@paxon/synod'
 import { BadFrame, type ByteReader } from './frame.js'
@@ -24,13 +25,22 @@ export interface JsonObject {
 
 /** How one field of a message is written into the JSON object that stands for the message, and read from it. */
 export interface Field<T> {
-  /** @param bytes takes the decrees, which lie behind the head and not in it */
-  readonly write: (value: T, json: JsonObject, name: string, bytes: Uint8Array[]) => void
+  /**
+   * @param label what stands before the value: `,"name":`
+   * @param bytes takes the decrees, which lie behind the head and not in it
+   */
+  readonly write: (value: T, label: string, bytes: Uint8Array[]) => string
   /**
    * @param place where the object is in the head, such as `messages.0`
    * @throws BadFrame when the object has no such field, or something else in its place
    */
   readonly read: (json: JsonObject, name: string, place: string, bytes: ByteReader) => T
+  /**
+   * How it is read without a JSON parser: as a whole number in a range, as a word that is one of a few values for a
+   * long time, or as the lengths of decrees. A list is not.
+   */
+  readonly form: readonly [min: number, max: number] | 'word' | 'decrees' | 'list'
+  readonly isOptional?: true
 }
 
 /**
@@ -41,13 +51,16 @@ export type Fields<T> = { readonly [K in Exclude<keyof T, 'type'>]-?: Field<T[K]
 
 type NameOf<T> = Exclude<keyof T, 'type'> & string
 
-/** Adds the fields of a value to a JSON object, in the order in which `fields` names them. */
-export function writeFields<T>(fields: Fields<T>, value: T, json: JsonObject, bytes: Uint8Array[]): JsonObject {
+export const labelOf = (name: string): string => `,"${name}":`
+
+/** The JSON of a value, with its fields in the order in which `fields` names them. */
+function objectText<T>(fields: Fields<T>, value: T, bytes: Uint8Array[]): string {
+  let text = ''
   for (const key in fields) {
     const name = key as NameOf<T>
-    fields[name].write(value[name], json, name, bytes)
+    text += fields[name].write(value[name], labelOf(name), bytes)
   }
-  return json
+  return `{${text.slice(1)}}`
 }
 
 /**
@@ -78,20 +91,18 @@ export const isObject = (json: unknown): json is JsonObject =>
 export const unexpected = (place: string, expected: string): BadFrame =>
   new BadFrame(`invalid frame: ${place} is not ${expected}`)
 
-export const isWhole = (json: unknown): json is number => Number.isSafeInteger(json) && Number(json) >= 0
+const isWhole = (json: unknown): json is number => Number.isSafeInteger(json) && Number(json) >= 0
 
 /** Undefined for what is no ballot. */
-export function ballotIn(json: unknown): Ballot | undefined {
+function ballotIn(json: unknown): Ballot | undefined {
   if (!Array.isArray(json) || json.length !== 2) return undefined
   const [round, by] = json
   return typeof round === 'number' && typeof by === 'string' ? (parseBallot([round, by]) ?? undefined) : undefined
 }
 
-const QUORUM_MAX = 31
-
 /** Undefined for what is no list of up to 31 legislators. */
-export function quorumIn(json: unknown): Legislator[] | undefined {
-  if (!Array.isArray(json) || json.length > QUORUM_MAX) return undefined
+function quorumIn(json: unknown): Legislator[] | undefined {
+  if (!Array.isArray(json) || json.length > SEATS_MAX) return undefined
   const legislators: Legislator[] = []
   for (const text of json) {
     const legislator = typeof text === 'string' ? parseLegislator(text) : null
@@ -101,29 +112,24 @@ export function quorumIn(json: unknown): Legislator[] | undefined {
   return legislators
 }
 
-/** How the head of a frame tells the decrees of a run apart, which lie behind it. */
-interface RunSizes {
-  readonly lengths?: readonly number[]
-  /**
-   * How many olive-day decrees follow. A change of the roll is followed by thousands of them, which would take two
-   * bytes each among the lengths.
-   */
-  readonly olive?: number
-}
-
-/** @param bytes takes the decrees */
-export function sizesOf(decrees: readonly Decree[], bytes: Uint8Array[]): RunSizes {
+/**
+ * How the head of a frame tells the decrees of a run apart, which lie behind it: by their `lengths`, and by how many
+ * `olive`-day decrees follow. A change of the roll is followed by thousands of those, which would take two bytes each
+ * among the lengths.
+ * @param bytes takes the decrees
+ */
+function sizesText(decrees: readonly Decree[], bytes: Uint8Array[]): string {
   let end = decrees.length
   while (end > 0 && decrees[end - 1]?.length === 0) end -= 1
   const olive = decrees.length - end
-  if (end === 0) return { olive }
+  if (end === 0) return `,"olive":${olive}`
   const lengths: number[] = []
   for (let i = 0; i < end; i++) {
     const decree = decrees[i] ?? OLIVE_DAY
     lengths.push(decree.length)
     if (decree.length > 0) bytes.push(decree)
   }
-  return olive === 0 ? { lengths } : { lengths, olive }
+  return `,"lengths":[${end === 1 ? lengths[0] : lengths.join()}]${olive === 0 ? '' : `,"olive":${olive}`}`
 }
 
 /**
@@ -150,76 +156,78 @@ export function decreesIn(
 /** A field that is one JSON value. @param parse gives undefined for anything else */
 const valueField = <T>(
   expected: string,
-  toJson: (value: T) => unknown,
+  textOf: (value: T) => string,
   parse: (json: unknown) => T | undefined,
 ): Field<T> => ({
-  write: (value, json, name) => {
-    json[name] = toJson(value)
-  },
+  write: (value, label) => label + textOf(value),
   read: (json, name, place) => {
     const value = parse(json[name])
     if (value === undefined) throw unexpected(`${place}.${name}`, expected)
     return value
   },
+  form: 'word',
 })
 
-const unchanged = <T>(value: T): T => value
+const numberField = (expected: string, min: number, max = Number.MAX_SAFE_INTEGER): Field<number> => ({
+  ...valueField<number>(expected, String, (json) => (isWhole(json) && json >= min && json <= max ? json : undefined)),
+  form: [min, max],
+})
 
-function orNull<T>({ write, read }: Field<T>): Field<T | null> {
+function orNull<T>({ write, read, form }: Field<T>): Field<T | null> {
   return {
-    write: (value, json, name, bytes) => {
-      if (value === null) json[name] = null
-      else write(value, json, name, bytes)
-    },
+    write: (value, label, bytes) => (value === null ? `${label}null` : write(value, label, bytes)),
     read: (json, name, place, bytes) => (json[name] === null ? null : read(json, name, place, bytes)),
+    form,
   }
 }
 
 /** A field that older programs do not send, and ignore. */
-function optional<T>({ write, read }: Field<T>): Field<T | undefined> {
+function optional<T>({ write, read, form }: Field<T>): Field<T | undefined> {
   return {
-    write: (value, json, name, bytes) => {
-      if (value !== undefined) write(value, json, name, bytes)
-    },
+    write: (value, label, bytes) => (value === undefined ? '' : write(value, label, bytes)),
     read: (json, name, place, bytes) => (json[name] === undefined ? undefined : read(json, name, place, bytes)),
+    form,
+    isOptional: true,
   }
 }
 
 function listOf<T>(fields: Fields<T>): Field<readonly T[]> {
   return {
-    write: (values, json, name, bytes) => {
-      json[name] = values.map((value) => writeFields(fields, value, {}, bytes))
-    },
+    write: (values, label, bytes) => `${label}[${values.map((value) => objectText(fields, value, bytes)).join()}]`,
     read: (json, name, place, bytes) => {
       const list = json[name]
       if (!Array.isArray(list)) throw unexpected(`${place}.${name}`, 'a list')
       return list.map((item, i) => readFields(fields, item, `${place}.${name}.${i}`, bytes))
     },
+    form: 'list',
   }
 }
 
 /** One of a few texts. @param texts all that the type has: leaving one out does not compile */
 function oneOf<T extends string>(texts: Readonly<Record<T, true>>): Field<T> {
   const isOne = (json: unknown): json is T => typeof json === 'string' && Object.hasOwn(texts, json)
-  return valueField<T>(`one of ${Object.keys(texts).join(', ')}`, unchanged, (json) => (isOne(json) ? json : undefined))
+  const expected = `one of ${Object.keys(texts).join(', ')}`
+  return valueField<T>(expected, JSON.stringify, (json) => (isOne(json) ? json : undefined))
 }
 
-const whole = valueField<number>('a whole number', unchanged, (json) => (isWhole(json) ? json : undefined))
-const flag = valueField<boolean>('true or false', unchanged, (json) => (typeof json === 'boolean' ? json : undefined))
-const ballot = valueField<Ballot>('a ballot', ballotJson, ballotIn)
+const quorumText = (quorum: readonly Legislator[]): string =>
+  `[${quorum.map((one) => `"${legislatorText(one)}"`).join()}]`
+
+const whole = numberField('a whole number', 0)
+const flag = valueField<boolean>('true or false', String, (json) => (typeof json === 'boolean' ? json : undefined))
+const ballot = valueField<Ballot>('a ballot', ballotJsonText, ballotIn)
 
 const run: Fields<Run> = {
-  from: valueField('a decree number', unchanged, (json) => (isWhole(json) && json > 0 ? json : undefined)),
+  from: numberField('a decree number', 1),
   decrees: {
-    write: (decrees, json, _name, bytes) => {
-      Object.assign(json, sizesOf(decrees, bytes))
-    },
+    write: (decrees, _label, bytes) => sizesText(decrees, bytes),
     read: (json, _name, place, bytes) => {
       // `from` comes first among the fields, so it has been checked.
       const decrees = decreesIn(json, Number(json.from), bytes)
       if (decrees === undefined) throw unexpected(place, 'a run of decrees')
       return decrees
     },
+    form: 'decrees',
   },
 }
 
@@ -228,14 +236,12 @@ export const FIELDS = {
   whole,
   wholeOrNull: orNull(whole),
   optionalWhole: optional(whole),
-  perMille: valueField<number>('a number from 0 to 1000', unchanged, (json) =>
-    isWhole(json) && json <= 1_000 ? json : undefined,
-  ),
+  perMille: numberField('a number from 0 to 1000', 0, 1_000),
   flag,
   optionalFlag: optional(flag),
   ballot,
   ballotOrNull: orNull(ballot),
-  quorum: valueField<readonly Legislator[]>('a quorum', (quorum) => quorum.map(legislatorText), quorumIn),
+  quorum: valueField<readonly Legislator[]>('a quorum', quorumText, quorumIn),
   role: oneOf<AskAnswer['role']>({ legislator: true, learner: true }),
   refused: oneOf<Refused['of']>({ NextBallot: true, BeginBallot: true, Beat: true }),
   firstNumber: run.from,

@@ -1,19 +1,19 @@
-import { ballotJsonText, legislatorText, type Message } from '@paxon/synod'
-import { ByteReader, decodeFrame, encodeFrameOf, type FrameParts } from './frame.js'
-import { MESSAGES_MAX, PEER_FRAME_BYTES_MAX } from './limits.js'
+import type { Message } from '@paxon/synod'
+import { utf8 } from './bytes.js'
 import {
-  ballotIn,
-  decreesIn,
-  FIELDS,
-  type Fields,
-  isObject,
-  isWhole,
-  quorumIn,
-  readFields,
-  sizesOf,
-  unexpected,
-  writeFields,
-} from './message-fields.js'
+  BadFrame,
+  ByteReader,
+  encodeFrameAround,
+  type FrameParts,
+  HEAD_AT,
+  headEnd,
+  parseHead,
+  tryDecode,
+} from './frame.js'
+import { MESSAGES_MAX, PEER_FRAME_BYTES_MAX } from './limits.js'
+import { FIELDS, type Fields, isObject, readFields, unexpected } from './message-fields.js'
+import { MessageLayout } from './message-layout.js'
+import { COMMA, LIST_END, OBJECT_END, Scanner } from './scanner.js'
 import { isColumn } from './schemas.js'
 
 /** What one priest sends another in one frame. */
@@ -79,18 +79,52 @@ export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
   Page: { passedTo: whole, ...run },
 }
 
+const LAYOUTS = Object.entries(MESSAGES).map(([type, fields]) => new MessageLayout(type, fields))
+const LAYOUT_OF = Object.fromEntries(LAYOUTS.map((layout) => [layout.type, layout])) as Record<
+  MessageType,
+  MessageLayout
+>
+
+const START = '{"messages":['
+const START_BYTES = utf8(START)
+
 export function encodePeerFrame({ messages, forwarded: carried }: PeerFrame): FrameParts {
   const bytes: Uint8Array[] = []
-  const texts = messages.map((message) => frequentMessageText(message, bytes) ?? messageText(message, bytes))
-  if (carried.length === 0) return encodeFrameOf(`{"messages":[${texts.join()}]}`, bytes)
+  let texts = ''
+  for (const message of messages) texts += (texts && ',') + LAYOUT_OF[message.type].write(message, bytes)
+  if (carried.length === 0) return encodeFrameAround(`${START}${texts}]}`, bytes)
   const lengths = carried.map((part) => part.length)
-  return encodeFrameOf(`{"messages":[${texts.join()}],"carried":[${lengths.join()}]}`, [...bytes, ...carried])
+  return encodeFrameAround(`${START}${texts}],"carried":[${lengths.join()}]}`, [...bytes, ...carried])
 }
 
 /** @throws BadFrame for a frame that is not valid */
 export function decodePeerFrame(frame: Uint8Array): PeerFrame {
-  const { head, bytes } = decodeFrame(frame)
-  const reader = new ByteReader(bytes)
+  const usual = tryDecode(scanned, frame)
+  return usual === null || usual instanceof BadFrame ? parsed(frame) : usual
+}
+
+/** Reads a frame that has only messages, all in their usual form. Null for others. A test compares the two ways. */
+function scanned(frame: Uint8Array): PeerFrame | null {
+  const end = headEnd(frame)
+  const scanner = new Scanner(frame, HEAD_AT)
+  if (!scanner.skip(START_BYTES)) return null
+  const reader = new ByteReader(frame, end)
+  const messages: Message[] = []
+  do {
+    const message = LAYOUTS.find(({ start }) => scanner.skip(start))?.scan(scanner, reader)
+    if (message === undefined) return null
+    messages.push(message)
+  } while (messages.length < MESSAGES_MAX && scanner.skipByte(COMMA))
+  if (!scanner.skipByte(LIST_END) || !scanner.skipByte(OBJECT_END) || scanner.at !== end) return null
+  reader.end()
+  return { messages, forwarded: [] }
+}
+
+/** The general way, which alone says what is wrong with a frame. */
+function parsed(frame: Uint8Array): PeerFrame {
+  const end = headEnd(frame)
+  const head = parseHead(frame, end)
+  const reader = new ByteReader(frame, end)
   if (!isObject(head)) throw unexpected('the head', 'an object')
   const { messages, carried = [] } = head
   if (!Array.isArray(messages) || messages.length > MESSAGES_MAX)
@@ -98,21 +132,16 @@ export function decodePeerFrame(frame: Uint8Array): PeerFrame {
   if (!isColumn(carried, PEER_FRAME_BYTES_MAX, MESSAGES_MAX) || carried.includes(0))
     throw unexpected('carried', `a list of up to ${MESSAGES_MAX} lengths`)
   const decoded = {
-    messages: messages.map((json, i) => frequentMessageIn(json, reader) ?? messageIn(json, `messages.${i}`, reader)),
+    messages: messages.map((json, i) => messageIn(json, `messages.${i}`, reader)),
     forwarded: carried.map((length) => reader.take(length)),
   }
   reader.end()
+  if (carried.length === 0) for (const message of decoded.messages) LAYOUT_OF[message.type].learn(message)
   return decoded
 }
 
-/** The JSON of any message. @param bytes takes its decrees */
-export function messageText(message: Message, bytes: Uint8Array[]): string {
-  const fields: Fields<Message> = MESSAGES[message.type]
-  return JSON.stringify(writeFields(fields, message, { type: message.type }, bytes))
-}
-
 /** @param place where the message is in the head @throws BadFrame */
-export function messageIn(json: unknown, place: string, bytes: ByteReader): Message {
+function messageIn(json: unknown, place: string, bytes: ByteReader): Message {
   const type = isObject(json) ? json.type : undefined
   if (!isMessageType(type)) throw unexpected(`${place}.type`, 'a message that this version knows')
   const fields: Fields<Message> = MESSAGES[type]
@@ -120,47 +149,3 @@ export function messageIn(json: unknown, place: string, bytes: ByteReader): Mess
 }
 
 const isMessageType = (type: unknown): type is MessageType => typeof type === 'string' && Object.hasOwn(MESSAGES, type)
-
-/**
- * BeginBallot and Voted go to and fro for each batch of decrees, up to 100,000 times a second, so both are written
- * and read by hand as well. A test draws every kind of message and compares the two ways.
- *
- * @returns null for other messages
- */
-export function frequentMessageText(message: Message, bytes: Uint8Array[]): string | null {
-  switch (message.type) {
-    case 'Voted':
-      return `{"type":"Voted","ballot":${ballotJsonText(message.ballot)},"from":${message.from},"to":${message.to}}`
-    case 'BeginBallot': {
-      const quorum = message.quorum.map((one) => `"${legislatorText(one)}"`).join()
-      const { lengths, olive } = sizesOf(message.decrees, bytes)
-      const some = lengths === undefined ? '' : `,"lengths":[${lengths.join()}]`
-      const olives = olive === undefined ? '' : `,"olive":${olive}`
-      return `{"type":"BeginBallot","ballot":${ballotJsonText(message.ballot)},"quorum":[${quorum}],"upTo":${message.upTo},"from":${message.from}${some}${olives}}`
-    }
-    default:
-      return null
-  }
-}
-
-/** @returns null for other messages, and for one with a wrong field: {@link messageIn} then says what is wrong */
-export function frequentMessageIn(json: unknown, bytes: ByteReader): Message | null {
-  if (!isObject(json)) return null
-  switch (json.type) {
-    case 'Voted': {
-      const { from, to } = json
-      const ballot = ballotIn(json.ballot)
-      return ballot !== undefined && isWhole(from) && isWhole(to) ? { type: 'Voted', ballot, from, to } : null
-    }
-    case 'BeginBallot': {
-      const { upTo, from } = json
-      const ballot = ballotIn(json.ballot)
-      const quorum = quorumIn(json.quorum)
-      if (ballot === undefined || quorum === undefined || !isWhole(upTo) || !isWhole(from) || from === 0) return null
-      const decrees = decreesIn(json, from, bytes)
-      return decrees === undefined ? null : { type: 'BeginBallot', ballot, quorum, upTo, from, decrees }
-    }
-    default:
-      return null
-  }
-}

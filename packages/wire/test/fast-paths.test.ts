@@ -1,18 +1,16 @@
-import type { Message } from '@paxon/synod'
 import fc from 'fast-check'
 import {
-  BadFrame,
-  ByteReader,
   decodeFrame,
+  decodePeerFrame,
   decodeReplies,
   decodeRequests,
   encodeFrame,
+  encodePeerFrame,
   encodeReplies,
   encodeRequests,
   INQUIRIES_VERSION,
   utf8,
 } from '../src/index.js'
-import { frequentMessageIn, frequentMessageText, messageIn, messageText } from '../src/peer-frame.js'
 import { joined, message, reply, request } from './arbitraries.js'
 import { messageOf } from './builders.js'
 
@@ -45,63 +43,142 @@ const changed = (head: object) =>
     .tuple(fc.constantFrom(...Object.keys(head), 'olive', 'later', '__proto__'), fc.option(wrong, { nil: undefined }))
     .map(([field, value]): object => ({ ...head, [field]: value }))
 
-describe('messages between priests that are frequent', () => {
-  const FREQUENT: readonly Message['type'][] = ['BeginBallot', 'Voted']
-  /**
-   * What the general way makes of a head, and what the fast one does, which leaves to the general one what it does
-   * not take.
-   */
-  function bothWays(json: unknown, bytes: readonly Uint8Array[]) {
-    const behind = joined(bytes)
-    const general = () => messageIn(json, 'messages.0', new ByteReader(behind))
-    const fast = () => frequentMessageIn(json, new ByteReader(behind)) ?? general()
-    return [general, fast].map((read) => {
-      try {
-        return read()
-      } catch (error) {
-        if (error instanceof BadFrame) return error.message
-        throw error
-      }
-    })
+const BODY = new Uint8Array([1, 2, 3])
+
+function frameOf(head: string): Uint8Array {
+  const length = new Uint8Array(4)
+  new DataView(length.buffer).setUint32(0, utf8(head).length, true)
+  return joined([length, utf8(head), BODY])
+}
+
+/** What a decoder makes of a head, or why it refuses it. */
+function outcome(decode: (frame: Uint8Array) => unknown, head: string): unknown {
+  try {
+    return decode(frameOf(head))
+  } catch (error) {
+    return String(error)
   }
+}
 
-  test('every message is written and read alike by the fast and the general way', () => {
-    const fast = new Set<string>()
-    fc.assert(
-      fc.property(message, (said) => {
-        const bytes: Uint8Array[] = []
-        const text = messageText(said, bytes)
-        const fastBytes: Uint8Array[] = []
-        const fastText = frequentMessageText(said, fastBytes)
-        if (fastText !== null) {
-          fast.add(said.type)
-          expect([fastText, fastBytes]).toEqual([text, bytes])
-        }
-        expect(bothWays(JSON.parse(text), bytes)).toEqual([said, said])
-      }),
-      { numRuns: 2_000 },
+/** A space makes no difference to JSON, and every head with one is left to the general way. */
+const byParser = (decode: (frame: Uint8Array) => unknown, head: string): unknown => outcome(decode, ` ${head}`)
+
+const piece = fc.constantFrom(
+  '0',
+  '00',
+  '-0',
+  '1',
+  '9',
+  '1e2',
+  '.5',
+  ',',
+  ',,',
+  ']',
+  '}',
+  '"',
+  ' ',
+  '\\',
+  '\u0000',
+  'é',
+  '1'.repeat(17),
+)
+/** A text with a part of it left out, doubled, or replaced. */
+const twisted = (text: string) =>
+  fc
+    .tuple(
+      fc.nat(text.length),
+      fc.nat(3),
+      fc.oneof(
+        fc.constant(''),
+        piece,
+        fc.nat(text.length).map((at) => text.slice(at, at + 3)),
+      ),
     )
-    expect([...fast].sort()).toEqual(FREQUENT)
-  })
+    .map(([at, left, other]) => text.slice(0, at) + other + text.slice(at + left))
 
-  test('one with a field changed, left out or added is accepted or refused alike', () => {
-    const heads = FREQUENT.map((type) => {
-      const said = messageOf(type, type === 'BeginBallot' ? { decrees: [new Uint8Array(3)] } : {})
-      return changed(JSON.parse(messageText(said, [])))
-    })
+const EDGES = [
+  '',
+  '0',
+  '1',
+  '07',
+  '1,1',
+  '1001',
+  '3600000',
+  '3600001',
+  ...[-1n, 0n, 1n].map((more) => 2n ** 53n + more),
+]
+/** The head with one of its numbers replaced, for each number and each edge. */
+const withEdges = (head: string): string[] =>
+  [...head.matchAll(/\d+/g)].flatMap(({ index, 0: number }) =>
+    EDGES.map((edge) => head.slice(0, index) + edge + head.slice(index + number.length)),
+  )
+
+const headIn = (frame: Uint8Array): string =>
+  new TextDecoder().decode(frame.subarray(4, 4 + new DataView(frame.buffer, frame.byteOffset).getUint32(0, true)))
+
+describe('messages between priests', () => {
+  const BALLOT = '"ballot":[7,"alpha.2"]'
+  const VOTE = `{"type":"BeginBallot",${BALLOT},"quorum":["alpha.2","beta"],"upTo":40,"from":41,"lengths":[1,2]}`
+  const HEADS = [
+    `{"type":"Voted",${BALLOT},"from":41,"to":42}`,
+    `{"type":"Success",${BALLOT},"upTo":40}`,
+    `{"type":"Beat",${BALLOT},"beat":5,"majority":true,"upTo":40,"batch":9}`,
+    `{"type":"BeatAnswer",${BALLOT},"beat":5,"stalled":false,"heldTo":40,"full":1000,"answers":true,"hasRoom":true,"lawBehind":0,"batch":9,"durableTo":40,"isWatched":true}`,
+  ].map((message) => [JSON.parse(message).type, `{"messages":[${message},${VOTE}]}`])
+  const same = (head: string) => expect(outcome(decodePeerFrame, head)).toEqual(byParser(decodePeerFrame, head))
+
+  test('are written as JSON.stringify writes them, and are the same each time that they are read', () => {
     fc.assert(
-      fc.property(fc.oneof(...heads), (head) => {
-        const [general, fast] = bothWays(head, [new Uint8Array(3)])
-        expect(fast).toEqual(general)
+      fc.property(fc.array(message, { maxLength: 2 }), (messages) => {
+        const said = { messages, forwarded: [] }
+        const frame = joined(encodePeerFrame(said))
+        expect(headIn(frame)).toBe(JSON.stringify(JSON.parse(headIn(frame))))
+        expect([decodePeerFrame(frame), decodePeerFrame(frame)]).toEqual([said, said])
       }),
       { numRuns: 1_000 },
     )
+  })
+
+  test.each(HEADS)('%s that is read byte by byte is what the general way makes of it', (_, head) => {
+    expect(outcome(decodePeerFrame, head)).toMatchObject({ messages: [{}, { from: 41 }] })
+    same(head)
+    fc.assert(fc.property(twisted(head), same), { numRuns: 1_000 })
+    const [first, second] = JSON.parse(head).messages
+    const sameWith = (...messages: object[]) => same(JSON.stringify({ messages }))
+    fc.assert(
+      fc.property(changed(first), changed(second), (one, other) => {
+        sameWith(one, second)
+        sameWith(first, other)
+      }),
+      { numRuns: 200 },
+    )
+    for (const other of withEdges(head)) same(other)
+  })
+
+  test.each(HEADS)('%s needs no JSON parser once its ballot and quorum were seen', (_, head) => {
+    decodePeerFrame(frameOf(head))
+    const parse = jest.spyOn(JSON, 'parse')
+    try {
+      decodePeerFrame(frameOf(head.replaceAll(':40', ':1234')))
+      decodePeerFrame(frameOf(head.replace(',"durableTo":40,"isWatched":true', '')))
+      expect(parse).not.toHaveBeenCalled()
+    } finally {
+      parse.mockRestore()
+    }
+  })
+
+  test('long decrees and requests are not copied into their frame, but long replies are', () => {
+    const body = new Uint8Array(100 * 1024).fill(7)
+    const vote = { messages: [messageOf('BeginBallot', { decrees: [body, body] })], forwarded: [] }
+    expect(encodePeerFrame(vote).filter((part) => part === body)).toHaveLength(2)
+    expect(decodePeerFrame(joined(encodePeerFrame(vote))).messages).toMatchObject([{ decrees: { length: 2 } }])
+    expect(encodeRequests([{ type: 'inquiry', id: 1, level: 'local', seen: 7, left: 9, body }])[1]).toBe(body)
+    expect(encodeReplies([{ type: 'event', id: 1, decree: 1, body }])).toHaveLength(1)
   })
 })
 
 describe('heads with columns', () => {
   const PARLIAMENT = 'a'.repeat(32)
-  const BODY = new Uint8Array([1, 2, 3])
   const PETITIONS = '[{"type":"petitions","session":7,"acked":0,"left":5000,"ids":[4,51],"seqs":[6,70],"bytes":[1,2]}]'
   const ANSWERS = `[{"type":"answers","parliament":"${PARLIAMENT}","by":"alpha","ids":[4,51],"decrees":[60,7],"bytes":[1,2]}]`
   const INQUIRIES =
@@ -115,62 +192,11 @@ describe('heads with columns', () => {
     ['events', decodeReplies, EVENTS],
   ] as const
 
-  function frameOf(head: string): Uint8Array {
-    const length = new Uint8Array(4)
-    new DataView(length.buffer).setUint32(0, utf8(head).length, true)
-    return joined([length, utf8(head), BODY])
-  }
-
-  /** What a decoder makes of a head, or why it refuses it. */
-  function outcome(decode: (frame: Uint8Array) => unknown, head: string): unknown {
-    try {
-      return decode(frameOf(head))
-    } catch (error) {
-      return String(error)
-    }
-  }
-
-  /** A space makes no difference to JSON, and every head with one is left to the schema. */
-  const bySchema = (decode: (frame: Uint8Array) => unknown, head: string): unknown => outcome(decode, ` ${head}`)
-
-  const piece = fc.constantFrom(
-    '0',
-    '00',
-    '-0',
-    '1',
-    '9',
-    '1e2',
-    '.5',
-    ',',
-    ',,',
-    ']',
-    '}',
-    '"',
-    ' ',
-    '\\',
-    '\u0000',
-    'é',
-    '1'.repeat(17),
-  )
-  /** A text with a part of it left out, doubled, or replaced. */
-  const twisted = (text: string) =>
-    fc
-      .tuple(
-        fc.nat(text.length),
-        fc.nat(3),
-        fc.oneof(
-          fc.constant(''),
-          piece,
-          fc.nat(text.length).map((at) => text.slice(at, at + 3)),
-        ),
-      )
-      .map(([at, left, other]) => text.slice(0, at) + other + text.slice(at + left))
-
   test.each(KINDS)('%s that are read byte by byte are what the schema makes of them', (_, decode, head) => {
     // Names are learnt from the first head.
     expect(outcome(decode, head)).toHaveLength(2)
-    expect(outcome(decode, head)).toEqual(bySchema(decode, head))
-    const same = (other: string) => expect(outcome(decode, other)).toEqual(bySchema(decode, other))
+    expect(outcome(decode, head)).toEqual(byParser(decode, head))
+    const same = (other: string) => expect(outcome(decode, other)).toEqual(byParser(decode, other))
     fc.assert(fc.property(twisted(head), same), { numRuns: 2_000 })
     const [fields] = JSON.parse(head)
     fc.assert(
@@ -193,12 +219,7 @@ describe('heads with columns', () => {
 
   test.each(KINDS)('each number of %s has the bounds of the schema', (_, decode, head) => {
     decode(frameOf(head))
-    const edges = ['0', '1', '07', '3600000', '3600001', '9007199254740991', '9007199254740992', '9007199254740993']
-    for (const { index, 0: number } of head.matchAll(/\d+/g))
-      for (const edge of [...edges, '', '1,1']) {
-        const other = head.slice(0, index) + edge + head.slice(index + number.length)
-        expect(outcome(decode, other)).toEqual(bySchema(decode, other))
-      }
+    for (const other of withEdges(head)) expect(outcome(decode, other)).toEqual(byParser(decode, other))
   })
 
   test('are written as JSON.stringify writes them, and read back', () => {
@@ -229,9 +250,6 @@ describe('heads with columns', () => {
     for (const page of [{ keep: true }, { copy: { decree: 7, by: 'alpha' } }])
       expect(types(page)).toEqual(['inquiries', 'inquiry'])
   })
-
-  const headIn = (frame: Uint8Array): string =>
-    new TextDecoder().decode(frame.subarray(4, 4 + new DataView(frame.buffer, frame.byteOffset).getUint32(0, true)))
 })
 
 test('a head that is not ASCII has the length of its bytes', () => {

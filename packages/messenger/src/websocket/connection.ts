@@ -1,6 +1,8 @@
 import type { Socket } from 'node:net'
+import { bytesOf } from '@paxon/wire'
 import WebSocket from 'ws'
 import { BROKEN, type CloseReason, type Connection, closeReason, type FrameParts, NETWORK_CLOSE } from '../network.js'
+import { writeMessage } from './write-message.js'
 
 /** A connection to a machine that is gone still counts at its door. By this the kernel finds out that it is dead. */
 const KEEP_ALIVE_MS = 30_000
@@ -9,8 +11,6 @@ const KEEP_ALIVE_MS = 30_000
 const HEAD_BYTES_MAX = 14
 /** The bytes that it puts before a client's ping or pong. */
 const CONTROL_HEAD_BYTES = 6
-
-const FRAME = { binary: true, compress: false } as const
 
 /**
  * A connection over an open WebSocket, on either side. `bufferedBytes` counts what the kernel has not taken yet.
@@ -77,15 +77,11 @@ export class WebSocketConnection implements Connection {
 
   send(parts: FrameParts): boolean {
     if (this.webSocket.readyState !== WebSocket.OPEN) return true
-    // The parts are joined: sending 60 parts as WebSocket fragments takes ten times as long as copying their 12 KB.
-    const [only] = parts
-    const frame = only !== undefined && parts.length === 1 ? only : Buffer.concat(parts)
+    const length = bytesOf(parts)
     // The callback is only needed if this frame may fill the buffer.
-    const mayFill = this.bufferedBytes + HEAD_BYTES_MAX + frame.length > this.highWaterBytes / 2
-    const written = mayFill ? this.written : undefined
-    // Small frames go to the socket directly. Without compression nothing waits inside ws, so they overtake nothing.
-    if (frame.length <= SMALL_FRAME_BYTES_MAX) this.socket.write(smallFrame(frame, this.side === 'dialled'), written)
-    else this.webSocket.send(frame, FRAME, written)
+    const mayFill = this.bufferedBytes + HEAD_BYTES_MAX + length > this.highWaterBytes / 2
+    // Frames go to the socket directly. Without compression nothing waits inside ws, so they overtake nothing.
+    writeMessage(this.socket, parts, length, this.side === 'dialled', mayFill ? this.written : undefined)
     if (this.bufferedBytes > this.highWaterBytes) this.isFull = true
     return !this.isFull
   }
@@ -175,34 +171,4 @@ export class WebSocketConnection implements Connection {
   private readonly closed = (code: number, reason: Buffer): void => {
     this.onClose(this.ended ?? { code, reason: reason.toString() })
   }
-}
-
-const FINAL_BINARY = 0x82
-const MASKED = 0x80
-const MASK_BYTES = 4
-/** In the second byte this means that the length is in the next two. */
-const LENGTH_IN_TWO_BYTES = 126
-
-/** Up to this size, copying the payload takes less time than giving the kernel two buffers. */
-const SMALL_FRAME_BYTES_MAX = 4_096
-
-/**
- * The WebSocket frame of a binary message (RFC 6455, section 5.2) in one buffer. ws would make two buffers of it,
- * each with a write of its own to Node's stream. With a single decree under way, that takes a twentieth of the whole
- * time.
- *
- * @param payload at most {@link SMALL_FRAME_BYTES_MAX} bytes
- * @param isMasked for frames of a client, which get a mask of zeros
- */
-function smallFrame(payload: Uint8Array, isMasked: boolean): Buffer {
-  const { length } = payload
-  const maskAt = length < LENGTH_IN_TWO_BYTES ? 2 : 4
-  const payloadAt = maskAt + (isMasked ? MASK_BYTES : 0)
-  const frame = Buffer.allocUnsafe(payloadAt + length)
-  frame[0] = FINAL_BINARY
-  frame[1] = (isMasked ? MASKED : 0) | Math.min(length, LENGTH_IN_TWO_BYTES)
-  if (length >= LENGTH_IN_TWO_BYTES) frame.writeUInt16BE(length, 2)
-  frame.fill(0, maskAt, payloadAt)
-  frame.set(payload, payloadAt)
-  return frame
 }

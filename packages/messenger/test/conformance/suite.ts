@@ -54,6 +54,16 @@ export function frames(scene: Scene): void {
     expect(await near.receives(texts.length)).toEqual(texts)
   })
 
+  test('of several long parts arrive as one, both ways', async () => {
+    const { near, far } = await scene.meet()
+    const parts = ['head', 'a'.repeat(20_000), '', 'b'.repeat(70_000), '']
+    for (const end of [near, far]) {
+      end.send(...parts)
+      end.send('behind')
+    }
+    for (const end of [near, far]) expect(await end.receives(2)).toEqual([parts.join(''), 'behind'])
+  })
+
   test('that the listener sends at once arrive at the dialler', async () => {
     const port = await scene.open()
     const dialled = scene.reach(port)

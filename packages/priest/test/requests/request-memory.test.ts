@@ -13,8 +13,7 @@ const EXPIRE_MS = 100
 
 /** The requests as they arrive from a citizen in one frame. */
 function inOneFrame(...asked: readonly RequestMessage[]): RequestMessage[] {
-  const [frame = new Uint8Array(0)] = encodeRequests(asked)
-  return decodeRequests(frame) as RequestMessage[]
+  return decodeRequests(new Uint8Array(Buffer.concat(encodeRequests(asked)))) as RequestMessage[]
 }
 
 /** The requests as another priest forwards them in one part. */

@@ -1,0 +1,20 @@
+/** V8 makes an array up to this length within its heap. A buffer for a longer one takes ten times as long. */
+export const HEAP_BYTES_MAX = 64
+/** So arrays up to this length share a buffer. */
+export const SHARING_BYTES_MAX = 1_024
+const SHARED_BYTES = 8 * 1_024
+
+let shared = new ArrayBuffer(0)
+let sharedLeft = 0
+
+/** A new array of zeros. It may be a view of a buffer that others share, so whoever keeps it keeps up to 8 KiB. */
+export function shortLivedBytes(length: number): Uint8Array {
+  if (length <= HEAP_BYTES_MAX || length > SHARING_BYTES_MAX) return new Uint8Array(length)
+  if (length > sharedLeft) {
+    shared = new ArrayBuffer(SHARED_BYTES)
+    sharedLeft = SHARED_BYTES
+  }
+  const bytes = new Uint8Array(shared, SHARED_BYTES - sharedLeft, length)
+  sharedLeft -= length
+  return bytes
+}

@@ -1,0 +1,54 @@
+import type { Socket } from 'node:net'
+import { copyParts } from '@paxon/wire'
+import type { FrameParts } from '../network.js'
+
+const FINAL_BINARY = 0x82
+const MASKED = 0x80
+const MASK_BYTES = 4
+/** In the second byte these mean that the length is in the next two, or in the next eight. */
+const LENGTH_IN_TWO_BYTES = 126
+const LENGTH_IN_EIGHT_BYTES = 127
+
+/** Up to this size, copying the payload takes less time than giving the kernel two buffers. */
+const COPIED_BYTES_MAX = 4_096
+
+/**
+ * Writes a binary WebSocket message (RFC 6455, section 5.2). ws would make two buffers of a short one, which takes a
+ * twentieth of the whole time of a single decree, and it takes a long one only if its parts are joined first.
+ *
+ * @param length of all parts together
+ * @param isMasked for messages of a client, which get a mask of zeros
+ * @param written is called when the kernel has taken all of it
+ */
+export function writeMessage(
+  socket: Socket,
+  parts: FrameParts,
+  length: number,
+  isMasked: boolean,
+  written: (() => void) | undefined,
+): void {
+  if (length <= COPIED_BYTES_MAX) {
+    const message = headOf(length, isMasked, length)
+    copyParts(message, message.length - length, parts)
+    socket.write(message, written)
+    return
+  }
+  socket.cork()
+  socket.write(headOf(length, isMasked, 0))
+  for (const [i, part] of parts.entries()) socket.write(part, i === parts.length - 1 ? written : undefined)
+  socket.uncork()
+}
+
+/** @param room how many free bytes follow the head */
+function headOf(length: number, isMasked: boolean, room: number): Buffer {
+  const maskAt = length < LENGTH_IN_TWO_BYTES ? 2 : length <= 0xffff ? 4 : 10
+  const end = maskAt + (isMasked ? MASK_BYTES : 0)
+  const head = Buffer.allocUnsafe(end + room)
+  head[0] = FINAL_BINARY
+  head[1] =
+    (isMasked ? MASKED : 0) | (maskAt === 2 ? length : maskAt === 4 ? LENGTH_IN_TWO_BYTES : LENGTH_IN_EIGHT_BYTES)
+  if (maskAt === 4) head.writeUInt16BE(length, 2)
+  if (maskAt === 10) head.writeBigUInt64BE(BigInt(length), 2)
+  if (isMasked) head.writeUInt32BE(0, maskAt)
+  return head
+}
