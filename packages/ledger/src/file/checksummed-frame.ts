@@ -41,7 +41,7 @@ export function frameAt(bytes: Buffer, offset: number, limit: number): Frame | n
 export const frameBytes = (bytes: Buffer, offset: number): number => CHECKED_FROM + bytes.readUInt32BE(offset)
 
 const LENGTH_START = 64 * 1024
-/** A larger buffer is given up when it is cleared, so that one large batch does not hold its memory for ever. */
+/** A larger buffer is given up once it is mostly unused, so that one large batch does not hold its memory for ever. */
 const LENGTH_KEPT = 1024 * 1024
 const UTF8_BYTES_MAX = 3
 
@@ -85,7 +85,7 @@ export class FrameBuffer {
   }
 
   clear(): void {
-    if (this.bytes.length > LENGTH_KEPT) this.bytes = Buffer.allocUnsafe(LENGTH_START)
+    if (this.bytes.length > Math.max(LENGTH_KEPT, 4 * this.length)) this.bytes = Buffer.allocUnsafe(LENGTH_START)
     this.length = 0
   }
 

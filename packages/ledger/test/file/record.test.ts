@@ -136,3 +136,15 @@ test('the whole state is read back from a checkpoint', () => {
     [27, 27],
   ])
 })
+
+test('a buffer keeps more than a MiB only as long as its frames need much of it', () => {
+  const buffer = new FrameBuffer()
+  const memoryAfter = (bytes: number) => {
+    buffer.add('{}', [new Uint8Array(bytes)])
+    buffer.clear()
+    return buffer.view().buffer.byteLength
+  }
+  expect(memoryAfter(2_000_000)).toBeGreaterThan(2_000_000)
+  expect(memoryAfter(1_000_000)).toBeGreaterThan(2_000_000)
+  expect(memoryAfter(100)).toBe(64 * 1024)
+})
