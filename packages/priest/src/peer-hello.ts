@@ -172,8 +172,9 @@ export class KnownBatches {
   private keep(birth: Birth, known: KnownBatch): void {
     this.births.delete(birth)
     this.births.set(birth, known)
+    if (this.births.size <= REMEMBERED_MAX) return
     const [oldest] = this.births.keys()
-    if (this.births.size > REMEMBERED_MAX && oldest !== undefined) this.births.delete(oldest)
+    if (oldest !== undefined) this.births.delete(oldest)
   }
 
   forHello(): PeerHello['remembers'] {

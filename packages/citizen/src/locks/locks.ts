@@ -8,7 +8,7 @@ import { limitsIn, stepOf } from '../deadline.js'
 import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from '../errors.js'
 import { DEADLINE_MS_MAX } from '../limits.js'
 import { type CallOptions, checkOptionsOf } from '../options.js'
-import type { LockEvent, Watches } from '../watches/watch.js'
+import type { LockEvent, PlaceEvent, Watches } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
 import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases } from './leases.js'
 import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-options.js'
@@ -213,7 +213,8 @@ export class Locks {
   /** Waits until the lock is granted or its lease is lost, the time is over, or the signal aborts. */
   async #wait(place: Place, ms: number, signal: AbortSignal | undefined): Promise<void> {
     if (signal?.aborted || place.isLost) return
-    const stop = new AbortController()
+    // Waiting has no deadline: with a long lease, the next renewal may be hours away.
+    const events = this.#watches.watchPlace(place.name, place.lease.id, { deadlineMs: DEADLINE_MS_MAX })
     const endings: (() => void)[] = []
     const over = new Promise<void>((resolve) => {
       place.onSettled = resolve
@@ -221,16 +222,13 @@ export class Locks {
       if (signal !== undefined) endings.push(onAbort(signal, resolve))
     })
     // If this fails, the renewals still say what the lease holds, only later.
-    this.#follow(place, stop.signal).catch(() => {})
+    this.#follow(place, events).catch(() => {})
     await over
     for (const end of endings) end()
-    // Without a reason it would make an error, with a stack trace.
-    stop.abort(null)
+    void events.return?.()
   }
 
-  async #follow(place: Place, signal: AbortSignal): Promise<void> {
-    // Waiting has no deadline: with a long lease, the next renewal may be hours away.
-    const events = this.#watches.watchPlace(place.name, place.lease.id, { signal, deadlineMs: DEADLINE_MS_MAX })
+  async #follow(place: Place, events: AsyncIterable<PlaceEvent>): Promise<void> {
     for await (const { decree, holders, isQueued } of events) {
       const mine = holders.find(({ lease }) => lease === place.lease.id)
       if (mine === undefined) place.notHeld(decree, isQueued)
@@ -359,7 +357,7 @@ const SHORT_LIVED_TTLS = 10
 const AGAIN_MS_MIN = 100
 
 /** The answer to a renewal names the locks of each lease, so it would become long with more. */
-const LOCKS_OF_LEASE_MAX = 100
+const SHARING_LOCKS_MAX = 100
 
 /** Among so many leases a request looks for one that it can join. */
 const OFFERED_MAX = 64
@@ -391,7 +389,7 @@ class SharedLease {
   }
 
   hasRoomFor(name: string): boolean {
-    return this.names.size < LOCKS_OF_LEASE_MAX && !this.names.has(name)
+    return this.names.size < SHARING_LOCKS_MAX && !this.names.has(name)
   }
 }
 

@@ -23,8 +23,8 @@ export interface CitizenHandlers {
   onRefused(code: ErrorCode): void
   /** The connection was closed because of what the citizen sent. */
   onFault(remote: string, reason: CloseReason): void
-  /** A reply waits to be flushed. */
-  onReply(): void
+  /** A reply waits to be flushed. @param isFirst no other one of this connection does */
+  onReply(connection: CitizenConnection, isFirst: boolean): void
 }
 
 /** The connection of one citizen: first a hello, then requests. The replies of a turn leave in one frame as a rule. */
@@ -83,7 +83,7 @@ export class CitizenConnection implements Requester, Watcher {
     if (reply.type === 'error') this.handlers.onRefused(reply.code)
     this.replies.push(reply)
     this.bytes += replyBytes(reply)
-    this.handlers.onReply()
+    this.handlers.onReply(this, this.replies.length === 1)
   }
 
   /** @returns by how much {@link bufferedBytes} has grown */

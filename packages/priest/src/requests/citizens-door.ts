@@ -85,6 +85,8 @@ export class CitizensDoor implements Door {
   readonly maxConnections = CITIZENS_MAX
   private readonly options: DoorOptions
   private readonly citizens = new Set<CitizenConnection>()
+  /** Those with replies to send, in the order in which they got their first. */
+  private readonly answered: CitizenConnection[] = []
   private readonly priests = new Map<Name, ForwardingPriest>()
   private present = true
   /** No less than what the network has not taken yet of all replies. */
@@ -136,7 +138,10 @@ export class CitizensDoor implements Door {
         this.options.counts.refused[code] += 1
       },
       onFault: this.options.onFault,
-      onReply: this.options.onReply,
+      onReply: (to, isFirst) => {
+        if (isFirst) this.answered.push(to)
+        this.options.onReply()
+      },
     })
     this.citizens.add(citizen)
     const helloMs = stretch(HELLO_MS, this.options.roundTripMs)
@@ -219,10 +224,13 @@ export class CitizensDoor implements Door {
     for (const citizen of this.citizens) citizen.dropReplies()
   }
 
-  /** Sends the replies of this turn to the citizens connected here. */
+  /**
+   * Sends the replies of this turn to the citizens connected here. Whoever waits for a lock hears of it before the last
+   * holder is answered, so its next write does not wait for that holder's.
+   */
   flush(): void {
     this.status = null
-    for (const citizen of this.citizens) {
+    for (const citizen of this.answered.splice(0)) {
       this.unreadBytes += citizen.flush()
       // One large change is copied for each citizen that watches it.
       if (this.unreadBytes > ALL_REPLIES_BYTES_MAX) this.disconnectSlowest()

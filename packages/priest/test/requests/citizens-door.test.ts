@@ -5,6 +5,7 @@ import { BadFrame, type CitizenReply, CLOSE, encodeRequests, type PriestStatus }
 import fc from 'fast-check'
 import { Counts } from '../../src/metrics/counts.js'
 import type { Requester } from '../../src/requester.js'
+import { CitizenConnection } from '../../src/requests/citizen-connection.js'
 import { CitizensDoor } from '../../src/requests/citizens-door.js'
 import {
   decodeForwarded,
@@ -244,6 +245,27 @@ test('a priest checks regularly how much its citizens have not read, and disconn
   for (const citizen of citizens) citizen.bufferedBytes = 6 * MIB
   await island.pass(500)
   expect(citizens.filter(({ closed }) => closed === CLOSE.OVERLOADED)).toHaveLength(60 - Math.floor(128 / 6))
+})
+
+test('citizens are sent their replies in the order in which they got the first, and the others are not looked at', () => {
+  const { door } = openDoor()
+  const citizens = [new SlowCitizen(), new SlowCitizen(), new SlowCitizen()]
+  for (const citizen of citizens) {
+    door.onConnection(citizen)
+    citizen.onFrame(HELLO)
+  }
+  door.flush()
+  const sentTo: number[] = []
+  for (const [at, citizen] of citizens.entries()) citizen.send = () => sentTo.push(at) > 0
+  const flush = jest.spyOn(CitizenConnection.prototype, 'flush')
+  try {
+    for (const at of [2, 0, 2]) citizens[at]?.onFrame(Buffer.concat(encodeRequests([session(1)])))
+    door.flush()
+    expect(sentTo).toEqual([2, 0])
+    expect(flush).toHaveBeenCalledTimes(2)
+  } finally {
+    flush.mockRestore()
+  }
 })
 
 test('however many ask for the status in a turn, it is made once', () => {
