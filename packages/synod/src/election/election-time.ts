@@ -13,8 +13,8 @@ const CALM_ELECTIONS = 8
 export class ElectionTime {
   /** With the election time of this moment. */
   timing: Timing
+  changedAt = Number.NEGATIVE_INFINITY
   private readonly usualMs: number
-  private changedAt = Number.NEGATIVE_INFINITY
 
   constructor(timing: Timing) {
     this.timing = timing

@@ -31,6 +31,8 @@ import type { Fitness, Readiness } from './replica-progress.js'
  */
 const DECREES_LEARNT_MAX = 64
 const LEARNING_ELECTIONS_MAX = 2
+/** An election time has proved to be enough once a president has lasted for this many of them. */
+const LASTING_ELECTIONS = 4
 /** A parliament in which nothing passes sends one beat in this many, since each beat wakes every priest. */
 const QUIET_BEATS = 3
 
@@ -388,9 +390,7 @@ export class President {
     inHand.lastProgressAt = Math.min(this.context.now, inHand.lastProgressAt + lateMs)
     const reason = this.resignReasonByClock(inHand, Math.max(inHand.status === 'trying' ? 0 : lateMs, stalledMs))
     if (reason !== null) {
-      // A longer time does not help a president whose process stood still: the others have not waited for it.
-      const stoodStill = inHand.status === 'presiding' && lateMs >= this.context.timing.electionMs
-      if (!stoodStill) this.context.electionTime.ballotFailed(this.context.now)
+      if (this.mayHaveLackedTime(inHand, reason, lateMs)) this.context.electionTime.ballotFailed(this.context.now)
       return this.resign(reason)
     }
     if (this.handOverIfRemoved(inHand)) return
@@ -406,6 +406,18 @@ export class President {
     } else if (this.log.passedTo > inHand.announcedTo) {
       this.context.sendToAll({ type: 'Success', ballot: inHand.ballot, upTo: announcePassedTo(inHand, this.log) })
     }
+  }
+
+  /**
+   * A longer election time does not help a president whose process stood still, since the others have not waited for
+   * it. Nor does it help one that was cut off, which is likely if it hears nobody after the present time has long been
+   * enough.
+   */
+  private mayHaveLackedTime({ status, phaseStartedAt }: BallotInHand, reason: ResignReason, lateMs: number): boolean {
+    const { now, timing, electionTime } = this.context
+    if (status === 'trying') return true
+    const hasLasted = now - Math.max(phaseStartedAt, electionTime.changedAt) >= LASTING_ELECTIONS * timing.electionMs
+    return lateMs < timing.electionMs && !(hasLasted && reason === 'no majority answers its beats')
   }
 
   private tickTrying(inHand: BallotInHand): void {

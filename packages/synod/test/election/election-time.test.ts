@@ -43,6 +43,28 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
     expect(chamber.now - awake).toBeLessThan(2 * electionMs)
   })
 
+  test.each([
+    { fault: 'is cut off', lasted: 1, waits: 2 },
+    { fault: 'is cut off', lasted: 4, waits: 1 },
+    { fault: 'has a stalled disk', lasted: 4, waits: 2 },
+  ])('a president that $fault after $lasted election times waits $waits of them later', ({ fault, lasted, waits }) => {
+    const chamber = new Chamber({ silent: true })
+    const chance = chanceOf(1)
+    chamber.preside('alpha', ['beta', 'gamma'])
+    chamber.live(lasted * electionMs, chance)
+    for (const other of ['beta', 'gamma']) chamber.cut('alpha', other)
+    if (fault === 'has a stalled disk') chamber.tick('alpha', { stalledMs: electionMs })
+    const hasSuccessor = () => chamber.presidents().length > 0 && !chamber.presidents().includes('alpha')
+    expect(chamber.live(4 * electionMs, chance, hasSuccessor)).toBe(true)
+    chamber.heal()
+    chamber.live(electionMs, chance)
+    const [next = ''] = chamber.presidents()
+    for (const other of chamber.names) if (other !== next) chamber.cut(next, other)
+    const cutAt = chamber.now
+    chamber.live(4 * electionMs, chance, () => chamber.presidents().some((name) => name !== next))
+    expect(Math.floor((chamber.now - cutAt) / electionMs)).toBe(waits)
+  })
+
   test('a parliament in which a LastVote takes longer than the usual election time gets a president', () => {
     const needsWrite = ({ type }: Message) => type === 'NextBallot' || type === 'LastVote'
     const chamber = new Chamber({
