@@ -1,5 +1,13 @@
-import { type DecreeOutcome, decreeJson, decreeJsonText, type TransactOperation } from '@paxon/law'
+import {
+  type DecreeOutcome,
+  decreeJson,
+  decreeJsonText,
+  KeyValueLaw,
+  startsWith,
+  type TransactOperation,
+} from '@paxon/law'
 import type { Decree } from '@paxon/synod'
+import { utf8 } from '@paxon/wire'
 
 /** So many decrees are told. */
 const COUNT = 16
@@ -8,12 +16,22 @@ const BYTES_MAX = 4_096
 /** A longer text is cut. */
 const LETTERS_MAX = 160
 
+/** How the built-in law's answer begins if a condition has failed, or it has refused the decree. */
+const FAILURES = ['{"ok":false', '{"refused":'].map(utf8)
+
+function hasFailed(outcome: DecreeOutcome): boolean {
+  if (outcome.kind !== 'answered') return false
+  for (const start of FAILURES) if (startsWith(outcome.bytes, start)) return true
+  return false
+}
+
 /** The last decrees that the law has carried out, for the chamber page. They become text only when it asks. */
 export class LastDecrees {
   private readonly law: string
-  /** Both are rings, with the last decree at the place `(count - 1) % COUNT`. */
+  /** These are rings, with the last decree at the place `(count - 1) % COUNT`. */
   private readonly numbers = new Float64Array(COUNT)
   private readonly decrees: (Decree | number)[] = Array.from({ length: COUNT }, () => 0)
+  private readonly failed = new Array<boolean>(COUNT).fill(false)
   private count = 0
   private last = 0
   private wasIdle = false
@@ -33,6 +51,7 @@ export class LastDecrees {
     this.wasIdle = isIdle
     const place = (this.count - 1) % COUNT
     this.numbers[place] = number
+    this.failed[place] = this.law === KeyValueLaw.NAME && hasFailed(outcome)
     this.decrees[place] = decree.length > BYTES_MAX ? decree.length : decree
   }
 
@@ -41,7 +60,8 @@ export class LastDecrees {
     const lines: [number, string][] = []
     for (let index = Math.max(0, this.count - COUNT); index < this.count; index++) {
       const [number = 0, decree = 0] = [this.numbers[index % COUNT], this.decrees[index % COUNT]]
-      const text = typeof decree === 'number' ? `a decree of ${decree} bytes` : this.textOf(decree)
+      const what = typeof decree === 'number' ? `a decree of ${decree} bytes` : this.textOf(decree)
+      const text = this.failed[index % COUNT] === true ? `failed: ${what}` : what
       lines.push([number, text.length > LETTERS_MAX ? `${text.slice(0, LETTERS_MAX - 1)}…` : text])
     }
     return lines

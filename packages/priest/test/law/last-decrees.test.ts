@@ -1,4 +1,12 @@
-import { type DecreeOutcome, encodeEnvelope, KeyValueLaw, putBody, transactBody } from '@paxon/law'
+import {
+  casBody,
+  type DecreeOutcome,
+  encodeEnvelope,
+  KeyValueLaw,
+  LATEST_LEVEL,
+  putBody,
+  transactBody,
+} from '@paxon/law'
 import { LastDecrees } from '../../src/law/last-decrees.js'
 
 const DONE: DecreeOutcome = { kind: 'acknowledged' }
@@ -32,4 +40,17 @@ test('a line is short, and has the steps of a transaction', () => {
   expect(long).toHaveLength(160)
   expect(larger).toContain(`${large.length} bytes`)
   expect(steps).toBe('if … put a b, delete c')
+})
+
+test('a decree whose condition has failed, or that was refused, does not look like one that has written', () => {
+  const law = new KeyValueLaw()
+  law.founded(LATEST_LEVEL)
+  const last = new LastDecrees(law.name)
+  const edit = transactBody({ if: [{ key: 'key', version: 1 }], then: [{ put: 'key', value: 'b' }] })
+  const swap = casBody('key', { ifVersion: 1, to: 'c' })
+  for (const [index, body] of [putBody('key', 'a'), edit, edit, swap, new Uint8Array([1])].entries()) {
+    const number = index + 1
+    last.add(number, decreeOf(body), { kind: 'answered', number, bytes: law.apply(body, number) })
+  }
+  expect(last.lines.map(([, text]) => text.startsWith('failed: '))).toEqual([false, false, true, true, true])
 })
