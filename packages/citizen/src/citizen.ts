@@ -166,8 +166,9 @@ export class Citizen {
    * Creates a citizen and waits until a priest has let it in.
    * @param options `signal` ends only the connecting; `deadlineMs` holds for this and for later calls
    * @returns a citizen that is ready for calls
-   * @throws ParliamentError `UNREACHABLE` when no priest answers before the deadline; at once `WRONG_SECRET`, and
-   * `WRONG_PARLIAMENT` if `parliament` is given; `USAGE` and `BAD_REQUEST` for invalid options
+   * @throws ParliamentError `UNREACHABLE` when no priest answers before the deadline; at once `WRONG_SECRET`,
+   * `WRONG_PARLIAMENT` if `parliament` is given, and `OVERLOADED` (in a browser `UNREACHABLE`) if the priests have no
+   * room for another client; `USAGE` and `BAD_REQUEST` for invalid options
    * @example const citizen = await Citizen.connect({ at: 'ws://127.0.0.1:4701' })
    */
   static async connect(options: CitizenOptions & CallOptions): Promise<Citizen> {
@@ -219,7 +220,7 @@ export class Citizen {
 
   /**
    * Writes any number of keys, each by a decree of its own, in no certain order. All are checked before the first is
-   * written. Use {@link transact} where others must see all of them or none.
+   * written, and a key may stand only once. Use {@link transact} where others must see all of them or none.
    * @param options `deadlineMs` is the time for each write
    * @throws ParliamentError as {@link put}. If some keys are written by then, the outcome is `unknown`: call it again.
    * @example const { written } = await citizen.putAll(Object.entries({ 'flags/dark': 'on', 'flags/beta': 'off' }))
@@ -229,7 +230,8 @@ export class Citizen {
   }
 
   /**
-   * Deletes all keys that begin with a text, which must not be empty. Each decree deletes up to 1,000.
+   * Deletes all keys that begin with a text. Each decree deletes up to 1,000. An empty text is refused, since it mostly
+   * comes from a variable that is not set.
    * @param options `deadlineMs` is the time for each decree
    * @throws ParliamentError as {@link put}. If some keys are deleted by then, the outcome is `unknown`: call it again.
    * @example const { deleted } = await citizen.deletePrefix('flags/')
@@ -255,8 +257,8 @@ export class Citizen {
    * Adds to a whole number in one step that no other call can interrupt. A key that does not exist counts as 0. The key
    * keeps its lease and its time to live.
    * @returns the sum, as a number, and what is left of the time to live
-   * @throws ParliamentError `REFUSED_BY_LAW` if the value is no whole number, or the sum would be beyond 2^53 - 1, and
-   * then nothing has changed; others as {@link put}
+   * @throws ParliamentError `REFUSED_BY_LAW` if the value is no whole number as JavaScript writes it, or the sum would
+   * be beyond 2^53 - 1, and then nothing has changed; others as {@link put}
    * @example const { value } = await citizen.increment('rate/ada', { ttlMs: 1_000 })
    */
   increment(key: string, options?: IncrementOptions): Promise<Incremented> {
@@ -284,10 +286,12 @@ export class Citizen {
 
   /**
    * Reads, changes and writes a key in one step that no other call can interrupt. The updates of one key by this
-   * citizen take turns. The key keeps what is left of its time to live.
+   * citizen take turns in the order of the calls, unless a `change` takes over a second. The key keeps what is left of
+   * its time to live.
    * @param change gets the value, null if the key does not exist. It returns the new one, or null to delete the key. It
    * is called again if somebody else has changed the key meanwhile, so it should do nothing else.
-   * @param options with `lease` the key is deleted when that lease ends; without one it stays
+   * @param options with `lease` the key is deleted when that lease ends, and is written even if its value stays the
+   * same; without one it stays
    * @returns the value and version that the key has now
    * @throws ParliamentError as {@link put}; `OVERLOADED` if other updates of the key left no room for this one in time
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
@@ -335,7 +339,8 @@ export class Citizen {
    * @param work gets the lock, with `token` and `signal`
    * @returns what `work` returned
    * @throws ParliamentError `LOCKED` if others held the lock for `waitMs`; `LEASE_ENDED` if the lock was lost before
-   * `work` had ended; others as {@link put}. It also rejects with what `work` throws.
+   * `work` had ended, or if the parliament is so slow that three leases in a row were lost before `work` began; others
+   * as {@link put}. It also rejects with what `work` throws.
    * @example await citizen.lock('jobs/nightly', async ({ token, signal }) => {
    *   await fetch(`https://example.org/report?token=${token}`, { method: 'POST', signal })
    * })

@@ -30,7 +30,8 @@ export interface PutOptions extends CallOptions {
 export interface KeyTtl {
   /**
    * The key is deleted after this time, and never before: from 1 ms to a year. A write without it takes the time to
-   * live away. It has no effect beside a `lease`.
+   * live away. It has no effect beside a `lease`. The time counts from when the write was sent at the earliest, and no
+   * wall clock is read.
    */
   readonly ttlMs?: number | undefined
 }

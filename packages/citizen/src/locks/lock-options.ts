@@ -18,7 +18,7 @@ export interface LockOptions extends CallOptions {
   readonly ttlMs?: number | undefined
   /**
    * How long to wait while others hold the lock. Default: as long as it takes, until `signal` aborts. With 0 it is
-   * only tried.
+   * only tried. If the parliament fails meanwhile, the call may end up to `deadlineMs` later, but no more than 10 s.
    */
   readonly waitMs?: number | undefined
   /** With `shared` this is a reader: it holds the lock together with other readers only. Default `exclusive`. */

@@ -28,8 +28,10 @@ export interface HeldLock {
    */
   readonly signal: AbortSignal
   /**
-   * Gives the lock back, and never rejects. If the parliament cannot be reached, the lock becomes free after `ttlMs`.
-   * @returns whether the lock was held without interruption until now
+   * Gives the lock back, and never rejects. If the parliament does not answer by `deadlineMs`, or within 10 s, the
+   * library goes on trying in the background. If it cannot be reached at all, the lock becomes free after `ttlMs`.
+   * @returns whether the lock was held without interruption until now. Without an answer, true only says that the lease
+   * had not run out: somebody may have freed or stolen the lock since the last renewal.
    */
   release(): Promise<boolean>
   /** Gives the lock back where the block of `await using` ends. */

@@ -18,14 +18,16 @@ export interface Mirror extends ReadonlyMap<string, string> {
   readonly done: Promise<void>
   /**
    * Whether a majority has confirmed that the map has everything that had passed 5 s ago. Otherwise it keeps its
-   * values, which may be stale, and catches up by itself.
+   * values, which may be stale, and catches up by itself. That time grows with `roundTripMs`. A mirror is also out of
+   * touch while it reads a state of more than 1 MiB anew.
    */
   readonly inTouch: boolean
   /** The map shows the state as of this decree; 0 before it is ready. */
   readonly decree: number
   /**
    * Calls the listener after each change of the map. Keys that were written together change together. A listener that
-   * is added before the mirror is ready is first called with all keys, even if there are none.
+   * is added before the mirror is ready is first called with all keys, even if there are none. After an interruption,
+   * several decrees may come as one change.
    * @returns removes the listener
    */
   onChange(listener: (changes: readonly MirrorChange[]) => void): () => void
