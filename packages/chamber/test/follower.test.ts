@@ -2,6 +2,7 @@ import { FakeParliament, FakePriest, openPort } from '../../citizen/test/fake-pr
 import { World } from '../../citizen/test/world.js'
 import { eventually } from '../../parliament/test/processes/eventually.js'
 import { Follower } from '../src/live/follower.js'
+import { absenceOf } from '../src/live/scene.js'
 
 test('a page that nobody sees asks no priest, and a closed one leaves no connection', async () => {
   const alpha = new FakePriest(new World(), 'alpha', new FakeParliament())
@@ -38,4 +39,32 @@ test('a page that nobody sees asks no priest, and a closed one leaves no connect
     await new Promise<void>((done) => listener.close(done))
   }
   expect(asked()).toBeLessThanOrEqual(rounds)
+})
+
+test('a priest that god has frozen is shown so in the first round that it does not answer', async () => {
+  let isFrozen = false
+  const alpha = new FakePriest(new World(), 'alpha', new FakeParliament(), {
+    script: (request, priest) => (isFrozen ? null : priest.answer(request)),
+  })
+  const listener = await openPort(alpha)
+  const shown: unknown[] = []
+  const follower: Follower = new Follower({
+    priests: [{ name: 'alpha', url: `ws://127.0.0.1:${listener.port}` }],
+    secret: null,
+    // This is called after each round.
+    whenSeen: async () => {
+      if (isFrozen) shown.push(...follower.priests.map(absenceOf))
+      isFrozen ||= follower.priests.every(({ status, silence }) => status !== null && silence === null)
+      if (isFrozen) follower.troubles = { alpha: 'frozen' }
+    },
+    onChange: () => {},
+    onWrongSecret: () => {},
+  })
+  try {
+    await eventually('a round has ended', () => (shown.length > 0 ? true : null))
+    expect(shown[0]).toBe('frozen')
+  } finally {
+    follower.close()
+    await new Promise<void>((done) => listener.close(done))
+  }
 })

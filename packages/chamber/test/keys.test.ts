@@ -1,6 +1,6 @@
 import { Citizen, ParliamentError } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
-import { changeKey, type KeyPage, type KeyRow, lineEndOf, ROWS, readKeys } from '../src/live/keys.js'
+import { changeKey, type KeyPage, type KeyRow, leftOf, lineEndOf, ROWS, readKeys } from '../src/live/keys.js'
 import { Reading } from '../src/live/reading.js'
 
 let parliament: TestParliament
@@ -14,7 +14,7 @@ afterAll(() => parliament.stop())
 afterEach(() => jest.restoreAllMocks())
 
 const read = (prefix: string, from: string | null = null, known: readonly KeyRow[] = []) =>
-  readKeys(citizen, { prefix, from, level: 'linearizable', known, now: () => 0 })
+  readKeys(citizen, { prefix, from, level: 'linearizable', known, ballot: '1:alpha', now: () => 0 })
 const keysOf = ({ rows }: KeyPage) => rows.map(({ key }) => key)
 const fill = (keys: readonly string[]) => citizen.putAll(keys.map((key) => [key, 'v'] as const))
 const numbered = (prefix: string, count: number) => Array.from({ length: count }, (_, i) => `${prefix}${1_000 + i}`)
@@ -43,6 +43,21 @@ test('only values that have changed are read again, and a row keeps only the beg
   const get = jest.spyOn(citizen, 'get')
   expect((await read('c/', null, rows)).rows).toMatchObject([{ version, value: `${'x'.repeat(200)}…` }, { value: 'v' }])
   expect(get).toHaveBeenCalledTimes(1)
+})
+
+test('a time to live stands still while nobody presides, and is read again under the next president', async () => {
+  await citizen.put('d/short', 'v', { ttlMs: 600_000 })
+  let known: readonly KeyRow[] = []
+  /** What the row shows a minute after the page was read. The clock of the page is ahead of the parliament's. */
+  const minutesLeft = async (ballot: string | null, minute: number) => {
+    const now = () => minute * 60_000
+    known = (await readKeys(citizen, { prefix: 'd/', from: null, level: 'local', known, ballot, now })).rows
+    return known.map((row) => (row.isFolder || !row.ttl ? null : Math.round(leftOf(row.ttl, now() + 60_000) / 60_000)))
+  }
+  expect(await minutesLeft('1:alpha', 0)).toEqual([9])
+  expect(await minutesLeft('1:alpha', 1)).toEqual([8])
+  expect(await minutesLeft(null, 2)).toEqual([10])
+  expect(await minutesLeft('2:beta', 30)).toEqual([9])
 })
 
 test('an edit keeps the lease and the time to live', async () => {

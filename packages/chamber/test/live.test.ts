@@ -110,6 +110,11 @@ describe('the majority', () => {
     expect(pauseOf([priest('alpha', ALL), priest('beta', hearing('beta')), killed('gamma')])).toBe('no majority')
   })
 
+  test('is not lost while the last answer of a dead president counts, and the others elect', () => {
+    const left = { ...hearing('alpha', 'gamma'), ...LEADERLESS }
+    expect(pauseOf([priest('alpha', left), priest('beta', ALL), priest('gamma', left)])).toBe('election')
+  })
+
   test('is lost where nobody answers, but not before anybody was asked', () => {
     expect(pauseOf(['alpha', 'beta', 'gamma'].map(killed))).toBe('no majority')
     expect(pauseOf([{ name: 'alpha', status: null, silence: null, ledger: [] }])).toBeNull()

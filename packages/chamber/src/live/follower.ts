@@ -3,6 +3,7 @@ import { systemClock } from '@paxon/messenger'
 import type { Absence, Line } from '../scene/scene.js'
 import { History } from './history.js'
 import type { LivePriest } from './scene.js'
+import { oneLine } from './units.js'
 
 /** How often each priest is asked for its status, and how long it may take to answer. */
 const ASK_MS = 250
@@ -107,7 +108,7 @@ export class Follower {
       if (systemClock.now() >= this.nextRollAt) void this.askRoll()
       await Promise.race([Promise.all(open.values()), pause(ROUND_MS)])
       if (this.isOver) break
-      this.endRound()
+      this.endRound(open)
       await pause(ASK_MS)
       await this.options.whenSeen()
     }
@@ -128,8 +129,14 @@ export class Follower {
     }
   }
 
-  private endRound(): void {
-    this.priests = [...this.known.values()].map((priest) => ({ ...priest, trouble: this.troubles[priest.name] }))
+  /** @param open the questions that have no answer yet, by priest */
+  private endRound(open: ReadonlyMap<string, unknown>): void {
+    this.priests = [...this.known.values()].map((priest) => {
+      const trouble = this.troubles[priest.name]
+      // A question fails only at its deadline. Until then a killed president would be shown beside its successor.
+      const isSilent = trouble !== undefined && open.has(priest.name)
+      return { ...priest, trouble, silence: priest.silence ?? (isSilent ? `Its process is ${trouble}.` : null) }
+    })
     this.history.add(systemClock.now(), this.priests)
     this.options.onChange()
   }
@@ -183,13 +190,18 @@ export class Follower {
   }
 
   private heardOf(number: number, changes: readonly KeyChange[]): void {
-    this.decrees.push({ number, text: changesText(changes) })
+    this.decrees.push({ number, text: oneLine(changesText(changes)) })
     if (this.decrees.length > 2 * DECREES_MAX) this.decrees = this.decrees.slice(-DECREES_MAX)
     this.options.onChange()
   }
 }
 
-const lineOf = ([number, decree]: [number, string]): Line => ({ number, decree, ballot: null, hasPassed: true })
+const lineOf = ([number, decree]: [number, string]): Line => ({
+  number,
+  decree: oneLine(decree),
+  ballot: null,
+  hasPassed: true,
+})
 
 /** `colour = blue`, and `colour deleted`. */
 export function changesText(changes: readonly KeyChange[]): string {

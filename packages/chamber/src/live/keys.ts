@@ -14,10 +14,19 @@ export type KeyRow =
       readonly version: number
       /** The beginning of the value. */
       readonly value: string
-      /** When its time to live is over, by the clock of {@link readKeys}. */
-      readonly endsAt: number | null
+      readonly ttl: Ttl | null
       readonly lease: number | null
     }
+
+/** What was left of a time to live when it was read. */
+export interface Ttl extends Pick<KeyQuestion, 'ballot'> {
+  readonly leftMs: number
+  readonly readAt: number
+}
+
+/** The time of a key stands still while nobody presides. */
+export const leftOf = ({ leftMs, readAt, ballot }: Ttl, now: number): number =>
+  ballot === null ? leftMs : leftMs - (now - readAt)
 
 export interface KeyPage {
   readonly rows: readonly KeyRow[]
@@ -33,6 +42,8 @@ export interface KeyQuestion {
   readonly level: 'linearizable' | 'local'
   /** Rows that were read before. Their values are not read again unless they have changed. */
   readonly known: readonly KeyRow[]
+  /** Of the president; null while nobody presides. When it changes, times to live are read again. */
+  readonly ballot: string | null
   readonly now: () => number
 }
 
@@ -41,7 +52,7 @@ export interface KeyQuestion {
  * It skips over each folder, so it costs the same among a million keys as among a hundred.
  */
 export async function readKeys(citizen: Citizen, question: KeyQuestion): Promise<KeyPage> {
-  const { prefix, level, known, now } = question
+  const { prefix, level, known, ballot, now } = question
   /** The version of each key, and null for a folder. */
   const found = new Map<string, number | null>()
   for (let from = question.from; found.size <= ROWS; ) {
@@ -59,13 +70,14 @@ export async function readKeys(citizen: Citizen, question: KeyQuestion): Promise
   const all = [...found]
   const rows = all.slice(0, ROWS).map(async ([key, version]): Promise<KeyRow[]> => {
     if (version === null) return [{ key, isFolder: true }]
-    const same = known.find((row) => row.key === key && !row.isFolder && row.version === version)
-    if (same !== undefined) return [same]
+    const same = known.find((row) => row.key === key)
+    if (same?.isFolder === false && same.version === version && (same.ttl === null || same.ttl.ballot === ballot))
+      return [same]
     const got = await citizen.get(key, { level })
     if (got.value === null) return []
     const value = got.value.length > LETTERS_MAX ? `${got.value.slice(0, LETTERS_MAX)}…` : got.value
-    const endsAt = got.ttlMs === undefined ? null : now() + got.ttlMs
-    return [{ key, isFolder: false, version: got.version, value, endsAt, lease: got.lease ?? null }]
+    const ttl = got.ttlMs === undefined ? null : { leftMs: got.ttlMs, readAt: now(), ballot }
+    return [{ key, isFolder: false, version: got.version, value, ttl, lease: got.lease ?? null }]
   })
   return { rows: (await Promise.all(rows)).flat(), next: all[ROWS]?.[0] ?? null }
 }

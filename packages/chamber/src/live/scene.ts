@@ -56,19 +56,19 @@ export function passedOf(priests: readonly LivePriest[]): number {
 
 /**
  * How many seats are taken. The priests know it better than the page, which may reach one that is cut off from the
- * others, and miss one that works. The president knows it best, since only it hears from all others.
+ * others, and miss one that works. The president knows it best, since only it hears from all others. Those who have
+ * lost the president may be a majority without it, so they count too.
  */
 export function attendanceOf(priests: readonly LivePriest[]): { readonly present: number; readonly seats: number } {
   const seated = seatedOf(priests)
   const there = seated.filter(isPresent)
   const president = there.find((priest) => sceneName(priest) === presidentOf(priests)?.name)
   // The last answer of a priest that has just gone still names all others, so both must hear each other.
-  const misses = (name: string, other: LivePriest) =>
-    there
-      .find((priest) => priest.name === name)
-      ?.status?.seats?.some((seat) => seat.name === other.name && !seat.present)
-  const heard = (president ? [president] : there).map(
-    (one) => one.status?.seats?.filter(({ name, present }) => present && !misses(name, one)).length ?? there.length,
+  const isMissedBy = (name: string, one: LivePriest) =>
+    there.some((other) => other.name === name && misses(other, one.name))
+  const judges = there.filter((one) => president === undefined || one === president || misses(one, president.name))
+  const heard = judges.map(
+    (one) => one.status?.seats?.filter(({ name, present }) => present && !isMissedBy(name, one)).length ?? there.length,
   )
   return { present: Math.max(0, ...heard), seats: seated.length }
 }
@@ -80,6 +80,7 @@ export function pauseOf(priests: readonly LivePriest[]): NonNullable<Scene['paus
   if (2 * present <= seats) return 'no majority'
   // A president that only the page cannot reach may go on presiding.
   const isGone = (name: string) =>
+    isDeserted(name, priests) ||
     priests.some((priest) => priest.name === name && ![null, 'no answer'].includes(absenceOf(priest)))
   const isLed = priests.filter(isPresent).some(({ status }) => status?.president && !isGone(status.president))
   return isLed ? null : 'election'
@@ -105,7 +106,8 @@ export function seatedOf(priests: readonly LivePriest[]): readonly LivePriest[] 
 export function presidentOf(priests: readonly LivePriest[]): { readonly name: string; readonly ballot: Ballot } | null {
   const presiding = priests.flatMap((priest) => {
     const ballot = ballotOf(priest)
-    return ballot !== null && presides(priest) ? [{ name: sceneName(priest), ballot }] : []
+    const isLeading = ballot !== null && presides(priest) && !isDeserted(priest.name, priests)
+    return isLeading ? [{ name: sceneName(priest), ballot }] : []
   })
   return presiding.sort((a, b) => b.ballot.round - a.ballot.round)[0] ?? null
 }
@@ -118,6 +120,15 @@ const ballotOf = ({ status }: LivePriest): Ballot | null =>
   status === null || status.ballot === null ? null : parseBallot(status.ballot)
 
 const isPresent = ({ status, silence }: LivePriest): boolean => silence === null && status?.present === true
+
+const misses = ({ status }: LivePriest, name: string): boolean =>
+  status?.seats?.some((seat) => seat.name === name && !seat.present) ?? false
+
+/** A majority does not hear this priest, whatever it has said last of itself. */
+function isDeserted(name: string, priests: readonly LivePriest[]): boolean {
+  const seated = seatedOf(priests)
+  return 2 * seated.filter((priest) => isPresent(priest) && misses(priest, name)).length > seated.length
+}
 
 /** Priests are named as in logs: `alpha.2` after it has lost its ledger once. */
 function sceneName({ name, status }: LivePriest): string {

@@ -123,6 +123,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.goto(address)
       await page.locator('#decrees li', { hasText: `${version}put node one` }).waitFor()
       await page.locator('#plots [data-name=usedBytes]', { hasText: /KiB.*limit 128 MiB/ }).waitFor()
+      await page.locator('#plots [data-name=decreesPerSecond]', { hasText: 'decrees/s' }).waitFor()
       await page.locator('#plots [data-name=latencyMs] b', { hasText: /\d ms/ }).waitFor()
 
       await page.getByLabel('Key', { exact: true }).fill('node')
@@ -183,6 +184,40 @@ inBrowser('the live page', isHere, (newPage) => {
     }
   })
 
+  test('no value passes for another decree, or turns the words around it', async () => {
+    const citizen = patientCitizen()
+    try {
+      await citizen.putAll(Array.from({ length: 16 }, (_, index) => [`lines/${index}`, 'one\r\n 99 put two'] as const))
+      await citizen.acquire('turned', { value: '\u202eworker', ttlMs: 600_000 })
+      await page.goto(address)
+      await page.locator('#decrees li', { hasText: 'put lines/15 one↵ 99 put two' }).waitFor()
+      // The oldest decree is not cut off.
+      expect(await page.evaluate('decrees.scrollHeight - decrees.clientHeight')).toBe(0)
+      await show('Locks')
+      await row('turned', '\ufffdworker lease').getByRole('button').click()
+      await page.getByRole('dialog').getByText('\ufffdworker holds turned').waitFor()
+    } finally {
+      await citizen[Symbol.asyncDispose]()
+    }
+  })
+
+  test('says that a key which has ended during an edit comes back without its lease', async () => {
+    const citizen = patientCitizen()
+    try {
+      await citizen.put('brief', 'old', { lease: await citizen.lease({ ttlMs: 600_000 }) })
+      await page.goto(`${address}&view=keys`)
+      await press('brief')
+      await page.getByRole('dialog').getByText('ends with lease').waitFor()
+      await citizen.delete('brief')
+      await press('Save')
+      await page.getByRole('button', { name: 'go on with my text' }).press('Enter')
+      expect(await page.locator('dialog .why').textContent()).toContain('without a lease')
+      expect((await citizen.get('brief')).value).toBeNull()
+    } finally {
+      await citizen[Symbol.asyncDispose]()
+    }
+  })
+
   test('shows an election, a change of the roll that waits, and a lost majority in every view', async () => {
     const citizen = patientCitizen()
     try {
@@ -200,6 +235,8 @@ inBrowser('the live page', isHere, (newPage) => {
       // Of the other two only one is there, so this would leave no majority.
       const stop = new AbortController()
       const change = citizen.changeRoll({ remove: [third] }, { signal: stop.signal }).catch(() => {})
+      await show('Locks')
+      await page.locator('#locks [aria-busy=false]').waitFor()
       await show('Roll')
       await row(third, 'to be removed').waitFor()
       await page.locator('#roll .waits', { hasText: old }).waitFor()
@@ -215,6 +252,8 @@ inBrowser('the live page', isHere, (newPage) => {
       await show('Keys')
       await row('motto').waitFor()
       await page.locator('#alarm').waitFor()
+      await show('Locks')
+      await page.locator('#locks .why', { hasText: 'out of date' }).waitFor()
       await show('Live')
       for (const name of [old, third]) {
         await page.locator(`[data-absence] [data-priest=${name}]`).waitFor()

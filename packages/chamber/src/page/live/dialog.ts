@@ -1,8 +1,9 @@
+import { oneLine } from '../../live/units.js'
 import { button, byId, type Child, html } from '../elements.js'
 
 /** Opens a dialog above the page. Escape closes it, and the focus goes back to where it was. */
 export function openDialog(title: string, ...children: readonly Child[]): HTMLDialogElement {
-  const dialog = html('dialog', { 'aria-label': title }, html('h2', {}, title), ...children)
+  const dialog = html('dialog', { 'aria-label': title }, html('h2', {}, oneLine(title)), ...children)
   dialog.addEventListener('close', () => {
     dialog.remove()
     // The button that has opened it may be gone with its key or lock.
@@ -23,7 +24,7 @@ export function askFirst(title: string, why: string, label: string, act: () => P
   const answer = html('p', { role: 'alert', class: 'bad' })
   const yes = button(label, () => void run(), { class: 'danger' })
   const no = button('Cancel', () => dialog.close(), { autofocus: true })
-  const dialog = openDialog(title, html('p', {}, why), answer, html('p', { class: 'buttons' }, no, yes))
+  const dialog = openDialog(title, html('p', {}, oneLine(why)), answer, html('p', { class: 'buttons' }, no, yes))
   async function run(): Promise<void> {
     yes.disabled = true
     const failure = await act().catch(textOf)

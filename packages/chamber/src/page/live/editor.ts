@@ -5,6 +5,7 @@ import { button, html, remark } from '../elements.js'
 import { askFirst, openDialog, textOf } from './dialog.js'
 
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
+const GONE = 'It does not exist now. Saving creates it, without a lease or a time to live.'
 
 const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, value)
 
@@ -56,8 +57,7 @@ class Editor {
     this.value.readOnly = this.save.disabled = lineEnd === null
     this.answer.textContent = lineEnd === null ? MIXED : ''
     const ends = lease ? ` It ends with lease ${lease}.` : ttlMs === undefined ? '' : ` It ends in ${timeText(ttlMs)}.`
-    this.facts.textContent =
-      version === null ? 'It does not exist now.' : `Version ${version}.${ends}${ends && ' Saving keeps that.'}`
+    this.facts.textContent = version === null ? GONE : `Version ${version}.${ends}${ends && ' Saving keeps that.'}`
   }
 
   private async write(): Promise<void> {

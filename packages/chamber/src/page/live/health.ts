@@ -63,7 +63,7 @@ export function showPlots({ history: { samples }, priests }: Follower): void {
   patch(
     byId('plots'),
     html('h2', {}, 'The last minute'),
-    plot('decreesPerSecond', 'writes a second', countText),
+    plot('decreesPerSecond', 'decrees/s', countText),
     plot('latencyMs', 'read latency', (ms) => `${countText(ms)} ms`),
     plot('usedBytes', 'memory of keys', bytesText, limit),
   )

@@ -1,11 +1,12 @@
 import type { ListedLock, LockHolder } from '@paxon/citizen'
 import { systemClock } from '@paxon/messenger'
+import { ballotText } from '@paxon/synod'
 import type { Follower } from '../../live/follower.js'
 import { storeOf } from '../../live/history.js'
-import { type KeyPage, type KeyRow, ROWS, readKeys } from '../../live/keys.js'
+import { type KeyPage, type KeyRow, leftOf, ROWS, readKeys } from '../../live/keys.js'
 import { Reading } from '../../live/reading.js'
-import { hasOwnLaw, pauseOf } from '../../live/scene.js'
-import { countText, timeText } from '../../live/units.js'
+import { hasOwnLaw, pauseOf, presidentOf } from '../../live/scene.js'
+import { countText, oneLine, timeText } from '../../live/units.js'
 import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
 import { askFirst } from './dialog.js'
 import { createKey, editKey } from './editor.js'
@@ -114,8 +115,13 @@ export class KeysView extends ListView<KeyPage, string> {
 
   protected async read(prefix: string, from: string | null, before: KeyPage | null): Promise<KeyPage> {
     const known = before?.rows ?? []
-    const page = await readKeys(this.follower.citizen, { prefix, from, level: this.level, known, now: systemClock.now })
-    for (const row of page.rows) if (before !== null && !known.includes(row)) this.changedAt.set(row, systemClock.now())
+    const { citizen, priests } = this.follower
+    // Time also runs under a president that only the page cannot reach.
+    const ballot = pauseOf(priests) === null ? ballotText(presidentOf(priests)?.ballot ?? null) : null
+    const page = await readKeys(citizen, { prefix, from, level: this.level, known, ballot, now: systemClock.now })
+    const isKnown = (row: KeyRow) =>
+      row.isFolder || known.some((one) => !one.isFolder && one.key === row.key && one.version === row.version)
+    for (const row of page.rows) if (before !== null && !isKnown(row)) this.changedAt.set(row, systemClock.now())
     return page
   }
 
@@ -128,11 +134,11 @@ export class KeysView extends ListView<KeyPage, string> {
     const lines = rows.map((row) => {
       const { key: id } = row
       if (row.isFolder)
-        return { id, cells: [button(id, () => this.open(id), { class: 'link folder' }), '', '', '', ''] }
-      const name = button(id, () => void editKey(this.follower.citizen, id, this.level), { class: 'link' })
-      const ttl = row.endsAt === null ? '' : timeText(row.endsAt - now)
+        return { id, cells: [button(oneLine(id), () => this.open(id), { class: 'link folder' }), '', '', '', ''] }
+      const name = button(oneLine(id), () => void editKey(this.follower.citizen, id, this.level), { class: 'link' })
+      const ttl = row.ttl === null ? '' : timeText(leftOf(row.ttl, now))
       const isFresh = now - (this.changedAt.get(row) ?? -FRESH_MS) < FRESH_MS
-      const cells = [name, html('code', {}, row.value), `${row.version}`, ttl, `${row.lease ?? ''}`]
+      const cells = [name, html('code', {}, oneLine(row.value)), `${row.version}`, ttl, `${row.lease ?? ''}`]
       return { id, cells, attributes: { class: isFresh ? 'changed' : null } }
     })
     const count = storeOf(this.follower.priests)?.keys
@@ -173,15 +179,17 @@ export class LocksView extends ListView<LockPage, number> {
   }
 
   protected contents({ locks, readAt }: LockPage): Child[] {
-    if (locks.length === 0) return [remark('Nobody holds a lock here, or waits for one.')]
+    const isLost = pauseOf(this.follower.priests) === 'no majority'
+    const stale = isLost ? [remark('This was read while there was a majority, and may be out of date.')] : []
+    if (locks.length === 0) return [remark('Nobody holds a lock here, or waits for one.'), ...stale]
     const rows = locks.map(({ name, holders, waiting }) => {
       const holding = named('ul', holders, (holder) => [
-        `, token ${holder.token}, for ${timeText(holder.heldMs + systemClock.now() - readAt)} `,
+        `, token ${holder.token}, held for ${timeText(holder.heldMs + systemClock.now() - readAt)} `,
         button('Free…', () => this.askFree(name, holder), { 'aria-label': `Free ${name}, token ${holder.token}` }),
       ])
-      return { id: name, cells: [name, holding, waiting.length === 0 ? '' : named('ol', waiting, () => [])] }
+      return { id: name, cells: [oneLine(name), holding, waiting.length === 0 ? '' : named('ol', waiting, () => [])] }
     })
-    return [table(['lock', 'held by', 'waiting'], rows)]
+    return [table(['lock', 'held by', 'waiting'], rows), ...stale]
   }
 
   private askFree(name: string, { token, lease, value }: LockHolder): void {
@@ -201,7 +209,7 @@ function named<W extends ListedLock['waiting'][number]>(
 ): HTMLElement {
   const items = all.slice(0, NAMED_MAX).map((one) => {
     const who = `${one.value && ' '}${one.mode === 'shared' ? 'shared, ' : ''}lease ${one.lease}`
-    return html('li', { 'data-name': one.lease }, html('b', {}, one.value), who, ...more(one))
+    return html('li', { 'data-name': one.lease }, html('b', {}, oneLine(one.value)), who, ...more(one))
   })
   const rest = all.length > NAMED_MAX ? [remark(`and ${countText(all.length - NAMED_MAX)} more`)] : []
   return html('div', {}, html(tag, {}, ...items), ...rest)

@@ -92,12 +92,17 @@ class LivePage {
 
   /** The page may talk only to the priests that were known when it was loaded, so it loads again for others. */
   private async followGod(): Promise<void> {
-    // If god has ended, the priests go on without it, and so does the page.
-    const { priests, troubles = {} } = await readFacts().catch(() => ({ ...this.facts, troubles: {} }))
-    if (this.follower !== null) this.follower.troubles = troubles
+    const { priests } = await this.askGod()
     const isEditing = document.querySelector('dialog') !== null
     if (JSON.stringify(priests) !== JSON.stringify(this.facts.priests) && !isEditing) return location.reload()
     setTimeout(() => whenSeen().then(() => this.followGod()), FACTS_MS)
+  }
+
+  private async askGod(): Promise<Facts> {
+    // If god has ended, the priests go on without it, and so does the page.
+    const facts = await readFacts().catch(() => ({ ...this.facts, troubles: {} }))
+    if (this.follower !== null) this.follower.troubles = facts.troubles ?? {}
+    return facts
   }
 
   /** Shows the view that the address names. The form for the secret is in the first one. */
@@ -243,7 +248,11 @@ class LivePage {
       async (answer) => (answer.ok ? null : await answer.text()),
       textOf,
     )
-    if (why === null) return
+    if (why === null) {
+      // What has become of the process is shown at once, and not only when god is asked next.
+      await this.askGod()
+      return
+    }
     const at = this.drawing.element.querySelector(`[data-priest^="${CSS.escape(priest)}"]`)
     if (at !== null) showMenu(at, [why], [])
   }
