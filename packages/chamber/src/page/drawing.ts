@@ -39,6 +39,8 @@ const NARROW: Form = {
   ring: { x: 116, y: 160 },
   ledger: { width: 40, distance: 46, hasWords: false },
 }
+/** For many priests on a phone: the ring cannot be wider, so it is higher. */
+const TALL: Form = { ...NARROW, height: 640, ring: { ...NARROW.ring, y: 240 } }
 /** The room above the highest medallion's centre, and below the lowest one's, where its name stands. */
 const ABOVE = 56
 const BELOW = 86
@@ -52,6 +54,10 @@ const LINE_HEIGHT = 19
 const DECREE_SIZE = 13.5
 const DIGIT_WIDTH = 8
 const LETTER_HEIGHT = 23
+/** The distance between the places that are tried for a letter that has no room on its way. */
+const GRID = 12
+/** A letter goes so much further from its way to cover one square unit less. */
+const DETOUR = 10
 /** How many colours the style sheet has for priests. */
 const COLOURS = 9
 const GREEK = 'αβγδεζηθικλμνξοπρστυφχψω'
@@ -148,7 +154,7 @@ export class Drawing {
     this.names = names
     for (const { element } of this.byLetter.values()) element.remove()
     this.byLetter.clear()
-    const { width, height, ring } = this.form
+    const { width, height, ring } = this.isCrowded ? TALL : this.form
     const lowest = names.length % 2 === 0 ? 1 : Math.cos(Math.PI / names.length)
     const y = names.length === 1 ? 0 : Math.min(ring.y, (height - ABOVE - BELOW) / (1 + lowest))
     this.ring = { x: ring.x, y }
@@ -159,6 +165,10 @@ export class Drawing {
       svg('ellipse', { cx: this.centre.x, cy: this.centre.y, rx: ring.x * part, ry: (y || ring.x / 3) * part }),
     )
     this.benches.replaceChildren(...steps)
+  }
+
+  private get isCrowded(): boolean {
+    return this.form === NARROW && this.names.length > ROOMY
   }
 
   private colourOf(name: string): string {
@@ -264,9 +274,7 @@ export class Drawing {
       ...(role === 'none' ? [] : [wreath(role)]),
       svg('text', { class: 'name', y: MEDALLION + 27 }, name),
       // On a phone many notes would cover each other. Rings, wreaths and dashes tell the same.
-      ...(this.form === NARROW && this.names.length > ROOMY
-        ? []
-        : [svg('text', { class: 'note', y: MEDALLION + 42 }, noteOf(priest))]),
+      ...(this.isCrowded ? [] : [svg('text', { class: 'note', y: MEDALLION + 42 }, noteOf(priest))]),
     )
     medallion.addEventListener('click', () => this.options.onPriest(name, medallion))
     onEnter(medallion, () => this.options.onPriest(name, medallion))
@@ -285,16 +293,25 @@ export class Drawing {
     return this.names.length > FULL ? NARROW.ledger : this.form.ledger
   }
 
-  private ledger({ name, ledger }: PriestInScene, disputed: ReadonlySet<number>): SVGGElement {
-    const { width, distance, hasWords } = this.ledgerForm
-    const lines = this.names.length > ROOMY ? 3 : 4
-    const height = lines * LINE_HEIGHT + 12
+  private get ledgerLines(): number {
+    return this.names.length > ROOMY ? 3 : 4
+  }
+
+  private ledgerBox(name: string): Box {
+    const { width, distance } = this.ledgerForm
+    const height = this.ledgerLines * LINE_HEIGHT + 12
     const { x, y } = this.place(name)
-    const left = this.sideOf(name) > 0 ? x + distance : x - distance - width
     // On a full ring the ledgers at the top and at the bottom keep clear of the next priests.
     const shift = this.names.length > ROOMY ? (30 * (y - this.centre.y)) / this.ring.y : 0
-    const top = Math.max(1, y + shift - height / 2)
-    const shown = ledger.slice(-lines)
+    const middle = { x: x + this.sideOf(name) * (distance + width / 2), y: Math.max(1 + height / 2, y + shift) }
+    return { middle, width, height }
+  }
+
+  private ledger({ name, ledger }: PriestInScene, disputed: ReadonlySet<number>): SVGGElement {
+    const { hasWords } = this.ledgerForm
+    const { middle, width, height } = this.ledgerBox(name)
+    const [left, top] = [middle.x - width / 2, middle.y - height / 2]
+    const shown = ledger.slice(-this.ledgerLines)
     const digits = `${shown.at(-1)?.number ?? ''}`.length
     const margin = hasWords ? 8 + DIGIT_WIDTH * Math.max(2, digits) : 9
     return svg(
@@ -347,16 +364,31 @@ export class Drawing {
       const { element, width } = this.byLetter.get(letter.id) ?? this.newLetter(letter)
       element.classList.toggle('held', letter.isHeld)
       element.classList.toggle('next', letter.id === next)
-      const points = this.pointsFor(letter, width, letter.id === next ? 0.66 : 0.45)
-      const boxes = points.map((middle): Box => ({ middle, width, height: LETTER_HEIGHT }))
-      const covered = boxes.map((one) => taken.reduce((sum, other) => sum + overlap(one, other), 0))
-      const box = boxes[covered.indexOf(Math.min(...covered))]
-      if (box === undefined) continue
+      const box = this.roomFor(this.pointsFor(letter, width, letter.id === next ? 0.66 : 0.45), width, taken)
       taken.push(box)
       moveTo(element, box.middle)
     }
     this.routes.replaceChildren(...scene.letters.flatMap((letter) => this.route(letter, letter.id === next)))
     for (const [id, { element }] of this.byLetter) if (!shown.has(id)) this.removeLetter(id, element, events)
+  }
+
+  /** The first of these places that is free. If none is, a letter leaves its way: it says itself where it goes. */
+  private roomFor(points: readonly Point[], width: number, taken: readonly Box[]): Box {
+    const boxAt = (middle: Point): Box => ({ middle, width: width + 3, height: LETTER_HEIGHT + 3 })
+    const [wanted = this.centre] = points
+    let best = { box: boxAt(wanted), cost: Number.POSITIVE_INFINITY }
+    const consider = (middle: Point, distance: number) => {
+      if (distance >= best.cost) return
+      const box = boxAt(middle)
+      const cost = taken.reduce((sum, other) => sum + DETOUR * overlap(box, other), distance)
+      if (cost < best.cost) best = { box, cost }
+    }
+    for (const point of points) consider(point, 0)
+    const view = this.element.viewBox.baseVal
+    for (let x = width / 2 + 2; best.cost > 0 && x < view.width - width / 2; x += GRID)
+      for (let y = LETTER_HEIGHT; y < view.height - LETTER_HEIGHT / 2; y += GRID)
+        consider({ x, y }, Math.hypot(x - wanted.x, y - wanted.y))
+    return best.box
   }
 
   /** An arrow from the sender of a letter to its receiver. */
@@ -372,24 +404,27 @@ export class Drawing {
     return [svg('path', { class: `${this.colourOf(letter.from)} ${isNext ? 'next' : ''}`, d })]
   }
 
-  /** The priests with their names, and the text in the middle. */
+  /** The priests with their names and ledgers, and the text in the middle. */
   private fixedBoxes(): Box[] {
     const medallion = 2 * MEDALLION + 22
     const priests = this.names.flatMap((name): Box[] => {
       const { x, y } = this.place(name)
       return [
         { middle: { x, y }, width: medallion, height: medallion },
-        { middle: { x, y: y + MEDALLION + 31 }, width: 116, height: 32 },
+        this.isCrowded
+          ? { middle: { x, y: y + MEDALLION + 22 }, width: 72, height: 18 }
+          : { middle: { x, y: y + MEDALLION + 31 }, width: 126, height: 32 },
+        this.ledgerBox(name),
       ]
     })
-    return [{ middle: this.centre, width: 96, height: 58 }, ...priests]
+    return [{ middle: this.centre, width: Math.max(110, 17 * this.names.length), height: 58 }, ...priests]
   }
 
   /** Where a letter may be drawn, the best place first. */
   private pointsFor(letter: LetterInScene, width: number, part: number): Point[] {
     if (letter.from === letter.to) {
       const { x, y } = this.place(letter.from)
-      const aside = x - this.sideOf(letter.from) * (MEDALLION + 14 + width / 2)
+      const aside = x - this.sideOf(letter.from) * (MEDALLION + 17 + width / 2)
       return [0, 1, -1, 2, -2].map((row) => ({ x: aside, y: y + row * (LETTER_HEIGHT + 4) }))
     }
     // Between neighbours on a full ring there is more room towards the middle.
@@ -415,7 +450,8 @@ export class Drawing {
       },
       svg('title', {}, `${letter.from} → ${letter.to}: ${letter.text}`),
       svg('rect', { class: 'paper', x: -width / 2, y: -LETTER_HEIGHT / 2, width, height: LETTER_HEIGHT, rx: 3 }),
-      svg('path', { class: 'fold', d: `M${width / 2 - 8} ${-LETTER_HEIGHT / 2}v8h8` }),
+      // A short letter has no room for a folded corner beside its text.
+      ...(isShort ? [] : [svg('path', { class: 'fold', d: `M${width / 2 - 8} ${-LETTER_HEIGHT / 2}v8h8` })]),
       svg('text', { dy: '0.34em' }, label),
     )
     element.addEventListener('click', () => this.options.onLetter(letter, element))

@@ -10,13 +10,16 @@ export interface MenuItem {
 /** Shows what can be done with a letter or a priest, beside it. */
 export function showMenu(at: Element, lines: readonly string[], items: readonly MenuItem[]): void {
   const menu = byId('menu')
-  const choose = (item: MenuItem, text: string) => {
+  const close = (act = () => {}) => {
     menu.hidePopover()
-    item.act(text)
+    act()
     // A priest is drawn anew in each step. Who works by keyboard goes on where the menu was opened.
     const { priest } = (at as SVGElement).dataset
     const again = priest === undefined ? at : document.querySelector(`[data-priest="${CSS.escape(priest)}"]`)
     if (again instanceof SVGElement) again.focus()
+  }
+  menu.onkeydown = ({ key }) => {
+    if (key === 'Escape') close()
   }
   menu.replaceChildren(
     ...lines.map((line) => html('p', {}, line)),
@@ -27,7 +30,7 @@ export function showMenu(at: Element, lines: readonly string[], items: readonly 
       const form = html('form', {}, ...(input === null ? [] : [input]), button)
       form.addEventListener('submit', (event) => {
         event.preventDefault()
-        choose(item, input?.value.trim() || (item.value ?? ''))
+        close(() => item.act(input?.value.trim() || (item.value ?? '')))
       })
       return form
     }),

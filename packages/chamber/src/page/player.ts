@@ -45,6 +45,9 @@ export class Player {
       this.place,
       speeds,
     )
+    // On a phone the timeline stays at the lower edge, where it would cover what is said about the step.
+    for (const one of byId('player').querySelectorAll('button'))
+      one.addEventListener('click', () => byId('caption').scrollIntoView({ block: 'nearest' }))
     this.label()
     document.addEventListener('keydown', (event) => this.onKey(event))
   }

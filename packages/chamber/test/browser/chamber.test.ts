@@ -132,6 +132,16 @@ inBrowser('the page', isFile, (newPage) => {
     expect(await page.locator('.drawing .line.passed .decree', { hasText: 'Wednesday' }).count()).toBe(3)
   })
 
+  test('Escape leads from a menu back to its priest, also if that was drawn anew', async () => {
+    await open('#tour=decree')
+    await page.getByRole('button', { name: 'Play', exact: true }).click()
+    await page.locator('[data-priest=beta]').press('Enter')
+    await page.clock.runFor(20_000)
+    await page.keyboard.press('Escape')
+    expect(await page.evaluate('document.activeElement.dataset.priest')).toBe('beta')
+    expect(await page.locator('#menu').isVisible()).toBe(false)
+  })
+
   test('what somebody writes is text, in a decree, in the address and in a messagebook', async () => {
     await open('#stage=3')
     await choose('[data-priest=alpha]', 'Stand for president')
@@ -175,6 +185,30 @@ inBrowser('the page', isFile, (newPage) => {
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360)
     const transition = "getComputedStyle(document.querySelector('.letter')).transitionDuration"
     expect(await page.evaluate(transition)).toBe('0s')
+  })
+
+  test.each(['#tour=minority&step=16', '#seed=7&priests=5&unreliable=0.2&step=9', '#seed=3&priests=9&step=16'])(
+    'on a phone no letter covers another at %s',
+    async (hash) => {
+      await open(hash, { viewport: { width: 360, height: 740 }, reducedMotion: 'reduce' })
+      const boxes = await page.evaluate<Record<'left' | 'right' | 'top' | 'bottom', number>[]>(
+        `[...document.querySelectorAll('.letter .paper')].map((one) => one.getBoundingClientRect().toJSON())`,
+      )
+      const covered = boxes.filter((a) =>
+        boxes.some((b) => a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom),
+      )
+      expect(boxes.length).toBeGreaterThan(4)
+      expect(covered).toEqual([])
+    },
+  )
+
+  test('on a phone a step brings what the tour says above the timeline', async () => {
+    await open('#tour=minority', { viewport: { width: 360, height: 740 }, reducedMotion: 'reduce' })
+    await page.getByRole('button', { name: 'A step forward' }).click()
+    const edge = (id: string, side: string) =>
+      page.evaluate<number>(`document.querySelector('${id}').getBoundingClientRect().${side}`)
+    expect(await edge('#caption .said', 'bottom')).toBeLessThanOrEqual(await edge('#player', 'top'))
+    expect(await edge('#drawing', 'top')).toBeGreaterThanOrEqual(0)
   })
 
   test.each([
