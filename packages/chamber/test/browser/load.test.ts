@@ -18,6 +18,21 @@ const RATE = 2_000
 const BATCH_MS = 20
 const site = mkdtempSync(join(tmpdir(), 'parliament-chamber-'))
 
+/** Runs in the page. Each drawing makes one table, that of the priests. */
+const COUNTING = `{
+  const counts = (globalThis.counts = { drawings: 0, frames: 0 })
+  const create = document.createElement.bind(document)
+  document.createElement = (tag) => {
+    if (tag === 'table') counts.drawings += 1
+    return create(tag)
+  }
+  const onFrame = () => {
+    counts.frames += 1
+    requestAnimationFrame(onFrame)
+  }
+  requestAnimationFrame(onFrame)
+}`
+
 /** Passes exactly so many decrees a second for the page that watches it, whatever this machine's disks can do. */
 class SteadyPriest {
   private readonly parliament = new FakeParliament()
@@ -60,12 +75,17 @@ class SteadyPriest {
 
 jest.setTimeout(120_000)
 beforeAll(() => void execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js'), site]))
-afterAll(() => rmSync(site, { recursive: true, force: true }))
+/** Closes the servers, also after a failure: jest would not end while they listen. */
+let stop = async () => {}
+afterAll(async () => {
+  await stop()
+  rmSync(site, { recursive: true, force: true })
+})
 
 const isHere = ({ hostname }: URL): boolean => hostname === '127.0.0.1'
 
 inBrowser('the live page under load', isHere, (newPage) => {
-  test('follows 2,000 decrees a second without falling behind, and does not grow', async () => {
+  test('follows 2,000 decrees a second with at most one drawing a frame, and does not grow', async () => {
     const priest = new SteadyPriest()
     let url = ''
     const facts = () => ({ priests: [{ name: 'alpha', url }], hasSecret: false, changes: [] })
@@ -78,14 +98,18 @@ inBrowser('the live page under load', isHere, (newPage) => {
     await once(server, 'listening')
     const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
     const listener = await openPort(priest.priest, [origin])
+    stop = async () => {
+      server.close()
+      await new Promise<void>((done) => listener.close(done))
+    }
     url = `ws://127.0.0.1:${listener.port}`
 
     const page = await newPage()
+    await page.addInitScript(COUNTING)
     await page.goto(origin)
     const load = async (count: number) => {
       await priest.pass(count)
-      // It draws the last decree at once. What it had not yet worked through would take longer.
-      await page.locator('#decrees li', { hasText: `= ${priest.number} x` }).waitFor({ timeout: 2_000 })
+      await page.locator('#decrees li', { hasText: `= ${priest.number} x` }).waitFor()
     }
     const profile = await page.context().newCDPSession(page)
     await profile.send('HeapProfiler.enable')
@@ -100,8 +124,9 @@ inBrowser('the live page under load', isHere, (newPage) => {
     await load(10_000)
     expect((await heap()) - before).toBeLessThan(1_000_000)
     expect(await page.locator('*').count()).toBeLessThan(1_000)
-    await page.close()
-    server.close()
-    await new Promise<void>((done) => listener.close(done))
+    // So its work does not grow with the rate of decrees, and a slow browser draws less often and does not fall behind.
+    const { drawings, frames } = await page.evaluate<{ drawings: number; frames: number }>('counts')
+    expect(drawings).toBeGreaterThan(0)
+    expect(drawings).toBeLessThanOrEqual(frames)
   })
 })
