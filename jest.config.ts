@@ -27,6 +27,9 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
 const config: Config = {
   // Most tests wait for processes, disks and sockets now and then: one worker for each processor keeps them all busy.
   maxWorkers: '100%',
+  // A worker keeps something of each file that it has run. That makes its garbage collections slow, which the tests of
+  // memory ask for again and again.
+  workerIdleMemoryLimit: '600MB',
   // No test waits by the clock: this is for one that hangs. Property tests are work, which a busy machine does slowly.
   testTimeout: 30_000,
   // `./scripts/test` runs the first, `./scripts/test-suite NAME` one of the others. `npx jest PATH`

@@ -96,7 +96,5 @@ export class Island {
   }
 }
 
-/** Lets promises settle that depend only on each other. */
-async function settled(): Promise<void> {
-  for (let i = 0; i < 8; i++) await Promise.resolve()
-}
+/** Lets promises settle that depend only on each other. Under jest each `await` is slow, so there is only one. */
+const settled = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve))
