@@ -14,7 +14,7 @@ import { compareSideBySide } from './side-by-side.js'
 import { canRun, measureInTurns } from './turns.js'
 
 /** The benchmark: `npm run bench`. docs/PERFORMANCE.md has its results. */
-const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 1] [--warm-up 10] [--asked]
+const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 1] [--warm-up 30] [--asked]
              [--at-least 0.4] [--etcd PROGRAM] [--messagebook [--keep-books]] [--against DIR]
 
 Measures three priests in turn with etcd, with Redlock, and with three processes that only send and sync the same bytes
@@ -39,7 +39,7 @@ const FLAGS = {
   only: { type: 'string' },
   rounds: { type: 'string', default: '5' },
   seconds: { type: 'string', default: '1' },
-  'warm-up': { type: 'string', default: '10' },
+  'warm-up': { type: 'string', default: '30' },
   asked: { type: 'boolean', default: false },
   'at-least': { type: 'string', default: '0' },
   etcd: { type: 'string' },
