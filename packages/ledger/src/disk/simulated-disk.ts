@@ -68,6 +68,11 @@ export class SimulatedDisk implements Disk {
     this.syncsToFail += 1
   }
 
+  /** Takes back each {@link failNextSync} that has not met a sync yet. */
+  failNoSync(): void {
+    this.syncsToFail = 0
+  }
+
   /** From now on no sync ends and nothing is filled with zeros, until {@link release}. */
   hang(): void {
     this.hung ??= []

@@ -118,6 +118,7 @@ export class Faults {
         host.stopInWrite(chance.integer(1, OPERATIONS_MAX))
         return this.losePowerOnceStopped(host)
       case 'failed sync':
+        this.repairs.add(() => host.disk.failNoSync())
         return host.failNextSync()
       case 'hung sync':
         host.disk.hang()

@@ -50,6 +50,10 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
     await expectClean(44_000_055)
   })
 
+  it('two syncs failed after all faults had ended, and each delayed a snapshot by 5 s (seed 45001618)', async () => {
+    await expectClean(45_001_618)
+  })
+
   it('the linear order of a counter with 45 unknown additions is found quickly (seed 9112380)', async () => {
     expect(await simulate({ seed: 9_112_380, changePlan: withFixedRoll })).toMatchObject({
       ending: 'clean',

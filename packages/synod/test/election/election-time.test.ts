@@ -54,7 +54,7 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
     chamber.live(lasted * electionMs, chance)
     for (const other of ['beta', 'gamma']) chamber.cut('alpha', other)
     if (fault === 'has a stalled disk') chamber.tick('alpha', { stalledMs: electionMs })
-    const hasSuccessor = () => chamber.presidents().length > 0 && !chamber.presidents().includes('alpha')
+    const hasSuccessor = () => chamber.presidents().length === 1 && chamber.presidents()[0] !== 'alpha'
     expect(chamber.live(4 * electionMs, chance, hasSuccessor)).toBe(true)
     chamber.heal()
     chamber.live(electionMs, chance)
