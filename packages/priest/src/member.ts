@@ -1,5 +1,6 @@
 import {
   type DecreeOutcome,
+  decodeEnvelope,
   encodeEnvelope,
   FIRST_LEVEL,
   KeyValueLaw,
@@ -13,6 +14,7 @@ import {
   type Bounds,
   type Decree,
   type DurableState,
+  type Effects,
   type Founding,
   heldToOf,
   type Identity,
@@ -312,7 +314,10 @@ export class Member implements LoopListener, MemberFacts {
       endOfTurn: (call) => (options.door.isShared || this.loop.isLawBehind ? endOfTurn(call) : endOfCall(call)),
       listener: this,
       messagebook: this.messagebook,
-      onEffects: (effects, event, now) => story.stepped(effects, event, now),
+      onEffects: (effects, event, now) => {
+        if (this.lawKeeper.level === FIRST_LEVEL) this.raiseFormatBefore(effects)
+        story.stepped(effects, event, now)
+      },
       onBroken: options.onBroken,
     })
     this.requestTable.connect(this.loop)
@@ -391,6 +396,21 @@ export class Member implements LoopListener, MemberFacts {
     if (level === FIRST_LEVEL) return
     this.options.ledger.raiseFormat(level)
     this.options.onLevel(level)
+  }
+
+  /**
+   * The first release does not stop at a raise, and would carry out the decrees after it wrongly. So the batch that says
+   * that a raise has passed must already have the later format: the law comes to the raise only after that is written.
+   */
+  private raiseFormatBefore({ passed, writes }: Effects): void {
+    const { core } = this
+    const { ledger, latestLevel } = this.options
+    const notHeld =
+      writes.length > 0 && core.passedTo > core.heldTo ? core.decreesAbove(core.heldTo, core.passedTo) : []
+    for (const decree of [...passed.map(({ decree }) => decree), ...notHeld]) {
+      const envelope = decodeEnvelope(decree)
+      if (envelope?.kind === 'raise') ledger.raiseFormat(Math.min(envelope.level, latestLevel))
+    }
   }
 
   private receivedMessage(from: Identity, message: Message): void {

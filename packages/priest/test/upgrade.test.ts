@@ -220,6 +220,39 @@ test('what needs a higher level is refused, and the priests that are too old are
   expect(reply).toMatchObject({ message: expect.stringContaining('beta, gamma') })
 })
 
+test('the first release never finds decrees after a raise, however soon a priest that has copied them is killed', async () => {
+  const island = await Island.foundedWith(OLD, ...NAMES)
+  for (const name of NAMES) {
+    const host = island.host(name)
+    await restarted(island, host, {}, () => island.until(() => host.status.president !== null))
+  }
+  await island.until(() => levels(island).every((level) => level === LATEST_LEVEL))
+  const { follower, president } = island
+  const raise = president.status.applied
+  const load = writer(island, president)
+  await island.until(() => {
+    load.go()
+    return load.written() > 1
+  })
+  island.delayMs = (_, to) => (to === follower.name ? 10 : 0)
+  // The disk stops after one operation more each time, until the ledger has the later format.
+  for (let operations = 0, isRefused = false; !isRefused; operations++) {
+    expect(operations).toBeLessThan(100)
+    follower.kill()
+    follower.wipe()
+    void follower.start()
+    await island.until(() => follower.status.president !== null)
+    follower.disk.operationsLeft = operations
+    await island.pass(100)
+    follower.kill()
+    void follower.start({ ...OLD, resume: true })
+    await island.pass(100)
+    isRefused = follower.end !== null
+    if (isRefused) expect(follower.end).toMatchObject({ code: 'USAGE' })
+    else expect(follower.status.applied).toBeLessThanOrEqual(raise)
+  }
+})
+
 test('a priest that is catching up does not take its own level for that of the parliament', async () => {
   const island = await Island.foundedWith(OLD, ...NAMES)
   for (const name of NAMES) {

@@ -279,11 +279,11 @@ export class LegislatorCore {
   }
 
   /**
-   * The decrees above this number that have a vote or are learnt. They carry times that the parliament's
-   * time must not precede.
+   * The decrees above this number, up to `to` if it is given, that have a vote or are learnt. They carry times that the
+   * parliament's time must not precede.
    */
-  *decreesAbove(number: number): Generator<Uint8Array> {
-    for (const { value } of this.log.entriesWithin(number + 1)) yield value.decree
+  *decreesAbove(number: number, to?: number): Generator<Uint8Array> {
+    for (const { value } of this.log.entriesWithin(number + 1, to)) yield value.decree
   }
 
   // Events and messages.

@@ -54,6 +54,10 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
     await expectClean(45_001_618)
   })
 
+  it('the first release opened a ledger with decrees after a raise, and misread them (seed 45002690)', async () => {
+    await expectClean(45_002_690)
+  })
+
   it('the linear order of a counter with 45 unknown additions is found quickly (seed 9112380)', async () => {
     expect(await simulate({ seed: 9_112_380, changePlan: withFixedRoll })).toMatchObject({
       ending: 'clean',
