@@ -399,8 +399,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * The first release does not stop at a raise, and would carry out the decrees after it wrongly. So the batch that says
-   * that a raise has passed must already have the later format: the law comes to the raise only after that is written.
+   * The first release does not stop at a raise, and would carry out the decrees after it wrongly. So the batch that
+   * says that a raise has passed must already have the later format. The law comes to the raise only after its sync.
    */
   private raiseFormatBefore({ passed, writes }: Effects): void {
     const { core } = this
