@@ -61,6 +61,17 @@ async function restarted(
   await until()
 }
 
+/** A parliament that the first release has founded, and that has risen to the latest level. */
+async function upgraded(): Promise<Island> {
+  const island = await Island.foundedWith(OLD, ...NAMES)
+  for (const name of NAMES) {
+    const host = island.host(name)
+    await restarted(island, host, {}, () => island.until(() => host.status.president !== null))
+  }
+  await island.until(() => levels(island).every((level) => level === LATEST_LEVEL))
+  return island
+}
+
 test('priests are upgraded one at a time under load, one of them goes back, and the level rises once all support it', async () => {
   const island = await Island.foundedWith(OLD, ...NAMES)
   const [alpha, beta, gamma] = NAMES.map((name) => island.host(name)) as [Host, Host, Host]
@@ -221,12 +232,7 @@ test('what needs a higher level is refused, and the priests that are too old are
 })
 
 test('the first release never finds decrees after a raise, however soon a priest that has copied them is killed', async () => {
-  const island = await Island.foundedWith(OLD, ...NAMES)
-  for (const name of NAMES) {
-    const host = island.host(name)
-    await restarted(island, host, {}, () => island.until(() => host.status.president !== null))
-  }
-  await island.until(() => levels(island).every((level) => level === LATEST_LEVEL))
+  const island = await upgraded()
   const { follower, president } = island
   const raise = president.status.applied
   const load = writer(island, president)
@@ -254,12 +260,7 @@ test('the first release never finds decrees after a raise, however soon a priest
 })
 
 test('a priest that is catching up does not take its own level for that of the parliament', async () => {
-  const island = await Island.foundedWith(OLD, ...NAMES)
-  for (const name of NAMES) {
-    const host = island.host(name)
-    await restarted(island, host, {}, () => island.until(() => host.status.president !== null))
-  }
-  await island.until(() => levels(island).every((level) => level === LATEST_LEVEL))
+  const island = await upgraded()
   const { follower } = island
   follower.kill()
   follower.wipe()
