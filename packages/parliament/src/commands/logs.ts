@@ -1,5 +1,4 @@
 import { spawn } from 'node:child_process'
-import { fstatSync } from 'node:fs'
 import { join } from 'node:path'
 import { readIsland } from '@paxon/god'
 import { withoutControls } from '@paxon/law'
@@ -11,6 +10,7 @@ import { EXIT, printText, wantsColours } from '../output/print.js'
 import { islandDir } from '../settings/priests.js'
 import { stdinLines } from '../settings/readers.js'
 import { flag, type Settings } from '../settings/settings.js'
+import { statOf } from '../stat-of.js'
 
 const LOG_FILE = 'log.jsonl'
 
@@ -56,7 +56,7 @@ const STDOUT = 1
  * the same pipe; it ends with this process. Where there is no such tail, the next line ends the command.
  */
 function endWithReader(): void {
-  if (!fstatSync(STDOUT).isFIFO()) return
+  if (!statOf(STDOUT).isFIFO()) return
   const watch = spawn('tail', ['-f', '-s', '0.2', `--pid=${process.pid}`, '/dev/null'], {
     stdio: ['ignore', 'inherit', 'ignore'],
   })

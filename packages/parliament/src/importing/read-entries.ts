@@ -1,5 +1,6 @@
-import { createReadStream, fstatSync } from 'node:fs'
+import { createReadStream } from 'node:fs'
 import { fileText, ParliamentError } from '@paxon/wire'
+import { statOf } from '../stat-of.js'
 import { Entries } from './entries.js'
 import { readEnv } from './env-format.js'
 import { readJson } from './json-formats.js'
@@ -46,7 +47,7 @@ export function entriesIn(bytes: Uint8Array, { format, prefix }: Reading): Reado
 /** It stops at the limit, since a pipe may never end. @throws RangeError as {@link entriesIn} does */
 async function bytesOf(file: string | null): Promise<Uint8Array> {
   // Node reads a folder as an empty stream.
-  if (file === null && fstatSync(0).isDirectory()) throw new RangeError('is a folder: name a file in it')
+  if (file === null && statOf(0).isDirectory()) throw new RangeError('is a folder: name a file in it')
   const parts: Buffer[] = []
   let length = 0
   try {

@@ -1,5 +1,6 @@
-import { closeSync, fstatSync, mkdirSync, openSync, renameSync, write, writeSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, renameSync, write, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { statOf } from '../stat-of.js'
 
 // Writes a priest's log into a pipe or a file, and rolls the file when it is full.
 
@@ -147,7 +148,7 @@ export class RollingFile implements Outlet {
   /** Asks the system, since others write into the file too. */
   private get bytes(): number {
     try {
-      this.size = fstatSync(this.fd).size
+      this.size = Number(statOf(this.fd).size)
     } catch {
       // A disk that has failed may not even tell the size. Lines are lost then, but the priest goes on.
     }

@@ -1,7 +1,7 @@
-import { fstatSync } from 'node:fs'
 import { type DestinationStream, destination, type Logger, pino } from 'pino'
 import { oneOf } from '../settings/readers.js'
 import { value } from '../settings/settings.js'
+import { statOf } from '../stat-of.js'
 import { prettyOptions } from './log-format.js'
 import { LogWriter, plainOutlet, RollingFile } from './log-writer.js'
 import { wantsColours } from './print.js'
@@ -68,11 +68,11 @@ export async function openLog(
  * written directly, it would still go into the old file after the log was rolled.
  */
 function redirectOutput(writer: LogWriter, logFd: number): void {
-  const log = fstatSync(logFd)
+  const log = statOf(logFd)
   for (const stream of [process.stdout, process.stderr]) {
     // In a worker thread these streams have no file descriptor.
     if (typeof stream.fd !== 'number') continue
-    const { dev, ino } = fstatSync(stream.fd)
+    const { dev, ino } = statOf(stream.fd)
     if (dev !== log.dev || ino !== log.ino) continue
     stream._write = (bytes: Buffer, _encoding, done) => {
       writer.print(bytes)

@@ -1,6 +1,7 @@
-import { fstatSync, fsyncSync, writeSync } from 'node:fs'
+import { fsyncSync, writeSync } from 'node:fs'
 import { ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
 import { type ErrorCode, ParliamentError, showInvisible } from '@paxon/wire'
+import { statOf } from '../stat-of.js'
 import { forCommandLine } from './advice.js'
 
 // What commands print, and the exit code of the process.
@@ -55,7 +56,7 @@ function writeWholeToFiles(): void {
   const { stdout } = process
   // In a worker thread the stream has no file descriptor.
   if (typeof stdout.fd !== 'number' || stdout.isTTY) return
-  const stats = fstatSync(stdout.fd)
+  const stats = statOf(stdout.fd)
   if (!stats.isFile() && !stats.isCharacterDevice() && !stats.isBlockDevice()) return
   stdout._write = (bytes: Buffer, _encoding, done) => {
     try {

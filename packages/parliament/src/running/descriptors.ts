@@ -1,4 +1,5 @@
-import { fstatSync, lstatSync, readdirSync, type Stats } from 'node:fs'
+import { type BigIntStats, lstatSync, readdirSync } from 'node:fs'
+import { statOf } from '../stat-of.js'
 
 // The descriptors above 2 that this process was started with, as by `4>&1`. Node marks them to be closed in its
 // children, like its own. So they have to be told from Node's, and passed on by their numbers.
@@ -27,15 +28,15 @@ export const furtherStdio = (): (number | 'ignore')[] =>
 
 interface Descriptor {
   readonly number: number
-  readonly stats: Stats
+  readonly stats: BigIntStats
   readonly writes: boolean
 }
 
 function openDescriptors(): Descriptor[] {
   const describe = (name: string): Descriptor => ({
     number: Number(name),
-    stats: fstatSync(Number(name)),
-    writes: (lstatSync(`/dev/fd/${name}`).mode & 0o200) !== 0,
+    stats: statOf(Number(name)),
+    writes: (lstatSync(`/dev/fd/${name}`, { bigint: true }).mode & 0o200n) !== 0n,
   })
   // Windows has no such folder. The descriptor that reads the folder is in the list, and closed by now.
   return unlessItFails(() => readdirSync('/dev/fd')).flatMap((name) => unlessItFails(() => [describe(name)]))
@@ -43,7 +44,7 @@ function openDescriptors(): Descriptor[] {
 
 /** It has no type of file on Linux, and is a pipe without permissions on macOS. */
 const isEventQueue = ({ stats }: Descriptor): boolean =>
-  (stats.mode & 0o170000) === 0 || (stats.isFIFO() && (stats.mode & 0o777) === 0)
+  (stats.mode & 0o170000n) === 0n || (stats.isFIFO() && (stats.mode & 0o777n) === 0n)
 
 function unlessItFails<T>(list: () => T[]): T[] {
   try {

@@ -1,6 +1,3 @@
-import { existsSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
-import { SITE } from '@paxon/chamber'
 import { nodeRandomHex } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, WebSocketNetwork } from '@paxon/messenger'
@@ -19,12 +16,6 @@ export const godEnvironment = () => ({
   chance: Math.random,
   randomHex: nodeRandomHex,
 })
-
-/** The folder with the chamber page; undefined if only the sources were compiled, and the page was not built. */
-export function chamberSite(): string | undefined {
-  const folder = fileURLToPath(SITE)
-  return existsSync(folder) ? folder : undefined
-}
 
 /** The flags of every command that god carries out. */
 export const godSettings = {

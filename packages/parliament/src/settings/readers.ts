@@ -1,4 +1,4 @@
-import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -14,6 +14,7 @@ import {
   ParliamentError,
   ROUND_TRIP_MS_MAX,
 } from '@paxon/wire'
+import { statOf } from '../stat-of.js'
 import type { Reader } from './settings.js'
 
 // Readers of settings come first. Each takes a text as the user gave it, and throws a RangeError that says what to
@@ -212,7 +213,7 @@ async function stdinBytes(what: string): Promise<Buffer> {
   const parts: Buffer[] = []
   let bytes = 0
   // Node reads a folder as an empty stream.
-  if (fstatSync(0).isDirectory()) throw new ParliamentError('USAGE', 'stdin is a folder: name a file in it behind <')
+  if (statOf(0).isDirectory()) throw new ParliamentError('USAGE', 'stdin is a folder: name a file in it behind <')
   for await (const part of process.stdin) {
     parts.push(part as Buffer)
     bytes += (part as Buffer).length
