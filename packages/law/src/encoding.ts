@@ -176,6 +176,8 @@ export function decodeUtf8(bytes: Uint8Array): string | null {
 
 /** The length of the text in bytes of UTF-8. A lone surrogate counts as 3. */
 export function utf8Length(text: string): number {
+  // The search is several times faster than the loop.
+  if (!/[\u0080-\uffff]/.test(text)) return text.length
   let length = 0
   for (let i = 0; i < text.length; i++) {
     const point = text.codePointAt(i) ?? 0

@@ -16,8 +16,8 @@ const RUN_DECREES = 4
 /** The decree itself if it is short printable ASCII, otherwise its length. */
 export function decreeText(decree: Decree): string {
   if (isOliveDay(decree)) return 'olive-day'
-  const printable = decree.every((byte) => byte >= 0x20 && byte < 0x7f)
-  return printable && decree.length <= DECREE_CHARS ? String.fromCharCode(...decree) : `${decree.length} bytes`
+  const isShown = decree.length <= DECREE_CHARS && decree.every((byte) => byte >= 0x20 && byte < 0x7f)
+  return isShown ? String.fromCharCode(...decree) : `${decree.length} bytes`
 }
 
 /** `3`, or `3-5`. */
