@@ -115,8 +115,9 @@ describe('in one folder', () => {
 
   test.each(examples)('$command prints what examples/README.md says', async ({ command, prints }) => {
     cpSync(join(ROOT, 'examples'), join(folder, 'examples'), { recursive: true })
+    cpSync(join(__dirname, 'packed', 'late-answers.js'), join(folder, 'late-answers.mjs'))
     const [program = '', ...args] = parliament.withAddress(command).split(' ')
-    const { stdout } = await sandbox.run(folder, program, ...args)
+    const { stdout } = await sandbox.run(folder, program, '--import', './late-answers.mjs', ...args)
     expect(stdout).toBe(prints)
   })
 

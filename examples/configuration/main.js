@@ -17,16 +17,19 @@ async function main(at) {
   const citizen = await Citizen.connect({ at })
   await citizen.transact({ then: [{ deletePrefix: 'config/' }, { put: 'config/log', value: 'info' }] })
   const config = citizen.mirror({ prefix: 'config/' })
+  const writes = []
   config.onChange(() => {
     console.log('the service uses', JSON.stringify(Object.fromEntries(config)))
     const change = CHANGES.shift()
     if (change === undefined) config.close()
-    else void change(citizen)
+    else writes.push(change(citizen))
   })
   await config.ready
   // The service goes on with the values that it has, and says that they may be stale.
   config.onTouch((inTouch) => console.warn(inTouch ? 'the configuration is current' : 'the configuration may be stale'))
   await config.done
+  // A change can be seen before its write is answered, and `close` fails calls that are still open.
+  await Promise.all(writes)
   citizen.close()
 }
 
