@@ -36,13 +36,15 @@ const config: Config = {
   // finds a test in any of them.
   projects: [
     project('quick', '{packages/*/test,checks}/**/*.test.ts', [
-      '/test/(?:processes|seeds|browser)/',
+      '/test/(?:processes|seeds|load|browser)/',
       '/checks/(?:packed|installed|openapi)[./]',
     ]),
     // Real processes, started and killed by the command line.
     project('processes', 'packages/*/test/processes/**/*.test.ts'),
     // Many seeds of the simulator, bugs planted for it to find, and other tests that draw very many cases.
     project('seeds', 'packages/*/test/seeds/**/*.test.ts'),
+    // Priests and laws in memory, with hundreds of MiB or many thousands of decrees.
+    project('load', 'packages/*/test/load/**/*.test.ts'),
     // The chamber page in Chromium.
     project('browser', 'packages/*/test/browser/**/*.test.ts'),
     // The packages as npm installs them, and a client that a tool from npm generates.

@@ -10,9 +10,9 @@ import {
   encodeRequests,
   INQUIRIES_VERSION,
   utf8,
-} from '../src/index.js'
-import { joined, message, reply, request } from './arbitraries.js'
-import { messageOf } from './builders.js'
+} from '../../src/index.js'
+import { joined, message, reply, request } from '../arbitraries.js'
+import { messageOf } from '../builders.js'
 
 /** Values of the wrong type, and of the right one but out of range. */
 const wrong = fc.oneof(

@@ -1,4 +1,4 @@
-import { memoryInUse } from '../../../checks/memory.js'
+import { memoryInUse } from '../../../../checks/memory.js'
 import {
   deleteBody,
   endBody,
@@ -8,8 +8,8 @@ import {
   leaseBody,
   lockBody,
   putBody,
-} from '../src/index.js'
-import { opening, petition } from './helpers.js'
+} from '../../src/index.js'
+import { opening, petition } from '../helpers.js'
 
 const KEYS = 40_000
 

@@ -3,7 +3,7 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { Island } from '../../../priest/test/island.js'
 import type { TestCitizen } from '../../../priest/test/test-citizen.js'
 import { flipped, TwistedLaw } from '../../../priest/test/twisted-law.js'
-import { citizenOf, failure, said, settled } from './citizen.js'
+import { citizenOf, failure, said, settled } from '../citizens/citizen.js'
 
 /** The error codes of docs/ERRORS.md that have to do with the law and sessions, with real priests in memory. */
 

@@ -14,9 +14,9 @@ import {
   encodeProofMessage,
   encodeReplies,
   encodeRequests,
-} from '../src/index.js'
-import { godMessage, joined, peerFrame, peerHello, proofMessage, reply, request } from './arbitraries.js'
-import { heapInUse } from './hostile-frames.js'
+} from '../../src/index.js'
+import { godMessage, joined, peerFrame, peerHello, proofMessage, reply, request } from '../arbitraries.js'
+import { heapInUse } from '../hostile-frames.js'
 
 const DECODERS = [
   decodeHello,

@@ -1,12 +1,12 @@
 import { type Effects, LegislatorCore } from '@paxon/synod'
-import { drawPlan, EXIT, FAULTS, failureText, type Outcome, type Plan, simulate } from '../src/index.js'
-import { Trace } from '../src/world/trace.js'
+import { drawPlan, EXIT, FAULTS, failureText, type Outcome, type Plan, simulate } from '../../src/index.js'
+import { Trace } from '../../src/world/trace.js'
 
 /** Appended to the text of each error. */
 let mockErrorSuffix = ''
 
-jest.mock('../../wire/src/errors.js', () => {
-  const actual = jest.requireActual<typeof import('../../wire/src/errors.js')>('../../wire/src/errors.js')
+jest.mock('../../../wire/src/errors.js', () => {
+  const actual = jest.requireActual<typeof import('../../../wire/src/errors.js')>('../../wire/src/errors.js')
   class ParliamentError extends actual.ParliamentError {
     constructor(...[code, message, outcome, options]: ConstructorParameters<typeof actual.ParliamentError>) {
       super(code, `${message}${mockErrorSuffix}`, outcome, options)

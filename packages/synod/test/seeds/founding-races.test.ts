@@ -130,7 +130,8 @@ function check(world: FoundingWorld): void {
     if (founding !== null && !texts.includes(JSON.stringify(founding))) wrong.push(`${name}'s founding has not passed`)
     if (doubted !== null) wrong.push(`${name} is in doubt`)
   }
-  expect(wrong).toEqual([])
+  // This runs after each step, and `expect` takes longer than the step.
+  if (wrong.length > 0) throw new Error(wrong.join('; '))
 }
 
 /** Once all priests are reachable and no message is lost, one god founds a parliament within a few beats. */

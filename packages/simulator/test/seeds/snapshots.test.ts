@@ -3,10 +3,10 @@ import { audit, auditProse } from '@paxon/archive'
 import { encodeEnvelope, LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
 import type { Disk, SimulatedDisk, SnapshotInfo } from '@paxon/ledger'
 import { birthOf, type Founding, nameOf } from '@paxon/synod'
-import { SnapshotChecker } from '../src/checkers/snapshots.js'
-import { drawPlan, failureText, type Plan, simulate } from '../src/index.js'
-import { Verdict } from '../src/outcome.js'
-import { SimulatedLaw } from '../src/world/law.js'
+import { SnapshotChecker } from '../../src/checkers/snapshots.js'
+import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
+import { Verdict } from '../../src/outcome.js'
+import { SimulatedLaw } from '../../src/world/law.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)

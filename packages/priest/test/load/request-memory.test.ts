@@ -3,7 +3,7 @@ import { bufferBytes, retainedBytes } from '../../../law/test/retained.js'
 import { decodeForwarded, encodeForwardedRequests, lifeOf } from '../../src/requests/forwarding.js'
 import { type PendingRequest, pendingRequest, type RequestMessage } from '../../src/requests/request.js'
 import { Island } from '../island.js'
-import { BETA, Bench, inquiry, petition, TestRequester } from './request-table-bench.js'
+import { BETA, Bench, inquiry, petition, TestRequester } from '../requests/request-table-bench.js'
 
 const MIB = 1024 * 1024
 const LEFT_MS = 3_600_000
