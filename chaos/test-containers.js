@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { missedBounds, summarize } from './bounds.js'
@@ -8,7 +8,7 @@ import { testChamber } from './containers/chamber-test.js'
 import { testAudit, testOnePort, testResume, testSignals } from './containers/compose-tests.js'
 import { testCutLedgers } from './containers/cut-ledgers-test.js'
 import { testKubernetes, testThreeHosts } from './containers/deploy-tests.js'
-import { ComposeParliament, compose, ROOT } from './containers/docker.js'
+import { ComposeParliament, compose, ROOT, runOutside } from './containers/docker.js'
 import { testFirstStart, testStory, WITH_CITIZENS } from './containers/story-test.js'
 import { patternOf, Shell, stepsOf } from './containers/walkthrough.js'
 import { HistoryFile, readHistory } from './history.js'
@@ -20,7 +20,7 @@ import { Random } from './random.js'
 /**
  * Runs every command of docs/CONTAINERS.md with a real container engine, and waits for all output that the page
  * promises, while citizens read and write. Decrees must keep passing whenever a majority is up, priests that come back
- * must catch up, and every acknowledged decree must be in every ledger. Before and after that it runs the tests in
+ * must catch up, and every acknowledged decree must be in every ledger. The other parts are the tests in
  * containers/.
  */
 const READY_MS_MAX = 15_000
@@ -28,12 +28,12 @@ const SEEN_MS_MAX = 15_000
 const BACK_MS_MAX = 10_000
 const SETTLE_MS = 30_000
 /** The load is light, because this tests the containers and not the speed. */
-const LOAD_PAUSE_MS = 800
+const LOAD_PAUSE_MS = 4_000
 const SHOWN_ERRORS = 10
 const SHOWN_OUTPUT = 40
 const STEPS_MIN = 8
 
-const PARTS = ['story', 'page', 'deploy']
+const PARTS = ['story', 'page', 'compose', 'deploy']
 const parts = process.argv.length > 2 ? process.argv.slice(2) : PARTS
 if (!parts.every((part) => PARTS.includes(part))) throw new Error(`The parts of this test are ${PARTS.join(', ')}.`)
 
@@ -42,6 +42,7 @@ const removeAll = () =>
     cwd: ROOT,
     stdio: 'inherit',
   })
+const seed = Date.now() % 1_000_000
 const folder = mkdtempSync(join(tmpdir(), 'parliament-containers-'))
 const shell = new Shell(ROOT, join(folder, 'bin'))
 /** @type {HistoryFile | null} */
@@ -102,7 +103,6 @@ async function testPage() {
   const secret = readFileSync(join(ROOT, '.secret'), 'utf8').trim()
   parliament = new ComposeParliament({ secret })
   await parliament.allCaughtUp(1, BACK_MS_MAX)
-  const seed = Date.now() % 1_000_000
   file = new HistoryFile(join(folder, 'history.jsonl'), { test: 'containers', seed, priests: parliament.names })
   load = new Load(parliament.urls, file, new Random(seed), { pauseMs: LOAD_PAUSE_MS, secret })
   for (const step of steps) await runStep(step)
@@ -114,17 +114,25 @@ async function testPage() {
   const ledgers = await parliament.settledLedgers(load.highest, SETTLE_MS)
   file.close()
   check(readHistory(file.path), ledgers)
+  parliament.close()
+}
 
+async function testCompose() {
   console.log('\nTests that are not on the page')
-  // The page has started the containers with logs for people. These tests read JSON.
-  await compose('up', '--wait')
-  await parliament.allCaughtUp(load.highest, BACK_MS_MAX)
   await testSignals()
-  await testAudit(load.highest)
-  await testResume(parliament, load.highest, BACK_MS_MAX)
-  await testAudit(await testCutLedgers(parliament, join(folder, 'cut.jsonl'), { seed: seed + 1, secret }))
+  await compose('up', '--wait')
+  const secret = await compose('exec', '-T', 'alpha', 'cat', '/secret/secret')
+  const secretFile = join(folder, 'secret')
+  writeFileSync(secretFile, secret, { mode: 0o600 })
+  const connection = ['--at', 'ws://127.0.0.1:4701', '--secret-file', secretFile]
+  const { decree } = await runOutside('decree', 'put', 'colour', 'blue', ...connection)
+  parliament = new ComposeParliament({ secret })
+  await parliament.allCaughtUp(decree, BACK_MS_MAX)
+  await testAudit(decree)
+  await testResume(parliament, decree, BACK_MS_MAX)
+  await testAudit(await testCutLedgers(parliament, join(folder, 'cut.jsonl'), { seed, secret }))
   await testChamber(secret)
-  await testOnePort()
+  await testOnePort(connection)
 }
 
 async function testDeploy() {
@@ -164,7 +172,8 @@ process.once('SIGINT', () => {
 try {
   await testFirstStart()
   if (parts.includes('story')) await testStory().then(removeAll)
-  if (parts.includes('page')) await testPage()
+  if (parts.includes('page')) await testPage().then(removeAll)
+  if (parts.includes('compose')) await testCompose()
   if (parts.includes('deploy')) await testDeploy()
   cleanUp()
 } catch (failure) {

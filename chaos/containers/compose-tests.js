@@ -158,26 +158,26 @@ export async function testResume(parliament, upTo, backMs) {
 }
 
 const ONE_PORT_FILES = ['-f', 'docker-compose.yml', '-f', 'chaos/containers/one-port.yml']
-/** A command of docs/CONTAINERS.md has written the file .secret. */
-const CONNECTION = ['--at', 'ws://127.0.0.1:4701', '--secret-file', '.secret']
 
 /**
  * Replaces all priests but alpha by containers that publish no port, one after the other, as in an upgrade. Citizens
  * outside can then use the parliament through alpha's port alone, whoever is president.
+ *
+ * @param {readonly string[]} connection the flags with which a command reaches alpha
  */
-export async function testOnePort() {
+export async function testOnePort(connection) {
   const value = `outside ${Date.now()}`
   for (const name of ['beta', 'gamma', 'delta', 'epsilon']) {
     await compose(...ONE_PORT_FILES, 'up', '-d', '--no-deps', name)
     await eventually(() => takesPart(name), SEEN_MS_MAX, `${name} was replaced and did not take part again`)
   }
   // Alpha must forward the requests, so it may not be the president.
-  if ((await runOutside('inquire', 'colour', ...CONNECTION)).by === 'alpha') {
+  if ((await runOutside('inquire', 'colour', ...connection)).by === 'alpha') {
     await compose(...ONE_PORT_FILES, 'exec', '-T', 'beta', 'parliament', 'absent', 'alpha')
     await compose(...ONE_PORT_FILES, 'exec', '-T', 'beta', 'parliament', 'present', 'alpha')
   }
-  const { decree } = await runOutside('decree', 'put', 'colour', value, ...CONNECTION)
-  const inquiry = await runOutside('inquire', 'colour', ...CONNECTION)
+  const { decree } = await runOutside('decree', 'put', 'colour', value, ...connection)
+  const inquiry = await runOutside('inquire', 'colour', ...connection)
   if (inquiry.value !== value || inquiry.by === 'alpha')
     throw new Error(
       `Through alpha's port, another priest should answer "${value}". The answer was ${JSON.stringify(inquiry)}.`,

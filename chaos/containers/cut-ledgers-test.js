@@ -11,10 +11,7 @@ const SETTINGS = { PARLIAMENT_SNAPSHOT_EVERY: '200', PARLIAMENT_HISTORY: '0MiB' 
 const KILLED = ['gamma', 'delta']
 const BACK_MS_MAX = 20_000
 const SAVED_MS_MAX = 30_000
-/**
- * A ledger always keeps the last 8,192 decrees, and is cut by whole pages. The tour before this test has passed most of
- * these decrees.
- */
+/** A ledger always keeps the last 8,192 decrees, and is cut by whole pages. */
 const DECREES_MIN = 14_000
 const DECREES_MS_MAX = 120_000
 const SHOWN_ERRORS = 10
