@@ -10,11 +10,11 @@ import { machine, markdown, median } from './report.js'
 
 /**
  * Measures what clients notice when one of three priests fails under load: docs/PERFORMANCE.md has the results. It
- * takes under four minutes, and fails if a write is not counted exactly once.
+ * takes about five minutes, and fails if a write is not counted exactly once.
  */
 const USAGE = `node bench/failover.js [--rounds 15] [--ttl 3000]
 
---rounds  how often the president is frozen; each other fault happens a fifth as often
+--rounds  how often each fault happens; kills happen a fifth as often
 --ttl     of the locks, in ms`
 
 const WRITERS = 8
@@ -46,9 +46,9 @@ const FAULTS = {
 
 const CASES = [
   { role: 'president', fault: 'frozen', share: 1 },
-  { role: 'president', fault: 'absent', share: 1 / 5 },
+  { role: 'president', fault: 'absent', share: 1 },
   { role: 'president', fault: 'killed', share: 1 / 5 },
-  { role: 'follower', fault: 'frozen', share: 1 / 5 },
+  { role: 'follower', fault: 'frozen', share: 1 },
   { role: 'follower', fault: 'killed', share: 1 / 5 },
 ]
 
