@@ -38,7 +38,7 @@ jobs:
           sudo apt-get update
           sudo apt-get install -y --no-install-recommends prometheus
           sudo systemctl disable --now prometheus
-      - run: bash .ci/run
+      - run: bash .ci/run --all
 
   macos:
     name: The quick tests, on macOS
