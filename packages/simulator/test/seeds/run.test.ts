@@ -6,7 +6,7 @@ import { Trace } from '../../src/world/trace.js'
 let mockErrorSuffix = ''
 
 jest.mock('../../../wire/src/errors.js', () => {
-  const actual = jest.requireActual<typeof import('../../../wire/src/errors.js')>('../../wire/src/errors.js')
+  const actual = jest.requireActual<typeof import('../../../wire/src/errors.js')>('../../../wire/src/errors.js')
   class ParliamentError extends actual.ParliamentError {
     constructor(...[code, message, outcome, options]: ConstructorParameters<typeof actual.ParliamentError>) {
       super(code, `${message}${mockErrorSuffix}`, outcome, options)

@@ -11,8 +11,8 @@ import {
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { ParliamentError } from '@paxon/wire'
-import { backupOf, LargeBackup, temporaryFolder } from '../../god/test/backup/kit.js'
-import { writeBackupFile } from '../src/output/backup-target.js'
+import { backupOf, LargeBackup, temporaryFolder } from '../../../god/test/backup/kit.js'
+import { writeBackupFile } from '../../src/output/backup-target.js'
 
 const at = temporaryFolder()
 const BACKUP = backupOf()
