@@ -1,4 +1,5 @@
-import { afterEach, expect, test } from '@jest/globals'
+import { afterEach, expect, jest, test } from '@jest/globals'
+import { systemClock } from '@paxon/messenger'
 import { TestParliament, type TestParliamentOptions } from '@paxon/simulator'
 
 let parliament: TestParliament | null = null
@@ -6,6 +7,7 @@ let parliament: TestParliament | null = null
 afterEach(async () => {
   await parliament?.stop()
   parliament = null
+  jest.restoreAllMocks()
 })
 
 test('a program goes on when the president is killed, and the priest comes back with its ledger', async () => {
@@ -64,14 +66,25 @@ test('a priest that is cut off from the others answers only what it has itself',
 })
 
 test('no timer of a stopped parliament keeps the program from ending', async () => {
-  const timers = () => process.getActiveResourcesInfo().filter((what) => what === 'Timeout').length
-  const before = timers()
+  // The timers of the whole process cannot be counted: each socket that is closing has one, also those of other tests.
+  const timers = new Set<object>()
+  const { after } = systemClock
+  jest.spyOn(systemClock, 'after').mockImplementation((ms, call) => {
+    const timer = { ms }
+    timers.add(timer)
+    const ending = (act: () => void) => () => {
+      timers.delete(timer)
+      act()
+    }
+    return ending(after(ms, ending(call)))
+  })
   parliament = await TestParliament.start()
   const citizen = await parliament.connect()
   parliament.cut(parliament.president)
   await citizen.put('colour', 'green')
+  expect(timers.size).toBeGreaterThan(0)
   await parliament.stop()
-  expect(timers()).toBeLessThanOrEqual(before)
+  expect([...timers]).toEqual([])
 })
 
 test('a wrong option or name is refused with a sentence that names it', async () => {
