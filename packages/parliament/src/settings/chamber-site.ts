@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { SITE } from '@paxon/chamber'
 
-// That package loads the simulator, so only the commands that serve the page import this file.
+// `@paxon/chamber` loads the simulator, which is slow. So only the commands that serve the page import this file.
 
 /** The folder with the chamber page; undefined if only the sources were compiled, and the page was not built. */
 export function chamberSite(): string | undefined {

@@ -54,7 +54,7 @@ test('a law behind a symbolic link finds the packages beside its real file, as p
   writeFileSync(join(store, 'my-law', 'law.mjs'), "import text from 'helper'\nconsole.log(text)\nprocess.exit()")
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(join(store, 'my-law'), join(folder, 'node_modules', 'my-law'))
-  // Node has seen the folder by then, as where the command is installed in the project of the law.
+  // Links are only missed below a folder that Node has loaded from before, as when a project has the command installed.
   writeFileSync(join(folder, 'seen.mjs'), '')
   const priest = [
     '--import',
