@@ -109,7 +109,7 @@ export function stoppedFile(folder: string): StoppedNote {
     },
     leave(stopped) {
       try {
-        mkdirSync(folder, { recursive: true })
+        mkdirSync(folder, { recursive: true, mode: 0o700 })
         // A note that a full disk cut short would be read as another exit code, and an earlier note still holds.
         replaceFile(path, `${JSON.stringify(stopped)}\n`, 'written')
       } catch {

@@ -38,7 +38,7 @@ export const hasGod = (disk: Locks, dir: string): boolean => isHeld(disk, dir, G
  * @returns null when another process holds the lock
  */
 export function lockForProcess(folder: string): number | null {
-  mkdirSync(folder, { recursive: true })
+  mkdirSync(folder, { recursive: true, mode: 0o700 })
   // This file names an earlier process until the new one has opened its ledger, and that pid must get no signal.
   if (existsSync(join(folder, LEDGER_LOCK))) truncateSync(join(folder, LEDGER_LOCK))
   return lockedDescriptor(join(folder, PROCESS_LOCK))

@@ -282,7 +282,7 @@ export class PriestProcess {
 function spawnPriest(folder: string, command: () => readonly string[], lock: number): ChildProcess {
   const descriptors = [lock]
   try {
-    const log = withFolder(folder, () => openSync(logFileIn(folder), 'a'))
+    const log = withFolder(folder, () => openSync(logFileIn(folder), 'a', 0o600))
     descriptors.push(log)
     return spawn(process.execPath, command(), { detached: true, stdio: ['ignore', log, log, lock], env: childEnv() })
   } finally {

@@ -67,7 +67,7 @@ export function takeKernelLock(path: string, signed?: 'signed'): (() => void) | 
  * @returns null when another process holds it
  */
 export function lockedDescriptor(path: string): number | null {
-  const fd = fs.openSync(path, 'a+')
+  const fd = fs.openSync(path, 'a+', 0o600)
   try {
     if (tryLock(fd)) return fd
   } catch (error) {

@@ -21,7 +21,7 @@ const STAT_MS = 300
 
 /**
  * The disk of this machine. Relative names count from the working folder at the time when the object was made, even if
- * the program changes it later.
+ * the program changes it later. New files and folders are for their owner alone, since they hold users' data.
  */
 export class NodeDisk implements Disk {
   readonly bootId: string | null = readBootId()
@@ -41,7 +41,7 @@ export class NodeDisk implements Disk {
       // Not with Node's option `recursive`: it never returns on a file system that takes no new folders, such as /proc.
       if (above !== path) this.makeFolder(above)
       try {
-        fs.mkdirSync(path)
+        fs.mkdirSync(path, 0o700)
       } catch (error) {
         // Another process, such as a priest of the same island, may have made the folder meanwhile.
         if (!isFolder(path)) throw error
@@ -87,7 +87,7 @@ export class NodeDisk implements Disk {
     } catch (error) {
       if (errorCode(error) !== 'ENOENT') throw error
     }
-    return new NodeFile(fs.openSync(path, 'wx'))
+    return new NodeFile(fs.openSync(path, 'wx', 0o600))
   }
 
   reopen(path: string): DiskFile {
@@ -272,7 +272,7 @@ export function replaceFile(path: string, text: string, need: 'synced' | 'writte
     }
   }
   try {
-    fs.writeFileSync(unfinished, text)
+    fs.writeFileSync(unfinished, text, { mode: 0o600 })
     attempt(() => sync(unfinished, 'r+'))
     fs.renameSync(unfinished, path)
   } catch (error) {

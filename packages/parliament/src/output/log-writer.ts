@@ -135,8 +135,8 @@ export class RollingFile implements Outlet {
   constructor(path: string, bytesMax = BYTES_MAX) {
     this.path = path
     this.bytesMax = bytesMax
-    mkdirSync(dirname(path), { recursive: true })
-    this.fd = openSync(path, 'a')
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    this.fd = openSync(path, 'a', 0o600)
   }
 
   take(lines: Buffer): number {
@@ -167,7 +167,8 @@ export class RollingFile implements Outlet {
     try {
       for (let n = KEPT - 1; n >= 0; n--) renameIfThere(rolledPath(this.path, n), rolledPath(this.path, n + 1))
       const full = this.fd
-      this.fd = openSync(this.path, 'a')
+      // If somebody has let a log collector read the full file, it may read the next one too.
+      this.fd = openSync(this.path, 'a', Number(statOf(full).mode) & 0o777)
       this.from = 0
       closeSync(full)
     } catch {

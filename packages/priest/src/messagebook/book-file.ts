@@ -29,7 +29,7 @@ const NEWLINE = 0x0a
  * @throws the file system's errors
  */
 export function openBookFile(path: string): BookFile {
-  const file = fs.openSync(path, 'a+')
+  const file = fs.openSync(path, 'a+', 0o600)
   try {
     return bookIn(file)
   } catch (error) {
