@@ -77,3 +77,10 @@ test('a lease has ended for the tokens of other entries', async () => {
   await island.post('end', { lease }, as('bob'))
   expect(await island.post('renew', { lease, token }, as('ada'))).toMatchObject({ status: 200 })
 })
+
+test('the lease of a lock has ended for an entry from which its prefix was taken', async () => {
+  const { lease } = (await island.post('lock', { name: 'a/taken', ttlMs: LONG }, as('ada'))).json
+  island.priest.setSecrets({ secret: SECRET, rights: rightsOf({ ada: { write: ['b/'] } }) })
+  // The change has closed the connections of this entry, so fetch must not use its old one.
+  await (await send('ada', 'POST /v1/renew', JSON.stringify({ lease }))).gets('LEASE_ENDED')
+})

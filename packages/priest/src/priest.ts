@@ -176,6 +176,7 @@ export class Priest {
       requestTable: () => this.member?.requestTable ?? null,
       backups: () => this.member?.backups ?? null,
       watches: () => this.member?.watches ?? null,
+      leases: () => (this.access.isBuiltIn ? (this.member?.store ?? null) : null),
       openingText: this.openingText,
       counts: this.counts,
       access: this.access,

@@ -31,7 +31,8 @@ export interface HeldLock {
    * Gives the lock back, and never rejects. If the parliament does not answer by `deadlineMs`, or within 10 s, the
    * library goes on trying in the background. If it cannot be reached at all, the lock becomes free after `ttlMs`.
    * @returns whether the lock was held without interruption until now. Without an answer, true only says that the lease
-   * had not run out: somebody may have freed or stolen the lock since the last renewal.
+   * had not run out: somebody may have freed or stolen the lock since the last renewal. It is false if
+   * the parliament refuses the release, because the rights of this client were taken away.
    */
   release(): Promise<boolean>
   /** Gives the lock back where the block of `await using` ends. */
@@ -246,10 +247,14 @@ export class Locks {
     place.isLeaving = true
     try {
       return !place.isTaken && (await this.#unlock(lease, name, deadlineMs)) && wasHeld
-    } catch {
-      // The lock was held until the release began.
+    } catch (error) {
       this.#freeLater(shared, lease, name)
-      return wasHeld
+      const { code } = error as ParliamentError
+      // The lock was held until the release began.
+      if (code !== 'FORBIDDEN' && code !== 'WRONG_SECRET') return wasHeld
+      // We have lost the right to unlock. The lock becomes free only if its lease is no longer renewed.
+      this.#leases.ended(lease)
+      return false
     } finally {
       this.#leave(shared, name)
     }

@@ -193,7 +193,7 @@ export const compare = (a: string, b: string): number => (a < b ? -1 : a === b ?
  * are written with surrogates, U+D800 to U+DFFF, but come after U+FFFF. So the tree has keys in which the surrogates
  * have changed places with the units above them. Hardly any key has such units.
  */
-const sortKeyOf = (key: string): string =>
+export const sortKeyOf = (key: string): string =>
   ANY_HIGH.test(key) ? key.replace(ALL_HIGH, (unit) => shifted(unit, unit < '\ue000' ? 0x2000 : -0x800)) : key
 
 export const keyOf = (sortKey: string): string =>

@@ -480,6 +480,11 @@ export class KeyValueLaw implements Law {
     return mayUse(asker, this.leases.ownerOf(lease))
   }
 
+  /** Whether all keys and locks of a lease begin with one of the prefixes. */
+  isLeaseWithin(lease: number, prefixes: readonly string[]): boolean {
+    return this.leases.isWithin(lease, prefixes)
+  }
+
   /**
    * Moves the clock of the keys, and deletes those that are due, as many as one decree may.
    * @param time the parliament time in the sweep itself

@@ -1,7 +1,7 @@
 import { isOwner } from '../executor/owner.js'
 import { LOCK_MODES_LEVEL } from '../feature-level.js'
-import { compare, keyOf, memoryOf } from './entries.js'
-import { isKey, isValue, isVersion, isWhole, type Reason } from './fields.js'
+import { compare, keyOf, memoryOf, sortKeyOf } from './entries.js'
+import { isKey, isValue, isVersion, isWhole, KEY_BYTES_MAX, type Reason } from './fields.js'
 import {
   type AnyLockRequest,
   type FreeLock,
@@ -137,6 +137,20 @@ export class Leases {
       keys.push(keyOf(owned.sortKey))
     }
     return keys
+  }
+
+  /** Whether each of its keys, and each lock that it holds or waits for, begins with one of the prefixes. */
+  isWithin(lease: number, prefixes: readonly string[]): boolean {
+    const prefixOf = (name: string) => prefixes.find((prefix) => name.startsWith(prefix))
+    if (this.living.get(lease)?.locks.some((name) => prefixOf(name) === undefined)) return false
+    // A lease may have a million keys, so this looks at only one for each prefix.
+    for (let sortKey = ''; ; ) {
+      const [next] = this.owned.keys({ lease, sortKey })
+      if (next?.lease !== lease) return true
+      const prefix = prefixOf(keyOf(next.sortKey))
+      if (prefix === undefined) return false
+      sortKey = sortKeyOf(prefix) + AFTER_ALL_KEYS
+    }
   }
 
   private hasKeys(lease: number): boolean {
@@ -339,6 +353,7 @@ function placeFor(request: AnyLockRequest): Place {
 }
 
 const SHARED = 'shared'
+const AFTER_ALL_KEYS = '\uffff'.repeat(KEY_BYTES_MAX + 1)
 const NO_LOCKS: readonly string[] = []
 
 /** The memory that a lease takes. The name of its owner is a text of its own, which has a head of 24 bytes. */

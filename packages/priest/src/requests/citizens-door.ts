@@ -18,13 +18,14 @@ import type { Counts } from '../metrics/counts.js'
 import { ALL_REPLIES_BYTES_MAX, OPEN_REQUESTS_MAX, tooManyOpen } from '../overload.js'
 import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
+import { isOwnUnlock, type OwnLeases, withoutForbiddenLeases } from '../rights/own-leases.js'
 import type { Rights } from '../rights/rights.js'
 import { forbidden, objectionTo, type Request } from '../rights/rules.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Watches } from '../watches/watches.js'
 import { CitizenConnection } from './citizen-connection.js'
 import { decodeForwarded, ForwardingPriest, type Life } from './forwarding.js'
-import { pendingRequest } from './request.js'
+import { pendingRequest, type RequestMessage } from './request.js'
 import type { RequestTable } from './request-table.js'
 
 /** The most citizens connected to one priest; further connections are refused. */
@@ -59,6 +60,7 @@ export interface DoorOptions {
   /** Null as long as there is no request table. */
   readonly backups: () => BackupSender | null
   readonly watches: () => Watches | null
+  readonly leases: () => OwnLeases | null
   /** What this priest still does before there is a request table; null if it belongs to no parliament. */
   readonly openingText: () => string | null
   readonly counts: Pick<Counts, 'requested' | 'refused'>
@@ -312,13 +314,25 @@ export class CitizensDoor implements Door {
     }
     if (citizen.openRequests > OPEN_REQUESTS_MAX) return citizen.reply(errorReply(asked.id, tooManyOpen(me)))
     if (asked.type === 'saved') return this.options.backups()?.send(citizen, asked)
-    table.submit(pendingRequest(citizen, asked, now() + asked.left, rights?.name))
+    table.submit(pendingRequest(citizen, this.allowed(citizen, asked), now() + asked.left, rights?.name))
+  }
+
+  /** The request without the leases that its citizen may not renew any more. */
+  private allowed({ rights, remote }: CitizenConnection, asked: RequestMessage): RequestMessage {
+    if (rights === null || asked.type !== 'inquiry') return asked
+    const leases = this.options.leases()
+    const body = leases && withoutForbiddenLeases(asked.body, rights, leases)
+    if (body === null) return asked
+    this.options.onForbidden({ entry: rights.name, request: asked.type, remote })
+    return { ...asked, body }
   }
 
   /** Null if the rights allow the request. */
   private check({ remote, version }: CitizenConnection, rights: Rights, asked: Request): ParliamentError | null {
     const objection = objectionTo(asked, rights, this.options.access.isBuiltIn)
     if (objection === null) return null
+    const leases = this.options.leases()
+    if (asked.type === 'petition' && leases !== null && isOwnUnlock(asked.body, rights, leases)) return null
     this.options.onForbidden({ entry: rights.name, request: asked.type, remote })
     return forbidden(asked, rights, objection, version)
   }

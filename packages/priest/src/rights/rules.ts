@@ -122,7 +122,8 @@ function toRange({ prefix = '', from, to }: ListRange, rights: Rights): Objectio
 function toTopic(topic: Topic, rights: Rights): Objection {
   if ('key' in topic) return rights.toRead('the key', topic.key)
   if ('prefix' in topic) return rights.toRead('the keys with the prefix', topic.prefix)
-  return rights.toRead('the lock', topic.lock)
+  // A citizen follows the place of its lease in order to hear of the grant, which is a part of taking the lock.
+  return 'lease' in topic ? rights.toWrite('the lock', topic.lock) : rights.toRead('the lock', topic.lock)
 }
 
 function firstOf<T>(items: readonly T[], objectionOf: (item: T) => Objection): Objection {

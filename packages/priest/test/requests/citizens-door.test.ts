@@ -77,6 +77,7 @@ function openDoor(status?: () => PriestStatus) {
       }),
     requestTable: () => requestTable,
     backups: () => null,
+    leases: () => null,
     watches: () => null,
     openingText: () => null,
     counts: new Counts(),

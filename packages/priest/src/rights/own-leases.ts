@@ -1,0 +1,35 @@
+import { isRenewal, type KeyValueLaw, readOperation, readQuestion, renewQuestion } from '@paxon/law'
+import type { Rights } from './rights.js'
+
+/*
+ * A lease outlasts the request that began it, so it may have locks and keys under a prefix that its entry has lost
+ * since. The priest of the citizen looks that up in its own law, because it alone decides on the citizen's rights.
+ */
+
+export type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
+
+/** No lease has this number: a lease has the number of its decree, and the opening of a session comes before it. */
+const NO_LEASE = 1
+
+/**
+ * Takes the leases out of a renewal that have something which the entry may not write. They are not renewed, and the
+ * answer says that they have ended, which clients of all releases understand. A refusal would hit the other leases too.
+ * @returns null if the question stays as it is
+ */
+export function withoutForbiddenLeases(question: Uint8Array, rights: Rights, law: OwnLeases): Uint8Array | null {
+  const read = isRenewal(question) ? readQuestion(question) : ''
+  if (typeof read === 'string' || !('renew' in read)) return null
+  const isForbidden = (lease: number) => law.hasLease(lease, rights.name) && !law.isLeaseWithin(lease, rights.write)
+  const forbidden = new Set([...new Set(read.renew)].filter(isForbidden))
+  if (forbidden.size === 0) return null
+  return renewQuestion(
+    read.renew.map((lease) => (forbidden.has(lease) ? NO_LEASE : lease)),
+    read.queues,
+  )
+}
+
+/** Whether an entry gives back a lock of its own lease. That needs no right, like the end of the lease. */
+export function isOwnUnlock(body: Uint8Array, { name }: Rights, law: OwnLeases): boolean {
+  const read = readOperation(body)
+  return typeof read === 'object' && read.op === 'unlock' && law.hasLease(read.lease, name)
+}
