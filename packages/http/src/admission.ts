@@ -35,7 +35,7 @@ const hostNameIn = (authority: string): string =>
 /** @throws HttpError 401, which never shows the token */
 export function bearerOf(exchange: HttpExchange, host: HttpHost): Bearer {
   // Other kinds of `Authorization` are meant for a proxy.
-  const token = /^bearer +(.+)$/i.exec(exchange.header('authorization') ?? '')?.[1]
+  const token = /^bearer +([^ ].*)$/i.exec(exchange.header('authorization') ?? '')?.[1]
   const bearer = host.bearerOf(token)
   if (bearer !== null) return bearer
   const advice = 'send "Authorization: Bearer TOKEN" with what "parliament token --secret-file FILE" prints'

@@ -99,7 +99,7 @@ function normalized(address: string): string {
   const { protocol, hostname, port, pathname, search } = new URL(address)
   // URL leaves the default port of the scheme out.
   const explicitPort = port === '' ? (protocol === 'wss:' ? 443 : 80) : port
-  return `${protocol}//${hostname}:${explicitPort}${pathname.replace(/\/+$/, '')}${search}`
+  return `${protocol}//${hostname}:${explicitPort}${pathname.replace(/(?<!\/)\/+$/, '')}${search}`
 }
 
 function portError(host: string, port: number, error: NodeJS.ErrnoException | null): ParliamentError {

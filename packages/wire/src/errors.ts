@@ -115,8 +115,15 @@ export const CLOSE = {
  * may hold are hidden, and so is PEM, which may be a key. Characters that cannot be seen, such as a line end, are
  * written as escapes.
  */
-export const hideCredentials = (given: string): string =>
-  showInvisible(given.replace(/^(.*?\/\/)?.*@/s, '$1********@').replace(/([#?&]token=|-----BEGIN ).*/s, '$1********'))
+export const hideCredentials = (given: string): string => showInvisible(withoutCredentials(given))
+
+function withoutCredentials(given: string): string {
+  const at = given.lastIndexOf('@')
+  const slashes = given.indexOf('//')
+  const scheme = slashes >= 0 && slashes < at ? given.slice(0, slashes + 2) : ''
+  const withoutUser = at < 0 ? given : `${scheme}********${given.slice(at)}`
+  return withoutUser.replace(/([#?&]token=|-----BEGIN ).*/s, '$1********')
+}
 
 /** @example showInvisible('ws://alpha:4701\r') // → 'ws://alpha:4701\\r' */
 export const showInvisible = (text: string): string =>
@@ -137,8 +144,12 @@ export const shellWord = (word: string): string =>
 const SHOWN_CHARS_MAX = 60
 
 /** The beginning of a text in quotation marks, such as the name of a lock in an error. */
-export const quoted = (text: string): string =>
-  `"${hideCredentials(text).slice(0, SHOWN_CHARS_MAX)}${text.length > SHOWN_CHARS_MAX ? '…' : ''}"`
+export function quoted(text: string): string {
+  // The sign that marks a password stands behind it, so all of the text is searched. Escapes cost more, and wait for
+  // the cut, which leaves room for a character of two halves.
+  const beginning = showInvisible(withoutCredentials(text).slice(0, SHOWN_CHARS_MAX + 1))
+  return `"${beginning.slice(0, SHOWN_CHARS_MAX)}${text.length > SHOWN_CHARS_MAX ? '…' : ''}"`
+}
 
 /** Names a value of an unexpected type in an error: `the text "5000"`, `null`, `a function`. */
 export function nameValue(given: unknown): string {

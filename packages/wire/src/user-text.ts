@@ -7,8 +7,7 @@ import { showInvisible } from './errors.js'
  */
 
 /** White space, and the characters without width that come along when a text is copied from a web page. */
-const BLANK = '[\\s\\u200B-\\u200D\\u2060\\uFEFF]+'
-const BLANKS_AROUND = new RegExp(`^${BLANK}|${BLANK}$`, 'gu')
+const BLANK = /[\s\u200B-\u200D\u2060\uFEFF]/
 const IN_QUOTES = /^(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’)$/u
 
 /**
@@ -16,15 +15,23 @@ const IN_QUOTES = /^(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’)$/u
  * the command line of Windows keeps single ones.
  */
 export function cleanText(text: string): string {
-  const trimmed = text.replace(BLANKS_AROUND, '')
+  const trimmed = withoutBlanks(text)
   const inner = IN_QUOTES.exec(trimmed)
     ?.slice(1)
     .find((part) => part !== undefined)
-  return inner === undefined ? trimmed : inner.replace(BLANKS_AROUND, '')
+  return inner === undefined ? trimmed : withoutBlanks(inner)
+}
+
+function withoutBlanks(text: string): string {
+  let from = 0
+  let to = text.length
+  while (from < to && BLANK.test(text.charAt(from))) from++
+  while (from < to && BLANK.test(text.charAt(to - 1))) to--
+  return text.slice(from, to)
 }
 
 /** A comma, or white space before an address or a name. */
-const BETWEEN_PARTS = /,|\s+(?=\w+:\/\/|[\w-]+(?:[\s,]|$))/
+const BETWEEN_PARTS = /,|(?<!\s)\s+(?=\w+:\/\/|[\w-]+(?:[\s,]|$))/
 
 /**
  * The parts of a list of addresses or names. Empty parts are left out, as behind a comma at the end.
@@ -88,6 +95,8 @@ const PREFIX_LETTERS = 3
 export function nearestName(mistyped: string, names: readonly string[]): string | null {
   const mistakes = Math.max(1, Math.floor(mistyped.length / LETTERS_PER_MISTAKE))
   const likely = names
+    // A text of twice a name's length is too far from it, and may be long enough to make measuring slow.
+    .filter((name) => mistyped.length < 2 * name.length)
     .map((name) => ({ name, distance: editDistance(mistyped, name) }))
     .filter(({ name, distance }) => distance <= mistakes && distance < name.length)
     .sort((a, b) => a.distance - b.distance)

@@ -32,8 +32,8 @@ function addressFrom(text: string): string {
   }
   if (url.username !== '' || url.password !== '')
     throw wrong(`The address of ${url.host} holds a name or password: hand the secret over as a setting of its own.`)
-  const path = url.pathname.replace(/\/+$/, '')
-  const own = path.replace(ENDPOINT, '').replace(/.*@.*/, '')
+  const path = url.pathname.replace(/(?<!\/)\/+$/, '')
+  const own = path.includes('@') ? '' : path.replace(ENDPOINT, '')
   if (path !== own || url.search !== '' || url.hash !== '')
     throw wrong(`The address "${shown}" goes on too far: write it as ${url.protocol}//${url.host}${own}.`)
   // `URL` drops the scheme's own port, which a proxy has. Without TLS or a path the port was rather forgotten.

@@ -42,7 +42,7 @@ export interface DialledUrl {
  * throws for other texts, and ws would even connect to Unix sockets.
  */
 export function dialledUrl({ url, door, nonce }: DialOptions): DialledUrl {
-  const whole = `${url.replace(/\/+$/, '')}/${door}`
+  const whole = `${url.replace(/(?<!\/)\/+$/, '')}/${door}`
   const isAddress = /^wss?:\/\/[^#]+$/.test(whole) && URL.canParse(whole)
   if (!isAddress) return { url: whole, requested: null }
   return { url: whole, requested: nonce === undefined ? whole : `${whole}?nonce=${nonce}` }

@@ -36,7 +36,7 @@ const looksLikeSetting = (name: string, value: string): boolean =>
 
 /** Kubernetes sets these in every pod, for each service whose name begins with `parliament`. */
 const isOfService = (name: string, value: string): boolean =>
-  /_SERVICE_(?:HOST|PORT(?:_\w+)?)$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?$/.test(name) ||
+  /_SERVICE_(?:HOST|PORT(?:_\w{1,63})?)$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?$/.test(name) ||
   (name.endsWith('_PORT') && /^(?:tcp|udp|sctp):\/\//.test(value))
 
 function advice(name: string, own: Settings, known: readonly string[]): string {

@@ -64,6 +64,6 @@ function objection(verb: 'read' | 'write', what: string, prefixes: readonly stri
 }
 
 function shown(text: string, charsMax: number): string {
-  const visible = showInvisible(text)
+  const visible = showInvisible(text.slice(0, charsMax + 1))
   return `"${visible.slice(0, charsMax)}${visible.length > charsMax ? '…' : ''}"`
 }

@@ -104,7 +104,7 @@ export class KeysView extends ListView<KeyPage, string> {
 
   protected override tools(): Child[] {
     return [
-      button('Up', () => this.open(this.input.value.replace(/[^/]*\/?$/, ''))),
+      button('Up', () => this.open(this.input.value.replace(/(?<![^/])[^/]*\/?$/, ''))),
       button('New key…', () => createKey(this.follower.citizen, this.input.value), { class: 'main' }),
     ]
   }
