@@ -5,6 +5,13 @@ import { HttpIsland, head, ORIGIN, refused, SECRET } from './http-island.js'
 
 const bearer = (token: string) => ({ headers: { authorization: `Bearer ${token}` } })
 
+test('the token of a secret whose line ends have changed is refused with that cause', async () => {
+  const island = await HttpIsland.start({ secret: `${SECRET}\ntwo` })
+  const answer = await island.ask('/v1/keys/k', bearer(httpToken(`${SECRET}\r\ntwo\r\n`)))
+  await island.stop()
+  expect(answer).toMatchObject(refused(401, 'WRONG_SECRET', /CRLF/))
+})
+
 describe('with a secret', () => {
   let island: HttpIsland
   beforeAll(async () => {

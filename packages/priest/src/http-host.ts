@@ -20,6 +20,8 @@ export interface HttpHost {
    * @param token undefined for a request without one
    */
   bearerOf(token: string | undefined): Bearer | null
+  /** Whether a token is of an accepted secret whose file was saved with other line ends. */
+  hasOtherLineEnds?(token: string): boolean
   /** How a citizen with the rights of that entry reaches the priest. */
   hereAs(entry: string | null): Here
   /** The addresses that the priest advertises. */

@@ -413,6 +413,7 @@ export class Priest {
       hasSecret: tokens.areNeeded,
       roundTripMs: this.roundTripMs,
       bearerOf: (token) => tokens.bearerOf(token),
+      hasOtherLineEnds: (token) => tokens.hasOtherLineEnds(token),
       hereAs: (entry) => this.hereAs(entry),
       urls: () => Object.values(this.address),
       isInTouch: () =>

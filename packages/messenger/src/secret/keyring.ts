@@ -1,4 +1,4 @@
-import { type Mac, type Secret, SecretProofs, secretText } from './proofs.js'
+import { type Mac, type Secret, SecretProofs, secretText, secretWeakness } from './proofs.js'
 
 /** A secret that is accepted besides the own one, and never used to dial. */
 export interface OtherSecret {
@@ -11,12 +11,19 @@ export interface OtherSecret {
 export class AcceptedSecret {
   readonly name: string | null
   readonly proofs: SecretProofs
+  /** Of the same lines with other line ends, as Windows or git change them. They let nobody in, but explain why not. */
+  readonly withOtherLineEnds: readonly SecretProofs[]
   private readonly holders = new Set<{ readonly end: () => void }>()
   private revoked = false
 
   constructor({ secret, name }: OtherSecret, mac: Mac) {
     this.name = name
     this.proofs = new SecretProofs(secret, mac)
+    const text = secretText(secret)
+    this.withOtherLineEnds = ['\n', '\r\n']
+      .map((end) => text.replace(/\r?\n/g, end))
+      .filter((other) => other !== text && secretWeakness(other) === null)
+      .map((other) => new SecretProofs(other, mac))
   }
 
   /** Whether it lets nobody in any more. That is final: the same secret, accepted again, is another object. */

@@ -40,6 +40,10 @@ const WRONG_SECRET: CloseReason = {
   code: CLOSE.UNPROVED,
   reason: 'the two sides have different secrets: compare their secret files',
 }
+const OTHER_LINE_ENDS: CloseReason = {
+  code: CLOSE.UNPROVED,
+  reason: 'the two sides have different secrets, since one file has CRLF as line ends and one has LF: save both alike',
+}
 const FULL: CloseReason = { code: CLOSE.OVERLOADED, reason: 'all places are taken' }
 
 /**
@@ -104,12 +108,18 @@ export class VerifyingDoor implements Door {
     if (message.type !== 'proof') return refuse(`unexpected ${message.type}`)
     const nonces = { door: name, diallerNonce, listenerNonce }
     const secrets = keyring.accepted.filter((secret) => secret.name === null || door.onNamedConnection !== undefined)
+    const tries = [
+      ...secrets.map((secret) => ({ secret, proofs: secret.proofs })),
+      ...secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds.map((proofs) => ({ secret: null, proofs }))),
+    ]
     const tryFrom = (index: number): void => {
-      const secret = secrets[index]
-      if (secret === undefined) return this.refuse(connection, WRONG_SECRET)
-      secret.proofs.check({ ...nonces, role: 'dialler' }, message.mac, (isValid) => {
+      const next = tries[index]
+      if (next === undefined) return this.refuse(connection, WRONG_SECRET)
+      const { secret, proofs } = next
+      proofs.check({ ...nonces, role: 'dialler' }, message.mac, (isValid) => {
         if (!isValid) return tryFrom(index + 1)
-        secret.proofs.make({ ...nonces, role: 'listener' }, (mac) => this.accept(connection, secret, mac))
+        if (secret === null) return this.refuse(connection, OTHER_LINE_ENDS)
+        proofs.make({ ...nonces, role: 'listener' }, (mac) => this.accept(connection, secret, mac))
       })
     }
     tryFrom(0)

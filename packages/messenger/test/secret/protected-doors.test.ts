@@ -68,6 +68,19 @@ describe('a dialler that knows the secret', () => {
 })
 
 describe('a dialler that does not know the secret', () => {
+  test.each([
+    ['\n', '\r\n'],
+    ['\r\n', '\n'],
+  ])('is told if only the line ends differ: %j and %j', (listeners, diallers) => {
+    const saved = (end: string, last = 'two') => `${SECRET}${end}${last}${end}`
+    const doors = new ProtectedDoors(saved(listeners))
+    expect(doors.dial(saved(diallers)).failure).toEqual({ kind: 'unproved', message: expect.stringContaining('CRLF') })
+    expect(doors.rejected).toMatchObject([{ reason: expect.stringContaining('CRLF') }])
+    expect(doors.dial(saved(diallers, 'three')).failure?.message).toContain('compare their secret files')
+    expect(doors.accepted).toEqual([])
+    expect(doors.dial(saved(listeners)).connection).not.toBeNull()
+  })
+
   test('is refused at once with the reason, and reported once for each host', () => {
     const doors = new ProtectedDoors()
     for (let at = 0; at < 3; at++)

@@ -11,6 +11,8 @@ export class Tokens {
   private readonly access: Access
   /** By the hash of the token, so that the time of a lookup says nothing of how near a guess was. */
   private readonly byHash = new Map<string, Bearer>()
+  /** The hashes of tokens that would be accepted if the file of their secret had the priest's line ends. */
+  private readonly ofOtherLineEnds = new Set<string>()
   /** For each connection of an entry: closes it if the prefixes of the entry are not what they were. */
   private readonly checks = new Set<() => void>()
 
@@ -32,13 +34,20 @@ export class Tokens {
     return this.byHash.get(hashOf(token)) ?? null
   }
 
+  hasOtherLineEnds(token: string): boolean {
+    return this.ofOtherLineEnds.has(hashOf(token))
+  }
+
   private read(): void {
     this.byHash.clear()
+    this.ofOtherLineEnds.clear()
     // In Node the key is there within the call.
     for (const secret of this.access.secrets)
       secret.proofs.keyOf(HTTP_DOOR, (key) =>
         this.byHash.set(hashOf(hexOf(key)), { entry: secret.name, hold: (end) => this.hold(secret, end) }),
       )
+    for (const proofs of this.access.secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds))
+      proofs.keyOf(HTTP_DOOR, (key) => this.ofOtherLineEnds.add(hashOf(hexOf(key))))
   }
 
   private hold(secret: AcceptedSecret, end: () => void): () => void {
