@@ -6,6 +6,7 @@ import { type Command, mostArguments, splitProgram } from './command.js'
 import { COMMANDS, commandName, type Entry, nameOfOther } from './commands.js'
 import { EXIT, printText } from './output/print.js'
 import { runCommand } from './run-command.js'
+import { shownPath } from './settings/readers.js'
 import { readOrRefuse, type Setting, yesOrNo } from './settings/settings.js'
 
 // Reads command lines with yargs, and prints help and completions. It works in two steps: the first words name the
@@ -204,7 +205,9 @@ function refuseUnknownFlags(
   const taken = Object.entries(values).flatMap(([flag, value]) =>
     [value].flat().flatMap((text) => (isFlag(String(text)) ? [{ flag, text: String(text) }] : [])),
   )
-  const flags = [...args.filter(isFlag), ...taken.map(({ text }) => text)]
+  // A secret may begin with a dash.
+  const asShown = taken.map(({ flag, text }) => (command?.settings[flag]?.isSecret ? shownPath(text) : text))
+  const flags = [...args.filter(isFlag), ...asShown]
   const unknown = flags.map((text) => text.replace(/=.*/s, ''))
   if (unknown.length === 0) return
   const known = [...Object.keys(command?.settings ?? {}), ...Object.keys(COMMON_FLAGS), 'version']

@@ -50,6 +50,43 @@ const SHOW = 'priest --print-config'
 const TRANSACT = 'decree transact --at ws://127.0.0.1:1'
 const refused = (why: RegExp, code = 2) => ({ code, stdout: '', stderr: expect.stringMatching(why) })
 
+describe('a secret in the place of its file', () => {
+  const SECRETS = [TOKEN, `/${TOKEN}/x+y==`, `${TOKEN}\n${TOKEN}`, `$${TOKEN}`, `~${TOKEN}`, TOKEN.repeat(20)]
+  beforeAll(() => writeFileSync('secret', 'a secret that is long enough'))
+  const PRIEST = 'priest --name alpha --listen 127.0.0.1:0 --god ws://127.0.0.1:1'
+
+  test.each([
+    ['token', 'secret-file'],
+    [SHOW, 'secret-file'],
+    [SHOW, 'accept-secrets'],
+    [SHOW, 'rights'],
+    [SHOW, 'tls-key'],
+    [`${PRIEST} --secret-file secret`, 'accept-secrets'],
+    [`${PRIEST} --secret-file secret`, 'rights'],
+    [`${PRIEST} --tls-cert secret`, 'tls-key'],
+    [`${PRIEST} --tls-key secret`, 'tls-cert'],
+    ['status --at ws://127.0.0.1:1', 'tls-ca'],
+    ['god --listen 127.0.0.1:0', 'secret-file'],
+    ['up', 'secret-file'],
+  ])('is not shown by "%s" for %s, as a flag, a variable or in a config file', async (line, name) => {
+    for (const secret of SECRETS) {
+      const variables = { [`PARLIAMENT_${name.toUpperCase().replace('-', '_')}`]: secret }
+      for (const { code, stdout, stderr } of [
+        await parliament(`${line} --${name} ${secret}`),
+        await parliament(line, { variables }),
+        await parliament(line, { config: JSON.stringify({ [name]: secret }) }),
+      ]) {
+        expect(`${stdout}${stderr}`).not.toContain('Sesame')
+        if (line !== SHOW) expect(code).toBe(2)
+      }
+    }
+  })
+
+  test.each(['nosuch', './nosuch/a-long-name.secret', join(folder, 'a/b')])('is not suspected in %s', async (path) => {
+    expect((await parliament(`token --secret-file ${path}`)).stderr).toContain(`${path} cannot be read (ENOENT)`)
+  })
+})
+
 describe('a variable that no command reads', () => {
   test.each([
     ['PARLIAMENT_SECRET', 'PARLIAMENT_SECRET_FILE'],

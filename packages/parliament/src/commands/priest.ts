@@ -20,7 +20,17 @@ import {
 } from '../settings/flags.js'
 import { lawFrom } from '../settings/law-module.js'
 import { ISLAND } from '../settings/priests.js'
-import { type HostPort, hostPort, hostPortText, isWildcard, name, path, url, urls } from '../settings/readers.js'
+import {
+  type HostPort,
+  hostPort,
+  hostPortText,
+  isWildcard,
+  name,
+  path,
+  shownPath,
+  url,
+  urls,
+} from '../settings/readers.js'
 import type { Reread } from '../settings/reread.js'
 import { acceptSecrets, readSecrets, rightsFile, type SecretFiles } from '../settings/secrets.js'
 import { flag, list, type Settings, type Values, value } from '../settings/settings.js'
@@ -192,7 +202,8 @@ const adviceFor = (exit: number): string =>
 
 async function printConfig({ values, origins, json }: Call<typeof settings>): Promise<number> {
   for (const setting of Object.keys(settings) as (keyof typeof settings)[]) {
-    const shown = setting === 'round-trip' ? `${values[setting]}ms` : textOf(values[setting])
+    const text = setting === 'round-trip' ? `${values[setting]}ms` : textOf(values[setting])
+    const shown = (settings as Settings)[setting]?.isSecret && typeof text === 'string' ? shownPath(text) : text
     const from = origins[setting]
     print(
       json,

@@ -1,7 +1,16 @@
 import { isLoopback, secretWeakness } from '@paxon/messenger'
 import type { BookForm } from '@paxon/priest'
 import { cleanText, fileText, ParliamentError, ROUND_TRIP_MS, stretch } from '@paxon/wire'
-import { duration, fileBytes, type HostPort, path, roundTripTime, size, wholeNumber } from './readers.js'
+import {
+  duration,
+  fileBytes,
+  type HostPort,
+  roundTripTime,
+  secretPath,
+  shownPath,
+  size,
+  wholeNumber,
+} from './readers.js'
 import { flag, list, type Setting, switchWord, value } from './settings.js'
 
 // Flags that several commands share.
@@ -36,8 +45,8 @@ export function countdown(ms: number): () => number {
 /** `--secret-file` of every command that listens or connects. */
 export const secretFile: Setting<string | null> = value<string | null>(
   'a file with the secret that priests, citizens and god must know',
-  path,
-  { env: 'PARLIAMENT_SECRET_FILE', default: null },
+  secretPath,
+  { env: 'PARLIAMENT_SECRET_FILE', default: null, isSecret: true },
 )
 
 /** No secret is longer. A larger file is not the one that the user meant. */
@@ -64,7 +73,7 @@ export function unusableSecretFile(path: string, cause: unknown): ParliamentErro
     cause instanceof RangeError
       ? cause.message
       : `cannot be read (${(cause as NodeJS.ErrnoException).code}): name another with --secret-file, or make it readable`
-  return new ParliamentError('USAGE', `the secret file ${path} ${why}`, 'none', { cause })
+  return new ParliamentError('USAGE', `the secret file ${shownPath(path)} ${why}`, 'none', { cause })
 }
 
 /**

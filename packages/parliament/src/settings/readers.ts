@@ -164,6 +164,31 @@ export const path: Reader<string> = Object.assign(
 /** Another user's home, a variable, a comment behind the value, or a single quotation mark. */
 const FOR_SHELLS = /^.*?(^~[^/\\]+|\$\{\w+\}|(?<![^/\\])\$\w+|%\w+%|(?<=\s)#|^["'])[^/\\]*/s
 
+/** The path of a file with a secret or a key. Its refusal quotes no part of it, since it may be the secret itself. */
+export const secretPath: Reader<string> = Object.assign(
+  (given: string): string => {
+    try {
+      return path(given)
+    } catch (error) {
+      if (shownPath(given) === given) throw error
+      throw new RangeError('write the whole path of the file, and not what is in it')
+    }
+  },
+  { isPath: true },
+)
+
+/** A text of fewer bytes is no secret and no key. */
+const HARMLESS_BYTES = 16
+
+/**
+ * How a message names a file with a secret or a key. People give the secret itself in its place, so the path is shown
+ * only if it is too short for that, or if it or its first folder exists.
+ */
+export function shownPath(path: string): string {
+  const [first = path] = /^\/?[^/]+\//.exec(path) ?? []
+  return Buffer.byteLength(path) < HARMLESS_BYTES || existsSync(first) ? path : '********'
+}
+
 /**
  * Node puts this character in place of bytes of a command line that are not UTF-8. Two different keys would become one.
  */

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { type Clock, systemClock } from '@paxon/messenger'
 import type { Log } from '@paxon/priest'
 import { fileText, ParliamentError } from '@paxon/wire'
+import { shownPath } from './readers.js'
 
 /** How often files are read again. The file system is not asked for changes: Kubernetes exchanges a link above them. */
 export const REREAD_MS = 2_000
@@ -149,5 +150,5 @@ function unusable(what: string, path: string, error: unknown): unknown {
   const { code, syscall, message } = error as NodeJS.ErrnoException
   if (!(error instanceof RangeError) && syscall === undefined) return error
   const why = syscall === undefined ? message : `cannot be read (${code}): check the path, or make it readable`
-  return new ParliamentError('USAGE', `${what} ${path} ${why}`, 'none', { cause: error })
+  return new ParliamentError('USAGE', `${what} ${shownPath(path)} ${why}`, 'none', { cause: error })
 }

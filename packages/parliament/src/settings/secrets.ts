@@ -3,7 +3,7 @@ import { ACCEPTED_SECRETS_MAX, checkSecrets, ENTRY_SECRETS_MAX, entriesIn, type 
 import { ParliamentError } from '@paxon/wire'
 import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from './flags.js'
 import { inputJson } from './json-input.js'
-import { path } from './readers.js'
+import { secretPath } from './readers.js'
 import { type Files, Reread } from './reread.js'
 import { value } from './settings.js'
 
@@ -12,15 +12,15 @@ import { value } from './settings.js'
 /** `--accept-secrets` of `god`, `priest` and `up`. */
 export const acceptSecrets = value<string | null>(
   'a folder with more secrets that are accepted, one in each file, while the secret is being changed',
-  path,
-  { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null },
+  secretPath,
+  { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null, isSecret: true },
 )
 
 /** `--rights` of `priest` and `up`. */
 export const rightsFile = value<string | null>(
   'a JSON file with secrets for clients that may only use some keys and locks',
-  path,
-  { env: 'PARLIAMENT_RIGHTS', defaultText: 'none', default: null },
+  secretPath,
+  { env: 'PARLIAMENT_RIGHTS', defaultText: 'none', default: null, isSecret: true },
 )
 
 /** A larger file is not the one that the user meant. */

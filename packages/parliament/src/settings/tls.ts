@@ -1,7 +1,7 @@
 import { PEM_BYTES_MAX, type TlsCertificates, type TlsOptions } from '@paxon/messenger'
 import type { Log } from '@paxon/priest'
 import { definedOf, ParliamentError } from '@paxon/wire'
-import { path } from './readers.js'
+import { secretPath } from './readers.js'
 import { Reread } from './reread.js'
 import { flag, type Reader, type Setting, type Values, value } from './settings.js'
 
@@ -11,7 +11,7 @@ const CONTENT = /-----BEGIN|^\W*LS0tLS1CRUdJT|[\w+=]{64}\s+[\w+/=]{16}|[\w+=/]{5
 const pemPath: Reader<string> = Object.assign(
   (given: string): string => {
     if (CONTENT.test(given)) throw new RangeError('write the path of a file, and not what is in it')
-    return path(given)
+    return secretPath(given)
   },
   { isPath: true },
 )

@@ -144,3 +144,8 @@ test('a secret that could be guessed is refused by every command, with the name 
     expect(stderr).toMatch(/^parliament: the secret file weak [^\n]*16[^\n]*\n$/)
   }
 })
+
+test('a secret with a dash, given in the place of its file, is not shown as an unknown flag', async () => {
+  const { code, stderr } = await terminal.run(['token', '--secret-file', `-${SECRET}`])
+  expect([code, stderr]).toEqual([2, expect.stringContaining('unknown flag: ******** (write --secret-file=')])
+})
