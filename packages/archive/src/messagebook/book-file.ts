@@ -23,17 +23,19 @@ export function readBook(disk: Disk, folder: string): BookReading | null {
 }
 
 function* textsOf(disk: Disk, path: string, size: number): Generator<string> {
-  let rest: Buffer = Buffer.alloc(0)
+  /** The beginning of a line. Its parts are joined once, so that a long line is not copied for each chunk. */
+  const rest: Uint8Array[] = []
   for (let offset = 0; offset < size; offset += CHUNK_BYTES) {
     const chunk = readSkippingBadSectors(disk, path, offset, Math.min(CHUNK_BYTES, size - offset))
     let from = 0
-    const bytes = Buffer.concat([rest, chunk])
-    for (let end = bytes.indexOf(NEWLINE, rest.length); end >= 0; end = bytes.indexOf(NEWLINE, from)) {
-      yield bytes.toString('utf8', from, end)
+    const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)
+    for (let end = bytes.indexOf(NEWLINE); end >= 0; end = bytes.indexOf(NEWLINE, from)) {
+      if (rest.length === 0) yield bytes.toString('utf8', from, end)
+      else yield Buffer.concat([...rest.splice(0), bytes.subarray(0, end)]).toString()
       from = end + 1
     }
-    rest = bytes.subarray(from)
+    if (from < bytes.length) rest.push(bytes.subarray(from))
   }
   // If the file has grown, its priest was just writing this line when the book was opened.
-  if (rest.length > 0 && disk.size(path) <= size) yield rest.toString('utf8')
+  if (rest.length > 0 && disk.size(path) <= size) yield Buffer.concat(rest).toString()
 }
