@@ -24,6 +24,23 @@ async function opened(folder?: string, disk?: NodeDisk): Promise<Extract<OpenRes
   return result.ledger
 }
 
+test("new files and folders are their owner's alone, and those that exist keep their modes", () => {
+  const disk = new NodeDisk()
+  fs.chmodSync(root, 0o755)
+  disk.makeFolder(root)
+  disk.makeFolder(`${root}/a/b`)
+  disk.create(`${root}/page`).close()
+  disk.lock(`${root}/lock`)?.()
+  replaceFile(`${root}/note`, '')
+  disk.create(`${root}/old`).close()
+  fs.chmodSync(`${root}/old`, 0o644)
+  disk.reopen(`${root}/old`).close()
+  const modes = ['', 'a', 'a/b', 'page', 'lock', 'note', 'old'].map(
+    (name) => fs.statSync(`${root}/${name}`).mode & 0o777,
+  )
+  expect(modes).toEqual([0o755, 0o700, 0o700, 0o600, 0o600, 0o600, 0o644])
+})
+
 test('one folder opened by two processes: the second is refused until the first is dead', async () => {
   await opened(`${root}/alpha`).then((ledger) => new Promise<void>((done) => ledger.close(done)))
   const holder = spawn(

@@ -1,6 +1,16 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, existsSync, openSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { PROGRAM, run } from './command.js'
@@ -108,6 +118,15 @@ test('ledgers of which no majority is left found another parliament, which goes 
   takePorts(refounded.dir, restored)
   await refounded.raise()
   expect((await run('inquire', 'colour', '--dir', refounded.dir)).said).toMatchObject([{ value: 'green' }])
+})
+
+test("all that priests, god, restore and refound have written is its owner's alone", () => {
+  const paths = [island, restored, refounded].flatMap(({ dir }) => [
+    dir,
+    ...readdirSync(dir, { recursive: true }).map((name) => join(dir, String(name))),
+  ])
+  expect(paths.filter((path) => path.endsWith('.page')).length).toBeGreaterThanOrEqual(9)
+  expect(paths.filter((path) => (statSync(path, { throwIfNoEntry: false })?.mode ?? 0) & 0o077)).toEqual([])
 })
 
 test('where a majority has lost its ledgers, `up` says so, and refound goes on from the one that is left', async () => {

@@ -13,6 +13,12 @@ describe('the file of a messagebook', () => {
     rmSync(folder, { recursive: true })
   })
 
+  test("is its owner's alone", () => {
+    const path = join(folder, 'messagebook.jsonl')
+    openBookFile(path).close()
+    expect(fs.statSync(path).mode & 0o777).toBe(0o600)
+  })
+
   test('takes lines in parts, and continues where a write took only some of them', () => {
     const path = join(folder, 'messagebook.jsonl')
     const file = openBookFile(path)
