@@ -2,18 +2,26 @@ import { base64, decodeUtf8 } from './encoding.js'
 
 /** Bytes and texts of clients, as people are shown them. Any client chooses what is in them. */
 
-/** Characters that end a line, or that a terminal takes for a command. */
-const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}]/gu
+/**
+ * Characters that end a line, that a terminal takes for a command, that cannot be seen, or that turn the text around.
+ * Emoji and scripts such as Persian need two kinds, which are left out where they do that job: the selector behind a
+ * picture, and a joiner between visible characters beyond ASCII.
+ */
+const HIDDEN =
+  /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}](?<!\p{ExtPict}[\uFE0E\uFE0F])(?<![^\p{ASCII}\p{DI}]\uFE0F?[\u200C\u200D](?=[^\p{ASCII}\p{DI}]))/gu
 
+/** As JSON writes it, with two halves beyond U+FFFF, so that escaped JSON stays the same value. */
 const escaped = (character: string): string =>
-  character === '\n' ? '\\n' : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  character === '\n'
+    ? '\\n'
+    : character.replace(/./gs, (half) => `\\u${half.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
 /**
- * The text with control characters written as `\u001b`, and line ends as `\n`.
+ * The text with control characters and invisible ones written as `\u001b`, and line ends as `\n`.
  * @param kept control characters that stay as they are
  */
 export const withoutControls = (text: string, kept = ''): string =>
-  text.replace(CONTROLS, (character) => (kept.includes(character) ? character : escaped(character)))
+  text.replace(HIDDEN, (character) => (kept.includes(character) ? character : escaped(character)))
 
 /** What a law of the user's own writes and reads. `json` or `text` is there if the bytes are such. */
 export interface OwnBytes {
@@ -38,7 +46,8 @@ export function ownBytesText(bytes: Uint8Array): string {
 }
 
 /** Numbers in binary form may be UTF-8 by chance. They have control characters then, which a text does not have. */
-const isReadable = (text: string | null): text is string => text !== null && withoutControls(text, '\t\n\r') === text
+const isReadable = (text: string | null): text is string =>
+  text !== null && !/(?![\t\n\r])[\p{Cc}\p{Zl}\p{Zp}]/u.test(text)
 
 function structureIn(text: string | null): object | null {
   try {

@@ -36,6 +36,25 @@ const numbersIn = (file: string): number[] =>
         .map((text) => JSON.parse(text).n)
     : []
 
+test("a new log is its owner's alone, and the next file gets the mode of the full one", () => {
+  const modes = () => [dirname(path), path].map((each) => fs.statSync(each).mode & 0o777)
+  const writer = new LogWriter(new RollingFile(path, 150))
+  expect(modes()).toEqual([0o700, 0o600])
+  fs.chmodSync(path, 0o700)
+  for (const n of [1, 2]) writer.print(Buffer.from(line(n)))
+  expect([numbersIn(path), modes()]).toEqual([[2], [0o700, 0o700]])
+})
+
+test('a JSON log has no invisible characters, and the same values', async () => {
+  const key = 'a\u202e\u009b\u{e0041}'
+  const { log, flush } = await openLog({ 'log-level': 'info', 'log-format': 'json' }, { priest: 'alpha' }, path)
+  log.info({ key }, key)
+  flush()
+  const text = await eventually('the line', () => readFileSync(path, 'utf8') || null)
+  expect(text).toMatch(/^[ -~]+\n$/)
+  expect(JSON.parse(text)).toMatchObject({ key, msg: key })
+})
+
 describe('a log writer', () => {
   const lines = (count: number) => Array.from({ length: count }, (_, n) => `line ${n}\n`)
   beforeEach(() => mkdirSync(dirname(path)))

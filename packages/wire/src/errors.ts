@@ -129,8 +129,8 @@ function withoutCredentials(given: string): string {
 export const showInvisible = (text: string): string =>
   text.replace(INVISIBLE, (char) => ESCAPES[char] ?? `\\u{${char.codePointAt(0)?.toString(16)}}`)
 
-/** Control and format characters, halves of characters, and all white space but the space. */
-const INVISIBLE = /(?! )[\p{Cc}\p{Cf}\p{Cs}\p{Z}]/gu
+/** Control, format and ignorable characters, halves of characters, and all white space but the space. */
+const INVISIBLE = /(?! )[\p{Cc}\p{Cf}\p{Cs}\p{DI}\p{Z}]/gu
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
 /**

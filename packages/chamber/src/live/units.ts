@@ -1,11 +1,12 @@
+import { withoutControls } from '@paxon/law'
+
 /** Numbers and texts as the page shows them. */
 
 /**
  * What a user has written, for a place among other text. A line end would let it pass for a row of its own, and a mark
  * of direction would turn the words after it around.
  */
-export const oneLine = (text: string): string =>
-  text.replaceAll(/\r\n|[\r\n\u2028\u2029]/g, '↵').replaceAll(/[\u202a-\u202e\u2066-\u2069]/g, '\ufffd')
+export const oneLine = (text: string): string => withoutControls(text.replaceAll(/\r\n|[\r\n\u2028\u2029]/g, '↵'), '\t')
 
 export const countText = (count: number): string =>
   count.toLocaleString('en', { maximumFractionDigits: count < 10 ? 1 : 0 })

@@ -194,8 +194,8 @@ inBrowser('the live page', isHere, (newPage) => {
       // The oldest decree is not cut off.
       expect(await page.evaluate('decrees.scrollHeight - decrees.clientHeight')).toBe(0)
       await show('Locks')
-      await row('turned', '\ufffdworker lease').getByRole('button').click()
-      await page.getByRole('dialog').getByText('\ufffdworker holds turned').waitFor()
+      await row('turned', '\\u202eworker lease').getByRole('button').click()
+      await page.getByRole('dialog').getByText('\\u202eworker holds turned').waitFor()
     } finally {
       await citizen[Symbol.asyncDispose]()
     }

@@ -1,6 +1,6 @@
 import { constants, hostname } from 'node:os'
 import type { Citizen, HeldLock, LockStatus } from '@paxon/citizen'
-import { PERMITS_MAX } from '@paxon/law'
+import { PERMITS_MAX, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../command.js'
 import { EXIT, isOutage, print, printFailure, shown } from '../output/print.js'
@@ -129,7 +129,10 @@ function acquire(
 function sayLocked(name: string, { values, json }: Call<typeof settings>): number {
   if (values.quiet) return EXIT.NOT_MET
   if (json) print(true, { error: { code: 'LOCKED', message: `others hold ${name}`, outcome: 'none' } }, '')
-  else process.stderr.write(`parliament: others hold ${shown(name)}: see parliament lock ${shown(name)} --show\n`)
+  else
+    process.stderr.write(
+      `parliament: others hold ${withoutControls(name)}: see parliament lock ${withoutControls(name)} --show\n`,
+    )
   return EXIT.NOT_MET
 }
 
@@ -138,7 +141,9 @@ async function runAndRelease(held: HeldLock, runner: CommandRunner, program: rea
   const { exit, hasStalled } = await runHolding(held, runner, program)
   if ((await held.release()) && !hasStalled) return exit
   const why = held.signal.reason?.message ?? (hasStalled ? 'this process stood still for too long' : 'it had ended')
-  process.stderr.write(`parliament: the lock ${shown(held.name)} was lost while the command ran (${String(why)})\n`)
+  process.stderr.write(
+    `parliament: the lock ${withoutControls(held.name)} was lost while the command ran (${String(why)})\n`,
+  )
   return EXIT.UNKNOWN
 }
 

@@ -80,7 +80,7 @@ export const unlock = command({
     const whose = `token ${token}${lease === null ? '' : ` and lease ${lease}`}`
     if (freed > 0 || json)
       print(json, result, `decree ${decree}: ${shown(name)} was taken from ${holdersText(freed)} with ${whose}`)
-    else process.stderr.write(`parliament: nobody holds ${shown(name)} with ${whose}: see parliament locks\n`)
+    else process.stderr.write(`parliament: nobody holds ${withoutControls(name)} with ${whose}: see parliament locks\n`)
     return freed > 0 ? EXIT.DONE : EXIT.NOT_MET
   },
 })

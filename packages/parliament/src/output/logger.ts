@@ -1,3 +1,4 @@
+import { withoutControls } from '@paxon/law'
 import { type DestinationStream, destination, type Logger, pino } from 'pino'
 import { oneOf } from '../settings/readers.js'
 import { value } from '../settings/settings.js'
@@ -60,7 +61,7 @@ export async function openLog(
   const writer = new LogWriter(outlet)
   if (file !== null) redirectOutput(writer, outlet.fd)
   const stream = format === 'json' ? writer : await prettyInto(writer, file === null && wantsColours(process.stdout))
-  return { log: pino({ level, base }, stream), flush: () => writer.flushSync() }
+  return { log: pino({ level, base, hooks }, stream), flush: () => writer.flushSync() }
 }
 
 /**
@@ -87,7 +88,7 @@ export async function openStderrLog(values: LogValues<LogFormat | null>): Promis
   const format = values['log-format'] ?? (stderr.isTTY ? 'pretty' : 'json')
   const plain = stderr.isTTY ? stderr : plainStderr()
   const stream = format === 'json' ? plain : await prettyInto(plain, wantsColours(stderr))
-  return pino({ level: values['log-level'], base: null }, stream)
+  return pino({ level: values['log-level'], base: null, hooks }, stream)
 }
 
 function plainStderr() {
@@ -111,3 +112,6 @@ export async function prettyLines(colorize: boolean, priests?: readonly string[]
   const { prettyFactory } = (await import('pino-pretty')).default
   return prettyFactory({ ...prettyOptions(priests), colorize })
 }
+
+/** People read JSON logs too, and JSON leaves most control characters as they are. Their escapes mean the same. */
+const hooks = { streamWrite: (line: string) => withoutControls(line, '\n') }

@@ -29,7 +29,7 @@ export function askFirst(title: string, why: string, label: string, act: () => P
     yes.disabled = true
     const failure = await act().catch(textOf)
     if (failure === null) return dialog.close()
-    answer.textContent = failure
+    answer.textContent = oneLine(failure)
     yes.disabled = false
     no.focus()
   }

@@ -1,4 +1,5 @@
 import type { Citizen, Got } from '@paxon/citizen'
+import { withoutControls } from '@paxon/law'
 import { type Basis, changeKey, lineEndOf } from '../../live/keys.js'
 import { timeText } from '../../live/units.js'
 import { button, html, remark } from '../elements.js'
@@ -7,7 +8,7 @@ import { askFirst, openDialog, textOf } from './dialog.js'
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
 const GONE = 'It does not exist now. Saving creates it, without a lease or a time to live.'
 
-const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, value)
+const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, withoutControls(value, '\t\n\r'))
 
 /** A dialog that creates a key, or shows its whole value and changes it. */
 class Editor {
