@@ -110,6 +110,19 @@ describe('AddressBook', () => {
     expect(book.all()).toEqual(['ws://a:1', 'ws://d:1'])
   })
 
+  test('keeps the confirmed addresses, however many a priest without a president names', () => {
+    const book = new AddressBook(['ws://a:1'])
+    book.learn(['ws://b:1'], 'p', true)
+    for (const host of ['c', 'd'])
+      book.learn(
+        Array.from({ length: 63 }, (_, i) => `ws://${host}${i}:1`),
+        'p',
+        false,
+      )
+    expect(book.all()).toContain('ws://b:1')
+    expect(book.all()).toHaveLength(1 + 31 + 1)
+  })
+
   test('learns no more addresses than a parliament has priests, and no invalid ones', () => {
     const book = new AddressBook(['ws://a:1'])
     book.learn(['javascript:alert(1)', 'ws://b', ...Array.from({ length: 100 }, (_, i) => `ws://c${i}:1`)], 'p', true)

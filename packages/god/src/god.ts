@@ -29,6 +29,7 @@ import {
   type GodMessage,
   HANDSHAKE_ROUND_TRIPS,
   isAddress,
+  neededNames,
   ParliamentError,
   PEER_VERSIONS,
   type RollState,
@@ -51,7 +52,7 @@ const MISSING_MS = 10_000
 export const CAUTION_MS = 2_000
 /** How often a cautious god warns that its names are not those of the roll. */
 const WARN_MS = 60_000
-/** How many priests beyond the named ones are remembered: their addresses, and why they were turned away. */
+/** Beyond this many addresses, those of no use are forgotten. As many reasons for turning priests away are kept. */
 const REMEMBERED_MAX = 64
 const DISMISS_MS = 3_000
 const DISMISS_POLL_MS = 10
@@ -330,8 +331,8 @@ export class God {
     this.links.set(hello.name, { hello, connection })
     this.founder.toldParliament(hello)
     if (this.turnAway({ hello, connection })) return
-    this.shareAddress(hello.name, hello.address)
     this.heard(hello)
+    this.shareAddress(hello.name, hello.address)
   }
 
   /** A newcomer that is waited for was turned away. With its address the president finds out why, and tells the user. */
@@ -406,30 +407,34 @@ export class God {
   /** Stores a priest's address. All priests get the list when it changes; the priest itself gets it in any case. */
   private shareAddress(name: Name, address: Address): void {
     const before = this.addresses.get(name)
-    if (before === undefined && !this.makeRoom() && !this.isNeeded(name)) return
+    if (before === undefined) this.makeRoom()
     const isNew = isAddress(address) && (before?.peer !== address.peer || before.citizens !== address.citizens)
     if (isNew) this.addresses.set(name, address)
+    // While a priest with a seat is connected, god knows the present roll, and so which addresses are stale.
+    const stale = this.roll?.seats.some((seat) => this.links.has(seat.name)) === true ? this.unusedNames() : []
     for (const [other, { hello, connection }] of this.links)
-      if (isNew || other === name) send(connection, { type: 'addresses', addresses: this.addressesFor(hello) })
+      if (isNew || other === name) send(connection, { type: 'addresses', addresses: this.addressesFor(hello, stale) })
   }
 
   /** A priest with an empty ledger joins the parliament of the first peer that it meets, so it must meet no stranger. */
-  private addressesFor({ founding }: GodHello): Record<string, Address> {
-    return Object.fromEntries([...this.addresses].filter(([name]) => founding !== null || !this.strangers.has(name)))
+  private addressesFor({ founding }: GodHello, stale: readonly Name[]): Record<string, Address> {
+    const isShown = (name: Name) => !stale.includes(name) && (founding !== null || !this.strangers.has(name))
+    return Object.fromEntries([...this.addresses].filter(([name]) => isShown(name)))
   }
 
-  /** Forgets the oldest address that is of no use, if there are too many. @returns whether another one fits */
-  private makeRoom(): boolean {
-    if (this.addresses.size < REMEMBERED_MAX) return true
-    const unused = [...this.addresses.keys()].find((name) => !this.links.has(name) && !this.isNeeded(name))
-    if (unused === undefined) return false
+  /** Forgets the oldest address that is of no use, if there are too many. The limit of connections bounds the others. */
+  private makeRoom(): void {
+    const [unused] = this.addresses.size < REMEMBERED_MAX ? [] : this.unusedNames()
+    if (unused === undefined) return
     this.strangers.delete(unused)
-    return this.addresses.delete(unused)
+    this.addresses.delete(unused)
   }
 
-  private isNeeded(name: Name): boolean {
+  /** The priests that have gone and are not needed, the oldest first. */
+  private unusedNames(): Name[] {
     const { roll } = this
-    return this.options.names.includes(name) || (roll !== null && isOnRoll(roll, name))
+    const needed = roll === null ? new Set(this.options.names) : neededNames(roll)
+    return [...this.addresses.keys()].filter((name) => !this.links.has(name) && !needed.has(name))
   }
 
   private sendAll(messages: readonly FounderMessage[]): void {

@@ -152,6 +152,18 @@ test('a priest forgets the address of a removed name after ten minutes, and keep
   expect(await knownAfter(70_000)).toEqual(['alpha', 'beta', 'gamma', 'learner', 'wanted'])
 })
 
+test('god hands out no addresses of removed priests that have gone, which would fill the books of older ones', async () => {
+  const { island } = await founded(['alpha'])
+  await change(island, ['beta'], ['alpha'])
+  await island.pass(100)
+  island.host('alpha').kill()
+  // Only god can tell it anything.
+  island.hub.cut('beta', 'gamma')
+  void island.host('gamma').start()
+  await island.pass(200)
+  expect(Object.keys((await new TestPeer(island, 'gamma').hello()).addresses).sort()).toEqual(['beta', 'gamma'])
+})
+
 test('an idle citizen that was given one address outlives that priest, and all that it knew of', async () => {
   const { island } = await founded(['alpha'])
   const citizen = island.client('alpha')

@@ -125,7 +125,7 @@ function whatPeerRemembers(
   return { remembers: 0, remembersBefore: Math.max(batch, before), remembersLater: start >= opened.start }
 }
 
-/** The most births remembered; of more, the one that was silent for longest is forgotten. */
+/** The most births remembered; of more, the one without a seat that was silent for longest is forgotten. */
 const REMEMBERED_MAX = 64
 
 type KnownBatch = Omit<PeerLedger, 'birth'>
@@ -140,6 +140,11 @@ type KnownBatch = Omit<PeerLedger, 'birth'>
 export class KnownBatches {
   /** The birth that was silent for longest comes first. */
   private readonly births = new Map<Birth, KnownBatch>()
+  private readonly hasSeat: (birth: Birth) => boolean
+
+  constructor(hasSeat: (birth: Birth) => boolean = () => false) {
+    this.hasSeat = hasSeat
+  }
 
   /** Adds what this priest's ledger remembers from earlier runs. */
   remember(peers: readonly PeerLedger[]): void {
@@ -173,7 +178,7 @@ export class KnownBatches {
     this.births.delete(birth)
     this.births.set(birth, known)
     if (this.births.size <= REMEMBERED_MAX) return
-    const [oldest] = this.births.keys()
+    const oldest = [...this.births.keys()].find((one) => !this.hasSeat(one))
     if (oldest !== undefined) this.births.delete(oldest)
   }
 

@@ -108,7 +108,9 @@ export class Priest {
   private readonly refusalLog: RefusalLog
   private readonly access: Access
   private readonly note: StoppedNote
-  private readonly knownBatches = new KnownBatches()
+  private readonly knownBatches = new KnownBatches(
+    (birth) => this.member?.roll.some((seat) => seat.birth === birth) === true,
+  )
   private readonly counts = new Counts()
   private readonly door: CitizensDoor
   private readonly http: HttpDoor | undefined

@@ -102,6 +102,13 @@ test('the largest batch of each birth is remembered, for its last life and for t
   expect(known.forHello()).toEqual(last)
 })
 
+test('a birth with a seat is remembered, however many others come and go while it is silent', () => {
+  const known = new KnownBatches((one) => one === birth(1))
+  for (let n = 1; n <= 70; n++) known.helloReceived(birth(n), { life: 'only', start: 1, batch: n })
+  expect(known.forHello()).toHaveLength(64)
+  expect(known.forHello()[0]).toEqual([birth(1), 'only', 1, 1, 0])
+})
+
 test('what a peer remembers is told apart for this life of a priest and for earlier ones', () => {
   const me = { name: nameOf('alpha'), incarnation: 1, birth: birth(1) }
   const found = { case: 'whole', findings: [], snapshot: null, lacksSnapshot: false } as const

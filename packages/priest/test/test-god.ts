@@ -1,6 +1,6 @@
 import { LATEST_LEVEL } from '@paxon/law'
 import { AuthenticatedNetwork, type Connection, MemoryNetwork, nodeMac } from '@paxon/messenger'
-import { Founder, type FounderMessage, type Name } from '@paxon/synod'
+import { type Address, Founder, type FounderMessage, type Name } from '@paxon/synod'
 import { CLOSE, decodeGodMessage, encodeGodMessage, type GodHello, type GodMessage } from '@paxon/wire'
 import type { Surroundings } from './surroundings.js'
 
@@ -14,6 +14,8 @@ export class TestGod {
   private readonly id: string
   readonly heard: { readonly from: Name; readonly message: GodMessage }[] = []
   readonly hellos = new Map<Name, GodHello>()
+  /** Addresses of priests that are long gone, which it tells before the others, as gods of earlier releases do. */
+  stale: [string, Address][] = []
   /** How many connections have said hello. */
   greeted = 0
   /** Which messages of the founding do not reach a priest. */
@@ -74,7 +76,10 @@ export class TestGod {
       this.founder.priestDisconnected(hello.name)
     }
     this.tell(hello.name, { type: 'god', id: this.id })
-    const addresses = Object.fromEntries([...this.hellos.values()].map(({ name, address }) => [name, address]))
+    const addresses = Object.fromEntries([
+      ...this.stale,
+      ...[...this.hellos.values()].map(({ name, address }) => [name, address]),
+    ])
     for (const to of this.links.keys()) this.tell(to, { type: 'addresses', addresses })
     this.say(this.founder.priestConnected(hello))
   }

@@ -21,6 +21,8 @@ export const peerHelloSchema = object({
   type: z.literal('hello'),
   versions: versionsSchema,
   name: nameSchema,
+  /** Whom the sender has dialled. Another priest may listen at that address by now. */
+  to: nameSchema.optional(),
   incarnation: z.number().int().min(1),
   birth: birthSchema,
   /** The parliament that the sender belongs to; null while it has not been founded. */

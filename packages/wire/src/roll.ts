@@ -1,4 +1,4 @@
-import { SEATS_MAX } from '@paxon/synod'
+import { type Name, SEATS_MAX } from '@paxon/synod'
 import * as z from 'zod'
 import { textOf, utf8 } from './bytes.js'
 import { BadFrame } from './frame.js'
@@ -25,6 +25,12 @@ export type RollState = z.infer<typeof rollStateSchema>
 /** Other names are wanted than those that have seats. */
 export const isChangeWaiting = ({ seats, wanted }: RollState): boolean =>
   seats.length !== wanted.length || seats.some(({ name }) => !wanted.includes(name))
+
+/** Those with seats, the wanted ones, and until a change is settled those that it has removed. */
+export function neededNames({ seats, wanted, isSettled, changedAt, former }: RollState): Set<Name> {
+  const leaving = isSettled ? [] : former.filter(({ until }) => until >= changedAt)
+  return new Set([...seats.map(({ name }) => name), ...wanted, ...leaving.map(({ name }) => name)])
+}
 
 /** What a president answers to requests about the roll. */
 const rollAnswerSchema = object({

@@ -58,6 +58,8 @@ const wrong = (message: string): ParliamentError => new ParliamentError('USAGE',
 export class AddressBook {
   readonly #given: readonly string[]
   #learnt: readonly string[] = []
+  /** Those of them that the last priest with a president has named. No other priest's word displaces them. */
+  #confirmed: readonly string[] = []
   /** The parliament whose priest named the learnt addresses. */
   #parliament: string | null = null
 
@@ -77,7 +79,9 @@ export class AddressBook {
       .filter((address) => isAddress(address) && !this.#given.includes(address))
     if (learnt.length === 0) return
     const kept = isUpToDate || parliament !== this.#parliament ? [] : this.#learnt
-    this.#learnt = [...new Set([...learnt, ...kept])].slice(0, LEARNT_MAX)
+    const latest = [...new Set([...learnt, ...kept])].slice(0, LEARNT_MAX)
+    if (kept.length === 0) this.#confirmed = isUpToDate ? latest : []
+    this.#learnt = [...new Set([...latest, ...this.#confirmed])]
     this.#parliament = parliament
   }
 

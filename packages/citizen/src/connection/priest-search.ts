@@ -1,7 +1,7 @@
 import { isOfTls } from '@paxon/messenger'
 import { CITIZEN_VERSIONS, type ErrorCode, type ParliamentError } from '@paxon/wire'
 import { fullError, wrongParliamentError } from '../errors.js'
-import { FULL_ROUNDS, retryPauseMs } from '../limits.js'
+import { FULL_ROUNDS, LEARNT_MAX, retryPauseMs } from '../limits.js'
 import type { Times } from '../times.js'
 import type { AddressBook } from './addresses.js'
 import type { LastSeen } from './last-seen.js'
@@ -130,7 +130,11 @@ export class PriestSearch {
   /** Takes over the addresses that a priest names, in its first welcome or a later one, once its parliament is known. */
   learnFrom({ parliament }: PriestConnection, { priests, president }: Welcome): void {
     const { learn, book } = this.#options
-    if (learn && parliament !== null) book.learn(Object.values(priests), parliament, president !== null)
+    if (!learn || parliament === null) return
+    // The book keeps only the first ones, and a priest of an older release may name many that are gone.
+    const first = president === null ? undefined : priests[president]
+    const all = Object.values(priests)
+    book.learn(all.length > LEARNT_MAX && first !== undefined ? [first, ...all] : all, parliament, president !== null)
   }
 
   /** A priest has done what it was asked for, so the next pause is short again. */

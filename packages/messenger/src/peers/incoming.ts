@@ -19,6 +19,7 @@ import type { MessengerLimits } from './limits.js'
 export interface IncomingPeersOptions {
   readonly clock: Clock
   readonly limits: MessengerLimits
+  readonly me: Name
   readonly hello: () => PeerHello
   /** Why a hello is not accepted; null when it is. */
   readonly refusalOf: (hello: PeerHello) => CloseReason | null
@@ -111,6 +112,7 @@ export class IncomingPeers implements Door {
     if (hello instanceof BadFrame) {
       return this.refuse(connection, null, { code: CLOSE.BAD_FRAME, reason: hello.message })
     }
+    if (hello.to !== undefined && hello.to !== this.options.me) return this.answerMisdialled(connection)
     const refusal = this.options.refusalOf(hello)
     if (refusal !== null) return this.refuse(connection, hello.name, refusal)
     this.endGreeting(connection)
@@ -126,6 +128,16 @@ export class IncomingPeers implements Door {
     }
     connection.send(encodeHello(this.options.hello()))
     this.options.onMet(hello)
+  }
+
+  /**
+   * The peer has dialled another name, perhaps of a removed priest that had this address. It is only told who is here.
+   * If its connection were accepted, each of its attempts would replace the one that it has dialled to this priest.
+   */
+  private answerMisdialled(connection: Connection): void {
+    this.endGreeting(connection)
+    connection.send(encodeHello(this.options.hello()))
+    this.close(connection, { code: CLOSE.GOING, reason: 'another priest was dialled' })
   }
 
   /** Hands a valid frame to the priest. An invalid one ends the connection. */

@@ -66,12 +66,13 @@ export class Messenger {
   constructor(options: MessengerOptions) {
     this.options = options
     this.limits = messengerLimits(options.limits ?? {})
-    const { clock, hello, onFrame, onFault } = options
+    const { clock, me, hello, onFrame, onFault } = options
     this.incoming = new IncomingPeers({
       clock,
       limits: this.limits,
+      me,
       hello,
-      refusalOf: (theirs) => this.refusalOf(theirs, null),
+      refusalOf: (theirs) => this.refusalOf(theirs),
       onMet: (theirs) => this.metIncoming(theirs),
       onFrame,
       onFault,
@@ -199,9 +200,9 @@ export class Messenger {
     return this.outgoing.get(name)?.queue ?? null
   }
 
-  private refusalOf(hello: PeerHello, dialled: Name | null): CloseReason | null {
+  private refusalOf(hello: PeerHello): CloseReason | null {
     const { refusalOf: judge } = this.options
-    return helloRefusal(hello, this.options.hello(), dialled) ?? judge(hello, this.incoming.identityOf(hello.name))
+    return helloRefusal(hello, this.options.hello()) ?? judge(hello, this.incoming.identityOf(hello.name))
   }
 
   private metIncoming(hello: PeerHello): void {
@@ -227,7 +228,7 @@ export class Messenger {
       url,
       dropped: this.counts,
       hello,
-      refusalOf: (theirs) => this.refusalOf(theirs, peer),
+      refusalOf: (theirs) => this.refusalOf(theirs),
       onMet: (theirs) => onMet(theirs, 'out'),
       onLost: (refused) => onLost(peer, refused),
       onFault,
@@ -244,20 +245,13 @@ export class Messenger {
   }
 }
 
-/**
- * Why the hello of a peer is refused by the messenger itself, before the priest is asked; null when it is not.
- *
- * @param dialled whose address was dialled; null for a peer that has dialled this priest
- */
-function helloRefusal(hello: PeerHello, ours: PeerHello, dialled: Name | null): CloseReason | null {
+/** Why the hello of a peer is refused by the messenger itself, before the priest is asked; null when it is not. */
+function helloRefusal(hello: PeerHello, ours: PeerHello): CloseReason | null {
   const { name: me } = ours
   if (commonVersion(hello.versions, ours.versions) === null) {
     const [older, newer] = hello.versions[1] < ours.versions[0] ? [hello, ours] : [ours, hello]
     const what = `${older.name} speaks versions up to ${older.versions[1]}, and ${newer.name} needs ${newer.versions[0]}`
     return { code: CLOSE.VERSION, reason: `${what}: start ${older.name} with a newer release` }
-  }
-  if (dialled !== null && hello.name !== dialled) {
-    return { code: CLOSE.WRONG_PARLIAMENT, reason: `${hello.name} answers at the address of ${dialled}` }
   }
   if (hello.name === me) return { code: CLOSE.WRONG_PARLIAMENT, reason: `${me} is the name of this priest` }
   return null

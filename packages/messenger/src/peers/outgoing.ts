@@ -119,18 +119,19 @@ export class OutgoingPeer {
   }
 
   private greet(connection: Connection): void {
-    const { clock, limits, hello } = this.options
+    const { clock, limits, hello, peer } = this.options
     const late = { code: CLOSE.LATE, reason: `no hello in ${limits.handshakeMs} ms` }
     const cancelLate = clock.after(limits.handshakeMs, () => this.refuse(connection, late))
     this.state = { kind: 'greeting', connection, cancelLate }
     connection.onFrame = (frame) => this.receiveHello(connection, frame)
     connection.onClose = (reason) => this.ended(connection, reason)
-    connection.send(encodeHello(hello()))
+    connection.send(encodeHello({ ...hello(), to: peer }))
   }
 
   private receiveHello(connection: Connection, frame: Uint8Array): void {
     const hello = tryDecode(decodeHello, frame)
     if (hello instanceof BadFrame) return this.refuse(connection, { code: CLOSE.BAD_FRAME, reason: hello.message })
+    if (hello.name !== this.options.peer) return this.foundAnother(connection, hello.name)
     const refusal = this.options.refusalOf(hello)
     if (refusal !== null) return this.refuse(connection, refusal)
     this.disconnect()
@@ -152,6 +153,13 @@ export class OutgoingPeer {
     this.isUnprovedKnown = false
     this.failure = null
     onMet(hello)
+  }
+
+  /** The address is wrong or outdated, which says nothing against the peer itself. */
+  private foundAnother(connection: Connection, name: Name): void {
+    const reason = `${name} answers at the address of ${this.options.peer}`
+    this.refuse(connection, { code: CLOSE.WRONG_PARLIAMENT, reason })
+    this.failure = { kind: 'unreachable', message: `${this.url}: ${reason}` }
   }
 
   private dialFailed({ kind, message }: DialFailure): void {

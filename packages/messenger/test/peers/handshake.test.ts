@@ -110,7 +110,20 @@ describe('handshake', () => {
       { code: CLOSE.WRONG_PARLIAMENT, reason: expect.stringMatching(/gamma .* beta/) },
       { code: CLOSE.WRONG_PARLIAMENT, reason: expect.stringMatching(/beta .* gamma/) },
     ])
-    expect([beta?.faults[0]?.by, gamma?.faults[0]?.by]).toEqual(['them', 'them'])
+    expect(alpha?.messenger.whyUnconnected(BETA)?.kind).toBe('unreachable')
+    expect([beta?.news, gamma?.news]).toEqual([[], []])
+  })
+
+  test('dials to a name that once had the address of a peer do not disturb the connection to that peer', () => {
+    const network = new TestNetwork()
+    const [alpha, beta] = [network.priest(ALPHA), network.priest(BETA)]
+    alpha.setAddresses(BETA)
+    network.settle()
+    const before = [...beta.news]
+    alpha.messenger.setAddresses(new Map([BETA, GAMMA].map((name) => [name, urlOf(BETA)])))
+    network.settle()
+    expect(alpha.news).not.toContain('lost beta')
+    expect(beta.news).toEqual(before)
   })
 
   test('a peer with the name of this priest is refused', () => {

@@ -11,11 +11,19 @@ import {
   type Name,
   RangeMap,
 } from '@paxon/synod'
-import { CLOSE, type GodHello, type GodMessage, type PeerHello, type RollState, stretch } from '@paxon/wire'
+import {
+  CLOSE,
+  type GodHello,
+  type GodMessage,
+  neededNames,
+  type PeerHello,
+  type RollState,
+  stretch,
+} from '@paxon/wire'
 import type { Environment } from '../environment.js'
 import type { Log } from '../logging/log.js'
 import { logUnfounded, logWrongSecret } from '../logging/member-log.js'
-import { AddressBook } from './address-book.js'
+import { AddressBook, type Trust } from './address-book.js'
 import { GodLink } from './god-link.js'
 
 export interface GodClientOptions {
@@ -80,6 +88,7 @@ export class GodClient {
   private hasEntered = false
   /** The roll when this priest last knew the present one; null before. */
   private roll: RollState | null = null
+  private needed: ReadonlySet<Name> | null = null
   /** It hears a president and lacks no decrees, so it can tell which addresses are of no use. */
   private isUpToDate = false
   private tidiedAt = Number.NEGATIVE_INFINITY
@@ -95,7 +104,10 @@ export class GodClient {
     this.durableState = { ...ledger.durableState, entries: new RangeMap() }
     this.doubtedBefore = this.durableState.doubted
     this.priest = new FoundingPriest(me, this.durableState, isEmpty(this.durableState))
-    this.addresses = new AddressBook(me.name, address, this.durableState.addresses)
+    this.addresses = new AddressBook(me.name, address, this.durableState.addresses, {
+      isNeeded: (name) => this.needed?.has(name) ?? null,
+      isMet: options.isMet,
+    })
     for (const url of god) this.links.set(this.linkTo(url), null)
   }
 
@@ -141,21 +153,19 @@ export class GodClient {
    * @param roll null while its law may have an old one
    */
   tick(now: number, roll: RollState | null, hearsPresident: boolean): void {
+    if (roll !== null && roll !== this.roll) this.needed = neededNames(roll)
     this.roll = roll ?? this.roll
     this.isUpToDate = roll !== null && hearsPresident
     this.helloAgain()
     if (!this.isUpToDate || now - this.tidiedAt < TIDY_MS) return
     this.tidiedAt = now
-    const forgotten = this.addresses.forgetUnused((name) => this.mayNeed(name) || this.options.isMet(name), now)
-    if (forgotten.length > 0) this.addressesChanged()
-    for (const name of forgotten) this.options.onForgotten(name)
+    const forgotten = this.addresses.forgetUnused(now)
+    if (forgotten.length > 0) this.addressesChanged(forgotten)
   }
 
   /** Whether this priest may have to dial a name. Others that want to learn dial it themselves. */
   private mayNeed(name: Name): boolean {
-    const { roll } = this
-    if (roll === null || !this.isUpToDate || !roll.isSettled) return true
-    return roll.wanted.includes(name) || roll.seats.some((seat) => seat.name === name)
+    return !this.isUpToDate || this.needed?.has(name) === true
   }
 
   private get rollForGod(): GodHello['roll'] {
@@ -237,8 +247,10 @@ export class GodClient {
     const isOurs = founding !== null && hello.founding?.parliament === founding.parliament
     const isReached = (name: Name) => hello.reaches?.includes(name) === true && !this.options.isMet(name)
     this.learnAddresses(hello.addresses, (name) => {
-      if (!this.addresses.has(name)) return name === hello.name || this.mayNeed(name)
-      return isOurs && (name === hello.name || isReached(name))
+      const isNew = !this.addresses.has(name)
+      if (name === hello.name) return isNew || isOurs ? 'fresh' : 'none'
+      if (isNew ? !this.mayNeed(name) : !(isOurs && isReached(name))) return 'none'
+      return isReached(name) ? 'fresh' : 'hearsay'
     })
   }
 
@@ -262,8 +274,7 @@ export class GodClient {
   private received(message: GodMessage): void {
     switch (message.type) {
       case 'addresses':
-        // A peer that is connected knows better where it is: god may have missed that it has moved.
-        return this.learnAddresses(message.addresses, (name) => !this.options.isMet(name) && this.mayNeed(name))
+        return this.learnAddresses(message.addresses, (name) => this.trustInGod(name))
       case 'leave':
         return this.options.onLeave(message.all)
       case 'absent':
@@ -280,6 +291,20 @@ export class GodClient {
       default:
         return
     }
+  }
+
+  private trustInGod(name: Name): Trust {
+    // A peer that is connected knows better where it is: god may have missed that it has moved.
+    if (this.options.isMet(name) || !this.mayNeed(name)) return 'none'
+    // After a restart the ledger has the addresses of the roll, but the law has yet to say which names these are.
+    return this.roll === null && this.wasSeated ? 'hearsay' : 'fresh'
+  }
+
+  /** After a restart the law may not have got as far yet as it was before. */
+  private get wasSeated(): boolean {
+    const { incarnation, founding } = this.durableState
+    const { birth } = this.options.ledger.opened.me
+    return incarnation !== null || founding?.roll.some((seat) => seat.birth === birth) === true
   }
 
   private carryOut(effects: FoundingEffects): void {
@@ -299,13 +324,15 @@ export class GodClient {
     })
   }
 
-  private learnAddresses(addresses: Readonly<Record<string, Address>>, isTrusted: (name: Name) => boolean): void {
-    if (this.addresses.learn(addresses, isTrusted)) this.addressesChanged()
+  private learnAddresses(addresses: Readonly<Record<string, Address>>, trustIn: (name: Name) => Trust): void {
+    const forgotten = this.addresses.learn(addresses, trustIn)
+    if (forgotten !== null) this.addressesChanged(forgotten)
   }
 
-  private addressesChanged(): void {
+  private addressesChanged(forgotten: readonly Name[]): void {
     this.write([{ type: 'Addresses', addresses: new Map(this.addresses.all) }])
     this.options.onAddresses(this.addresses)
+    for (const name of forgotten) this.options.onForgotten(name)
   }
 
   private write(records: readonly LedgerRecord[]): void {
@@ -323,16 +350,13 @@ export class GodClient {
     const { ledger, law, address, versions, environment, isSeated } = this.options
     const { name, incarnation, birth } = ledger.opened.me
     const { founding, foundingVote } = this.durableState
-    // After a restart the law may not have got as far yet as it was before.
-    const wasSeated =
-      this.durableState.incarnation !== null || founding?.roll.some((seat) => seat.birth === birth) === true
     return {
       type: 'hello',
       versions: [...versions],
       name,
       incarnation,
       birth,
-      seated: wasSeated || isSeated(),
+      seated: this.wasSeated || isSeated(),
       empty: isEmpty(this.durableState),
       founding: founding === null ? null : { ...founding, roll: [...founding.roll] },
       voted: foundingVote === null ? null : { ...foundingVote.founding, roll: [...foundingVote.founding.roll] },

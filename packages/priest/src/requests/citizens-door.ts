@@ -32,9 +32,7 @@ import type { RequestTable } from './request-table.js'
 const CITIZENS_MAX = 1_024
 /** A citizen that has not sent its hello by then is disconnected (LATE), so that others can connect. */
 const HELLO_MS = 3_000
-/**
- * The most priests whose forwarded requests are answered. When one more appears, the one that came first is forgotten.
- */
+/** The most priests whose forwarded requests are answered. For one more, the first that waits for nothing is forgotten. */
 const PRIESTS_MAX = 64
 
 export interface DoorOptions {
@@ -195,12 +193,15 @@ export class CitizensDoor implements Door {
     if (known?.life === life) return known
     if (known !== undefined) known.gone = true
     const priest = new ForwardingPriest(name, life, this.options.carrier, this.options.onReply)
-    this.priests.set(name, priest)
-    const [oldest] = this.priests
-    if (this.priests.size > PRIESTS_MAX && oldest !== undefined) {
-      oldest[1].gone = true
-      this.priests.delete(oldest[0])
+    if (known === undefined && this.priests.size >= PRIESTS_MAX) {
+      const all = [...this.priests]
+      const oldest = all.find(([, { openRequests }]) => openRequests === 0) ?? all[0]
+      if (oldest !== undefined) {
+        oldest[1].gone = true
+        this.priests.delete(oldest[0])
+      }
     }
+    this.priests.set(name, priest)
     return priest
   }
 

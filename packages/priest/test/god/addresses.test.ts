@@ -243,7 +243,7 @@ test('the longest hello of a priest is shorter than the 64 KiB that a priest acc
     founding: { parliament: HEX + HEX, roll, alpha: 65_536, law, format: MOST },
     addresses: new Map(Array.from({ length: 64 }, (_, n) => [longName(n), { peer: url, citizens: url }])),
   })
-  const bytes = Buffer.concat(encodeHello(hello))
-  expect(decodeHello(bytes)).toEqual(hello)
+  const bytes = Buffer.concat(encodeHello({ ...hello, to: me.name }))
+  expect(decodeHello(bytes)).toEqual({ ...hello, to: me.name })
   expect(bytes.length).toBeLessThan(HELLO_BYTES_MAX)
 })
