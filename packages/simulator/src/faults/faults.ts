@@ -145,26 +145,26 @@ export class Faults {
       }
       case 'cut': {
         const other = chance.pick(this.hosts)
-        const repairs = [links.cut(host.name, other.name), links.cut(other.name, host.name)]
+        const repairs = [links.cut(host.hostname, other.hostname), links.cut(other.hostname, host.hostname)]
         return this.repairLater(() => {
           for (const repair of repairs) repair()
         })
       }
       case 'one-way cut':
-        return this.repairLater(links.cut(host.name, chance.pick(this.hosts).name))
+        return this.repairLater(links.cut(host.hostname, chance.pick(this.hosts).hostname))
       case 'isolation':
-        return this.repairLater(links.isolate(host.name, true))
+        return this.repairLater(links.isolate(host.hostname, true))
       case 'reset':
-        return links.hub.reset(host.name, chance.pick(this.hosts).name)
+        return links.hub.reset(host.hostname, chance.pick(this.hosts).hostname)
       case 'black hole':
         // This lasts until all faults end. If it lasted as long as other faults, no priest would ever notice it.
-        this.repairs.add(links.hub.blackhole(host.name, chance.pick(this.hosts).name))
+        this.repairs.add(links.hub.blackhole(host.hostname, chance.pick(this.hosts).hostname))
     }
   }
 
   /** The other ends of its connections get no notice before the machine is back. */
   private losePower(host: PriestHost): void {
-    const reconnect = this.world.links.isolate(host.name, true)
+    const reconnect = this.world.links.isolate(host.hostname, true)
     host.losePower()
     this.repairLater(() => {
       reconnect()
@@ -173,7 +173,7 @@ export class Faults {
   }
 
   private pause(host: PriestHost, chance: Chance): void {
-    const reconnect = this.world.links.isolate(host.name, false)
+    const reconnect = this.world.links.isolate(host.hostname, false)
     const [low, high] = this.world.plan.pauseMs
     host.pause()
     this.repairLater(
@@ -274,7 +274,7 @@ export class LastingFaults {
 
   private strike(host: PriestHost, fault: LastingFault): void {
     const { links } = this.world
-    const { name } = host
+    const { hostname: name } = host
     const others = this.hosts.filter((other) => other !== host)
     switch (fault) {
       case 'down':
@@ -298,14 +298,14 @@ export class LastingFaults {
         )
       }
       case 'unable to receive':
-        this.repairs.push(...others.map((other) => links.cut(other.name, name)))
+        this.repairs.push(...others.map((other) => links.cut(other.hostname, name)))
         return
       case 'unable to send':
-        this.repairs.push(...others.map((other) => links.cut(name, other.name)))
+        this.repairs.push(...others.map((other) => links.cut(name, other.hostname)))
         return
       case 'cut off from some priests': {
         const some = this.chance.shuffled(others).slice(0, this.chance.integer(1, others.length - 1))
-        for (const other of some) this.repairs.push(links.cut(name, other.name), links.cut(other.name, name))
+        for (const other of some) this.repairs.push(links.cut(name, other.hostname), links.cut(other.hostname, name))
         return
       }
       case 'waiting for a hung disk':

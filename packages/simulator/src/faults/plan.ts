@@ -98,6 +98,10 @@ export interface RollChangesPlan {
   readonly strikeShare: number
   /** The safety phase is at least this long. */
   readonly safetyMs: number
+  /** How many priests god meets after each start that never come back. */
+  readonly visitors: number
+  /** Whether newcomers get the addresses of destroyed priests, and have those of visitors. */
+  readonly reusesAddresses: boolean
 }
 
 /** A slow processor of which a process gets only a share, like a container with a limit. */
@@ -310,6 +314,7 @@ const PURPOSES = {
   rollChanges: 'roll',
   writers: 'writers',
   sharers: 'sharers',
+  addresses: 'old hosts',
 } as const
 const VALUE_BYTES = [64 * 1024, 1024 * 1024] as const
 const BYTES_IN_ALL = [1024 * 1024, 5 * 1024 * 1024] as const
@@ -339,6 +344,9 @@ const LEASES_SAFETY_MS = [8_000, 25_000] as const
 const ROLL_CHANGES_SHARE = 3 / 8
 /** Each change fills α numbers with olive-days, and the checkers look at every one. */
 const LARGE_ALPHA_COMMANDS = 2
+
+/** Around the 64 addresses that gods and priests keep. */
+const VISITORS = [56, 70] as const
 
 /** The plan of a seed. */
 export function drawPlan(seed: number): Plan {
@@ -616,6 +624,7 @@ function drawRollChanges({ priests, alpha, rival, lawError }: Plan, of: Chance):
     return { ...spare, processor: like.processor, disk: { ...spare.disk, bytesPerMs: like.disk.bytesPerMs } }
   })
   const low = chance.logBetween(200, 3_000)
+  const addresses = of.split(PURPOSES.addresses)
   return {
     rollChanges: {
       spares,
@@ -627,6 +636,8 @@ function drawRollChanges({ priests, alpha, rival, lawError }: Plan, of: Chance):
       rarerFaults: chance.logBetween(1, 10),
       strikeShare: chance.pick([0, 0.3, 0.6]),
       safetyMs: chance.logBetween(2_000, 6_000),
+      reusesAddresses: addresses.happens(1 / 3),
+      visitors: addresses.happens(1 / 4) ? addresses.integer(...VISITORS) : 0,
     },
   }
 }

@@ -26,6 +26,7 @@ import type { Links } from './network.js'
 import { type PeerTraffic, ProcessNetwork, SimulatedProcess } from './process.js'
 import type { Scheduler } from './scheduler.js'
 import type { Trace } from './trace.js'
+import { sendVisitors } from './visitors.js'
 
 /** What all hosts and citizens of a run share. */
 export interface World {
@@ -58,6 +59,8 @@ interface RunningPriest {
 /** A machine with a disk and a priest, which is started again and again. */
 export class PriestHost {
   readonly name: string
+  /** Its name in the network. */
+  hostname: string
   readonly disk: SimulatedDisk
   readonly ledger = new LedgerCondition()
   readonly diskLatency: DiskLatency
@@ -94,6 +97,7 @@ export class PriestHost {
     this.plan = plan
     this.chance = chance
     this.name = plan.name
+    this.hostname = plan.name
     this.inService = world.plan.priests.includes(plan)
     this.log = traceLog(world, plan.name)
     const diskChance = chance.split('disk')
@@ -111,7 +115,7 @@ export class PriestHost {
   }
 
   get url(): string {
-    return `ws://${this.name}:${PEER_PORT}`
+    return `ws://${this.hostname}:${PEER_PORT}`
   }
 
   get folder(): string {
@@ -169,7 +173,7 @@ export class PriestHost {
     const isOlder = this.mayBeOlder && release.happens(plan.olderReleaseShare)
     this.latestLevel = isOlder ? release.integer(FIRST_LEVEL, LATEST_LEVEL - 1) : LATEST_LEVEL
     const process = new SimulatedProcess(scheduler, this.plan.clockRate, this.plan.turnMs, this.plan.processor)
-    const network = new MemoryNetwork(links.hub, this.name)
+    const network = new MemoryNetwork(links.hub, this.hostname)
     const priest = new Priest({
       name: this.name,
       dir: DIR,
@@ -177,7 +181,7 @@ export class PriestHost {
       ...(plan.secret === null
         ? {}
         : { secret: plan.secret, rights: { clients: { secrets: [ENTRY_SECRET], write: [''] } } }),
-      listen: { host: this.name, port: PEER_PORT },
+      listen: { host: this.hostname, port: PEER_PORT },
       insecure: true,
       law: this.law(),
       ...plan.limits,
@@ -590,6 +594,7 @@ export class GodHost {
       },
     })
     god.enter().catch((error: unknown) => verdict.crash(`${host} could not start: ${String(error)}`))
+    sendVisitors(this.world, { god: `ws://${host}:${GOD_PORT}`, port: PEER_PORT }, chance.split('visitors'))
   }
 
   kill(): void {

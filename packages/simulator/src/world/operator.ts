@@ -42,6 +42,8 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
   private readonly changes: RollChangesPlan
   private readonly site: Site
   private readonly interruption = new AbortController()
+  /** Those whose addresses nobody has got yet. */
+  private readonly destroyed: PriestHost[] = []
   private commanding: Promise<void> = Promise.resolve()
   /** A command had an unknown outcome, and no later one has passed, so it may still take effect. */
   private isInDoubt = false
@@ -190,9 +192,19 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
   private serve(names: readonly string[]): void {
     for (const host of this.site.hosts) {
       if (host.isInService || !names.includes(host.name)) continue
+      if (this.changes.reusesAddresses) this.giveOldAddress(host)
       this.log(`${host.name} is put into service`)
       host.putIntoService()
     }
+  }
+
+  private giveOldAddress(host: PriestHost): void {
+    const gone = this.destroyed.pop()
+    if (gone === undefined || gone.isInService || gone === host) return
+    const { hostname } = host
+    host.hostname = gone.hostname
+    gone.hostname = hostname
+    this.log(`${host.name} gets the address of ${gone.name}`)
   }
 
   private destroy(host: PriestHost): void {
@@ -200,6 +212,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     this.log(`${host.name} is destroyed`)
     this.site.god.dropNames()
     host.destroy()
+    this.destroyed.push(host)
   }
 
   /** Adds some, removes some, or both, up to all seats at once. */

@@ -9,7 +9,7 @@ jest.setTimeout(120_000)
 afterEach(() => jest.restoreAllMocks())
 
 /** Many commands, little load, and no faults but those of the operator. */
-const withManyChanges = (plan: Plan): Plan => ({
+const withManyChanges = (plan: Plan, addresses = { visitors: 0, reusesAddresses: false }): Plan => ({
   ...plan,
   alpha: 8,
   faults: {},
@@ -17,7 +17,14 @@ const withManyChanges = (plan: Plan): Plan => ({
   leases: null,
   olderReleaseShare: 0,
   safetyMs: 0,
-  rollChanges: plan.rollChanges && { ...plan.rollChanges, commands: 12, pauseMs: 20, strikeShare: 0, safetyMs: 4_000 },
+  rollChanges: plan.rollChanges && {
+    ...plan.rollChanges,
+    ...addresses,
+    commands: 12,
+    pauseMs: 20,
+    strikeShare: 0,
+    safetyMs: 4_000,
+  },
 })
 
 const SEEDS = Array.from({ length: 60 }, (_, i) => i + 21).filter((seed) => drawPlan(seed).rollChanges !== null)
@@ -39,6 +46,15 @@ test('a parliament whose roll changes again and again is clean', async () => {
     changes += outcome.rollChanges
   }
   expect(changes).toBeGreaterThan(3)
+})
+
+test.each([
+  ['god has met more names than a priest keeps', { visitors: 70, reusesAddresses: false }],
+  ['newcomers have the addresses of priests that are gone', { visitors: 40, reusesAddresses: true }],
+])('the roll changes although %s', async (_, addresses) => {
+  const outcome = await simulate({ seed: 25, changePlan: (plan) => withManyChanges(plan, addresses) })
+  if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
+  expect(outcome.rollChanges).toBeGreaterThan(0)
 })
 
 test('a machine lost the end of its messagebook, and was destroyed before its next start (seed 3080)', async () => {
