@@ -77,7 +77,8 @@ const CPU_MS_MAX = 100
 
 /** The library finds what is slow on a run of one character. Runs of the pattern's own words are tried out. */
 function isSlow({ source, flags }: Literal): boolean {
-  if (!/[*+{]/.test(source)) return false
+  // Most patterns repeat nothing, and to analyse them would take most of the time.
+  if (!/[*+]|\{\d/.test(source)) return false
   if (analyse({ source, flags }, { maxReports: 1 }).reports.length > 0) return true
   const words =
     source

@@ -8,7 +8,7 @@ import { base64, decodeUtf8 } from './encoding.js'
  * picture, and a joiner between visible characters beyond ASCII.
  */
 const HIDDEN =
-  /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}](?<!\p{ExtPict}[\uFE0E\uFE0F])(?<![^\p{ASCII}\p{DI}]\uFE0F?[\u200C\u200D](?=[^\p{ASCII}\p{DI}]))/gu
+  /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}](?<!\p{Extended_Pictographic}[\uFE0E\uFE0F])(?<![^\p{ASCII}\p{DI}]\uFE0F?[\u200C\u200D](?=[^\p{ASCII}\p{DI}]))/gu
 
 /** As JSON writes it, with two halves beyond U+FFFF, so that escaped JSON stays the same value. */
 const escaped = (character: string): string =>
