@@ -1,3 +1,4 @@
+import type { Clock } from '@paxon/messenger'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
 
 /*
@@ -45,6 +46,37 @@ export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
  * watches. Without it a thousand citizens could ask for a page each before anything is sent.
  */
 export const TURN_BYTES_MAX = 16 * 1024 * 1024
+/**
+ * The most time that one turn takes for those answers, and likewise for those states; the last one may exceed it.
+ * Bytes say little about that: 16 MiB of short keys take longer than an election time, and a write needs several turns.
+ */
+export const TURN_MS_MAX = 10
+
+/** What one turn has spent on answers or on states. What finds the budget used up waits for a later turn. */
+export class TurnBudget {
+  bytes = 0
+  private ms = 0
+  private readonly clock: Clock
+
+  constructor(clock: Clock) {
+    this.clock = clock
+  }
+
+  get isUsedUp(): boolean {
+    return this.bytes > TURN_BYTES_MAX || this.ms > TURN_MS_MAX
+  }
+
+  timed<T>(work: () => T): T {
+    const startedAt = this.clock.now()
+    const result = work()
+    this.ms += this.clock.now() - startedAt
+    return result
+  }
+
+  renew(): void {
+    this.bytes = this.ms = 0
+  }
+}
 
 /** Roughly what a reply takes besides its body. */
 const REPLY_HEAD_BYTES = 128

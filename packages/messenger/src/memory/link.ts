@@ -10,8 +10,11 @@ import {
   NETWORK_CLOSE,
 } from '../network.js'
 
-/** Calls back later, like {@link Clock.after}. All that happens on a network in memory happens in such a callback. */
-export type Later = Clock['after']
+/**
+ * Calls back later, like {@link Clock.after}. All that happens on a network in memory happens in such a callback.
+ * @param bytes of the frame that arrives by it
+ */
+export type Later = (ms: number, call: () => void, bytes?: number) => ReturnType<Clock['after']>
 
 /**
  * The way from one host to another. It is asked for each packet, so its answers may change while packets are under
@@ -63,10 +66,11 @@ class Direction {
     const entry = { packet, bytes, due: false }
     this.underWay.push(entry)
     this.bytesUnderWay += bytes
-    this.later(this.way.delayMs(bytes), () => {
+    const arrive = () => {
       entry.due = true
       this.deliver()
-    })
+    }
+    this.later(this.way.delayMs(bytes), arrive, bytes)
   }
 
   /**

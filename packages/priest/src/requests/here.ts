@@ -1,4 +1,5 @@
 import { type Clock, type Door, MemoryHub, MemoryNetwork, type Network } from '@paxon/messenger'
+import { TURN_MS_MAX } from '../overload.js'
 
 /** How a citizen in the same program reaches a priest: without a socket, and without a secret to prove. */
 export interface Here {
@@ -8,6 +9,8 @@ export interface Here {
 
 const PRIEST = 'here'
 const PORT = 1
+/** A frame of this size may have some hundred events for watches. */
+const LARGE_FRAME_BYTES = 32 * 1024
 
 /**
  * @param endOfTurn calls back soon, but not in the same turn
@@ -18,12 +21,16 @@ export function reachableHere(
   endOfTurn: (call: () => void) => void,
   citizen: Door,
 ): Here & { close(): void } {
-  const later: Clock['after'] = (ms, call) => {
+  const hasTime = timeOfTurn(clock, endOfTurn)
+  const later = (ms: number, call: () => void, bytes = 0) => {
     if (ms > 0) return clock.after(ms, call)
     let isCancelled = false
-    endOfTurn(() => {
-      if (!isCancelled) call()
-    })
+    // The citizen works on the priest's thread. A large frame that waits counts as unread, as on a slow network.
+    const run = () => {
+      if (bytes > LARGE_FRAME_BYTES && !hasTime()) endOfTurn(run)
+      else if (!isCancelled) call()
+    }
+    endOfTurn(run)
     return () => {
       isCancelled = true
     }
@@ -32,4 +39,18 @@ export function reachableHere(
   const inside = new MemoryNetwork(hub, PRIEST)
   inside.listen({ host: PRIEST, port: PORT, doors: { citizen }, onGet: () => null }, () => {})
   return { url: `ws://${PRIEST}:${PORT}`, network: new MemoryNetwork(hub, 'citizen'), close: () => inside.kill() }
+}
+
+/** @returns a function that tells whether less than a turn's time has gone by since its first call in this turn */
+function timeOfTurn(clock: Clock, endOfTurn: (call: () => void) => void): () => boolean {
+  let since: number | null = null
+  return () => {
+    if (since === null) {
+      since = clock.now()
+      endOfTurn(() => {
+        since = null
+      })
+    }
+    return clock.now() - since <= TURN_MS_MAX
+  }
 }

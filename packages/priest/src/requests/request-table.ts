@@ -34,7 +34,7 @@ import {
   overloadError,
   type RequestLimits,
   repliesUnread,
-  TURN_BYTES_MAX,
+  TurnBudget,
   tooLate,
   tooManyBytes,
 } from '../overload.js'
@@ -178,8 +178,7 @@ export class RequestTable {
   private readonly inquiries = new RequestQueue()
   /** Inquiries that could be answered, and wait for a turn that has made fewer answers. */
   private postponed: PendingRequest[] = []
-  /** Bytes of the answers that this turn has made. */
-  private turnBytes = 0
+  private readonly turn: TurnBudget
   /** Bytes of the requests in these five queues. */
   private waitingBytes = 0
   /** Bytes of the requests in `byTag`. */
@@ -194,6 +193,7 @@ export class RequestTable {
 
   constructor(options: RequestTableOptions) {
     this.options = options
+    this.turn = new TurnBudget(options.clock)
     this.life = options.life
     this.nextUnique = uniqueNumbers(options.life)
     this.deadlines = new SharedTimer(options.clock, () => {
@@ -242,7 +242,7 @@ export class RequestTable {
     if (by === me) {
       if (request.requester.isCongested) return this.fail(request, repliesUnread(me))
       if (this.postpones(request)) return
-      const answer = copies?.ask(body, decree) ?? null
+      const answer = this.turn.timed(() => copies?.ask(body, decree) ?? null)
       return answer === null ? this.fail(request, stateGone(me, decree)) : this.answer(request, decree, answer)
     }
     if (request.requester.isPriest || !carrier.isConnected(by)) return this.fail(request, stateGone(by, decree))
@@ -311,7 +311,7 @@ export class RequestTable {
     this.postponed = []
     for (const request of this.noLongerWaiting(postponed)) this.answerPostponed(request)
     for (const request of this.noLongerWaiting(localInquiries)) this.answerLocalInquiry(request)
-    this.turnBytes = 0
+    this.turn.renew()
     if (this.petitions.length + this.inquiries.length === 0) return
     const { core, carrier, me } = this.options
     if (core.presides) return this.giveToCore()
@@ -332,7 +332,7 @@ export class RequestTable {
 
   /** Lets an inquiry wait for a later turn if this one has made too many answers, or if others wait before it. */
   private postpones(request: PendingRequest): boolean {
-    if (this.postponed.length === 0 && this.turnBytes <= TURN_BYTES_MAX) return false
+    if (this.postponed.length === 0 && !this.turn.isUsedUp) return false
     this.postponed.push(request)
     this.waitingBytes += request.bytes
     // By a timer, so that the replies of this turn leave first.
@@ -717,7 +717,7 @@ export class RequestTable {
 
   private inquire({ body, keep }: Inquiry, asker: string | null): Answered | Unanswered {
     const { law, copies } = this.options
-    const answer = law.inquire(body, asker)
+    const answer = this.turn.timed(() => law.inquire(body, asker))
     if (keep === true && answer.kind === 'answered') copies?.keepFor(answer.bytes, law.number, law.time)
     return answer
   }
@@ -760,7 +760,7 @@ export class RequestTable {
   private answer(request: PendingRequest, decree: number, body: Uint8Array): void {
     if (body.length > ANSWER_BYTES_MAX) return this.fail(request, answerTooLarge(request.message, decree, body.length))
     const { parliament, me } = this.options
-    this.turnBytes += body.length
+    this.turn.bytes += body.length
     this.reply(request, { type: 'answer', id: request.message.id, parliament, decree, by: me, body })
   }
 

@@ -3,7 +3,7 @@ import type { Clock } from '@paxon/messenger'
 import { type CitizenReply, type CitizenRequest, type LawState, ParliamentError } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
 import { roomBeside, shareOf } from '../memory-budget.js'
-import { TURN_BYTES_MAX } from '../overload.js'
+import { TURN_BYTES_MAX, TurnBudget } from '../overload.js'
 import { errorReply } from '../requester.js'
 import { KeptCopies } from './kept-copies.js'
 import { CHANGES_BYTES_MAX, RecentChanges } from './recent-changes.js'
@@ -80,8 +80,9 @@ export class Watches {
   private readonly byWatcher = new Map<Watcher, Map<number, Watch>>()
   private count = 0
   private watchBytes = 0
-  /** The memory of the states and of the events that this turn has made. Many events may share a body. */
-  private readonly turn = { stateBytes: 0, eventBytes: 0, lastBody: NO_BYTES }
+  /** The memory of the events that this turn has made. Many events may share a body. */
+  private readonly turn = { eventBytes: 0, lastBody: NO_BYTES }
+  private readonly states: TurnBudget
   private readonly waiting = new Set<Watch>()
   private readonly lost = new Set<Watch>()
   private seenAt = 0
@@ -92,6 +93,7 @@ export class Watches {
   constructor(options: WatchesOptions) {
     this.options = options
     const { law, clock } = options
+    this.states = new TurnBudget(clock)
     this.copies = law && new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
     this.forgetChanges()
   }
@@ -170,7 +172,10 @@ export class Watches {
   turnEnds(): void {
     this.beginWaiting()
     const { turn } = this
-    turn.stateBytes = turn.eventBytes = 0
+    // The next tick may be 200 ms away, and a thousand states would then take minutes.
+    if (this.states.isUsedUp) this.options.clock.after(0, () => this.resumeLost())
+    this.states.renew()
+    turn.eventBytes = 0
     turn.lastBody = NO_BYTES
   }
 
@@ -296,15 +301,15 @@ export class Watches {
 
   /** A citizen gets it later if it has too much to read, or if this turn has made too many states. */
   private sendState(watch: Watch): void {
-    if (watch.watcher.unreadBytes > LAG_BYTES_MAX || this.turn.stateBytes > TURN_BYTES_MAX) return this.lose(watch)
+    if (watch.watcher.unreadBytes > LAG_BYTES_MAX || this.states.isUsedUp) return this.lose(watch)
     const { keeper } = this.options
     const { id, topic } = watch
     this.lost.delete(watch)
     watch.phase = 'live'
     const { number } = keeper
-    const answer = keeper.inquire(questionFor(topic))
+    const answer = this.states.timed(() => keeper.inquire(questionFor(topic)))
     if (answer.kind === 'unanswered') return
-    this.turn.stateBytes += EVENT_BYTES + BODY_BYTES + answer.bytes.length
+    this.states.bytes += EVENT_BYTES + BODY_BYTES + answer.bytes.length
     this.copies?.keepFor(answer.bytes, number)
     watch.watcher.push({ type: 'state', id, decree: number, body: answer.bytes })
   }

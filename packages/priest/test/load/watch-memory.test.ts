@@ -43,7 +43,7 @@ function setUp() {
     told.clear()
     return counts
   }
-  return { law, keeper, watches, put, watch, endTurn }
+  return { law, clock, told, keeper, watches, put, watch, endTurn }
 }
 
 test('watches and their changes take no more of the heap than is counted', () => {
@@ -71,6 +71,19 @@ test('a turn makes 16 MiB of states, and the other watches get theirs later', ()
   put('k', LARGE)
   watch(30, () => ({ key: 'k' }))
   expect([endTurn(), endTurn(), endTurn()]).toEqual([{ state: 17 }, { state: 13 }, {}])
+})
+
+test('a turn takes 10 ms for states, and the next ones do not wait for a tick', () => {
+  const { clock, told, keeper, watch, endTurn } = setUp()
+  const { inquire } = keeper
+  keeper.inquire = (question) => {
+    clock.advance(4)
+    return inquire(question)
+  }
+  watch(7, () => ({ key: 'k' }))
+  expect(endTurn()).toEqual({ state: 3 })
+  clock.advance(0)
+  expect(told.get('state')).toBe(3)
 })
 
 test('a turn makes 16 MiB of events, and watches that miss one get the state', () => {

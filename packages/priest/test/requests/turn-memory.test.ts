@@ -36,3 +36,20 @@ test.each<[string, string, (bench: Bench) => void]>([
   bench.requestTable.dispatch()
   expect(bench.citizen.told.slice(17)).toEqual(Array.from({ length: 23 }, (_, i) => `${i + 18} ${code} none`))
 })
+
+test('a turn takes 10 ms for answers, however short they are', () => {
+  const bench = new Bench()
+  const inquire = bench.executor.inquire.bind(bench.executor)
+  let usedMs = 0
+  jest.spyOn(bench.clock, 'now').mockImplementation(() => usedMs)
+  jest.spyOn(bench.executor, 'inquire').mockImplementation((...given) => {
+    usedMs += 4
+    return inquire(...given)
+  })
+  for (let id = 1; id <= 7; id++) bench.ask({ ...inquiry(id, 'local'), body: getQuestion('k') })
+  const counts = [1, 2, 3].map(() => {
+    bench.requestTable.dispatch()
+    return bench.citizen.replies.length
+  })
+  expect(counts).toEqual([3, 6, 7])
+})
