@@ -492,7 +492,7 @@ export class Citizen {
    */
   static handed(citizen: Citizen): HandedLeases {
     const locksOver = (leases: Leases) => new Locks(citizen.#lawCalls, citizen.#clock, leases, citizen.#watches)
-    return new HandedLeases(citizen.#lawCalls, citizen.#clock, locksOver)
+    return new HandedLeases(citizen.#lawCalls, citizen.#clock, locksOver, citizen.#list)
   }
 
   /**

@@ -10,6 +10,8 @@ export interface Caller {
   admitted: { readonly bearer: Bearer; readonly release: () => void } | null
   /** The request that has no answer yet. One that closes the connection stays here. */
   request: { callerGone(): void } | null
+  /** Bytes of its answer that are made and not written yet. They count as unread. */
+  heldBytes: number
 }
 
 /** The connections of the door, and the memory that their bodies and answers take together. */
@@ -35,7 +37,7 @@ export class Callers {
   of(connection: HttpConnection): Caller {
     const known = this.known.get(connection)
     if (known !== undefined) return known
-    const caller: Caller = { connection, admitted: null, request: null }
+    const caller: Caller = { connection, admitted: null, request: null, heldBytes: 0 }
     this.known.set(connection, caller)
     connection.onClose = () => this.forget(caller)
     return caller
@@ -72,9 +74,9 @@ export class Callers {
   /** Called after each write. Where too much is unread, the connections that are behind for longest are closed. */
   written(caller: Caller): void {
     const { unreadBytesMax } = this.limits
-    this.count(caller, caller.connection.bufferedBytes)
+    this.count(caller, unreadBytesOf(caller))
     if (this.unreadBytes <= unreadBytesMax) return
-    for (const each of this.unread.keys()) this.count(each, each.connection.bufferedBytes)
+    for (const each of this.unread.keys()) this.count(each, unreadBytesOf(each))
     for (const each of this.unread.keys()) if (this.unreadBytes > unreadBytesMax) this.close(each)
   }
 
@@ -94,7 +96,10 @@ export class Callers {
   private forget(caller: Caller): void {
     this.kept.delete(caller)
     caller.admitted?.release()
+    caller.heldBytes = 0
     this.count(caller, 0)
     caller.request?.callerGone()
   }
 }
+
+const unreadBytesOf = ({ connection, heldBytes }: Caller): number => connection.bufferedBytes + heldBytes

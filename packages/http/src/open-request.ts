@@ -40,6 +40,8 @@ export class OpenRequest {
   private stopping: AbortController | null = null
   private isGone = false
   private isStream = false
+  /** The beginning of a line whose end is not known yet. */
+  private held: Buffer[] = []
   /** Ends the reading of the body, with its timer. */
   private stopReading: (why: ParliamentError) => void = () => {}
 
@@ -114,6 +116,7 @@ export class OpenRequest {
   release(): void {
     this.context.callers.takeRoom(-this.bodyBytes)
     this.bodyBytes = 0
+    if (this.held.length > 0) this.takeHeld()
   }
 
   json(value: unknown): void {
@@ -123,7 +126,7 @@ export class OpenRequest {
   /** A call that was aborted is answered with the reason. A stream that has begun gets the error as its last line. */
   refuse(given: ParliamentError): void {
     const error: ParliamentError = given.code === 'ABORTED' ? (this.stopping?.signal.reason ?? given) : given
-    if (this.isStream) return this.exchange.end(lineOf({ kind: 'error', ...errorJson(error) }))
+    if (this.isStream) return this.endStream(lineOf({ kind: 'error', ...errorJson(error) }))
     this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), error instanceof HttpError ? error.headers : [])
   }
 
@@ -140,20 +143,54 @@ export class OpenRequest {
     this.context.callers.written(caller)
   }
 
-  /** Begins an answer of lines. Its connection ends with it. */
-  beginStream(): void {
+  /**
+   * Begins an answer of lines.
+   * @param closes its connection ends with it. The `fetch` of Node then takes an answer that breaks off for a whole one.
+   */
+  beginStream(closes: boolean): void {
     this.isStream = true
     // nginx would gather the lines otherwise.
-    this.begin(200, LINES_TYPE, ['x-accel-buffering', 'no'], true)
+    this.begin(200, LINES_TYPE, ['x-accel-buffering', 'no'], closes)
     this.exchange.write('')
+  }
+
+  endStream(lastLine = ''): void {
+    this.exchange.end(lastLine)
+    this.caller.request = null
   }
 
   /** @returns false if the reader has to catch up first, see {@link drained} */
   writeLine(value: unknown): boolean {
     const hasRoom = this.exchange.write(bytesIfLong(lineOf(value)))
-    // Node hands what was written to the kernel at the end of the present call.
-    if (!hasRoom) process.nextTick(() => this.context.callers.written(this.caller))
+    if (!hasRoom) this.countSoon()
     return hasRoom
+  }
+
+  /**
+   * Writes the lines that this text completes. The rest is held back, since an error has to begin a line of its own.
+   * @returns as {@link writeLine}
+   */
+  writeText(text: string): boolean {
+    if (this.isGone) return true
+    const end = text.lastIndexOf('\n') + 1
+    let hasRoom = true
+    if (end > 0)
+      for (const part of [...this.takeHeld(), Buffer.from(text.slice(0, end))]) hasRoom = this.exchange.write(part)
+    const rest = Buffer.from(text.slice(end))
+    this.held.push(rest)
+    this.caller.heldBytes += rest.length
+    this.countSoon()
+    return hasRoom
+  }
+
+  private takeHeld(): Buffer[] {
+    this.caller.heldBytes = 0
+    return this.held.splice(0)
+  }
+
+  /** Node hands what was written to the kernel at the end of the present call. */
+  private countSoon(): void {
+    process.nextTick(() => this.context.callers.written(this.caller))
   }
 
   /** Resolves when the network has taken all lines, or the signal aborts. */

@@ -5,7 +5,7 @@ import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-reque
 import { byUrl, KEY_PATH, post, type Route } from './route.js'
 import * as s from './schemas.js'
 import { HttpError } from './statuses.js'
-import { writeAll } from './streams.js'
+import { writeLocks } from './streams.js'
 
 const { key, value, decree, version, lease, token, ofCall, ofRead, ofWrite } = s
 const written = z.object({ decree, version })
@@ -263,7 +263,7 @@ const OF_LOCKS: readonly Route[] = [
     },
     ({ citizen, request }, given) => {
       const { prefix, deadlineMs } = given ?? {}
-      return writeAll(request, citizen.listLocks({ prefix }, { deadlineMs, signal: request.signal }))
+      return writeLocks(request, Citizen.handed(citizen).lockPages(prefix, { deadlineMs, signal: request.signal }))
     },
   ),
   post(

@@ -1,4 +1,4 @@
-import type { Citizen, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
+import type { Citizen, Page, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest, ParliamentError } from '@paxon/wire'
 import type { HttpLimits } from './limits.js'
@@ -37,7 +37,7 @@ export class Streams {
     let events = watch(options.after)
     await tryOut(citizen, what, options)
     signal.throwIfAborted()
-    request.beginStream()
+    request.beginStream(true)
     if (this.open.size === 0) this.look(this.host.clock.now())
     this.open.add(request)
     try {
@@ -103,15 +103,36 @@ export class Streams {
   }
 }
 
-/** Answers with a line for each item. The first one is read before the status is sent, since it may fail. */
-export async function writeAll(request: OpenRequest, items: AsyncIterator<unknown, undefined>): Promise<void> {
-  let next = await items.next()
-  request.beginStream()
-  for (; !next.done; next = await items.next()) {
-    if (!request.writeLine(next.value)) await request.drained()
-    request.signal.throwIfAborted()
+type LockPages = ReturnType<ReturnType<typeof Citizen.handed>['lockPages']>
+
+/**
+ * Answers with a line for each lock. The first page is read before the status is sent, since it may fail. No variable
+ * has a page while the reader is waited for: what it has not read is bytes outside of the heap, which are counted.
+ */
+export async function writeLocks(request: OpenRequest, pages: LockPages): Promise<void> {
+  /** The lock whose line is unfinished. One lock may fill ten pages. */
+  let open: { readonly name: string; hasWaiters: boolean } | null = null
+  const endOfLine = () => (open === null ? '' : open.hasWaiters ? ']}\n' : '],"waiting":[]}\n')
+  const write = (places: Awaited<ReturnType<LockPages['next']>>) => {
+    if (open === null) request.beginStream(false)
+    let text = ''
+    for (const [name, place] of places) {
+      let before = ','
+      if (open === null || open.name !== name) {
+        text += `${endOfLine()}{"name":${JSON.stringify(name)},"holders":[`
+        open = { name, hasWaiters: false }
+        before = ''
+      }
+      if (!('token' in place || open.hasWaiters)) {
+        open.hasWaiters = true
+        before = '],"waiting":['
+      }
+      text += before + JSON.stringify(place)
+    }
+    return request.writeText(pages.hasMore ? text : text + endOfLine())
   }
-  request.exchange.end()
+  while (pages.hasMore) if (!(await pages.next().then(write))) await request.drained()
+  request.endStream()
 }
 
 /**
@@ -121,13 +142,18 @@ export async function writeAll(request: OpenRequest, items: AsyncIterator<unknow
  */
 async function writeState(request: OpenRequest, citizen: Citizen, what: Watched): Promise<number | undefined> {
   const { signal } = request
+  let after: string | undefined
+  // As in `writeLocks`, no variable has a page while the reader is waited for.
+  const write = ({ decree, entries, next }: Page) => {
+    const event: WatchEvent = { kind: 'state', decree, entries, first: after === undefined, more: next !== null }
+    return { decree, next, hasRoom: request.writeLine(event) }
+  }
   try {
-    for (let after: string | undefined; ; ) {
-      const { decree, entries, next } = await citizen.page({ prefix: what.prefix }, { level: 'local', after, signal })
-      const event: WatchEvent = { kind: 'state', decree, entries, first: after === undefined, more: next !== null }
-      if (!request.writeLine(event)) await request.drained()
-      if (next === null) return decree
-      after = next
+    for (;;) {
+      const written = await citizen.page({ prefix: what.prefix }, { level: 'local', after, signal }).then(write)
+      if (!written.hasRoom) await request.drained()
+      if (written.next === null) return written.decree
+      after = written.next
     }
   } catch (error) {
     if (error instanceof ParliamentError && error.code === 'STATE_GONE') return undefined

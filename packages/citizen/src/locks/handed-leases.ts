@@ -2,9 +2,11 @@ import { endBody, readEndAnswer, readRenewAnswer, renewQuestion } from '@paxon/l
 import type { Clock } from '@paxon/messenger'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { closedError, leaseLostError, lockedError } from '../errors.js'
+import type { ListInquiry } from '../keys/list.js'
 import type { CallOptions } from '../options.js'
 import { type KeptLease, type LeaseOptions, Leases, LOST_AFTER, leaseWishFrom } from './leases.js'
 import type { LockOptions } from './lock-options.js'
+import { LockPages } from './lock-status.js'
 import type { Locks } from './locks.js'
 
 /** A lease that its new owner has to renew. */
@@ -22,11 +24,18 @@ export class HandedLeases {
   readonly #calls: LawCalls
   readonly #clock: Clock
   readonly #locksOver: (leases: Leases) => Locks
+  readonly #list: ListInquiry
 
-  constructor(calls: LawCalls, clock: Clock, locksOver: (leases: Leases) => Locks) {
+  constructor(calls: LawCalls, clock: Clock, locksOver: (leases: Leases) => Locks, list: ListInquiry) {
     this.#calls = calls
     this.#clock = clock
     this.#locksOver = locksOver
+    this.#list = list
+  }
+
+  /** Unlike `listLocks`, this keeps no page in memory while its reader is slow. */
+  lockPages(prefix: string | undefined, limits: CallOptions): LockPages {
+    return new LockPages(this.#list, prefix, limits)
   }
 
   async lease(options: LeaseOptions): Promise<HandedLease> {

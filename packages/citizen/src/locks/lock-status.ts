@@ -1,6 +1,5 @@
 import {
   freeBody,
-  type LockEntry,
   type LockRange,
   lockQuestion,
   locksQuestion,
@@ -11,7 +10,7 @@ import {
 } from '@paxon/law'
 import { warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
-import type { Answer, StateCopy } from '../calls/call.js'
+import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
 import type { ListInquiry } from '../keys/list.js'
 import { type CallOptions, checkOptionsOf, type InquiryOptions, OF_INQUIRY } from '../options.js'
@@ -112,38 +111,52 @@ export function listLocks(
   if (typeof what === 'string') throw badRequest(`The range of locks is ${nameValue(what)}: write { prefix: … }.`)
   checkKeys('the range of locks', what, ['prefix'])
   checkOptionsOf('listLocks', options)
-  return locksAmong(placesOf(ask, what.prefix ?? '', { signal: options.signal, deadlineMs: options.deadlineMs }))
+  return locksIn(new LockPages(ask, what.prefix, { signal: options.signal, deadlineMs: options.deadlineMs }))
 }
 
-/** Page by page, all as of one decree. */
-async function* placesOf(ask: ListInquiry, prefix: string, limits: CallOptions): AsyncGenerator<readonly LockEntry[]> {
-  let copy: StateCopy | null = null
-  for (let range: LockRange | null = {}; range !== null; ) {
-    const question: Uint8Array = encode(() => locksQuestion({ ...range, prefix }), {})
-    const { decree, by, body }: Answer = await ask(
-      () => question,
-      limits,
-      copy,
-      (answer) => answer,
-    )
-    const { places, next } = decode(readLocksAnswer, body, 'none')
-    yield places
-    copy = { decree, by: nameSchema.parse(by) }
-    range = next
+/** The holders and waiters of all locks with a prefix, as of one decree. Nothing of a page is kept here. */
+export class LockPages {
+  readonly #ask: ListInquiry
+  readonly #prefix: string
+  readonly #limits: CallOptions
+  #copy: StateCopy | null = null
+  #range: LockRange | null = {}
+
+  constructor(ask: ListInquiry, prefix: string | undefined, limits: CallOptions) {
+    this.#ask = ask
+    this.#prefix = prefix ?? ''
+    this.#limits = limits
+  }
+
+  get hasMore(): boolean {
+    return this.#range !== null
+  }
+
+  /** The holders of a lock come before its waiters, and both may go on in the next page. */
+  next(): Promise<(readonly [name: string, place: LockHolder | LockWaiter])[]> {
+    const question = () => encode(() => locksQuestion({ ...this.#range, prefix: this.#prefix }), {})
+    return this.#ask(question, this.#limits, this.#copy, ({ decree, by, body }) => {
+      const { places, next } = decode(readLocksAnswer, body, 'none')
+      this.#copy = { decree, by: nameSchema.parse(by) }
+      this.#range = next
+      return places.map(([name, , lease, value, shared, token, heldMs = 0]) => {
+        const mode = modeOf(shared)
+        return [name, token === undefined ? { value, lease, mode } : { token, value, heldMs, lease, mode }] as const
+      })
+    })
   }
 }
 
-async function* locksAmong(pages: AsyncIterable<readonly LockEntry[]>): AsyncGenerator<ListedLock, undefined> {
+async function* locksIn(pages: LockPages): AsyncGenerator<ListedLock, undefined> {
   let lock: { name: string; holders: LockHolder[]; waiting: LockWaiter[] } | null = null
-  for await (const places of pages)
-    for (const [name, , lease, value, shared, token, heldMs = 0] of places) {
+  while (pages.hasMore)
+    for (const [name, place] of await pages.next()) {
       if (lock === null || lock.name !== name) {
         if (lock !== null) yield lock
         lock = { name, holders: [], waiting: [] }
       }
-      const mode = modeOf(shared)
-      if (token === undefined) lock.waiting.push({ value, lease, mode })
-      else lock.holders.push({ token, value, heldMs, lease, mode })
+      if ('token' in place) lock.holders.push(place)
+      else lock.waiting.push(place)
     }
   if (lock !== null) yield lock
 }
