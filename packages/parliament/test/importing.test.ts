@@ -16,6 +16,16 @@ const MEANT = [
 ] as const
 const base64 = (text: string) => Buffer.from(text).toString('base64')
 const listed = MEANT.map(([key, value]) => ({ key, value, version: 17 }))
+/** As etcdctl 3.4 prints them: without `value` where that is empty. */
+const kvs = MEANT.map(([key, value]) => ({
+  key: base64(key),
+  create_revision: 2,
+  mod_revision: 2,
+  version: 1,
+  value: base64(value) || undefined,
+}))
+const header = { cluster_id: 3018, member_id: 5679, revision: 4, raft_term: 2 }
+const quoteNumbers = (_: string, value: unknown) => (typeof value === 'number' ? String(value) : value)
 const FILES: readonly (readonly [string, Format, string])[] = [
   ['list --json', 'list', listed.map((entry) => `${JSON.stringify(entry)}\n`).join('')],
   ['list --json | jq', 'list', listed.map(({ key, value }) => JSON.stringify({ key, value }, null, 2)).join('\n')],
@@ -27,6 +37,11 @@ const FILES: readonly (readonly [string, Format, string])[] = [
     'consul',
     JSON.stringify(MEANT.map(([key, value]) => ({ key, flags: 0, value: base64(value) }))),
   ],
+  ['etcdctl get -w json', 'etcd', JSON.stringify({ header, kvs, count: 3 })],
+  ['etcdctl get -w json | jq --sort-keys', 'etcd', JSON.stringify({ count: 3, header, kvs }, null, 2)],
+  ['etcdctl get -w json | jq .kvs', 'etcd', JSON.stringify(kvs, null, 2)],
+  ['etcdctl get -w json | jq .kvs[]', 'etcd', kvs.map((each) => JSON.stringify(each, null, 2)).join('\n')],
+  ["etcd's HTTP interface", 'etcd', JSON.stringify({ header, kvs, count: 3 }, quoteNumbers)],
   [
     "Consul's HTTP interface",
     'consul',
@@ -76,6 +91,8 @@ test.each([
   ['A="C:\\Data"', 'C:\\Data'],
   ['A="1\\n\\t\\$2"', '1\n\t$2'],
   ['A=“blue”', 'blue'],
+  ['A=`it\'s "#\\n`', 'it\'s "#\\n'],
+  ['A=`one\r\nB=two` # why', 'one\nB=two'],
   ['\uFEFF\uFEFFEXPORT\tA = ""', ''],
 ])('in an env file, %j has the value %j', (text, value) => {
   expect(read(text)).toEqual([['A', value]])
@@ -125,6 +142,14 @@ test.each<[string, RegExp, Format?]>([
   ['[{"key":"a","flags":0,"value":"MQ=="}', /too early/],
   ['[{"key":"a","flags":0,"value":"hush!"}]', /base64.*"a".*column 31/],
   ['[{"key":"a","flags":0,"value":"/w=="}]', /UTF-8.*"a".*column 31/],
+  ['A=`hush\nB=2', /"A".*line 1, column 3/],
+  ['{"kvs":[{"key":"YQ==","value":"MQ=="}],"more":true}', /part.*column 40.*--limit/],
+  ['{"kvs":[{"key":"YQ=="}]}', /--keys-only/],
+  ['{"kvs":[],"other":"hush"}', /"other".*--separator/],
+  ['{"kvs":[{"key":"YQ==","value":"MQ=="}]', /too early/],
+  ['[{"key":"a/b","mod_revision":2,"value":"hush"}]', /base64.*column 9.*--format list/],
+  ['[{"key":"/w==","mod_revision":2,"value":"hush"}]', /UTF-8.*column 9/],
+  ['{"key":"a","value":"1"}\n{"kvs":[{"key":"YQ==","value":"hush"}]}', /etcd.*line 2/],
   ['A=hush', /line 1, column 1/, 'object'],
   [' \n', /empty/],
   ['', /empty/, 'consul'],
@@ -136,6 +161,66 @@ test.each<[string, RegExp, Format?]>([
 
 test('a text without keys is no fault where that is certainly meant', () => {
   expect([read('', 'list'), read('\n', 'env'), read('{}'), read('[]'), read('# nothing')]).toEqual(Array(5).fill([]))
+})
+
+test('a dump of etcd may have no keys, and only empty values where its format is given', () => {
+  expect(read(JSON.stringify({ header }))).toEqual([])
+  expect(read('{"kvs":[{"key":"YQ=="}]}', 'etcd')).toEqual([['a', '']])
+})
+
+describe('nested JSON', () => {
+  const nested = (text: string) => [...entriesIn(Buffer.from(text), { format: null, prefix: 'app/', separator: '::' })]
+
+  test('has its names joined, and its numbers kept as they are written', () => {
+    const text = '{"kvs":["a",{"on":true}],"db":{"key":"k","value":1.10,"id":12345678901234567890},"":{"":""}}'
+    expect(Object.fromEntries(nested(text))).toEqual({
+      'app/kvs::0': 'a',
+      'app/kvs::1::on': 'true',
+      'app/db::key': 'k',
+      'app/db::value': '1.10',
+      'app/db::id': '12345678901234567890',
+      'app/::': '',
+    })
+  })
+
+  test.each<[string, string, RegExp]>([
+    ['two equal keys', '{"a::b":"1",\n"a":{"b":"2"}}', /"a::b" twice.*line 1.*line 2, column 6/],
+    ['null', '{"a":{"b":null}}', /null.*"a::b".*column 11/],
+    ['an empty list', '{"a":{"b":[]}}', /empty list.*"a::b".*column 11/],
+    ['an empty object', '{"a":{}}', /empty object.*"a".*column 6/],
+    ['a wrong bracket', '{"a":["1"}}', /closing bracket.*column 10/],
+    ['a list around it', '[{"a":"1"}]', /one object/],
+    ['too many levels', `{"a":${'['.repeat(100_000)}`, /32 levels/],
+    ['a long name above many values', `{"${'n'.repeat(1_000)}":[${'1,'.repeat(200_000)}1]}`, /128 MiB/],
+  ])('is refused with %s', (_, text, message) => {
+    expect(() => nested(text)).toThrow(message)
+  })
+})
+
+test('long runs of characters are read or refused in a time that grows no faster than they do', () => {
+  const beginnings = [
+    '',
+    'export',
+    'A=',
+    'A="C:\\',
+    'A=``',
+    '{',
+    '{"count":',
+    '{"a":',
+    '{"a":"C:\\t',
+    '{"kvs":[{"key":"',
+  ]
+  const runs = [' ', '\n', '\\', '"', '`', '1', 'a', '=', '[]', '{}', ' #', '\\t']
+  for (const text of beginnings.flatMap((beginning) => runs.map((run) => `${beginning}${run.repeat(60_000)}!`))) {
+    const before = process.cpuUsage()
+    try {
+      read(text)
+    } catch (error) {
+      expect(error).toBeInstanceOf(RangeError)
+    }
+    // A cost that grows with the square would be seconds.
+    expect([text.slice(0, 20), process.cpuUsage(before).user < 500_000]).toEqual([text.slice(0, 20), true])
+  }
 })
 
 test('keys and values are checked against the limits of the store, with the prefix', () => {

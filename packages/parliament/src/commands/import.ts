@@ -13,9 +13,13 @@ const settings = {
     default: null,
     isFlagOnly: true,
   }),
-  format: value<Format | null>('list (what list --json prints), object (JSON), env or consul', oneOf(FORMATS), {
+  format: value<Format | null>('list (what list --json prints), object (JSON), env, consul or etcd', oneOf(FORMATS), {
     default: null,
     defaultText: 'told from the text',
+    isFlagOnly: true,
+  }),
+  separator: value<string | null>('read a nested JSON object, and join its names with this text', (given) => given, {
+    default: null,
     isFlagOnly: true,
   }),
   'dry-run': flag('check the file, and print its keys and values as list would; no parliament is asked'),
@@ -26,20 +30,25 @@ export const importKeys = command({
   usage: 'import [file]',
   describe: 'write all keys of a file, after it has checked all of them. It can be repeated after an interruption',
   settings,
-  args: { file: 'what list --json prints, a JSON object, an env file or an export of Consul; by default stdin' },
+  args: {
+    file: 'what list --json prints, a JSON object, an env file or an export of Consul or etcd; by default stdin',
+  },
   examples: [
     ['import .env --prefix app/', 'PORT=80 becomes the key app/PORT'],
     ['import flags.json --dry-run', 'show what {"dark":"on"} would write'],
+    ['import app.json --separator /', '{"db":{"port":80}} becomes the key db/port'],
     ['import < keys.jsonl', 'what list --json has printed, or consul kv export'],
   ],
   run: async ({ values, args: { file: given = '-' }, json }) => {
     const file = given === '-' ? null : readOrRefuse({ read: () => path(given) }, 'the file', [given])
     if (file === null && process.stdin.isTTY)
       throw new ParliamentError('USAGE', 'stdin is a terminal: name a file, or pipe the keys into the command')
-    if (values.prefix === '')
-      throw new ParliamentError('USAGE', '--prefix is empty: leave it out, or see whether a variable is not set')
-    const prefix = utf8Argument('--prefix', values.prefix ?? '', 'choose another one')
-    const entries = await readEntries(file, { format: values.format, prefix })
+    const { format } = values
+    const prefix = partOfKeys('--prefix', values.prefix) ?? ''
+    const separator = partOfKeys('--separator', values.separator)
+    if (separator !== null && format !== null && format !== 'object')
+      throw new ParliamentError('USAGE', `--separator is for a JSON object, not for --format ${format}: give one`)
+    const entries = await readEntries(file, { format, prefix, separator })
     const keys = `${entries.size} ${entries.size === 1 ? 'key' : 'keys'}`
     if (values['dry-run']) {
       await printLines(linesOf(entries, json))
@@ -63,6 +72,12 @@ export const importKeys = command({
     return EXIT.DONE
   },
 })
+
+function partOfKeys(name: string, given: string | null): string | null {
+  if (given === '')
+    throw new ParliamentError('USAGE', `${name} is empty: leave it out, or see whether a variable is not set`)
+  return given === null ? null : utf8Argument(name, given, 'choose another one')
+}
 
 function* linesOf(entries: ReadonlyMap<string, string>, json: boolean): Iterable<string> {
   for (const [key, value] of entries)

@@ -5,6 +5,9 @@ import { placeIn, quoted } from '@paxon/wire'
 /** The most keys of one import. All are in memory, since all are checked before the first is written. */
 export const IMPORT_KEYS_MAX = 1_000_000
 
+/** The most bytes of one import. */
+export const IMPORT_BYTES_MAX = 128 * 1024 * 1024
+
 /** JSON needs up to six bytes for a code unit, so shorter values certainly fit into a decree. */
 const SHORT_CHARS = BODY_BYTES_MAX / 8
 
@@ -53,6 +56,9 @@ export class Entries {
 export const tooManyKeys = (): RangeError =>
   new RangeError(`has more than ${IMPORT_KEYS_MAX} keys: import it in several parts`)
 
+export const tooManyBytes = (where = ''): RangeError =>
+  new RangeError(`has more than ${IMPORT_BYTES_MAX / 2 ** 20} MiB${where}: import it in several parts`)
+
 const fits = (key: string, value: string): boolean =>
   Buffer.byteLength(value) <= VALUE_BYTES_MAX && putBody(key, value).length <= BODY_BYTES_MAX
 
@@ -63,7 +69,7 @@ export function closingAfter(text: string, opening: number, mark: string): numbe
   return at
 }
 
-/** The end of what a sticky pattern matches from there on. */
+/** The end of what a sticky pattern matches from there on; 0 if it does not match. */
 export function after(pattern: RegExp, text: string, at: number): number {
   pattern.lastIndex = at
   pattern.test(text)

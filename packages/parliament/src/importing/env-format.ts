@@ -10,7 +10,7 @@ const BLANKS = /[\s\u200B-\u200D\u2060]*/y
 const REST_OF_LINE = /[^\r\n]*/y
 /** Up to the equals sign. */
 const NAME = /^(?:export\s+)?([^\s="'#“”‘’]+)\s*=/i
-const CLOSING: Readonly<Record<string, string>> = { '"': '"', "'": "'", '“': '”', '‘': '’' }
+const CLOSING: Readonly<Record<string, string>> = { '"': '"', "'": "'", '`': '`', '“': '”', '‘': '’' }
 /** Between double quotation marks. Any other backslash stays. */
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' }
 /** A drive, and then a single backslash that would be read as an escape, as in `C:\temp` and `D:\logs\new`. */

@@ -2,34 +2,44 @@ import { isUtf8 } from 'node:buffer'
 import { quoted } from '@paxon/wire'
 import { refuseWindowsPath } from '../settings/json-input.js'
 import type { Entries } from './entries.js'
-import { type Field, type FlatObject, FlatObjects, noText } from './flat-objects.js'
+import { type Field, type FlatObject, JsonObjects, noText } from './json-objects.js'
 
-// What the objects mean in the three formats that are JSON.
+// What the objects mean in the formats that are JSON.
 
-export type JsonFormat = 'list' | 'object' | 'consul'
+export type JsonFormat = 'list' | 'object' | 'consul' | 'etcd'
 
 /**
  * @param given null to tell it from the first object
  * @throws RangeError as {@link Entries} does
  */
-export function readJson(entries: Entries, given: JsonFormat | null): void {
+export function readJson(entries: Entries, given: JsonFormat | null, separator: string | null): void {
   let format = given
-  for (const object of new FlatObjects(entries)) {
+  for (const object of new JsonObjects(entries, separator)) {
     format ??= formatOf(entries, object)
-    if (format === 'object') addFields(entries, object)
+    if (given === null && format !== 'etcd' && isOfEtcd(object))
+      throw entries.fault(object.at, 'changes to the format of etcd', 'import each part by itself')
+    if (format === 'object') addFields(entries, object, separator !== null)
     else addRecord(entries, object, format)
   }
+  // etcd leaves an empty value out, so such a dump looks like one of empty values.
+  if (format === 'etcd' && given === null && [...entries.all.values()].every((value) => value === ''))
+    throw new RangeError('has no values: dump them without --keys-only, or give --format etcd if all are empty')
 }
+
+const isOfEtcd = (object: FlatObject): boolean =>
+  object.stands === 'in a dump' ||
+  (object.fields.some(({ name }) => /^(?:create|mod)_?revision$/i.test(name)) && fieldOf(object, 'key') !== undefined)
 
 /** A wrong guess would write wrong keys or values, so there is none. */
 function formatOf(entries: Entries, object: FlatObject): JsonFormat {
   const has = (name: string) => fieldOf(object, name) !== undefined
   const isNumber = (name: string) => typeof fieldOf(object, name)?.value === 'number'
+  if (isOfEtcd(object)) return 'etcd'
   if (has('key') && isNumber('flags')) return 'consul'
   if (has('key') && (isNumber('version') || object.stands === 'in a row')) return 'list'
   if (object.stands === 'in a list') {
     const advice =
-      'give --format list if its objects have "key" and "value", or --format consul if the values are base64'
+      'give --format list if its objects have "key" and "value", --format consul if the values are base64, or --format etcd if the keys are too'
     throw entries.fault(object.at, 'is a list whose format is not certain, with an object', advice)
   }
   if (!has('key') || !has('value')) return 'object'
@@ -37,16 +47,19 @@ function formatOf(entries: Entries, object: FlatObject): JsonFormat {
   throw entries.fault(object.at, 'has the fields "key" and "value"', advice)
 }
 
-function addFields(entries: Entries, { fields, at, stands }: FlatObject): void {
+function addFields(entries: Entries, { fields, at, stands }: FlatObject, takesLiterals: boolean): void {
   if (stands !== 'alone') throw entries.fault(at, 'has more than the object', 'write one object only')
   for (const field of fields) {
     refuseWindowsPath(entries.text, field.from, field.to)
-    entries.add(field.name, textIn(entries, field, field.name), field.at)
+    const isLiteral = takesLiterals && ['number', 'boolean'].includes(typeof field.value)
+    // As it is written, since a number such as 1.10 or a long id would not come back from JSON.parse as it was.
+    const value = isLiteral ? entries.text.slice(field.from, field.to) : textIn(entries, field, field.name)
+    entries.add(field.name, value, field.at)
   }
 }
 
 /** An object with `key` and `value`. Its other fields, such as the version, belong to the store that it comes from. */
-function addRecord(entries: Entries, object: FlatObject, format: 'list' | 'consul'): void {
+function addRecord(entries: Entries, object: FlatObject, format: Exclude<JsonFormat, 'object'>): void {
   const only = (name: string): Field => {
     const [field, second] = object.fields.filter((each) => each.name.toLowerCase() === name)
     if (field === undefined)
@@ -54,7 +67,8 @@ function addRecord(entries: Entries, object: FlatObject, format: 'list' | 'consu
     if (second !== undefined) throw entries.fault(second.at, `has a second "${name}"`, 'remove one of them')
     return field
   }
-  const key = textIn(entries, only('key'), 'key')
+  const key = (format === 'etcd' ? base64In : textIn)(entries, only('key'), 'key')
+  if (format === 'etcd' && fieldOf(object, 'value') === undefined) return entries.add(key, '', object.at)
   const value = only('value')
   entries.add(key, format === 'list' ? textIn(entries, value, key) : base64In(entries, value, key), object.at)
 }
@@ -77,9 +91,9 @@ function base64In(entries: Entries, field: Field, key: string): string {
     throw entries.fault(
       field.from,
       `has no base64 for ${quoted(key)}`,
-      'give --format list if the values are plain texts',
+      'give --format list if keys and values are plain texts',
     )
   if (isUtf8(bytes)) return bytes.toString()
-  const advice = 'values are texts, so remove it, or give --format list to keep all values as base64'
+  const advice = 'keys and values are texts, so remove it, or give --format list to keep all base64 as it is'
   throw entries.fault(field.from, `has bytes that are not UTF-8 for ${quoted(key)}`, advice)
 }

@@ -1,21 +1,20 @@
 import { createReadStream } from 'node:fs'
 import { fileText, ParliamentError } from '@paxon/wire'
 import { statOf } from '../stat-of.js'
-import { Entries } from './entries.js'
+import { Entries, IMPORT_BYTES_MAX, tooManyBytes } from './entries.js'
 import { readEnv } from './env-format.js'
 import { readJson } from './json-formats.js'
 
-export const FORMATS = ['list', 'object', 'env', 'consul'] as const
+export const FORMATS = ['list', 'object', 'env', 'consul', 'etcd'] as const
 export type Format = (typeof FORMATS)[number]
-
-/** The most bytes of one import. */
-export const IMPORT_BYTES_MAX = 128 * 1024 * 1024
 
 interface Reading {
   /** Null to tell it from the text. */
   readonly format: Format | null
   /** Is put before each key. */
   readonly prefix: string
+  /** Joins the names of nested JSON. The format is `object` then. */
+  readonly separator?: string | null
 }
 
 /**
@@ -33,14 +32,18 @@ export async function readEntries(file: string | null, reading: Reading): Promis
 }
 
 /** @throws RangeError which ends a sentence that begins with the name of the file */
-export function entriesIn(bytes: Uint8Array, { format, prefix }: Reading): ReadonlyMap<string, string> {
+export function entriesIn(
+  bytes: Uint8Array,
+  { format, prefix, separator = null }: Reading,
+): ReadonlyMap<string, string> {
   const entries = new Entries(fileText(bytes), prefix)
   const first = entries.text.trimStart().charAt(0)
   // In a pipe this mostly means that the command before has failed.
   if (first === '' && format !== 'list' && format !== 'env')
     throw new RangeError('is empty: if it may have no keys, give --format list or --format env')
-  if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
-  else readJson(entries, format)
+  if (separator !== null) readJson(entries, 'object', separator)
+  else if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
+  else readJson(entries, format, null)
   return entries.all
 }
 
@@ -61,5 +64,5 @@ async function bytesOf(file: string | null): Promise<Uint8Array> {
     throw new RangeError(`${code === 'ENOENT' ? 'does not exist' : `cannot be read (${code})`}: name another file`)
   }
   if (length <= IMPORT_BYTES_MAX) return Buffer.concat(parts)
-  throw new RangeError(`has more than ${IMPORT_BYTES_MAX / 2 ** 20} MiB: import it in several parts`)
+  throw tooManyBytes()
 }

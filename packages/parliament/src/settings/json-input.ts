@@ -4,8 +4,8 @@ import { printParseErrorCode, visit } from 'jsonc-parser'
 // Reads JSON that a person has written: config files and transactions. `JSON.parse` alone takes the last of two equal
 // keys in silence, and its messages quote the text, which may hold a token, often without saying where the mistake is.
 
-/** The parser calls itself for each level. Nothing that we read has more than three. */
-const JSON_DEPTH_MAX = 32
+/** The parser calls itself for each level. */
+export const JSON_DEPTH_MAX = 32
 
 /**
  * `"C:\temp\new"` is valid JSON, with a tab and a line end in it. Texts may have these, so this matches only what has

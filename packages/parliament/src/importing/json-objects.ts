@@ -1,0 +1,171 @@
+import { quoted } from '@paxon/wire'
+import { JSON_DEPTH_MAX, jsonMistake } from '../settings/json-input.js'
+import {
+  after,
+  closingAfter,
+  type Entries,
+  IMPORT_BYTES_MAX,
+  IMPORT_KEYS_MAX,
+  tooManyBytes,
+  tooManyKeys,
+} from './entries.js'
+
+export interface Field {
+  readonly name: string
+  readonly value: unknown
+  /** Where its name begins, and where its value begins and ends. */
+  readonly at: number
+  readonly from: number
+  readonly to: number
+}
+
+export interface FlatObject {
+  readonly fields: readonly Field[]
+  readonly at: number
+  /** `alone`: the whole text. `in a row`: others stand before or behind it. */
+  readonly stands: 'alone' | 'in a row' | 'in a list' | 'in a dump'
+}
+
+const BLANKS = /[\s\u200B]*/y
+const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|/y
+
+/** How a dump of etcd begins, also after `jq --sort-keys`. */
+const DUMP = /\{\s*(?:"count"\s*:\s*"?\d+"?\s*,\s*)?(?:"header"\s*:\s*\{\s*"cluster_id"|"kvs"\s*:\s*\[)/y
+
+/**
+ * Reads JSON as objects without anything nested. It throws as {@link Entries} does. `JSON.parse` tells no places and
+ * hides a key that stands twice, and `jsonc-parser` takes some 40 bytes of memory for each escape in a text.
+ */
+export class JsonObjects {
+  private readonly entries: Entries
+  private readonly text: string
+  private readonly separator: string | null
+  /** Where the next token begins. */
+  private at: number
+  /** The length of all joined names. A long name counts once for each value below it. */
+  private nameChars = 0
+
+  /** @param separator joins the names of what is nested; null refuses that */
+  constructor(entries: Entries, separator: string | null) {
+    this.entries = entries
+    this.text = entries.text
+    this.separator = separator
+    this.at = after(BLANKS, this.text, 0)
+  }
+
+  /** One object, several behind one another, lists of them, or those in dumps of etcd. */
+  *[Symbol.iterator](): Iterator<FlatObject> {
+    const first = this.at
+    while (this.at < this.text.length) {
+      const { at } = this
+      if (this.separator === null && after(DUMP, this.text, at) > at) yield* this.dump()
+      else if (this.takes('[')) yield* this.list('in a list')
+      else {
+        const fields = this.object()
+        yield { fields, at, stands: at === first && this.at === this.text.length ? 'alone' : 'in a row' }
+      }
+    }
+  }
+
+  private *list(stands: FlatObject['stands']): Iterable<FlatObject> {
+    if (this.takes(']')) return
+    do yield { at: this.at, fields: this.object(), stands }
+    while (this.goesOn(']'))
+  }
+
+  private *dump(): Iterable<FlatObject> {
+    this.takes('{')
+    do {
+      const { at } = this
+      const name = this.name()
+      if (name === 'kvs' && this.takes('[')) yield* this.list('in a dump')
+      else if (name === 'header') this.object()
+      else if (name !== 'count' && name !== 'more')
+        throw this.entries.fault(at, `has ${quoted(name)}, unlike a dump of etcd,`, 'give --separator if it is none')
+      else if (this.field(name, at).value === true)
+        throw this.entries.fault(at, 'has only a part of the keys of etcd, as "more" says', 'dump them without --limit')
+    } while (this.goesOn('}'))
+  }
+
+  private object(): Field[] {
+    if (!this.takes('{')) {
+      if (!/["[\w-]/.test(this.text.charAt(this.at))) throw this.mistake('InvalidSymbol')
+      throw this.entries.fault(this.at, 'has no object', 'write one, such as {"colour":"blue"}')
+    }
+    const fields: Field[] = []
+    if (!this.takes('}')) this.members(fields, '', '}', 1)
+    return fields
+  }
+
+  /** Adds the fields of an object or a list, up to its closing bracket. Those of a list are named by their index. */
+  private members(fields: Field[], path: string, bracket: string, depth: number): void {
+    let index = 0
+    do {
+      const { at } = this
+      const name = path + (bracket === '}' ? this.name() : index++)
+      const from = this.at
+      const closing = this.separator === null ? null : this.takes('{') ? '}' : this.takes('[') ? ']' : null
+      if (closing === null) {
+        this.nameChars += path.length
+        if (this.nameChars > IMPORT_BYTES_MAX) throw tooManyBytes(' in its joined keys')
+        if (fields.push(this.field(name, at)) > IMPORT_KEYS_MAX) throw tooManyKeys()
+      } else if (this.takes(closing))
+        throw noText(this.entries, from, closing === '}' ? 'an empty object' : 'an empty list', name)
+      else if (depth === JSON_DEPTH_MAX)
+        throw this.entries.fault(from, `has more than ${JSON_DEPTH_MAX} levels`, 'nest less')
+      else this.members(fields, name + this.separator, closing, depth + 1)
+    } while (this.goesOn(bracket))
+  }
+
+  /** Reads a name and its colon. */
+  private name(): string {
+    if (this.text[this.at] !== '"') throw this.mistake('PropertyNameExpected')
+    const name = String(this.valueUpTo(closingAfter(this.text, this.at, '"') + 1))
+    if (!this.takes(':')) throw this.mistake('ColonExpected')
+    return name
+  }
+
+  private field(name: string, at: number): Field {
+    const { text, at: from } = this
+    const first = text[from]
+    if (first === '{' || first === '[') {
+      const advice = 'write a text in quotation marks, or give --separator / to read what is nested as keys'
+      throw this.entries.fault(from, `has ${first === '{' ? 'an object' : 'a list'} for ${quoted(name)}`, advice)
+    }
+    const to = first === '"' ? closingAfter(text, from, '"') + 1 : after(LITERAL, text, from)
+    if (to === from) throw this.mistake(first === ',' || first === '}' ? 'ValueExpected' : 'InvalidSymbol')
+    return { name, value: this.valueUpTo(to), at, from, to }
+  }
+
+  private valueUpTo(end: number): unknown {
+    const json = this.text.slice(this.at, end)
+    try {
+      const value: unknown = JSON.parse(json)
+      this.at = after(BLANKS, this.text, end)
+      return value
+    } catch {
+      if (end > this.text.length || /[\r\n]/.test(json)) throw this.mistake('UnexpectedEndOfString')
+      throw this.mistake(/[^ -\uFFFF]/.test(json) ? 'InvalidCharacter' : 'InvalidEscapeCharacter')
+    }
+  }
+
+  /** Reads a comma, or the bracket that ends the object or list. */
+  private goesOn(bracket: string): boolean {
+    if (this.takes(',')) return true
+    if (this.takes(bracket)) return false
+    throw this.mistake('CommaExpected')
+  }
+
+  private takes(token: string): boolean {
+    if (this.text[this.at] !== token) return false
+    this.at = after(BLANKS, this.text, this.at + 1)
+    return true
+  }
+
+  private mistake(code: Parameters<typeof jsonMistake>[0]): RangeError {
+    return jsonMistake(this.text[this.at] === '/' ? 'InvalidCommentToken' : code, this.text, this.at)
+  }
+}
+
+export const noText = (entries: Entries, at: number, what: string, key: string): RangeError =>
+  entries.fault(at, `has ${what} for ${quoted(key)}`, 'values are texts, so write one in quotation marks')
