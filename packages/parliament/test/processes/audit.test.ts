@@ -1,4 +1,4 @@
-import { closeSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs'
+import { closeSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { run } from './command.js'
@@ -86,4 +86,19 @@ test('a ledger that was changed by hand is a violation: exit code 1', async () =
     },
   ])
   expect(code).toBe(1)
+})
+
+test('a messagebook that was renamed goes on in a new file, and an audit finds no violation in that', async () => {
+  const rotated = new Island()
+  try {
+    await rotated.raise('--messagebook')
+    await rotated.decree('put', 'x', '1')
+    const book = join(rotated.dir, await rotated.president(), 'messagebook.jsonl')
+    renameSync(book, `${book}.1`)
+    await rotated.decree('put', 'x', 'later')
+    expect(readFileSync(book, 'utf8')).toContain('"value":"later"')
+    expect(await run('audit', rotated.dir, '--trace')).toMatchObject({ code: 0, said: [{ ok: true, violations: [] }] })
+  } finally {
+    await rotated.remove()
+  }
 })

@@ -22,49 +22,81 @@ export interface BookFile {
 const TAIL_BYTES_MAX = 64 * 1024 * 1024
 const TAIL_BYTES = 64 * 1024
 const NEWLINE = 0x0a
+/** The free space is read again after this many bytes. */
+const ROOM_CHECK_BYTES = 1024 * 1024
+/**
+ * Begins a file that lacks the start of its priest. Readers do not know its type, so they judge none of the lines that
+ * may rest on missing ones.
+ */
+const CONTINUED = Buffer.from('{"v":1,"type":"Continued"}\n')
 
 /**
  * Opens a messagebook to append to it. If the priest was killed within a write, the last line is incomplete: it is
- * ended with a newline, and readers skip it.
+ * ended with a newline, and readers skip it. If another program renames, removes or empties the file, the book goes on
+ * at its path.
+ * @param checkRoom throws if the book may not take that many more bytes of the disk
  * @throws the file system's errors
  */
-export function openBookFile(path: string): BookFile {
+export function openBookFile(path: string, checkRoom: (bytes: number) => void = () => {}): BookFile {
+  checkRoom(ROOM_CHECK_BYTES)
+  let roomBytes = ROOM_CHECK_BYTES
+  let open = openToAppend(path)
+  let hasLines = false
+  const followPath = (): void => {
+    const named = fs.statSync(path, { bigint: true, throwIfNoEntry: false })
+    if (named?.ino === open.ino && !(named.isFile() && named.size === 0n)) return
+    const old = open.file
+    open = openToAppend(path)
+    closeDescriptor(old)
+    write(open.file, CONTINUED)
+  }
+  const append = (parts: readonly Uint8Array[]): void => {
+    try {
+      const bytes = parts.reduce((sum, { length }) => sum + length, 0)
+      roomBytes -= bytes
+      if (roomBytes < 0) {
+        checkRoom(bytes + ROOM_CHECK_BYTES)
+        roomBytes = ROOM_CHECK_BYTES
+      }
+      if (hasLines) followPath()
+      writeAll(open.file, parts)
+      hasLines ||= bytes > 0
+    } catch (error) {
+      tear(open.file)
+      throw error
+    }
+  }
+  return { seq: open.seq, at: () => Date.now(), append, close: () => closeDescriptor(open.file) }
+}
+
+function openToAppend(path: string): { readonly file: number; readonly ino: bigint; readonly seq: number } {
   const file = fs.openSync(path, 'a+', 0o600)
   try {
-    return bookIn(file)
+    const stats = fs.fstatSync(file, { bigint: true })
+    const size = Number(stats.size)
+    const isTorn = size > 0 && !endsWithLine(file, size)
+    // The torn line had a number too. Leaving it out tells readers that lines may be missing here.
+    const seq = lastSeq(file, size) + (isTorn ? 1 : 0)
+    if (isTorn) write(file, Buffer.from('\n'))
+    return { file, ino: stats.ino, seq }
   } catch (error) {
     closeDescriptor(file)
     throw error
   }
 }
 
-function bookIn(file: number): BookFile {
-  const size = fs.fstatSync(file).size
-  const isTorn = size > 0 && !endsWithLine(file, size)
-  // The torn line had a number too. Leaving it out tells readers that lines may be missing here.
-  const seq = lastSeq(file, size) + (isTorn ? 1 : 0)
-  const write = (bytes: Uint8Array): void => {
-    for (let done = 0; done < bytes.length; ) done += fs.writeSync(file, bytes, done)
+function write(file: number, bytes: Uint8Array): void {
+  for (let done = 0; done < bytes.length; ) done += fs.writeSync(file, bytes, done)
+}
+
+function writeAll(file: number, parts: readonly Uint8Array[]): void {
+  const [first] = parts
+  if (first !== undefined && parts.length === 1) return write(file, first)
+  let written = fs.writevSync(file, parts)
+  for (const part of parts) {
+    if (written < part.length) write(file, part.subarray(written))
+    written = Math.max(0, written - part.length)
   }
-  const appendAll = (parts: readonly Uint8Array[]): void => {
-    const [first] = parts
-    if (first !== undefined && parts.length === 1) return write(first)
-    let written = fs.writevSync(file, parts)
-    for (const part of parts) {
-      if (written < part.length) write(part.subarray(written))
-      written = Math.max(0, written - part.length)
-    }
-  }
-  const append = (parts: readonly Uint8Array[]): void => {
-    try {
-      appendAll(parts)
-    } catch (error) {
-      tear(file)
-      throw error
-    }
-  }
-  if (isTorn) write(Buffer.from('\n'))
-  return { seq, at: () => Date.now(), append, close: () => closeDescriptor(file) }
 }
 
 const endsWithLine = (file: number, size: number): boolean => read(file, size - 1, 1)[0] === NEWLINE

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Disk, Ledger } from '@paxon/ledger'
+import { DISK_RESERVE_BYTES, type Disk, type Ledger } from '@paxon/ledger'
 import {
   type Ballot,
   type BeginBallot,
@@ -37,10 +37,16 @@ import { DecreesBegun, PendingVotes } from './passed-decrees.js'
 /** The file in a priest's folder. */
 const BOOK_FILE = 'messagebook.jsonl'
 
+/**
+ * A book leaves this much of the disk free, besides the room for the next snapshot. That is more than the amount below
+ * which `health` warns, so that a book alone never makes a disk nearly full.
+ */
+const BOOK_RESERVE_BYTES = 5 * DISK_RESERVE_BYTES
+
 interface PriestOfBook {
   readonly founding: Founding
-  readonly ledger: Pick<Ledger, 'opened'>
-  readonly disk: Pick<Disk, 'absolute' | 'bootId'>
+  readonly ledger: Pick<Ledger, 'opened' | 'snapshots'>
+  readonly disk: Pick<Disk, 'absolute' | 'bootId' | 'freeBytes'>
 }
 
 /**
@@ -50,7 +56,7 @@ interface PriestOfBook {
  * @returns null where no book is kept
  */
 export function openMessagebook(
-  { name, messagebook: form, dir, openBookFile: open = openBookFile }: PriestOptions,
+  { name, messagebook: form, dir, openBookFile: open }: PriestOptions,
   { founding, ledger, disk }: PriestOfBook,
   log: Log,
   isWanted: () => boolean,
@@ -61,11 +67,18 @@ export function openMessagebook(
       { event: 'messagebook failed' },
       `The messagebook ${path} cannot be written, and ends here. The priest goes on without it: ${String(error)}`,
     )
+  const checkRoom = (bytes: number): void => {
+    const reserve = BOOK_RESERVE_BYTES + (ledger.snapshots.all.at(-1)?.bytes ?? 0)
+    if (disk.freeBytes(join(dir, name)) - bytes < reserve)
+      throw new Error(
+        `the last ${Math.ceil(reserve / 2 ** 20)} MiB of the disk are kept for the ledger. Remove the book or make room, and restart the priest if you need one`,
+      )
+  }
   return (core, durableState) => {
     if (form === undefined || !isWanted()) return null
     try {
       const { start } = ledger.opened
-      const file = open(path)
+      const file = open === undefined ? openBookFile(path, checkRoom) : open(path)
       return new Messagebook({ file, form, founding, durableState, start, boot: disk.bootId, core, onFailed })
     } catch (error) {
       onFailed(error)
@@ -247,6 +260,8 @@ export class Messagebook {
     } catch (error) {
       this.hasEnded = true
       this.options.onFailed(error instanceof Error ? error : new Error(String(error)))
+      // Removing a file that is still open would free no space.
+      this.close()
     }
   }
 

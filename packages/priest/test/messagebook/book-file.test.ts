@@ -1,4 +1,4 @@
-import fs, { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import fs, { appendFileSync, mkdtempSync, readFileSync, renameSync, rmSync, truncateSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openBookFile } from '../../src/messagebook/book-file.js'
@@ -84,6 +84,20 @@ describe('the file of a messagebook', () => {
       expect(readFileSync(path, 'utf8')).toBe(`{"seq":1}\n{"seq":2${taken === '' ? '' : `}\n${taken}`}\n`)
     },
   )
+
+  test.each<[string, (path: string) => void]>([
+    ['renamed', (path) => renameSync(path, `${path}.1`)],
+    ['removed', (path) => rmSync(path)],
+    ['emptied', (path) => truncateSync(path)],
+  ])('goes on at its path when it was %s, and says that its beginning is missing', (_, rotate) => {
+    const path = join(folder, 'messagebook.jsonl')
+    const file = openBookFile(path)
+    file.append([Buffer.from('{"seq":1}\n')])
+    rotate(path)
+    for (const seq of [2, 3]) file.append([Buffer.from(`{"seq":${seq}}\n`)])
+    file.close()
+    expect(readFileSync(path, 'utf8')).toBe('{"v":1,"type":"Continued"}\n{"seq":2}\n{"seq":3}\n')
+  })
 
   test('has its last seq found in front of a long line', () => {
     const path = join(folder, 'messagebook.jsonl')
