@@ -4,7 +4,8 @@ groups:
   - name: paxon
     rules:
       - alert: PaxonNoPresident
-        expr: group by (job, namespace) (up{job=~".*paxon.*"}) unless on (job, namespace) paxon_presides == 1
+        # A pod without an address is no target, so `up` ends when all priests are evicted.
+        expr: group by (job, namespace) (last_over_time(up{job=~".*paxon.*"}[1d])) unless on (job, namespace) paxon_presides == 1
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -73,7 +74,12 @@ groups:
         annotations:
           summary: "The law at {{ $labels.instance }} differs from the others, and answers no citizen."
       - alert: PaxonRefusingLoad
-        expr: sum by (job, namespace, code) (rate(paxon_refused_total{code=~"OVERLOADED|DISK_FULL"}[1m])) > 0
+        # A minute may have only one scrape, and then the last two count. A longer `rate` would fire after one refusal.
+        expr: >-
+          sum by (job, namespace, code) (
+            rate(paxon_refused_total{code=~"OVERLOADED|DISK_FULL"}[1m])
+            or irate(paxon_refused_total{code=~"OVERLOADED|DISK_FULL"}[5m])
+          ) > 0
         for: 2m
         labels: { severity: warning }
         annotations:

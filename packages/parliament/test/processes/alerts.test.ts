@@ -202,29 +202,45 @@ async function scrapeAll(island: Island): Promise<Map<string, number>> {
   return all
 }
 
+/** Expects that exactly these alerts have fired at some time up to the end. */
+function expectAlerts(fires: readonly string[], series: readonly object[], scrapeS: number, endS: number): void {
+  const check = {
+    expr: `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${endS}s]))`,
+    eval_time: `${endS}s`,
+    exp_samples: fires.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+  }
+  const tests = [{ interval: `${scrapeS}s`, input_series: series, promql_expr_test: [check] }]
+  const folder = mkdtempSync(join(tmpdir(), 'alerts-'))
+  try {
+    const file = join(folder, 'test.yml')
+    writeFileSync(file, JSON.stringify({ rule_files: [RULES], evaluation_interval: `${SCRAPE_S}s`, tests }))
+    promtool(['test', 'rules', file])
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
 withPrometheus('the alert rules', () => {
   test.each(CAUSES)(
     'when $what: $fires',
-    async (cause) => {
-      const end = `${(SCRAPES + (cause.staysFor ?? 0)) * SCRAPE_S}s`
-      const check = {
-        // Of a parliament that is well, no alert may have fired at any time.
-        expr: `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${end}]))`,
-        eval_time: end,
-        exp_samples: cause.fires.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
-      }
-      const tests = [{ interval: `${SCRAPE_S}s`, input_series: await suffer(cause), promql_expr_test: [check] }]
-      const folder = mkdtempSync(join(tmpdir(), 'alerts-'))
-      try {
-        const file = join(folder, 'test.yml')
-        writeFileSync(file, JSON.stringify({ rule_files: [RULES], evaluation_interval: `${SCRAPE_S}s`, tests }))
-        promtool(['test', 'rules', file])
-      } finally {
-        rmSync(folder, { recursive: true })
-      }
-    },
+    async (cause) =>
+      expectAlerts(cause.fires, await suffer(cause), SCRAPE_S, (SCRAPES + (cause.staysFor ?? 0)) * SCRAPE_S),
     TEST_MS,
   )
+
+  test.each([
+    ['all priests vanish from discovery', '1 1 stale', '0 0 stale', ['PaxonNoPresident']],
+    ['requests keep being refused', '1+0x12', '0+1000x12', ['PaxonRefusingLoad']],
+    ['requests are refused once', '1+0x12', '0 0 1000+0x10', []],
+  ])('with a scrape each minute, when %s', (_, up, refused, fires) => {
+    const labels = 'job="paxon",instance="alpha"'
+    const series = [
+      { series: `up{${labels}}`, values: up },
+      { series: `paxon_presides{${labels}}`, values: up },
+      { series: `paxon_refused_total{${labels},code="OVERLOADED"}`, values: refused },
+    ]
+    expectAlerts(fires, series, 60, 12 * 60)
+  })
 })
 
 test('each alert has a cause here and a row in the manual, and a disk is nearly full for it as for `health`', () => {
