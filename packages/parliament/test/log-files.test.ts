@@ -114,6 +114,20 @@ test('a full file is rolled between two lines, four files are kept, and none is 
   expect(existsSync(join(folder, 'alpha', 'log.4.jsonl'))).toBe(false)
 })
 
+test.each<[string, () => void]>([
+  ['renamed', () => renameSync(path, `${path}.1`)],
+  ['renamed and replaced', () => [renameSync(path, `${path}.1`), writeFileSync(path, '')]],
+  ['removed', () => rmSync(path)],
+])('a file that another program has %s is opened again for the next line', async (_, rotate) => {
+  const log = new LogWriter(new RollingFile(path))
+  log.write(line(1))
+  await written(1)
+  rotate()
+  log.write(line(2))
+  await written(2)
+  expect(numbersIn(path)).toEqual([2])
+})
+
 test('logging goes on when a failed disk does not even tell the size of the file', () => {
   const log = new LogWriter(new RollingFile(path))
   const stat = jest.spyOn(fs, 'fstatSync').mockImplementation(() => {

@@ -5,7 +5,7 @@ import { type ErrorCode, ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../command.js'
 import { logFormat, logLevel, openLog } from '../output/logger.js'
-import { EXIT, ignoreStdoutErrors } from '../output/print.js'
+import { EXIT, outliveReaders } from '../output/print.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { duration, name } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
@@ -33,7 +33,7 @@ export const citizen = command({
     const { name, every: pauseMs } = values
     if (name === null) throw new ParliamentError('USAGE', 'this citizen has no name: give it one, such as --name ada')
     const { log, flush } = await openLog(values, { citizen: name }, null)
-    ignoreStdoutErrors()
+    outliveReaders()
     try {
       await asCitizen(values, async (citizen, signal, onServed) => {
         // The log says why there is no answer.

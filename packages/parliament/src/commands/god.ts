@@ -4,7 +4,7 @@ import type { Name } from '@paxon/synod'
 import { cleanText, ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
-import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
+import { EXIT, outliveReaders, print } from '../output/print.js'
 import { chamberSite } from '../settings/chamber-site.js'
 import { listenerSettings, originFrom, refuseExposure } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
@@ -97,7 +97,7 @@ export const god = command({
     const secrets = await readSecrets(values)
     const tlsFiles = await tlsFilesFrom(values)
     const log = await openStderrLog(values)
-    ignoreStdoutErrors()
+    outliveReaders()
     let ignoreSignals = () => {}
     let stopReadingSecrets: (() => void) | undefined
     let stopRereadingTls = () => {}

@@ -8,7 +8,7 @@ import { ParliamentError, stretch } from '@paxon/wire'
 import { type Call, command } from '../command.js'
 import { forCommandLine } from '../output/advice.js'
 import { logFormat, logLevel, openLog } from '../output/logger.js'
-import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
+import { EXIT, outliveReaders, print } from '../output/print.js'
 import {
   allowOrigin,
   historyFlag,
@@ -117,7 +117,7 @@ async function runPriest(
   const tlsFiles = await tlsFilesFrom(values)
   const { log, flush } = await openLog(values, { priest: values.name }, values['log-file'])
   // The priest does not depend on stdout. Only a law may print there.
-  ignoreStdoutErrors()
+  outliveReaders()
   const stop = (code: number): never => {
     flush()
     process.exit(code)

@@ -6,7 +6,7 @@ import { type ErrorCode, ParliamentError, shellWord } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../command.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
-import { EXIT, ignoreStdoutErrors, print } from '../output/print.js'
+import { EXIT, outliveReaders, print } from '../output/print.js'
 import { chamberSite } from '../settings/chamber-site.js'
 import { allowOrigin, historyFlag, messagebookFlag, roundTrip, secretFile, snapshotEvery } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
@@ -57,9 +57,9 @@ export const up = command({
   ],
   run: async ({ values, json }) => {
     const secrets = await readSecrets(values)
+    outliveReaders()
     const log = await openStderrLog(values)
     if (values.law !== null) await checkLaw(values.law, log)
-    ignoreStdoutErrors()
     const island = new Island({
       ...godEnvironment(),
       ...secrets?.value.secrets,

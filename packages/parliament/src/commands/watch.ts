@@ -2,7 +2,7 @@ import type { WatchEvent } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
-import { EXIT, printLines, shown } from '../output/print.js'
+import { EXIT, endDespiteReader, printLines, shown } from '../output/print.js'
 import { coalesced } from '../running/coalesce.js'
 import { CommandRunner } from '../running/command-runner.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
@@ -42,6 +42,7 @@ export const watch = command({
       const events = citizen.watch(what, { after, signal, deadlineMs: values.deadline })
       if (program.length > 0)
         return await runForEach(values.coalesce ? coalesced(events) : events, program, signal, onServed)
+      signal.addEventListener('abort', () => endDespiteReader(EXIT.DONE))
       for await (const event of events) {
         onServed()
         await printLines(json ? [JSON.stringify(event)] : linesOf(event, key))

@@ -1,11 +1,11 @@
-import { closeSync, mkdirSync, openSync, renameSync, write, writeSync } from 'node:fs'
+import { closeSync, constants, mkdirSync, openSync, renameSync, statSync, write, writeSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { statOf } from '../stat-of.js'
 
 // Writes a priest's log into a pipe or a file, and rolls the file when it is full.
 
 /** How many characters may wait for a reader that takes nothing. Further lines are lost. */
-const WAITING_MAX = 4 * 1024 * 1024
+export const WAITING_MAX = 4 * 1024 * 1024
 /** How often a full pipe is tried again when the process ends, and the pause between two tries. */
 const TRIES = 20
 const PAUSE_MS = 25
@@ -18,6 +18,8 @@ export interface Outlet {
    * another file and change `fd`.
    */
   take(lines: Buffer): number
+  /** Makes sure that the next write does not wait for a reader. */
+  unblock?(): void
 }
 
 /** A file or pipe that takes everything. */
@@ -71,6 +73,7 @@ export class LogWriter {
     this.waiting = ''
     for (let tries = 0; bytes.length > 0 && tries < TRIES; ) {
       try {
+        this.outlet.unblock?.()
         bytes = bytes.subarray(writeSync(this.outlet.fd, bytes))
       } catch (error) {
         if (!isFullPipe(error)) return
@@ -84,7 +87,9 @@ export class LogWriter {
     const bytes = this.rest.length > 0 ? this.rest : this.take()
     this.rest = NOTHING
     this.isWriting = bytes.length > 0
-    if (this.isWriting) write(this.outlet.fd, bytes, (error, written) => this.onWritten(bytes, error, written))
+    if (!this.isWriting) return
+    this.outlet.unblock?.()
+    write(this.outlet.fd, bytes, (error, written) => this.onWritten(bytes, error, written))
   }
 
   private take(): Buffer {
@@ -120,7 +125,7 @@ const NEWLINE = 0x0a
 /**
  * A log file that is rolled when it is full: `log.jsonl` becomes `log.1.jsonl`, and so on up to `log.3.jsonl`. A line
  * is never split over two files. A file that was renamed is not written to again, so whoever follows the log can go on
- * to the next one.
+ * to the next one. That also holds if another program, such as logrotate, has renamed or removed it.
  */
 export class RollingFile implements Outlet {
   private readonly path: string
@@ -136,13 +141,36 @@ export class RollingFile implements Outlet {
     this.path = path
     this.bytesMax = bytesMax
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    // A named pipe can be opened without waiting only while it has a reader, so the first call waits for one.
     this.fd = openSync(path, 'a', 0o600)
+    if (statOf(this.fd).isFIFO()) this.reopen()
   }
 
   take(lines: Buffer): number {
+    this.followPath()
     if (this.bytes > 0 && this.fitting(lines) === 0) this.roll()
     // A line that is longer than the limit gets a file of its own.
     return this.fitting(lines) || lines.indexOf(NEWLINE) + 1 || lines.length
+  }
+
+  private followPath(): void {
+    try {
+      const [named, open] = [statSync(this.path, { bigint: true, throwIfNoEntry: false }), statOf(this.fd)]
+      if (named?.ino !== open.ino || named.dev !== open.dev) this.reopen()
+    } catch {
+      // The lines go to the file that is open, and the next ones try again.
+    }
+  }
+
+  private reopen(): void {
+    const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK } = constants
+    const old = this.fd
+    // If somebody has let a log collector read the old file, it may read the next one too.
+    const mode = Number(statOf(old).mode) & 0o777
+    // The path may be a pipe, such as /dev/stdout. A write that waits for its reader would keep the process from ending.
+    this.fd = openSync(this.path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, mode)
+    this.from = 0
+    closeSync(old)
   }
 
   /** Asks the system, since others write into the file too. */
@@ -166,11 +194,7 @@ export class RollingFile implements Outlet {
     this.from += this.bytes
     try {
       for (let n = KEPT - 1; n >= 0; n--) renameIfThere(rolledPath(this.path, n), rolledPath(this.path, n + 1))
-      const full = this.fd
-      // If somebody has let a log collector read the full file, it may read the next one too.
-      this.fd = openSync(this.path, 'a', Number(statOf(full).mode) & 0o777)
-      this.from = 0
-      closeSync(full)
+      this.reopen()
     } catch {
       // The file grows on, and is rolled when it has grown by the limit again.
     }

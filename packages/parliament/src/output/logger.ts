@@ -1,17 +1,16 @@
 import { withoutControls } from '@paxon/law'
-import { type DestinationStream, destination, type Logger, pino } from 'pino'
+import { type DestinationStream, type Logger, pino } from 'pino'
 import { oneOf } from '../settings/readers.js'
 import { value } from '../settings/settings.js'
 import { statOf } from '../stat-of.js'
 import { prettyOptions } from './log-format.js'
 import { LogWriter, plainOutlet, RollingFile } from './log-writer.js'
-import { wantsColours } from './print.js'
+import { unblock, wantsColours } from './print.js'
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevel = (typeof LEVELS)[number]
 
 const STDOUT = 1
-const STDERR = 2
 
 export const logLevel = value<LogLevel>(LEVELS.join(', '), oneOf(LEVELS), {
   env: 'PARLIAMENT_LOG_LEVEL',
@@ -57,7 +56,8 @@ export async function openLog(
   base: { readonly priest: string } | { readonly citizen: string },
   file: string | null,
 ): Promise<OpenLog> {
-  const outlet = file === null ? plainOutlet(STDOUT) : new RollingFile(file)
+  const outlet =
+    file === null ? { ...plainOutlet(STDOUT), unblock: () => unblock(process.stdout) } : new RollingFile(file)
   const writer = new LogWriter(outlet)
   if (file !== null) redirectOutput(writer, outlet.fd)
   const stream = format === 'json' ? writer : await prettyInto(writer, file === null && wantsColours(process.stdout))
@@ -86,16 +86,8 @@ function redirectOutput(writer: LogWriter, logFd: number): void {
 export async function openStderrLog(values: LogValues<LogFormat | null>): Promise<Logger> {
   const { stderr } = process
   const format = values['log-format'] ?? (stderr.isTTY ? 'pretty' : 'json')
-  const plain = stderr.isTTY ? stderr : plainStderr()
-  const stream = format === 'json' ? plain : await prettyInto(plain, wantsColours(stderr))
+  const stream = format === 'json' ? stderr : await prettyInto(stderr, wantsColours(stderr))
   return pino({ level: values['log-level'], base: null, hooks }, stream)
-}
-
-function plainStderr() {
-  const stream = destination({ dest: STDERR, sync: true })
-  // If the disk is full or the reader has gone, god goes on without a log.
-  stream.on('error', () => {})
-  return stream
 }
 
 async function prettyInto(stream: DestinationStream, colorize: boolean): Promise<DestinationStream> {

@@ -3,6 +3,7 @@ import { ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
 import { type ErrorCode, ParliamentError, showInvisible } from '@paxon/wire'
 import { statOf } from '../stat-of.js'
 import { forCommandLine } from './advice.js'
+import { WAITING_MAX } from './log-writer.js'
 
 // What commands print, and the exit code of the process.
 
@@ -84,9 +85,46 @@ async function flushStdout(): Promise<void> {
   }
 }
 
-/** For commands that must go on when stdout is closed or full. */
-export function ignoreStdoutErrors(): void {
+function ignoreStdoutErrors(): void {
   process.stdout.removeAllListeners('error').on('error', () => {})
+}
+
+/** How long a process that has to end waits for a reader that takes nothing. */
+const READER_MS = 500
+let outlivesReaders = false
+
+/**
+ * For servers, which must go on and must be able to end whatever becomes of stdout and stderr. If those are closed or
+ * full, or if too much waits for a reader that takes nothing, what is printed is lost.
+ */
+export function outliveReaders(): void {
+  if (outlivesReaders) return
+  outlivesReaders = true
+  ignoreStdoutErrors()
+  for (const stream of [process.stdout, process.stderr]) {
+    const write = stream.write.bind(stream)
+    stream.write = (...args: unknown[]): boolean => {
+      unblock(stream)
+      if (stream.writableLength < WAITING_MAX) return Reflect.apply(write, stream, args)
+      const done = args.at(-1)
+      if (typeof done === 'function') process.nextTick(done)
+      return false
+    }
+  }
+}
+
+/**
+ * Lets writes to a pipe or a terminal fail instead of waiting. Node lets those to a terminal wait, and has no public way
+ * to change that. A pipe shares this setting with other processes, which may reset it at any time, as Node does when it
+ * ends.
+ */
+export function unblock(stream: NodeJS.WriteStream & { readonly _handle?: { setBlocking?(is: boolean): void } }): void {
+  stream._handle?.setBlocking?.(false)
+}
+
+/** Ends the process shortly, even if it still waits for the reader of stdout then. */
+export function endDespiteReader(code: number): void {
+  setTimeout(() => process.exit(code), READER_MS)
 }
 
 /** Prints a result: one JSON object in a line with `--json`, else a line for people. */
@@ -214,6 +252,10 @@ export async function endProcess(code: number): Promise<never> {
   // After a failure its exit code matters more than a full disk. After a success the user must learn that the result is
   // lost.
   if (code !== EXIT.DONE) ignoreStdoutErrors()
+  if (outlivesReaders) {
+    endDespiteReader(code)
+    await new Promise((resolve) => process.stderr.write('', resolve))
+  }
   await flushStdout()
   process.exit(code)
 }

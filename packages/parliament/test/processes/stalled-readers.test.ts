@@ -1,0 +1,113 @@
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, constants, existsSync, openSync, readFileSync, readSync, writeSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { PROGRAM } from './command.js'
+import { ownEnvironment } from './command-server.js'
+import { eventually, soon } from './eventually.js'
+import { kill, Running, Terminal } from './terminal.js'
+
+/** Commands that run for long, while nobody takes what they print. */
+
+let terminal: Terminal
+let pipe: number
+beforeEach(() => {
+  terminal = new Terminal()
+  execFileSync('mkfifo', [terminal.path('pipe')])
+  pipe = openSync(terminal.path('pipe'), constants.O_RDWR | constants.O_NONBLOCK)
+  expect(() => {
+    for (;;) writeSync(pipe, Buffer.alloc(4_096))
+  }).toThrow('EAGAIN')
+})
+afterEach(async () => {
+  await terminal.clear()
+  closeSync(pipe)
+})
+
+async function freePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  await once(server.close(), 'close')
+  return port
+}
+
+const answers = (port: number, path: string) =>
+  eventually(`an answer at ${path}`, () =>
+    fetch(`http://127.0.0.1:${port}${path}`, { signal: AbortSignal.timeout(2_000) }).then(
+      ({ ok }) => ok || null,
+      () => null,
+    ),
+  )
+
+async function expectEnd({ child, ended }: Running): Promise<void> {
+  child.kill('SIGTERM')
+  expect(await soon('the end after SIGTERM', ended)).toMatchObject({ code: 0 })
+}
+
+test.each([
+  ['json', ['--log-file', 'pipe']],
+  ['pretty', []],
+])('god and a priest work, and end when they are told: %s %j', async (format, flags) => {
+  const [godPort, port] = [await freePort(), await freePort()]
+  const start = (words: string) =>
+    new Running(
+      spawn(process.execPath, [PROGRAM, ...words.split(' '), '--log-format', format], {
+        cwd: terminal.folder,
+        env: ownEnvironment(),
+        stdio: ['ignore', pipe, pipe],
+      }),
+    )
+  const god = start(`god --found alpha --listen 127.0.0.1:${godPort}`)
+  const words = `priest --name alpha --listen 127.0.0.1:${port} --god ws://127.0.0.1:${godPort}`
+  const priest = start([words, ...flags].join(' '))
+  try {
+    await answers(port, '/ready')
+    await answers(godPort, '/live')
+    // Starting another program with the pipe makes writes to it wait again, for all processes that share it.
+    execFileSync('true', { stdio: ['ignore', pipe, 'ignore'] })
+    await expectEnd(priest)
+    await expectEnd(god)
+  } finally {
+    for (const { child } of [god, priest]) child.kill('SIGKILL')
+  }
+})
+
+test('up and watch end when they are told', async () => {
+  const up = terminal.start(['up', '--priests', '1', '--port', '0'], { shell: 'exec "$0" "$@" >pipe 2>&1' })
+  const value = 'v'.repeat(900_000)
+  await eventually(
+    'a write',
+    async () => (await terminal.run(['put', 'a', value, '--dir', 'island'])).code === 0 || null,
+  )
+  const watch = terminal.start(['watch', 'a'], { shell: 'exec "$0" "$@" >pipe' })
+  // Once it has filled the room that is made here, it waits with the rest of the value.
+  const taken = Buffer.alloc(4_096)
+  await eventually('a part of the value', () => {
+    try {
+      return taken.subarray(0, readSync(pipe, taken)).includes('vvvv') || null
+    } catch {
+      return null
+    }
+  })
+  await expectEnd(watch)
+  await expectEnd(up)
+})
+
+test('god goes on and ends on a terminal whose output was stopped with Ctrl-S', async () => {
+  const port = await freePort()
+  const god = `'${process.execPath}' '${PROGRAM}' god --listen 127.0.0.1:${port}`
+  const line = `read go; echo $$ > pid; exec ${god}`
+  const script = spawn('script', ['--quiet', '--return', '--command', line, '/dev/null'], { cwd: terminal.folder })
+  const ended = once(script, 'exit')
+  const pid = () => Number(readFileSync(terminal.path('pid'), 'utf8'))
+  try {
+    script.stdin.write('\x13\n')
+    await answers(port, '/live')
+    process.kill(pid(), 'SIGTERM')
+    expect(await soon('the end after SIGTERM', ended)).toEqual([0, null])
+  } finally {
+    if (script.exitCode === null && existsSync(terminal.path('pid'))) kill(pid())
+    script.kill('SIGKILL')
+  }
+})
