@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { DISK_RESERVE_BYTES, type Disk, type Ledger } from '@paxon/ledger'
+import type { Disk, Ledger } from '@paxon/ledger'
 import {
   type Ballot,
   type BeginBallot,
@@ -41,7 +41,7 @@ const BOOK_FILE = 'messagebook.jsonl'
  * A book leaves this much of the disk free, besides the room for the next snapshot. That is more than the amount below
  * which `health` warns, so that a book alone never makes a disk nearly full.
  */
-const BOOK_RESERVE_BYTES = 5 * DISK_RESERVE_BYTES
+const BOOK_RESERVE_BYTES = 320 * 1024 * 1024
 
 interface PriestOfBook {
   readonly founding: Founding
