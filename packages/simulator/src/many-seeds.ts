@@ -13,8 +13,8 @@ export interface ManyOptions {
   readonly onOutcome: (outcome: Outcome) => void
 }
 
-/** A run takes well under a second. A worker that takes longer than this hangs and is killed. */
-const TIMEOUT_MS = 120_000
+/** A run may take any time on a busy machine. A worker that gives no sign of progress for this long hangs, and is killed. */
+const SILENT_MS = 120_000
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url))
 
 /**
@@ -48,13 +48,17 @@ async function work(take: () => number | null, onOutcome: (outcome: Outcome) => 
 /** @returns the outcome, or how the worker ended without one */
 function runIn(worker: ChildProcess, seed: number): Promise<Outcome | string> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => worker.kill('SIGKILL'), TIMEOUT_MS)
+    const giveUp = () => {
+      settle(`the run stood still for ${SILENT_MS / 1_000} s, so its worker process was killed`)
+      worker.kill('SIGKILL')
+    }
+    const timer = setTimeout(giveUp, SILENT_MS)
     const settle = (result: Outcome | string) => {
       clearTimeout(timer)
       worker.removeAllListeners()
       resolve(result)
     }
-    worker.once('message', (outcome: Outcome) => settle(outcome))
+    worker.on('message', (told: Outcome | 'progress') => (told === 'progress' ? timer.refresh() : settle(told)))
     worker.once('exit', (code, signal) => settle(`the worker process ended (${signal ?? code})`))
     worker.send(seed)
   })

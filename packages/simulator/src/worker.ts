@@ -1,6 +1,16 @@
 import { simulate } from './run.js'
 
+/** How often a run that goes on says so, in seconds. */
+const PROGRESS_SECONDS = 1
+
 /** A worker process of `simulateMany`: it receives seeds and sends back their outcomes. */
 process.on('message', (seed: number) => {
-  void simulate({ seed }).then((outcome) => process.send?.(outcome))
+  let toldAt = process.uptime()
+  // A run is a single turn of the event loop, so no timer could do this.
+  const onLine = () => {
+    if (process.uptime() - toldAt < PROGRESS_SECONDS) return
+    toldAt = process.uptime()
+    process.send?.('progress')
+  }
+  void simulate({ seed, onLine }).then((outcome) => process.send?.(outcome))
 })
