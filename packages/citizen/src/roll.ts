@@ -19,6 +19,8 @@ export interface RollStatus {
   readonly learners: readonly string[]
   /** Priests with a seat, or wanted ones, that could not do their part now. `lag`: how many decrees one lacks. */
   readonly unready: readonly { readonly name: string; readonly why: string; readonly lag: number }[]
+  /** The names for which two processes speak, the president's own excepted; left out if there are none. */
+  readonly doubled?: readonly string[]
   /** What a change waits for, in words; null when none is under way. */
   readonly waitsFor: string | null
 }
@@ -236,6 +238,7 @@ function statusOf(roll: Answered): RollStatus {
     leaving,
     learners: learners.filter((name) => !leaving.includes(name)),
     unready,
+    ...(roll.doubled === undefined ? {} : { doubled: roll.doubled }),
     waitsFor: waitsFor(roll),
   }
 }

@@ -65,7 +65,9 @@ export interface MemberOptions {
   readonly batch: number
   readonly ledger: Ledger
   readonly law: Law
-  readonly messenger: PeerSender & Carrier & Pick<Messenger, 'isConnected' | 'connectedNames' | 'whyUnconnected'>
+  readonly messenger: PeerSender &
+    Carrier &
+    Pick<Messenger, 'isConnected' | 'connectedNames' | 'whyUnconnected' | 'doubledNames'>
   readonly door: CitizensDoor
   readonly environment: Environment
   /** Marks the requests that this member forwards. */

@@ -1,5 +1,6 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
+import { Host } from './host.js'
 import { Island } from './island.js'
 
 function citizenOf(island: Island, name: string): Citizen {
@@ -42,6 +43,45 @@ test('one priest grows to three and to five, and in the end none of the first is
   expect((await done(island, citizen.get('colour'))).value).toBe('blue')
   citizen.close()
 })
+
+test('a change says who answers at the address that a newcomer advertises', async () => {
+  const island = await Island.founded('alpha', 'beta')
+  const citizen = citizenOf(island, 'alpha')
+  void island.host('gamma').start({ advertise: island.president.url })
+  void island.host('delta').start({ advertise: island.follower.url })
+  const change = done(island, citizen.changeRoll({ add: ['gamma', 'delta'] }, { deadlineMs: 700 }))
+  for (const [name, { url, name: other }] of [
+    ['gamma', island.president],
+    ['delta', island.follower],
+  ] as const)
+    await expect(change).rejects.toThrow(
+      `${name} cannot be reached (${url}: ${other} answers at the address of ${name})`,
+    )
+  citizen.close()
+})
+
+test.each(['a seat', 'no seat'])(
+  'the roll tells of two processes for a name with %s, and not of a restart',
+  async (has) => {
+    const island = await Island.founded('alpha', 'beta', 'gamma')
+    const citizen = citizenOf(island, island.president.name)
+    const host = has === 'a seat' ? island.follower : island.host('delta')
+    const doubledAfter = async (ms: number) => {
+      await island.pass(ms)
+      return (await done(island, citizen.roll())).doubled
+    }
+    host.kill()
+    await island.pass(10)
+    void host.start()
+    expect(await doubledAfter(300)).toBeUndefined()
+    const twin = new Host(island, host.name, 'twin')
+    void twin.start()
+    expect(await doubledAfter(1_000)).toEqual([host.name])
+    twin.kill()
+    expect(await doubledAfter(5_100)).toBeUndefined()
+    citizen.close()
+  },
+)
 
 test('a change waits for a newcomer that never comes, says so, holds up no write, and can be cancelled', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')

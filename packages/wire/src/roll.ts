@@ -42,8 +42,13 @@ const rollAnswerSchema = object({
    * and `lag` is how many decrees its law lacks.
    */
   unready: z.array(object({ name: nameSchema, why: z.string(), lag: numberSchema })),
+  /** The names under which two processes dial the president; left out if there are none. */
+  doubled: z.array(nameSchema).optional(),
 })
 export type RollAnswer = z.infer<typeof rollAnswerSchema>
+
+/** Follows a name of `doubled` in a sentence. */
+export const DOUBLED_TEXT = 'is the name of two processes: end one of them'
 
 export const encodeRollAnswer = (answer: RollAnswer): Uint8Array => utf8(JSON.stringify(answer))
 

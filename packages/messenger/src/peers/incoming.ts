@@ -32,7 +32,14 @@ interface IncomingPeer {
   readonly identity: Identity
   readonly hello: PeerHello
   readonly connection: Connection
+  /** The life of the last other process that has used this name while one was connected. */
+  rival: string | null
+  /** When such a process last came again, which one that has ended cannot do. */
+  doubledAt: number
 }
+
+/** A process that is refused or replaced dials again well within this time, ms. */
+const DOUBLED_MS = 5_000
 
 /** The peers that have dialled this priest. All that a peer sends comes this way, once its hello has been accepted. */
 export class IncomingPeers implements Door {
@@ -58,6 +65,12 @@ export class IncomingPeers implements Door {
   /** What each connected peer has said of itself. */
   get hellos(): PeerHello[] {
     return [...this.peers.values()].map(({ hello }) => hello)
+  }
+
+  /** The names for which two processes have spoken lately. */
+  get doubledNames(): Name[] {
+    const now = this.options.clock.now()
+    return [...this.peers].flatMap(([name, { doubledAt }]) => (now - doubledAt < DOUBLED_MS ? [name] : []))
   }
 
   onConnection(connection: Connection): void {
@@ -113,6 +126,11 @@ export class IncomingPeers implements Door {
       return this.refuse(connection, null, { code: CLOSE.BAD_FRAME, reason: hello.message })
     }
     if (hello.to !== undefined && hello.to !== this.options.me) return this.answerMisdialled(connection)
+    const older = this.peers.get(hello.name)
+    if (older !== undefined && older.hello.life !== hello.life) {
+      if (older.rival === hello.life) older.doubledAt = this.options.clock.now()
+      older.rival = hello.life
+    }
     const refusal = this.options.refusalOf(hello)
     if (refusal !== null) return this.refuse(connection, hello.name, refusal)
     this.endGreeting(connection)
@@ -120,7 +138,8 @@ export class IncomingPeers implements Door {
     this.closeOlder(hello.name)
     const { name, incarnation, birth } = hello
     const identity = { name, incarnation, birth }
-    this.peers.set(name, { identity, hello, connection })
+    const [rival, doubledAt] = [older?.hello.life ?? null, older?.doubledAt ?? Number.NEGATIVE_INFINITY]
+    this.peers.set(name, { identity, hello, connection, rival, doubledAt })
     connection.onFrame = (next) => this.receiveFrame(identity, connection, next)
     connection.onClose = (reason) => {
       this.peers.delete(name)

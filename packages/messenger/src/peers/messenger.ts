@@ -146,6 +146,11 @@ export class Messenger {
     return this.incoming.hellos
   }
 
+  /** The names under which two processes dial this priest. */
+  get doubledNames(): Name[] {
+    return this.incoming.doubledNames
+  }
+
   connectedNames(): Name[] {
     return [...this.outgoing.keys()].filter((name) => this.isConnected(name))
   }

@@ -1,6 +1,6 @@
 import type { RollStatus, RollWish } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { ParliamentError, stretch } from '@paxon/wire'
+import { DOUBLED_TEXT, ParliamentError, stretch } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
 import { EXIT, print } from '../output/print.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
@@ -29,7 +29,7 @@ const show = command({
 
 const add = command({
   usage: 'add <name...>',
-  describe: 'give priests seats; start them like any other priest, before or after this command',
+  describe: 'give priests seats; "up" starts them, and without it you do, before or after this command',
   settings: changeSettings,
   args: { name: 'the newcomers' },
   examples: [['roll add delta epsilon', 'from three priests to five']],
@@ -129,7 +129,8 @@ function waitingTeller(): (roll: RollStatus) => void {
 
 const namesOf = ({ seats }: RollStatus): string => seats.map(({ name }) => name).join(', ')
 
-function rollLines({ president, seats, wanted, leaving, learners, unready, waitsFor }: RollStatus): string[] {
+function rollLines(roll: RollStatus): string[] {
+  const { president, seats, wanted, leaving, learners, unready, doubled = [], waitsFor } = roll
   const roles = new Map<string, string[]>()
   for (const name of learners) roles.set(name, ['learns, without a seat'])
   for (const name of leaving) roles.set(name, ['removed, and still needed'])
@@ -138,6 +139,7 @@ function rollLines({ president, seats, wanted, leaving, learners, unready, waits
     roles.set(name, [`seat since decree ${since}`, ...(wanted.includes(name) ? [] : ['to be removed'])])
   roles.get(president)?.push('presides')
   for (const { name, why } of unready) roles.get(name)?.push(why)
+  for (const name of doubled) roles.set(name, [...new Set([...(roles.get(name) ?? []), DOUBLED_TEXT])])
   const width = Math.max(...[...roles.keys()].map(({ length }) => length))
   const lines = [...roles].map(([name, notes]) => `${name.padEnd(width)}  ${notes.join('; ')}`).sort()
   return waitsFor === null ? lines : [...lines, `a change waits: ${waitsFor}`]

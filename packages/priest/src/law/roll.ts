@@ -11,7 +11,7 @@ import {
   type RollChange,
   type RollPlan,
 } from '@paxon/synod'
-import { FORMER_MAX, type RollAnswer, type RollState } from '@paxon/wire'
+import { DOUBLED_TEXT, FORMER_MAX, type RollAnswer, type RollState } from '@paxon/wire'
 
 /** The roll as the law has it, in the terms of the core and of citizens. */
 
@@ -58,16 +58,18 @@ export const rollPlanOf = (membership: Membership, level: number): RollPlan | nu
 export function rollAnswerOf(
   state: RollState,
   core: Pick<LegislatorCore, 'learners' | 'readinessOf'>,
-  messenger: Pick<Messenger, 'isConnected' | 'whyUnconnected'>,
+  messenger: Pick<Messenger, 'isConnected' | 'whyUnconnected' | 'doubledNames'>,
 ): RollAnswer {
   const names = new Set([...state.seats.map(({ name }) => name), ...state.wanted])
+  const doubled = messenger.doubledNames
   const unready = [...names].flatMap((name) => {
     const readiness = core.readinessOf(name)
     if (readiness === null || readiness.state === 'ready') return []
     const absence = messenger.isConnected(name) ? 'does not answer' : unconnectedText(messenger.whyUnconnected(name))
-    return [{ name, why: unreadyText(readiness, absence), lag: readiness.lag }]
+    return [{ name, why: doubled.includes(name) ? DOUBLED_TEXT : unreadyText(readiness, absence), lag: readiness.lag }]
   })
-  return { ...state, learners: core.learners.filter((name) => messenger.isConnected(name)), unready }
+  const learners = core.learners.filter((name) => messenger.isConnected(name))
+  return { ...state, learners, unready, ...(doubled.length === 0 ? {} : { doubled }) }
 }
 
 function unreadyText({ state, lag }: Readiness, absence: string): string {
@@ -77,7 +79,8 @@ function unreadyText({ state, lag }: Readiness, absence: string): string {
 }
 
 function unconnectedText(failure: DialFailure | null): string {
-  if (failure === null) return 'has not come: start it with the secret and a god of this parliament'
+  if (failure === null)
+    return 'has not come: "parliament up" starts it by itself; without "up", it needs the secret and a god of this parliament'
   if (failure.kind === 'unproved') return 'has another secret'
   return `${failure.kind === 'rejected' ? 'is not accepted' : 'cannot be reached'} (${failure.message})`
 }
