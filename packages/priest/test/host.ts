@@ -37,6 +37,8 @@ export class Host {
   end: 'left' | ParliamentError | null = null
   /** How often the priest has waited for the end of a turn, and for the end of a call. */
   readonly waitedFor = { turns: 0, calls: 0 }
+  /** How long the next sync or read of its disk takes, ms. */
+  syncMs = () => 1
   /** How far this machine's clock is ahead of the others, ms. */
   skewMs = 0
   /** Until then the event loop is busy with one call. */
@@ -54,7 +56,7 @@ export class Host {
     this.island = island
     this.name = name
     this.machine = machine
-    this.disk = new SimulatedDisk({ random: drawer(2), later: (call) => island.clock.after(1, call) })
+    this.disk = new SimulatedDisk({ random: drawer(2), later: (call) => island.clock.after(this.syncMs(), call) })
     const { create } = this.disk
     this.disk.create = (path) => {
       const file = create.call(this.disk, path)

@@ -10,6 +10,8 @@ import type { Bounds, Timing } from './timing.js'
 
 /** The most connected peers that are remembered; of more, the one that connected first is forgotten. */
 const CONNECTED_MAX = 64
+/** For how many election times a disk counts as slow after it has stalled. */
+const SLOW_ELECTIONS = 8
 
 /**
  * What the parts of a legislator share: who it is, the time, what its ledger says of ballots, and the effects of the
@@ -40,6 +42,10 @@ export class LegislatorContext {
   lawUnavailableSince: number | null = null
   /** Since when this priest's disk has had no room for petitions, monotonic ms; null while it has. */
   diskFullSince: number | null = null
+  /** How long the sync under way has taken, as of the last tick. */
+  stalledMs = 0
+  /** When this priest's disk was last seen stalled, monotonic ms. */
+  stalledAt = Number.NEGATIVE_INFINITY
   /**
    * How many passed decrees wait for this priest's law, which is slow or has just been given many at once by a page.
    */
@@ -148,9 +154,23 @@ export class LegislatorContext {
     this.gathered.notices.push(notice)
   }
 
-  /** As president this priest could serve citizens. */
+  /** As president this priest could serve citizens as well as any other. */
   get canServeCitizens(): boolean {
-    return this.lawUnavailableSince === null && this.diskFullSince === null
+    return this.lawUnavailableSince === null && this.diskFullSince === null && !this.isSlow(this.stalledAt)
+  }
+
+  /**
+   * A sync has taken so long that nothing is accepted that needs another write. Otherwise the records that wait for the
+   * disk could fill the memory. The others repeat what was not accepted. The limit does not grow with the election
+   * time, so that a president learns of other slow disks before it finds its own too slow.
+   */
+  get isStalled(): boolean {
+    return this.stalledMs >= this.electionTime.usualMs / 2
+  }
+
+  /** Whether a disk that was last stalled at this time counts as slow. Between two slow syncs it is not stalled. */
+  isSlow(stalledAt: number): boolean {
+    return this.now - stalledAt < SLOW_ELECTIONS * this.timing.electionMs
   }
 
   /** Which part of the buffer for decrees above a gap this many decrees with this many bytes fill; 1 is all of it. */

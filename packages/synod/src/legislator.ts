@@ -294,8 +294,9 @@ export class LegislatorCore {
         if (!this.isSeated(this.context.me) && !this.seat.isRemoved)
           this.president.resign('another ledger has its seat')
         this.doubt(this.seat.beginsAnewReason)
-        this.president.tick(event.lateMs, event.stalledMs)
-        this.participation.stalledMs = event.stalledMs
+        this.context.stalledMs = event.stalledMs
+        if (this.context.isStalled) this.context.stalledAt = this.context.now
+        this.president.tick(event.lateMs)
         return this.election.tick(event.chance)
       case 'Received':
         return this.receive(event.from, event.message)
@@ -320,6 +321,7 @@ export class LegislatorCore {
       case 'Inquiry':
         return this.inquiries.ask(event.tags, event.canWait ?? false)
       case 'Synced':
+        this.context.stalledMs = 0
         this.context.synced = event.position
         this.context.batch = event.batch
         return this.log.synced()
@@ -349,17 +351,17 @@ export class LegislatorCore {
   }
 
   private receive(from: Identity, message: Message): void {
-    const { log, voter, president, presidentWatch, election, catchingUp, participation } = this
+    const { context, log, voter, president, presidentWatch, election, catchingUp, participation } = this
     switch (message.type) {
       case 'NextBallot':
-        if (this.isAuthor(from, message) && participation.mayVoteNow()) voter.nextBallot(from, message)
-        return
+        if (!this.isAuthor(from, message) || !participation.mayVote()) return
+        return context.isStalled ? this.askForPatience(from, message.ballot) : voter.nextBallot(from, message)
       case 'BeginBallot':
         if (!this.isAuthor(from, message)) return
         if (participation.mayVoteNow()) voter.beginBallot(from, message)
         return log.success(message.ballot, message.upTo)
       case 'LastVote':
-        return participation.isStalled ? undefined : president.lastVote(from, message)
+        return president.lastVote(from, message)
       case 'Voted':
         return president.voted(from, message)
       case 'Success':
@@ -385,9 +387,9 @@ export class LegislatorCore {
           president.tryNewBallot(message.ballot)
         return
       case 'PageWanted':
-        return participation.isStalled ? undefined : catchingUp.pageWanted(from, message)
+        return context.isStalled ? undefined : catchingUp.pageWanted(from, message)
       case 'Page':
-        return participation.isStalled ? undefined : catchingUp.page(from, message, presidentWatch.president())
+        return context.isStalled ? undefined : catchingUp.page(from, message, presidentWatch.president())
       case 'SeatWanted':
         return president.seatWanted(from, message)
     }
@@ -400,13 +402,8 @@ export class LegislatorCore {
   /** Answers a president's heartbeat. */
   private beat(from: Identity, message: Beat): void {
     const { context, log, seat, participation } = this
-    const fitness = {
-      beat: message.beat,
-      answers: context.lawUnavailableSince === null,
-      hasRoom: context.diskFullSince === null,
-    }
-    if (seat.isWanted && !participation.isStalled) {
-      const forNewRoll = context.plan === null ? {} : { lawAt: context.rolls.lawAt, ...fitness }
+    if (seat.isWanted && !context.isStalled) {
+      const forNewRoll = context.plan === null ? {} : { lawAt: context.rolls.lawAt, ...this.fitness(message.beat) }
       context.send(from.name, { type: 'SeatWanted', heldTo: log.heldTo, ...forNewRoll })
     }
     if (compareBallots(message.ballot, context.nextBal) < 0) {
@@ -417,12 +414,26 @@ export class LegislatorCore {
     this.presidentWatch.heardBeat(message)
     log.success(message.ballot, message.upTo)
     // An answer confirms that no higher ballot was promised. A priest that may have forgotten a promise cannot say so.
-    if (!participation.mayVote()) return
-    context.send(from.name, {
+    if (participation.mayVote()) this.answerBeat(from, message.ballot, message.beat)
+  }
+
+  /** Tells the author of a ballot that the LastVote waits for this priest's disk. Beat 0 confirms no inquiry. */
+  private askForPatience(author: Identity, ballot: Ballot): void {
+    if (compareBallots(ballot, this.context.nextBal) >= 0) this.answerBeat(author, ballot, 0)
+  }
+
+  private fitness(beat: number) {
+    const { lawUnavailableSince, diskFullSince } = this.context
+    return { beat, answers: lawUnavailableSince === null, hasRoom: diskFullSince === null }
+  }
+
+  private answerBeat(to: Identity, ballot: Ballot, beat: number): void {
+    const { context, log } = this
+    context.send(to.name, {
       type: 'BeatAnswer',
-      ballot: message.ballot,
-      ...fitness,
-      stalled: participation.isStalled,
+      ballot,
+      ...this.fitness(beat),
+      stalled: context.isStalled,
       heldTo: log.heldTo,
       full: log.bufferFill,
       lawBehind: context.lawBehind,
@@ -441,13 +452,13 @@ export class LegislatorCore {
 
   /** Called after each event, since any event may have made one of these steps possible or necessary. */
   private advance(): void {
-    const { log, president, presidentWatch, catchingUp, participation, departure } = this
+    const { context, log, president, presidentWatch, catchingUp, participation, departure } = this
     president.advance()
     const { isRemoved } = this.seat
     if (!departure.hasBegun && (participation.mayVoteNow() || isRemoved)) this.election.askOrStand(isRemoved)
     this.inquiries.advance()
     // A page costs a write, so a priest whose disk is stalled would not accept it.
-    if (!participation.isStalled) catchingUp.askForPage(presidentWatch.president())
+    if (!context.isStalled) catchingUp.askForPage(presidentWatch.president())
     if (catchingUp.isBehind) this.wasBehind = true
     else if (this.wasBehind && log.heldTo >= log.knownTo) {
       this.wasBehind = false
@@ -457,7 +468,7 @@ export class LegislatorCore {
       this.hasCaughtUp = true
     }
     if (departure.advance()) this.leave()
-    if (!participation.isStalled || this.left) log.writePassedTo(this.left)
+    if (!context.isStalled || this.left) log.writePassedTo(this.left)
   }
 
   private leave(): void {

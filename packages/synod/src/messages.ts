@@ -108,6 +108,7 @@ export interface Beat {
 export interface BeatAnswer {
   readonly type: 'BeatAnswer'
   readonly ballot: Ballot
+  /** 0 answers a NextBallot, while the sender's disk is stalled. */
   readonly beat: number
   /** A sync of the sender has been under way for longer than half an election time. */
   readonly stalled: boolean

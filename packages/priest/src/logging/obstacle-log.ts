@@ -111,7 +111,9 @@ export class ObstacleLog {
     // With this priest itself, so many of the nearest are a majority.
     const roundTripMs = roundTrips[majority - 2] ?? 0
     if (roundTripMs > this.roundTripMs) return tooFarAway(roundTripMs, this.roundTripMs)
-    const [witness, { hears } = { hears: null }] = answers.find(([, asked]) => asked.hears !== null) ?? []
+    // A priest that names itself is trying a ballot. If it presided, its beats would arrive like its answer.
+    const witnesses = answers.filter(([peer, { hears }]) => hears !== null && hears !== peer)
+    const [witness, { hears } = { hears: null }] = witnesses[0] ?? []
     const text =
       hears === null || hears === this.core.me.name
         ? 'a majority is present, and no president has been elected; the logs of the others may say why'

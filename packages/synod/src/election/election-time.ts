@@ -14,7 +14,7 @@ export class ElectionTime {
   /** With the election time of this moment. */
   timing: Timing
   changedAt = Number.NEGATIVE_INFINITY
-  private readonly usualMs: number
+  readonly usualMs: number
 
   constructor(timing: Timing) {
     this.timing = timing

@@ -11,8 +11,6 @@ import type { President } from '../president/president.js'
  * has shaken hands, every address has answered or refused, or `enterMs` has gone by.
  */
 export class Participation {
-  /** How long the sync under way has taken, as of the last tick. */
-  stalledMs = 0
   private readonly context: LegislatorContext
   private readonly seat: OwnSeat
   private readonly startedAt: number
@@ -44,15 +42,7 @@ export class Participation {
 
   /** {@link mayVote}, and its disk is not stalled. */
   mayVoteNow(): boolean {
-    return !this.isStalled && this.mayVote()
-  }
-
-  /**
-   * A sync has taken so long that nothing is accepted that needs another write. Otherwise the records that wait for the
-   * disk could fill the memory. To the others this priest seems to hear nothing for a while.
-   */
-  get isStalled(): boolean {
-    return this.stalledMs >= this.context.timing.electionMs / 2
+    return !this.context.isStalled && this.mayVote()
   }
 
   /** @returns whether it has entered. Once it has, that stays so. */

@@ -93,12 +93,16 @@ export class PresidentWatch {
 
   /** The ballot whose author is heard to preside, or is waited for because of a promise; null for none. */
   awaitedBallot(): Ballot | null {
-    return this.presidingBallot() ?? (this.isCurrent(this.promise) ? this.promise.ballot : null)
+    const { context, promise } = this
+    // If this priest's promise took long to write, those of the others may too, and the author is waiting for them.
+    const isPatient = promise?.proposes === false && context.isSlow(context.stalledAt)
+    return this.presidingBallot() ?? (this.isCurrent(promise, isPatient) ? promise.ballot : null)
   }
 
   /** It was heard within an election time, and no higher ballot has been promised since. */
-  private isCurrent(heard: Heard | null): heard is Heard {
+  private isCurrent(heard: Heard | null, ignoresTime = false): heard is Heard {
     const { now, timing, nextBal } = this.context
-    return heard !== null && now - heard.at < timing.electionMs && compareBallots(heard.ballot, nextBal) >= 0
+    if (heard === null || compareBallots(heard.ballot, nextBal) < 0) return false
+    return ignoresTime || now - heard.at < timing.electionMs
   }
 }

@@ -96,7 +96,7 @@ export class Readmission {
     const { seats } = this.context.rolls.latest.roll
     if (seats.some((seat) => seat.name === who.name && progress.isPresent(seat))) return false
     const changed = new Roll(seats.map((seat) => (seat.name === who.name ? { ...seat, birth: who.birth } : seat)))
-    if (progress.isMajority(changed, true, who)) return true
+    if (progress.isMajorityKeepingUp(changed, who)) return true
     if (!this.reported.has(who.birth)) {
       if (this.reported.size >= REPORTED_MAX) this.reported.clear()
       this.reported.add(who.birth)

@@ -33,6 +33,11 @@ const DECREES_LEARNT_MAX = 64
 const LEARNING_ELECTIONS_MAX = 2
 /** An election time has proved to be enough once a president has lasted for this many of them. */
 const LASTING_ELECTIONS = 4
+/**
+ * For how many election times a ballot waits for slow disks. It does not wait for ever, since they may hang while
+ * another priest can reach a majority without them.
+ */
+const DISK_ELECTIONS_MAX = 16
 /** A parliament in which nothing passes sends one beat in this many, since each beat wakes every priest. */
 const QUIET_BEATS = 3
 
@@ -108,6 +113,8 @@ export class President {
    * everything again, a LastVote that is too long to be sent at once would never be complete.
    */
   private askForLastVotes(inHand: BallotInHand): void {
+    // Repeats would only gather behind a stalled sync. The first tick after it asks again.
+    if (this.context.isStalled) return
     const { lastVotes, ballot } = inHand
     const incomplete = new Map<Name, number>()
     for (const seat of this.context.rolls.seats) {
@@ -318,12 +325,13 @@ export class President {
   }
 
   /**
-   * How many more petitions may be proposed now. There are none while the roll is about to change, while
-   * another priest should preside, and while replicas or laws that a majority needs are too far behind.
+   * How many more petitions may be proposed now. There are none while the roll is about to change, while another
+   * priest should preside, while replicas or laws that a majority needs are too far behind, and while this priest's
+   * own votes have waited for its disk for an election time.
    */
   get room(): number {
     const { inHand } = this
-    if (inHand === null || this.roomBytes === 0) return 0
+    if (inHand === null || this.roomBytes === 0 || this.context.stalledMs >= this.context.timing.electionMs) return 0
     if (inHand.progress.throttle.isBlocking || this.isBeingRemoved || this.fitterPresident() !== null) return 0
     if (!inHand.progress.lawsKeepUp(this.context.rolls.current)) return 0
     return this.isChangingRoll(inHand) || this.isRaising(inHand) ? 0 : freeNumbers(inHand, this.context.rolls)
@@ -381,14 +389,13 @@ export class President {
    * Resigns if it must; otherwise sends heartbeats, repeats what was not answered, and sends Success where no other
    * message has carried it.
    * @param lateMs how much later than it was due this tick comes
-   * @param stalledMs how long the sync under way has taken
    */
-  tick(lateMs: number, stalledMs: number): void {
+  tick(lateMs: number): void {
     const { inHand } = this
     if (inHand === null) return
     // While this process stood still, answers may have come that it has not counted yet.
     inHand.lastProgressAt = Math.min(this.context.now, inHand.lastProgressAt + lateMs)
-    const reason = this.resignReasonByClock(inHand, Math.max(inHand.status === 'trying' ? 0 : lateMs, stalledMs))
+    const reason = this.resignReasonByClock(inHand, lateMs)
     if (reason !== null) {
       if (this.mayHaveLackedTime(inHand, reason, lateMs)) this.context.electionTime.ballotFailed(this.context.now)
       return this.resign(reason)
@@ -457,7 +464,8 @@ export class President {
     const { inHand } = this
     if (inHand === null || !sameBallot(message.ballot, inHand.ballot)) return
     this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)
-    if (!message.stalled) inHand.progress.onAnswer(from, message, this.log.passedTo)
+    if (message.stalled) inHand.progress.onStalled(from, message.beat)
+    else inHand.progress.onAnswer(from, message, this.log.passedTo)
   }
 
   /**
@@ -467,7 +475,8 @@ export class President {
   hasMajority(): boolean {
     const { inHand } = this
     if (inHand === null) return false
-    return inHand.progress.isMajority(this.context.rolls.current) || !this.hasLastedElectionTime(inHand.rollChangedAt)
+    const { progress, rollChangedAt } = inHand
+    return progress.isMajorityHeard(this.context.rolls.current) || !this.hasLastedElectionTime(rollChangedAt)
   }
 
   /** The number of the last beat sent. */
@@ -516,15 +525,21 @@ export class President {
 
   /**
    * Why this president must resign by its own clock; null while it need not. It does so within an election time, which
-   * is when others begin to look for a new president.
+   * is when others begin to look for a new president. Slow disks that every majority needs are no reason: another
+   * president would need them too, and its election would cost two more syncs.
    */
-  private resignReasonByClock(inHand: BallotInHand, stalledMs: number): ResignReason | null {
-    const { now, timing } = this.context
+  private resignReasonByClock(inHand: BallotInHand, lateMs: number): ResignReason | null {
+    const { now, timing, stalledMs, rolls } = this.context
+    const { progress, phaseStartedAt, lastProgressAt } = inHand
     const isTooLong = (ms: number) => ms >= timing.electionMs
-    if (isTooLong(stalledMs)) return 'its disk or its loop stalled'
-    const hasNoProgress = isTooLong(now - inHand.lastProgressAt)
+    const waitedMs = now - lastProgressAt
+    const hasNoProgress =
+      isTooLong(waitedMs) && (isTooLong(waitedMs / DISK_ELECTIONS_MAX) || !progress.needsSlowDisks(rolls.current))
     if (inHand.status === 'trying') return hasNoProgress ? 'its ballot was not answered' : null
-    if (!this.hasMajority() && isTooLong(now - inHand.phaseStartedAt)) return 'no majority answers its beats'
+    // A new president has heard how quick the other disks are only after an election time.
+    const isSlowest = isTooLong(Math.min(stalledMs, now - phaseStartedAt)) && progress.othersMayBeQuick(rolls.current)
+    if (isSlowest || isTooLong(lateMs)) return 'its disk or its loop stalled'
+    if (!this.hasMajority() && isTooLong(now - phaseStartedAt)) return 'no majority answers its beats'
     if (this.inFlight > 0 && hasNoProgress) return 'decrees are under way and none passes'
     return null
   }

@@ -70,6 +70,11 @@ const NOBODY: ReadonlySet<Name> = new Set()
 export class ReplicaProgress {
   private readonly context: LegislatorContext
   private readonly replicas = new Map<Name, Replica>()
+  /**
+   * The last answer that each priest gave while its disk was stalled. Such a priest still keeps its promises, so it
+   * keeps this president in office and confirms inquiries. For all that needs a write it counts as absent.
+   */
+  private readonly stalls = new Map<Name, Pick<Replica, 'who' | 'beat' | 'at'>>()
   private readonly lagging: LaggingReplicas
   /** Learners that lag, and when each was last seen to, monotonic ms. */
   private readonly laggingLearners = new Map<Name, number>()
@@ -110,6 +115,10 @@ export class ReplicaProgress {
     })
   }
 
+  onStalled(who: Identity, beat: number): void {
+    if (this.context.rolls.knows(who.name)) this.stalls.set(who.name, { who, beat, at: this.context.now })
+  }
+
   /** The priests that are present, and at which citizens watch. */
   get watched(): Name[] {
     const names: Name[] = []
@@ -120,20 +129,44 @@ export class ReplicaProgress {
 
   // Who is present.
 
-  /**
-   * A majority of the roll, this priest included, has answered within an election time.
-   * @param keepingUp count only those that kept up when they answered
-   * @param also one that counts in any case
-   */
-  isMajority(roll: Roll, keepingUp = false, also = this.context.me): boolean {
-    return roll.isMajority(this.presentSeats(roll, ({ keepsUp }) => keepsUp || !keepingUp) | roll.seatOf(also))
+  /** A majority of the roll is present and kept up when it answered. @param also one that counts in any case */
+  isMajorityKeepingUp(roll: Roll, also: Identity): boolean {
+    return roll.isMajority(this.presentSeats(roll, ({ keepsUp }) => keepsUp) | roll.seatOf(also))
+  }
+
+  /** A majority of the roll, this priest included, has answered within an election time, with stalled disks or not. */
+  isMajorityHeard(roll: Roll): boolean {
+    let set = this.presentSeats(roll, () => true)
+    for (const stall of this.stalls.values()) if (this.isRecent(stall)) set |= roll.seatOf(stall.who)
+    return roll.isMajority(set)
   }
 
   /** A majority of the roll has answered this beat or a later one. @param countsItself whether this priest counts */
   isMajoritySince(beat: number, roll: Roll, countsItself: boolean): boolean {
     let set = countsItself ? roll.seatOf(this.context.me) : 0
     for (const { who, beat: answered } of this.replicas.values()) if (answered >= beat) set |= roll.seatOf(who)
+    for (const { who, beat: answered } of this.stalls.values()) if (answered >= beat) set |= roll.seatOf(who)
     return roll.isMajority(set)
+  }
+
+  /** Some disks are slow, and the priests that are present have no majority without them. */
+  needsSlowDisks(roll: Roll): boolean {
+    const slow = this.slowSeats(roll)
+    return slow !== 0 && !roll.isMajority(this.presentSeats(roll, () => true) & ~slow)
+  }
+
+  /** The other priests may have a majority with quick disks. All count that are not known to be slow, present or not. */
+  othersMayBeQuick(roll: Roll): boolean {
+    let others: SeatSet = 0
+    for (const { name } of roll.seats) if (name !== this.context.me.name) others |= roll.seatNamed(name)
+    return roll.isMajority(others & ~this.slowSeats(roll))
+  }
+
+  private slowSeats(roll: Roll): SeatSet {
+    const { context } = this
+    let set = context.isSlow(context.stalledAt) ? roll.seatOf(context.me) : 0
+    for (const { who, at } of this.stalls.values()) if (context.isSlow(at)) set |= roll.seatOf(who)
+    return set
   }
 
   /** The legislator with this very ledger has answered within an election time. */
@@ -172,7 +205,7 @@ export class ReplicaProgress {
     return set
   }
 
-  private isRecent({ at }: Replica): boolean {
+  private isRecent({ at }: Pick<Replica, 'at'>): boolean {
     return this.context.now - at < this.context.timing.electionMs
   }
 
@@ -208,6 +241,7 @@ export class ReplicaProgress {
     const roll = rolls.current
     const behind: (LaggingReplica & { readonly seat: SeatSet })[] = []
     let set = roll.seatOf(me)
+    for (const name of this.stalls.keys()) if (!rolls.knows(name)) this.stalls.delete(name)
     for (const { who, at, heldTo, full } of this.replicas.values()) {
       if (!rolls.knows(who.name)) this.replicas.delete(who.name)
       if (who.birth === me.birth || !rolls.knows(who.name)) continue

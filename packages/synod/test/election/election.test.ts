@@ -172,35 +172,24 @@ alpha's clock ticks
   ])('a president resigns when %s has stalled for an election time', (_, tick) => {
     const chamber = new Chamber({ silent: true })
     chamber.preside('alpha', ['beta'])
+    chamber.live(chamber.timing.electionMs, chanceOf(1))
+    expect(chamber.presidents()).toEqual(['alpha'])
     chamber.tick('alpha', tick)
     expect(chamber.presidents()).toEqual([])
   })
 
-  test('a priest whose disk is stalled does not count towards the majority of a president', () => {
-    const chamber = new Chamber()
-    chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
-      chamber.tick('beta', { stalledMs: 300 })
-      chamber.wait(500)
-      chamber.tick('alpha')
-    })
-    const transcript = chamber.transcriptOf(() => {
-      chamber.deliver('alpha', 'beta', 'Beat', { nth: 1 })
-      chamber.deliver('beta', 'alpha', 'BeatAnswer')
-      chamber.wait(100)
-      chamber.tick('alpha')
-    })
-    expect(transcript).toMatchInlineSnapshot(`
-beta receives from alpha: Beat 2 of 1:alpha; passed up to 1
-  beta sends to alpha: BeatAnswer 2 of 1:alpha, holds up to 1, stalled
-  beta carries out 1 olive-day
-alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1, stalled
-100 ms go by
-alpha's clock ticks
-  alpha resigns from ballot 1:alpha: it has no contact with a majority of the priests
-  alpha sends to beta gamma: Failed 1:alpha
-`)
+  test('a priest whose disk is stalled keeps a president in office, also one whose own disk is', () => {
+    const chamber = new Chamber({ silent: true })
+    chamber.preside('alpha', ['beta'])
+    chamber.vote('alpha', 'beta')
+    for (let ms = 300; ms < 2_000; ms += 50) {
+      chamber.tick('beta', { stalledMs: ms })
+      chamber.tick('alpha', { stalledMs: ms })
+      chamber.deliverAll('alpha', 'beta', 'Beat')
+      chamber.deliverAll('beta', 'alpha', 'BeatAnswer')
+      chamber.wait(50)
+    }
+    expect(chamber.presidents()).toEqual(['alpha'])
   })
 
   test('a president resigns when decrees are under way and none passes for an election time', () => {

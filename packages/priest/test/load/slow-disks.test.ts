@@ -1,0 +1,111 @@
+import { getQuestion, putBody } from '@paxon/law'
+import { drawer, type Host } from '../host.js'
+import { Island } from '../island.js'
+
+const THREE = ['alpha', 'beta', 'gamma']
+const FIVE = [...THREE, 'delta', 'epsilon']
+
+/** Each sync takes from half to one and a half times so long. */
+function slowDown(hosts: readonly Host[], ms: number): void {
+  const chance = drawer(7)
+  for (const host of hosts) host.syncMs = () => Math.round(ms * (0.5 + chance()))
+}
+
+async function parliament(names: readonly string[]) {
+  const island = await Island.founded(...names)
+  const { president } = island
+  const others = names.filter((name) => name !== president.name).map((name) => island.host(name))
+  const citizen = island.citizen(others[0]?.name ?? president.name)
+  citizen.hello()
+  const session = await citizen.session()
+  let seq = 0
+  /** Repeats a request that a change of the president has interrupted. @returns how long the answer took, ms */
+  const timed = async (request: Parameters<typeof citizen.ask>[0]) => {
+    const began = island.clock.now()
+    while (island.clock.now() - began < 60_000) {
+      const count = citizen.replies.length
+      citizen.ask(request)
+      await island.until(() => citizen.replies.length > count, 60_000)
+      if (citizen.replies.at(-1)?.type === 'answer') return island.clock.now() - began
+      await island.pass(50)
+    }
+    throw new Error(`no answer but ${JSON.stringify(citizen.replies.at(-1))}`)
+  }
+  const write = () => timed({ type: 'petition', session, seq: ++seq, acked: 0, left: 60_000, body: putBody('a', 'b') })
+  const read = () => timed({ type: 'inquiry', level: 'linearizable', seen: 0, left: 60_000, body: getQuestion('a') })
+  const ballots = () => [president, ...others].flatMap(({ log }) => log).filter((line) => /^stood:/.test(line)).length
+  return { island, president, others, write, read, ballots }
+}
+
+test.each([
+  { names: ['alpha'], dead: 0, syncMs: 1_200 },
+  { names: THREE, dead: 0, syncMs: 450 },
+  { names: THREE, dead: 0, syncMs: 1_200 },
+  { names: THREE, dead: 1, syncMs: 1_200 },
+  { names: FIVE, dead: 0, syncMs: 1_200 },
+  { names: THREE, dead: 0, syncMs: 3_000 },
+])(
+  'syncs of $syncMs ms at all of $names, with $dead dead, make writes slow, but no read, and cause no election',
+  async ({ names, dead, syncMs }) => {
+    const { island, president, others, write, read, ballots } = await parliament(names)
+    if (dead > 0) others.at(-1)?.kill()
+    await write()
+    const before = ballots()
+    slowDown([president, ...others], syncMs)
+    for (let n = 0; n < 8; n++) {
+      expect(await write()).toBeLessThan(4.5 * syncMs + 200)
+      await island.pass(n * 100)
+      expect(await read()).toBeLessThan(50)
+    }
+    expect(ballots()).toBe(before)
+  },
+)
+
+test('a president with a quick disk stays while those of the others are slow', async () => {
+  const { others, write, ballots } = await parliament(THREE)
+  const before = ballots()
+  slowDown(others, 2_000)
+  for (let n = 0; n < 5; n++) await write()
+  expect(ballots()).toBe(before)
+})
+
+test.each([
+  { names: THREE, quick: 0, syncMs: 1_200 },
+  { names: THREE, quick: 1, syncMs: 3_000 },
+  { names: FIVE, quick: 0, syncMs: 3_000 },
+  { names: FIVE, quick: 2, syncMs: 1_200 },
+])(
+  'with syncs of $syncMs ms at all but $quick of $names, a dead president is replaced, and the next one lasts',
+  async ({ names, quick, syncMs }) => {
+    const { president, others, write, ballots } = await parliament(names)
+    slowDown(others.slice(quick), syncMs)
+    await write()
+    president.kill()
+    expect(await write()).toBeLessThan(10 * syncMs)
+    await write()
+    const before = ballots()
+    for (let n = 0; n < 5; n++) await write()
+    expect(ballots()).toBe(before)
+  },
+)
+
+test('a president whose disk alone is slow leaves the presidency to a quick one', async () => {
+  const { island, president, write } = await parliament(THREE)
+  slowDown([president], 4_000)
+  await write()
+  await island.pass(1_500)
+  expect(island.follower.status.president).not.toBe(president.name)
+  for (let n = 0; n < 5; n++) expect(await write()).toBeLessThan(100)
+})
+
+test('a president that waits for disks which hang resigns in the end, since others may reach better ones', async () => {
+  const { island, president, others } = await parliament(THREE)
+  const hasResigned = () => president.log.some((line) => line.startsWith('resigned'))
+  for (const { disk } of others) disk.hang()
+  const citizen = island.citizen(president.name)
+  citizen.hello()
+  citizen.ask({ type: 'session', left: 60_000 })
+  await island.pass(9_000)
+  expect(hasResigned()).toBe(false)
+  await island.until(hasResigned, 1_000)
+})
