@@ -75,6 +75,11 @@ export const PRESIDENT_RETRY_MS = 10_000
  * ever more repeated requests.
  */
 export const FIRST_TIMEOUT_MS = 1_000
+/**
+ * The first attempt of a write gets at least so many times what the last write took. Each attempt that is given up
+ * still becomes a decree, so on slow disks short attempts would only wait for each other.
+ */
+export const DECREE_TIMEOUTS = 3
 /** A priest that answers later than this after its timeout has lost the request, or is gone. */
 export const GRACE_MS = 500
 /**

@@ -132,6 +132,32 @@ describe('a call that is sent again is executed once', () => {
     expect(lefts.slice(0, 4)).toEqual([1_000, 2_000, 4_000, 8_000])
     expect(Math.min(...lefts)).toBeGreaterThan(0)
   })
+
+  test('the timeout also doubles if the president to which a write was forwarded gives up just before it ends', async () => {
+    const { world, alpha, citizen } = setUp({
+      script: (request, priest) => (isOf('petition')(request) ? null : priest.answer(request)),
+    })
+    citizen.put('a', '1').catch(() => {})
+    await world.pass(900)
+    for (const { id } of alpha.asked('petition')) alpha.say(errorReply(id, 'OUTCOME_UNKNOWN'))
+    await world.pass(50)
+    expect(alpha.asked('petition').map(({ left }) => left)).toEqual([1_000, 2_000])
+  })
+
+  test('after a slow decree the next one gets more time at once, up to half of its deadline, and reads do not', async () => {
+    const { world, alpha, citizen } = setUp({
+      script: (request, priest) => (isOf('petition')(request) ? null : priest.answer(request)),
+    })
+    for (const ms of [900, 1_900, 0, 0]) {
+      const put = citizen.put('a', '1')
+      await world.pass(ms)
+      const last = alpha.asked('petition').at(-1)
+      if (last !== undefined) alpha.say(alpha.answer(last) ?? errorReply(last.id, 'BAD_REQUEST'))
+      await world.until(Promise.all([put, citizen.get('a')]))
+    }
+    expect(alpha.asked('petition').map(({ left }) => left)).toEqual([1_000, 2_700, 5_000, 1_000])
+    expect(alpha.asked('inquiry').map(({ left }) => left)).toEqual([1_000, 1_000, 1_000, 1_000])
+  })
 })
 
 describe('the error at the deadline', () => {

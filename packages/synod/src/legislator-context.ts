@@ -12,6 +12,8 @@ import type { Bounds, Timing } from './timing.js'
 const CONNECTED_MAX = 64
 /** For how many election times a disk counts as slow after it has stalled. */
 const SLOW_ELECTIONS = 8
+/** How many records may wait for a stalled disk. */
+const STALLED_RECORDS_MAX = 16
 
 /**
  * What the parts of a legislator share: who it is, the time, what its ledger says of ballots, and the effects of the
@@ -160,12 +162,17 @@ export class LegislatorContext {
   }
 
   /**
-   * A sync has taken so long that nothing is accepted that needs another write. Otherwise the records that wait for the
+   * A sync has taken so long that hardly anything is accepted that needs another write. Otherwise the records that wait for the
    * disk could fill the memory. The others repeat what was not accepted. The limit does not grow with the election
    * time, so that a president learns of other slow disks before it finds its own too slow.
    */
   get isStalled(): boolean {
     return this.stalledMs >= this.electionTime.usualMs / 2
+  }
+
+  /** Votes may still join the batch behind a stalled sync, while it is short. So a write waits for two syncs at most. */
+  get hasRoomForVotes(): boolean {
+    return !this.isStalled || this.position - this.synced < STALLED_RECORDS_MAX
   }
 
   /** Whether a disk that was last stalled at this time counts as slow. Between two slow syncs it is not stalled. */

@@ -358,7 +358,7 @@ export class LegislatorCore {
         return context.isStalled ? this.askForPatience(from, message.ballot) : voter.nextBallot(from, message)
       case 'BeginBallot':
         if (!this.isAuthor(from, message)) return
-        if (participation.mayVoteNow()) voter.beginBallot(from, message)
+        if (context.hasRoomForVotes && participation.mayVote()) voter.beginBallot(from, message)
         return log.success(message.ballot, message.upTo)
       case 'LastVote':
         return president.lastVote(from, message)

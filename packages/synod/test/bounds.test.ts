@@ -9,15 +9,17 @@ const HUNG_MS = 5_000
 const written = (chamber: Chamber, name: string) => chamber.core(name).position
 
 describe('a priest whose sync hangs', () => {
-  test('it accepts no message that costs a write until the sync has ended', () => {
+  test('it accepts a few votes, and then no message that costs a write until the sync has ended', () => {
     const chamber = presidedOver()
     const ballot = chamber.core('alpha').lastTried
     if (ballot === null) throw new Error('nobody stood')
     chamber.tick('gamma', { stalledMs: 300 })
-    const before = written(chamber, 'gamma')
-    chamber.petition('alpha', ...'abcdefgh')
-    chamber.vote('alpha', 'beta')
-    chamber.deliverAll('alpha', 'gamma')
+    const before = written(chamber, 'gamma') + 16
+    for (let n = 0; n < 30; n++) {
+      chamber.petition('alpha', `${n}`)
+      chamber.vote('alpha', 'beta')
+      chamber.deliverAll('alpha', 'gamma')
+    }
     for (let n = 0; n < 100; n++) {
       const higher = { round: 10 + n, by: chamber.priestOf('beta') }
       chamber.forge('beta', 'gamma', { type: 'NextBallot', ballot: higher, after: 0 })

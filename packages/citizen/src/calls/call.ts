@@ -79,6 +79,7 @@ type State =
   | {
       readonly at: 'priest'
       readonly connection: PriestConnection
+      readonly sentAt: number
       readonly overdueAt: number
       readonly extendsTimeouts: boolean
     }
@@ -189,11 +190,14 @@ export class Call {
 
   /**
    * How long the priest may take if the call is sent now, in whole ms; null when it is too late for another attempt.
+   * @param expectedMs the first attempt gets at least this, but half of the deadline is left for another priest
    */
-  priestTimeoutMs(now: number, times: Times): number | null {
-    const margin = Math.min(times.marginMs, (this.deadlineAt - this.startedAt) / 10)
+  priestTimeoutMs(now: number, times: Times, expectedMs: number): number | null {
+    const wholeMs = this.deadlineAt - this.startedAt
+    const margin = Math.min(times.marginMs, wholeMs / 10)
+    const firstMs = Math.max(times.firstTimeoutMs, Math.min(expectedMs, wholeMs / 2))
     const ms = Math.floor(
-      Math.min(times.firstTimeoutMs * 2 ** (this.attempts - this.attemptsNotSlow), this.deadlineAt - now - margin),
+      Math.min(firstMs * 2 ** (this.attempts - this.attemptsNotSlow), this.deadlineAt - now - margin),
     )
     if (ms >= 1) return ms
     return this.attempts === 0 ? 1 : null

@@ -216,6 +216,8 @@ export class PendingCalls implements ConnectionManagerOwner {
     const call = this.#byId.get(id)
     if (call === undefined) return
     const { operation } = call
+    if (operation.kind === 'session' || operation.kind === 'petition')
+      this.#queue.decreed(call, this.#options.clock.now())
     switch (operation.kind) {
       case 'session':
       case 'petition':
@@ -261,8 +263,10 @@ export class PendingCalls implements ConnectionManagerOwner {
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
     if (isFinal(code)) return this.#failFinally(call, error)
-    const isEarly =
-      outcome === 'unknown' && this.#options.clock.now() < call.state.overdueAt - this.#options.times.graceMs
+    // A president to which the call was forwarded gives up a little before the time is over. That is not early.
+    const { sentAt, overdueAt } = call.state
+    const givenMs = overdueAt - this.#options.times.graceMs - sentAt
+    const isEarly = outcome === 'unknown' && this.#options.clock.now() - sentAt < 0.8 * givenMs
     if (isEarly || code === 'NO_PRESIDENT' || isSameEverywhere(code)) call.attemptsNotSlow += 1
     this.#retryLater(call, error)
   }

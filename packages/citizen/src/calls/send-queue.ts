@@ -1,7 +1,7 @@
 import { NumberMap } from '@paxon/synod'
 import { type CitizenRequest, MESSAGES_MAX } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
-import { FRAME_FILL_BYTES, INQUIRIES_MAX, PETITION_BYTES_MAX, REQUEST_HEAD_BYTES } from '../limits.js'
+import { DECREE_TIMEOUTS, FRAME_FILL_BYTES, INQUIRIES_MAX, PETITION_BYTES_MAX, REQUEST_HEAD_BYTES } from '../limits.js'
 import type { Times } from '../times.js'
 import type { Call, Session } from './call.js'
 
@@ -52,6 +52,8 @@ export class SendQueue {
   #petitionBytes = 0
   /** New petitions with ids up to this one had to wait for room among those. */
   #waitedForRoom = 0
+  /** How long the last decree took from its last attempt to its answer, ms. */
+  #lastDecreeMs = 0
   readonly #times: Times
   readonly #wakeBy: (time: number) => void
 
@@ -95,6 +97,11 @@ export class SendQueue {
     this.#leaveState(call)
     call.state = { at: 'pause', until }
     this.#retries.add(call)
+  }
+
+  /** A call that needed a decree has its answer. */
+  decreed({ state }: Call, now: number): void {
+    if (state.at === 'priest') this.#lastDecreeMs = now - state.sentAt
   }
 
   /** The call is settled and is never sent again. */
@@ -175,7 +182,7 @@ export class SendQueue {
 
   /** The call's request, as sent from now on; null when it is too late for another attempt. */
   #send(call: Call, connection: PriestConnection, now: number): CitizenRequest | null {
-    const left = call.priestTimeoutMs(now, this.#times)
+    const left = call.priestTimeoutMs(now, this.#times, call.isWrite ? DECREE_TIMEOUTS * this.#lastDecreeMs : 0)
     if (left === null) return null
     this.#leaveState(call)
     const queue = this.#queueOf(call)
@@ -190,7 +197,7 @@ export class SendQueue {
     if (extendsTimeouts) connection.extendTimeoutsForCall(extendedUntil)
     else if (wasUnheard) connection.extendTimeouts(extendedUntil)
     call.lastConnection = connection
-    call.state = { at: 'priest', connection, overdueAt: now + left + this.#times.graceMs, extendsTimeouts }
+    call.state = { at: 'priest', connection, sentAt: now, overdueAt: now + left + this.#times.graceMs, extendsTimeouts }
     // What this priest answers by itself, another one would answer as fast.
     if (call.needsMajority) connection.majorityCallSent(now + left + this.#times.graceMs)
     // At least the first timeout: calls with short deadlines are no reason to leave a priest that hangs for a moment.

@@ -53,7 +53,7 @@ test.each([
     const before = ballots()
     slowDown([president, ...others], syncMs)
     for (let n = 0; n < 8; n++) {
-      expect(await write()).toBeLessThan(4.5 * syncMs + 200)
+      expect(await write()).toBeLessThan(3 * syncMs + 200)
       await island.pass(n * 100)
       expect(await read()).toBeLessThan(50)
     }

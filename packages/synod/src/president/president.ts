@@ -326,12 +326,12 @@ export class President {
 
   /**
    * How many more petitions may be proposed now. There are none while the roll is about to change, while another
-   * priest should preside, while replicas or laws that a majority needs are too far behind, and while this priest's
-   * own votes have waited for its disk for an election time.
+   * priest should preside, while replicas or laws that a majority needs are too far behind, and while many of this
+   * priest's own votes wait for its stalled disk.
    */
   get room(): number {
     const { inHand } = this
-    if (inHand === null || this.roomBytes === 0 || this.context.stalledMs >= this.context.timing.electionMs) return 0
+    if (inHand === null || this.roomBytes === 0 || !this.context.hasRoomForVotes) return 0
     if (inHand.progress.throttle.isBlocking || this.isBeingRemoved || this.fitterPresident() !== null) return 0
     if (!inHand.progress.lawsKeepUp(this.context.rolls.current)) return 0
     return this.isChangingRoll(inHand) || this.isRaising(inHand) ? 0 : freeNumbers(inHand, this.context.rolls)
