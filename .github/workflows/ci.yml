@@ -32,13 +32,13 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      # .ci/run installs it only as root. The tests start a Prometheus of their own, so the service is stopped.
-      - name: Install Prometheus
+      # .ci/run installs them only as root. The tests start servers of their own, so the services are stopped.
+      - name: Install Prometheus and nginx
         run: |
           sudo apt-get update
-          sudo apt-get install -y --no-install-recommends prometheus
-          sudo systemctl disable --now prometheus
-      - run: bash .ci/run --all
+          sudo apt-get install -y --no-install-recommends prometheus nginx-light
+          sudo systemctl disable --now prometheus nginx
+      - run: bash .ci/run
 
   macos:
     name: The quick tests, on macOS
