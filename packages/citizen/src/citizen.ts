@@ -1,9 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { deleteBody, getQuestion, limitBody, readDeleteAnswer, readGetAnswer, readLimitAnswer } from '@paxon/law'
+import { deleteBody, getQuestion, readDeleteAnswer, readGetAnswer } from '@paxon/law'
 import {
   AuthenticatedNetwork,
   type Clock,
   hexOf,
+  inBackground,
   missingMacReason,
   platformMac,
   systemClock,
@@ -18,6 +19,7 @@ import { decode, encode, type LawCalls, storedIn } from './calls/law-calls.js'
 import { type CallLimits, PendingCalls } from './calls/pending-calls.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
+import type { SearchOptions } from './connection/priest-search.js'
 import { wholeMsOf } from './deadline.js'
 import { closedError } from './errors.js'
 import {
@@ -32,7 +34,8 @@ import {
   page,
 } from './keys/list.js'
 import { deletePrefix, type PrefixDeleted, type PutAll, type PutAllOptions, putAll } from './keys/many-keys.js'
-import type { Deleted, Got, Inquired, MemoryLimited, Proposed, Put } from './keys/results.js'
+import { limitMemory, type MemoryLimited } from './keys/memory-limit.js'
+import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
 import { type Change, type Updated, Updates } from './keys/updates.js'
 import {
@@ -104,6 +107,7 @@ import { WatchFeed } from './watches/watch-feed.js'
  */
 export class Citizen {
   readonly #calls: PendingCalls
+  readonly #search: SearchOptions
   readonly #lastSeen: LastSeen
   readonly #defaultLimits: CallLimits
   readonly #clock: Clock
@@ -132,7 +136,8 @@ export class Citizen {
   constructor(given: CitizenOptions) {
     checkCitizenOptions(given)
     const options = withPriestHere(given)
-    const { at, clock = systemClock, chance = Math.random, learn = true, followRestore = false } = options
+    const clock = withTimersInBackground(options.clock ?? systemClock)
+    const { at, chance = Math.random, learn = true, followRestore = false } = options
     const times = timesFor(roundTripFrom(options.roundTripMs))
     this.#times = times
     const { deadlineMs = times.deadlineMs } = options
@@ -145,6 +150,7 @@ export class Citizen {
     this.#tls = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
     const network = new AuthenticatedNetwork(this.#tls, { secret, clock, randomHex, mac: platformMac })
     const environment = { network, clock, times, chance, learn, followRestore, book, lastSeen: this.#lastSeen }
+    this.#search = environment
     this.#calls = new PendingCalls(environment)
     this.#watches = new Watches({
       feed: new WatchFeed(environment),
@@ -242,7 +248,8 @@ export class Citizen {
 
   /**
    * Compare and set: writes `to` if a condition holds, in one step that no other call can interrupt. The condition is
-   * one of `if` (the key has this value), `ifVersion` (it has this version) and `ifAbsent: true` (it does not exist).
+   * one of `if` (the key has this value), `ifVersion` (it has this version, or with null does not exist) and
+   * `ifAbsent: true` (it does not exist).
    * @param change with `ttlMs` the key is deleted after that time
    * @param options with `lease` the key is deleted when that lease ends
    * @returns whether it held, and the value and version after the call. A condition that does not hold is no error.
@@ -499,19 +506,14 @@ export class Citizen {
    * Sets how much memory the keys and values of the whole parliament may take. What would exceed it is refused with
    * `REFUSED_BY_LAW`; deletes always work. docs/LIMITS.md has a table of how much a priest needs.
    * @param bytes at least 1 MiB
+   * @returns the limit and what is used. If it is more than half of a priest's heap, the result has a `warning`, which
+   * Node also prints.
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release are in the parliament; others as
    * {@link put}
    * @example await citizen.limitMemory(512 * 1024 * 1024)
    */
   limitMemory(bytes: number, options?: CallOptions): Promise<MemoryLimited> {
-    return this.#petition(
-      () => {
-        checkOptionsOf('limitMemory', options)
-        return encode(() => limitBody(bytes), {})
-      },
-      options,
-      ({ decree, body: answer }) => ({ decree, ...decode(readLimitAnswer, answer, 'unknown') }),
-    )
+    return limitMemory(this.#lawCalls, this.#search, bytes, options)
   }
 
   /**
@@ -727,6 +729,13 @@ export class Citizen {
 }
 
 const withoutSignal = ({ signal: _, ...options }: CitizenOptions & CallOptions): CitizenOptions => options
+
+/** One timer serves many calls, so it must not keep the async context of the call that has set it. */
+const withTimersInBackground = (clock: Clock): Clock => ({
+  now: () => clock.now(),
+  ...(clock.wallNow && { wallNow: clock.wallNow.bind(clock) }),
+  after: (ms, call) => inBackground(() => clock.after(ms, call)),
+})
 
 /** For Node and browsers alike. */
 const platformRandomHex = (bytes: number): string => hexOf(globalThis.crypto.getRandomValues(new Uint8Array(bytes)))

@@ -8,6 +8,7 @@ import {
   nameValue,
   ParliamentError,
   parliamentSchema,
+  refuseCondition,
 } from '@paxon/wire'
 import { DEADLINE_MS_MAX } from './limits.js'
 
@@ -168,7 +169,14 @@ export function checkCallOptions(options: CallOptions): void {
 export function checkOptionsOf(call: string, options: CallOptions | undefined, names = OF_EVERY_CALL): void {
   if (options === undefined) return
   checkCallOptions(options)
-  warnOfIgnored(call, options, names)
+  checkOtherFields(call, options, names)
+}
+
+/** Refuses conditions among the fields that are no options of a call, and warns of the rest. */
+export const checkOtherFields: typeof warnOfIgnored = (call, given = {}, names, advice) => {
+  for (const name of Object.keys(given))
+    if (!Object.hasOwn(names, name)) refuseCondition(call, name, Reflect.get(given, name))
+  warnOfIgnored(call, given, names, advice)
 }
 
 /** Checks a deadline. @throws ParliamentError BAD_REQUEST */

@@ -54,6 +54,15 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['cas', ['k', { to: 'v', ifVersion: '7' }], /"ifVersion"/],
   ['cas', ['k', { to: 'v', ifabsent: true }], /"ifabsent".*ifAbsent/],
   ['cas', ['k', { to: 'v', ifVersion: 7, ifAbsent: true }], /one condition/],
+  ['cas', ['k', { to: 'v', ifVersion: null, ifAbsent: true }], /one condition/],
+  ['cas', ['k', { to: 'v', ifVersion: null, if: 'w' }], /one condition/],
+  ['cas', ['k', { to: 'v', if: 'w', version: 7 }], /"version".*ifVersion/],
+  ['cas', ['k', { to: 'v', if: 'w', unless: 'x' }], /"unless".*cas.*transact/],
+  ['putAll', [[['k', 'v', { nx: true }]]], /"nx".*cas.*transact/],
+  ['transact', [{ then: [{ ...put, ifAbsent: true }] }], /^then\[0\] .*"ifAbsent".*cas.*transact/],
+  ['transact', [{ then: [], else: [{ delete: 'a', version: 7 }] }], /^else\[0\] .*"version".*cas.*transact/],
+  ['transact', [{ then: [], if: [{ key: 'a', is: 'b', version: null }] }], /"if" 1 .*version/],
+  ['acquire', ['l', { ifAvailable: true }], /"ifAvailable".*waitMs/],
   ['deletePrefix', [], /^prefix .*undefined/],
   ['deletePrefix', [''], /^prefix .*empty/],
   ['deletePrefix', [{ prefix: 'a/' }], /^prefix /],
@@ -176,6 +185,7 @@ const OPTIONS: readonly (readonly [options: unknown, named: RegExp])[] = [
   [{ signal: null }, /^signal .*null/],
   [{ signal: new AbortController() }, /^signal .*AbortController/],
   [{ singal: new AbortController().signal }, /"singal".*signal/],
+  [{ ifVersion: 7 }, /"ifVersion".*cas.*transact/],
 ]
 
 const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
@@ -227,6 +237,24 @@ test.each([...CALLS, ...withOptions])(
   },
 )
 
+test.each<object>([
+  ...[
+    'if ifAbsent IFABSENT if_not_exists If-Match nx NX xx prevValue prevExist expected expectedVersion version',
+    'onlyIf only_if unless when where condition precondition compare cas etag revision modRevision oldValue',
+    'mustExist createOnly putIfAbsent fencingToken',
+  ]
+    .flatMap((names) => names.split(' '))
+    .map((name) => ({ [name]: true })),
+  { ifVersion: null },
+  { overwrite: false },
+  { mode: 'NX' },
+])('a put with %j is refused each time, since it would write without that condition', async (options) => {
+  const { citizen } = setUp()
+  const error = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringMatching(/cas.*transact/) }
+  for (const more of [{}, { ttlMs: 5 }, { lease: 5 }])
+    await expect(citizen.put('k', 'v', { ...options, ...more })).rejects.toMatchObject(error)
+})
+
 /** These return iterators, so their arguments are refused at the call. */
 const ITERATIONS: readonly (readonly [call: 'list' | 'watch', args: readonly unknown[], named: RegExp])[] = [
   ['list', [], /range .*undefined/],
@@ -238,6 +266,8 @@ const ITERATIONS: readonly (readonly [call: 'list' | 'watch', args: readonly unk
   ['list', [{}, { valuse: false }], /"valuse".*values/],
   ['list', [{}, { limit: -1 }], /^limit .*-1/],
   ['list', [{}, { signal: null }], /^signal .*null/],
+  ['list', [{}, { version: 7 }], /"version".*cas.*transact/],
+  ['watch', [{ key: 'a' }, { ifVersion: 7 }], /"ifVersion".*cas.*transact/],
   ['watch', [], /watch .*undefined/],
   ['watch', ['colour'], /watch .*"colour"/],
   ['watch', [{}], /one key or one prefix/],
@@ -305,8 +335,13 @@ test('a program may hand over objects of its own that have more in them than opt
     deadlineMs: 5_000,
     deadline: 'Friday',
     release: '1.2.3',
+    token: 7,
+    preview: true,
+    overwrite: true,
+    ifVersion: undefined,
   }
-  const citizen = world.citizen(settings)
+  const ofProgram = { ...settings, version: '1.2.3' }
+  const citizen = world.citizen(ofProgram)
   expect(await world.until(citizen.put('k', 'v', settings))).toMatchObject({ version: 2 })
   expect(
     await world.until(citizen.cas('k', { to: 'w', if: 'v', why: 'news' } as { to: string; if: string })),

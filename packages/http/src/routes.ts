@@ -107,7 +107,7 @@ const OF_KEYS: readonly Route[] = [
         key,
         to: value,
         if: value.optional(),
-        ifVersion: version.optional(),
+        ifVersion: s.versionOrAbsent.optional(),
         ifAbsent: z.literal(true).optional(),
         ...ofWrite,
         ...ofCall,

@@ -13,6 +13,7 @@ export const key = z.string().describe('1 to 1,024 bytes of UTF-8.')
 export const value = z.string().describe('At most 1 MiB of UTF-8.')
 export const decree = whole(0).describe('The number of the decree, or of the last one that the answer includes.')
 export const version = whole(1).describe('The number of the decree that wrote the value.')
+export const versionOrAbsent = version.nullable().describe('The version of the key, or null if it does not exist.')
 export const lease = whole(1).describe('The number of a lease.')
 export const token = whole(1).describe('The fencing token of a lock. Later holders have higher ones.')
 export const lockName = z.string().describe('The name of a lock, 1 to 1,024 bytes.')
@@ -53,7 +54,7 @@ export const holder = z.object({ token, ...waiter.shape, heldMs: count })
 
 export const condition = z.union([
   z.strictObject({ key, is: value.nullable() }),
-  z.strictObject({ key, version }),
+  z.strictObject({ key, version: versionOrAbsent }),
   z.strictObject({ held: lockName, token }),
 ])
 

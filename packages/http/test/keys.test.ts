@@ -69,6 +69,8 @@ test('calls have the arguments and results of the library', async () => {
   })
   expect(await island.call('cas', { key: 'a', ifVersion: version, to: 'two' })).toMatchObject({ ok: true })
   expect(await island.call('cas', { key: 'a', ifAbsent: true, to: 'three' })).toMatchObject({ ok: false })
+  expect(await island.call('cas', { key: 'a', ifVersion: null, to: 'three' })).toMatchObject({ ok: false })
+  expect(await island.call('transact', { if: [{ key: 'b', version: null }], then: [] })).toMatchObject({ ok: true })
   const steps = [{ get: 'a' }, { put: 'b', value: '' }, { delete: 'a' }, { deletePrefix: 'none/' }]
   const { decree, ...done } = await island.call('transact', { if: [{ key: 'b', is: null }], then: steps })
   expect(done).toMatchObject({

@@ -31,7 +31,17 @@ export type { WebSocketSettings } from './websocket/options.js'
  * A page has nothing like the warnings of Node, and this package does not write to the console.
  * @internal
  */
+export const warn = (_code: string, _message: string): void => {}
+
+/** @internal */
 export const warnOfIgnored: WarnOfIgnored = () => {}
+
+/**
+ * Starts work outside of the caller's async context, which timers, sockets and promises would inherit. Otherwise a trace
+ * shows work for all callers below one request that has ended. Browsers have no such contexts.
+ * @internal
+ */
+export const inBackground = <T>(start: () => T): T => start()
 
 /**
  * Makes the network of a client trust these authorities.

@@ -33,7 +33,7 @@ export function warningOnce(warn: (message: string) => void): WarnOfIgnored {
       ignored.push(name)
     }
     if (ignored.length === 0) return
-    const options = `Its options are ${Object.keys(names).join(', ')}.`
+    const options = `Its options are ${Object.keys(names).join(', ') || 'none'}.`
     const what = new Set(ignored.map((name) => advice?.get(name) ?? options))
     warn(`paxon: ${call} ignores ${ignored.map((name) => quoted(name)).join(', ')}. ${[...what].join(' ')}`)
   }

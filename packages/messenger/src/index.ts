@@ -1,4 +1,5 @@
 /** The package in Node: all that browsers have, with Node's own sockets, HMAC, warnings and channels in their place. */
+import { AsyncResource } from 'node:async_hooks'
 import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
 import { doorKeyText } from '@paxon/wire'
@@ -33,4 +34,13 @@ export const diagnosticsChannel = (name: string): DiagnosticsChannel => channel(
 export const missingMacReason = (): string | null => null
 
 /** @internal */
-export const warnOfIgnored = warningOnce((message) => process.emitWarning(message, { code: 'PAXON_IGNORED_OPTION' }))
+export const warn = (code: string, message: string): void => process.emitWarning(message, { code })
+
+/** @internal */
+export const warnOfIgnored = warningOnce((message) => warn('PAXON_IGNORED_OPTION', message))
+
+/** Node has no way to leave all async contexts, so this keeps the one in which the program was loaded. */
+const background = new AsyncResource('paxon')
+
+/** @internal */
+export const inBackground = <T>(start: () => T): T => background.runInAsyncScope(start)

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { getHeapStatistics } from 'node:v8'
 import { type Disk, NodeDisk } from '@paxon/ledger'
 import { type Clock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
 
@@ -19,6 +20,8 @@ export interface Environment {
   readonly endOfCall: (call: () => void) => void
   /** Bytes of memory that the process holds; never throws. */
   readonly residentBytes: () => number
+  /** The size of the heap at which the process ends, if there is one. */
+  readonly heapLimitBytes?: number
   readonly pid: number
 }
 
@@ -47,5 +50,6 @@ export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Envi
   endOfTurn: (call) => setImmediate(call),
   endOfCall: (call) => queueMicrotask(call),
   residentBytes: residentBytesReader(),
+  heapLimitBytes: getHeapStatistics().heap_size_limit,
   pid: process.pid,
 })

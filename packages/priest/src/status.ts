@@ -50,6 +50,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     ...(onOtherSecrets === null ? {} : { onOtherSecrets }),
     lag: Math.max(0, (core?.knownTo ?? 0) - applied),
     rss: environment.residentBytes(),
+    ...(environment.heapLimitBytes === undefined ? {} : { heapLimitBytes: environment.heapLimitBytes }),
     pid: environment.pid,
   }
 }

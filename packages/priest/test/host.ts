@@ -41,6 +41,7 @@ export class Host {
   syncMs = () => 1
   /** How far this machine's clock is ahead of the others, ms. */
   skewMs = 0
+  heapLimitBytes = 2 ** 32
   /** Until then the event loop is busy with one call. */
   private busyUntil = 0
   /** Callbacks that are due since the process was paused; null while it runs. */
@@ -147,6 +148,7 @@ export class Host {
         endOfTurn: counted('turns'),
         endOfCall: counted('calls'),
         residentBytes: () => 1,
+        heapLimitBytes: this.heapLimitBytes,
         pid: 1,
       },
     })

@@ -228,6 +228,8 @@ export const statusSchema = object({
   entry: z.string().optional(),
   ledgerBytes: numberSchema,
   rss: numberSchema,
+  /** The size of the heap at which its process ends. Older releases do not name it. */
+  heapLimitBytes: numberSchema.optional(),
   pid: z.number().int(),
 })
 export type PriestStatus = z.infer<typeof statusSchema>

@@ -1,4 +1,4 @@
-import { nameValue, ParliamentError } from './errors.js'
+import { nameValue, ParliamentError, quoted } from './errors.js'
 import { nearestName } from './user-text.js'
 
 // Checks of what programs hand over, for those that are written without types. Each error names the argument.
@@ -11,6 +11,7 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
   timeoutms: 'deadlineMs',
   ttl: 'ttlMs',
   wait: 'waitMs',
+  ifavailable: 'waitMs',
   // A word of its own, and no misspelt `lease`.
   release: 'release',
 }
@@ -53,6 +54,32 @@ function optionMeant(name: string, names: readonly string[]): string | null {
   const known = new Map(names.map((each) => [each.toLowerCase(), each]))
   const nearest = OTHER_NAMES[letters] ?? known.get(nearestName(letters, [...known.keys()]) ?? '')
   return nearest !== undefined && names.includes(nearest) ? nearest : null
+}
+
+/** How this store and others name conditions, in small letters and without separators. */
+const CONDITION_NAMES = [
+  /^(?:if|onlyif|onlywhen|unless|prev(?!iew|ent)|expect|(?:pre)?cond|compare|must|fenc(?:e|ing))/,
+  /^(?:nx|xx|gt|lt|cas|is|when|where|held|match|checks?|guard|(?:not)?exists?|absent|(?:create|insert|update)only)$/,
+  /^(?:old|last|current|base|match|mod|modify|create)?(?:version|versionstamp|rev|revision|etag)$/,
+  /^(?:old|last|current)value$|^(?:modify|cas)index$|if(?:not)?(?:absent|present|missing|exists?|match|unchanged)$/,
+]
+
+/**
+ * Refuses a field that a call does not know, if it reads as a condition. Ignoring it would overwrite or delete what the
+ * caller meant to protect.
+ * @throws ParliamentError BAD_REQUEST
+ */
+export function refuseCondition(call: string, name: string, value: unknown): void {
+  if (value === undefined) return
+  const letters = name.toLowerCase().replace(/[^a-z]/g, '')
+  const isCondition =
+    CONDITION_NAMES.some((pattern) => pattern.test(letters)) ||
+    (value === false && /overwrite$|^(?:replace|upsert|create)$/.test(letters)) ||
+    (typeof value === 'string' && /^[nx]x$/i.test(value))
+  if (isCondition)
+    throw badRequest(
+      `${call} cannot take ${quoted(name)}, which reads as a condition. Use cas, with "if", "ifVersion" or "ifAbsent" beside "to", or the list "if" of transact.`,
+    )
 }
 
 /**

@@ -113,6 +113,10 @@ const exceeds = (text: string, bytesMax: number): boolean => utf8(text).length >
 
 /** How the law refuses what needs a lease that has ended. Its texts never change. */
 const LEASE_ENDED = /^lease \d+ has ended$/
+/** How it refuses an increment. The value looks right to a person if the cause is invisible, so the advice names it. */
+const NO_COUNTER = '"increment" cannot add to it'
+const COUNTER_ADVICE =
+  ' If it looks like one, it has a line end, as from echo or a file, or a space, a byte order mark, quotation marks, a plus or a leading zero: write it again without that.'
 /** How it refuses a call that it does not know yet. A priest of an older release passes such a call on to it. */
 const TOO_NEW = /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/
 
@@ -132,8 +136,9 @@ export function decode<T extends LawAnswer>(
       throw badRequest(
         'This needs a higher feature level, and a priest runs an older release: upgrade all priests, which "parliament status" shows.',
       )
+    const advice = answer.refused.endsWith(NO_COUNTER) ? COUNTER_ADVICE : ''
     const code = LEASE_ENDED.test(answer.refused) ? 'LEASE_ENDED' : 'REFUSED_BY_LAW'
-    throw new ParliamentError(code, `The law refused it: ${answer.refused}.`)
+    throw new ParliamentError(code, `The law refused it: ${answer.refused}.${advice}`)
   }
   return answer as Exclude<T, Refusal>
 }

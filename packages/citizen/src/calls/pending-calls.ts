@@ -1,4 +1,4 @@
-import { SharedTimer } from '@paxon/messenger'
+import { inBackground, SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
 import { type CitizenReply, decodeSessionId, ParliamentError, ROLL_VERSION } from '@paxon/wire'
 import { ConnectionManager, type ConnectionManagerOwner } from '../connection/connection-manager.js'
@@ -154,10 +154,12 @@ export class PendingCalls implements ConnectionManagerOwner {
   #sendSoon(): void {
     if (this.#isSendingDue) return
     this.#isSendingDue = true
-    queueMicrotask(() => {
-      this.#isSendingDue = false
-      this.#send()
-    })
+    inBackground(() =>
+      queueMicrotask(() => {
+        this.#isSendingDue = false
+        this.#send()
+      }),
+    )
   }
 
   #send(): void {

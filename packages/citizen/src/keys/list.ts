@@ -1,9 +1,16 @@
 import { type ListRange, listQuestion, readListAnswer } from '@paxon/law'
-import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
+import type { OptionNames } from '@paxon/messenger'
 import { badRequest, checkOptions, nameSchema, nameValue } from '@paxon/wire'
 import type { Answer, StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode } from '../calls/law-calls.js'
-import { CALL_OPTIONS, type CallOptions, checkCallOptions, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCallOptions,
+  checkOtherFields,
+  type InquiryOptions,
+  OF_INQUIRY,
+} from '../options.js'
 
 /** A key with its value. */
 export interface Entry {
@@ -87,7 +94,7 @@ function checkListOptions(options: PageOptions, names: readonly string[]): void 
 export async function page(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
   checkRange(what)
   checkListOptions(options, [...LIST_OPTIONS, 'after'])
-  warnOfIgnored('page', options, OF_PAGE)
+  checkOtherFields('page', options, OF_PAGE)
   return await readPage(ask, what, options)
 }
 
@@ -158,6 +165,6 @@ export async function* listEntries(
 export function list(ask: ListInquiry, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
   checkListOptions(options, LIST_OPTIONS)
-  warnOfIgnored('list', options, OF_PAGE)
+  checkOtherFields('list', options, OF_PAGE)
   return listEntries(ask, what, options)
 }

@@ -3,7 +3,7 @@ import type { OptionNames } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { checkKeys, checkText, encode, type LawCalls } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
-import { type CallOptions, checkOptionsOf, OF_EVERY_CALL } from '../options.js'
+import { type CallOptions, checkOptionsOf, checkOtherFields, OF_EVERY_CALL } from '../options.js'
 import { transact } from './transactions.js'
 
 // The calls that change more keys than one decree can. Each of their decrees has the whole deadline, since no time fits
@@ -98,7 +98,8 @@ function checkedEntries(entries: Iterable<readonly [string, string]>): ReadonlyM
   const all = new Map<string, string>()
   for (const entry of entries) {
     if (!Array.isArray(entry)) throw badRequest(`Entry ${all.size} is ${nameValue(entry)}: it must be [key, value].`)
-    const [key, value] = entry
+    const [key, value, more]: readonly [string, string, ...unknown[]] = entry
+    if (typeof more === 'object' && more !== null) checkOtherFields('an entry of putAll', more, {})
     checkText(`The key of entry ${all.size}`, key, true)
     if (all.has(key)) throw badRequest(`The entries have the key ${quoted(key)} twice: give each key once.`)
     try {

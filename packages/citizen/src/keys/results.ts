@@ -18,15 +18,6 @@ export interface Deleted {
   readonly deleted: boolean
 }
 
-/** The result of `limitMemory`. */
-export interface MemoryLimited {
-  readonly decree: number
-  /** The limit that is in force, in bytes. */
-  readonly limit: number
-  /** The memory that all keys and values take, in bytes. */
-  readonly used: number
-}
-
 /** The result of `get`. */
 export type Got = Stored & {
   /** The answer includes all decrees up to this number. Give it as `atLeast` to see at least this state elsewhere. */

@@ -1,5 +1,5 @@
 import { type Condition, type IncrementResult, readTransactAnswer, transactBody } from '@paxon/law'
-import { badRequest, nameValue } from '@paxon/wire'
+import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
 import { type Lease, leaseId } from '../locks/leases.js'
 import { type CallOptions, checkOptionsOf } from '../options.js'
@@ -44,8 +44,8 @@ export type StepResults<Steps extends readonly TransactStep[]> = {
 
 /** What `transact` takes. */
 export interface TransactRequest<Then extends readonly TransactStep[], Else extends readonly TransactStep[]> {
-  /** All of them must hold. Without any, `then` is carried out. */
-  readonly if?: readonly Condition[] | undefined
+  /** All of them must hold. Without any, `then` is carried out. The version null means that the key does not exist. */
+  readonly if?: readonly (Condition | { readonly key: string; readonly version: number | null })[] | undefined
   readonly then: Then
   /** Carried out if a condition does not hold. */
   readonly else?: Else | undefined
@@ -157,8 +157,10 @@ function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Re
   for (const [name, value] of Object.entries(item)) {
     if (value === undefined) continue
     // What is left out here changes what the transaction means, so nothing is let through.
-    if (!fields.has(name))
+    if (!fields.has(name)) {
+      if (fields === FIELDS.then) refuseCondition(place, name, value)
       throw badRequest(`${place} has "${name}", and may only have ${[...fields.keys()].join(', ')}.`)
+    }
     const read = READERS[name]
     if (read === undefined && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
     checked[name] = read === undefined ? value : read(`${place}.${name}`, value)
@@ -173,5 +175,7 @@ function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Re
   if ('lease' in checked && 'ttlMs' in checked)
     throw badRequest(`${place} has "lease" and "ttlMs": give one, since a key ends with its lease or after its time.`)
   if ('put' in checked && !('value' in checked)) throw badRequest(`${place} has "put", but no "value": add one.`)
-  return checked
+  // The law knows an absent key only as `is: null`.
+  const { version, ...others } = checked
+  return version === null && !('is' in checked) ? { ...others, is: null } : checked
 }

@@ -156,7 +156,7 @@ export class Updates {
   async #write(wish: Wish, to: string | null, { version, ttlMs }: Stored): Promise<{ ok: boolean; now: Updated }> {
     const { key, lease } = wish
     if (to !== null && ttlMs === undefined) {
-      const change = version === null ? { to, lease, ifAbsent: true as const } : { to, lease, ifVersion: version }
+      const change = { to, lease, ifVersion: version }
       const swapped = await this.#citizen.cas(key, change, this.#rest(wish))
       return { ok: swapped.ok, now: updatedIn(swapped) }
     }

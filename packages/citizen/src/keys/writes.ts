@@ -10,12 +10,19 @@ import {
   type TransactOperation,
   transactBody,
 } from '@paxon/law'
-import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
+import type { OptionNames } from '@paxon/messenger'
 import { badRequest, checkOptions } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom, storedIn } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/leases.js'
-import { CALL_OPTIONS, type CallOptions, checkCallOptions, checkOptionsOf, OF_EVERY_CALL } from '../options.js'
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCallOptions,
+  checkOptionsOf,
+  checkOtherFields,
+  OF_EVERY_CALL,
+} from '../options.js'
 import { transact } from './transactions.js'
 
 // The calls that write one key, with a lease, a time to live, or neither.
@@ -37,7 +44,9 @@ export interface KeyTtl {
 }
 
 /** What `cas` writes, and on which condition. `lease` means the same here as among the options. */
-export type CasChange = { readonly to: string } & CasCondition & Pick<PutOptions, 'lease'> & KeyTtl
+export type CasChange = { readonly to: string } & (CasCondition | { readonly ifVersion: number | null }) &
+  Pick<PutOptions, 'lease'> &
+  KeyTtl
 
 /** Options of `increment`. */
 export interface IncrementOptions extends CallOptions {
@@ -133,17 +142,25 @@ export function leaseFor(call: string, options: PutOptions | undefined): number 
   if (options === undefined) return undefined
   checkCallOptions(options)
   const lease = options.lease === undefined ? undefined : leaseId('lease', options.lease)
-  warnOfIgnored(call, options, OF_WRITE, ADVICE)
+  checkOtherFields(call, options, OF_WRITE, ADVICE)
   return lease
 }
 
 /** Compares and sets. @throws ParliamentError in its promise */
 export async function cas(calls: LawCalls, key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
   checkOptions('the new value and condition of cas', change, CHANGE_FIELDS)
-  const { to, if: value } = change as { readonly to: string; readonly if?: string }
-  const body = encode(() => casBody(key, change), value === undefined ? { key, to } : { key, to, if: value })
+  const {
+    to,
+    if: value,
+    ifVersion,
+    ifAbsent,
+  }: { to: string; if?: string; ifVersion?: unknown; ifAbsent?: true } = change
+  // The law knows an absent key only as `ifAbsent`.
+  const isAbsent = ifVersion === null && ifAbsent === undefined
+  const condition = (isAbsent ? { to, if: value, ifAbsent: true } : change) as { readonly to: string } & CasCondition
+  const body = encode(() => casBody(key, condition), value === undefined ? { key, to } : { key, to, if: value })
   const lease = leaseOfCas(change, options)
-  warnOfIgnored('the second argument of cas', change, lease === undefined ? OF_EXPIRING_CHANGE : OF_CHANGE, ADVICE)
+  checkOtherFields('the second argument of cas', change, lease === undefined ? OF_EXPIRING_CHANGE : OF_CHANGE, ADVICE)
   const ttlMs = lease === undefined && change.ttlMs !== undefined ? keyTtlFrom('ttlMs', change.ttlMs) : undefined
   if (lease === undefined && ttlMs === undefined)
     return await calls.petition(
@@ -157,7 +174,7 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
   // The law's `cas` reads neither of the two, and would keep the key for ever. A transaction does the same with them.
   const { ok, decree, results } = await transact(
     calls,
-    { if: [conditionOf(key, change)], then: [{ put: key, value: to, lease, ttlMs }], else: [{ get: key }] },
+    { if: [conditionOf(key, condition)], then: [{ put: key, value: to, lease, ttlMs }], else: [{ get: key }] },
     limitsIn(options),
   )
   return ok ? { decree, ok, value: to, version: decree } : { decree, ok, ...results[0] }

@@ -12,21 +12,21 @@ import {
   readRenewAnswer,
   renewQuestion,
 } from '@paxon/law'
-import { type Clock, type OptionNames, SharedTimer, warnOfIgnored } from '@paxon/messenger'
+import { type Clock, inBackground, type OptionNames, SharedTimer } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf } from '../deadline.js'
 import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
 import { DEADLINE_MS_MAX } from '../limits.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
-import { CALL_OPTIONS, type CallOptions, checkOptionsOf, OF_EVERY_CALL } from '../options.js'
+import { CALL_OPTIONS, type CallOptions, checkOptionsOf, checkOtherFields, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../times.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
 export interface Lease {
   /** The number of the decree that began the lease. */
   readonly id: number
-  /** The lease ends when the parliament has not heard of this program for so long. */
+  /** The lease ends when the parliament has not heard of this program for so long. Each new president counts anew. */
   readonly ttlMs: number
   /**
    * Aborts when the lease is lost, or could not be renewed for four fifths of its time, so that the program has the
@@ -187,7 +187,7 @@ export class Leases {
     const now = this.#clock.now()
     const isNearlyDue = ({ askedAt, ttlMs, isIdle }: KeptLease) =>
       !isIdle && now - askedAt >= RENEWED_ALONG_AFTER * ttlMs
-    void this.#renew([...this.#kept].filter(isNearlyDue))
+    void inBackground(() => this.#renew([...this.#kept].filter(isNearlyDue)))
   }
 
   /** Finds which of these are lost, and sets the alarm for the others. @returns whether one is due for a renewal */
@@ -343,7 +343,7 @@ export function leaseWishFrom(
   options: LeaseOptions = {},
 ): { readonly ttlMs: number; readonly limits: CallOptions } {
   checkOptions('the options of a lease', options, [...CALL_OPTIONS, 'ttlMs'])
-  warnOfIgnored('lease', options, OF_LEASE)
+  checkOtherFields('lease', options, OF_LEASE)
   const { ttlMs, signal, deadlineMs } = options
   return { ttlMs: ttlFrom(times, ttlMs), limits: { signal, deadlineMs } }
 }

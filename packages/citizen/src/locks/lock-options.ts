@@ -1,8 +1,8 @@
 import { LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '@paxon/law'
-import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
+import type { OptionNames } from '@paxon/messenger'
 import { badRequest, checkOptions, nameValue, ParliamentError, utf8 } from '@paxon/wire'
 import { checkText } from '../calls/law-calls.js'
-import { CALL_OPTIONS, type CallOptions, checkCallOptions, OF_EVERY_CALL } from '../options.js'
+import { CALL_OPTIONS, type CallOptions, checkCallOptions, checkOtherFields, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../times.js'
 import { ttlFrom } from './leases.js'
 
@@ -12,8 +12,9 @@ export type LockMode = 'exclusive' | 'shared'
 /** Options of `lock` and `acquire`. */
 export interface LockOptions extends CallOptions {
   /**
-   * If this program dies, the lock becomes free after this time. Default 10,000 ms; from 1,000 to 86,400,000 (a day). A
-   * longer one outlasts longer interruptions of the network. With `roundTripMs` the default and the least value grow.
+   * If this program dies, the lock becomes free after this time, which each new president begins again. Default
+   * 10,000 ms; from 1,000 to 86,400,000 (a day). A longer one outlasts longer interruptions of the network. With
+   * `roundTripMs` the default and the least value grow.
    */
   readonly ttlMs?: number | undefined
   /**
@@ -55,7 +56,7 @@ const OF_LOCK: OptionNames<LockOptions> = {
 export function wishFrom(times: Times, name: string, options: LockOptions = {}): Wish {
   checkLockName(name)
   checkOptions('the options of a lock', options, LOCK_OPTIONS)
-  warnOfIgnored('a lock', options, OF_LOCK)
+  checkOtherFields('a lock', options, OF_LOCK)
   const {
     ttlMs,
     waitMs = Number.POSITIVE_INFINITY,

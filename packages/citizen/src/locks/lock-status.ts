@@ -8,12 +8,11 @@ import {
   readLocksAnswer,
   WAITING_SHOWN_MAX,
 } from '@paxon/law'
-import { warnOfIgnored } from '@paxon/messenger'
 import { badRequest, checkOptions, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
 import type { ListInquiry } from '../keys/list.js'
-import { type CallOptions, checkOptionsOf, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { type CallOptions, checkOptionsOf, checkOtherFields, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { checkLockName, type LockMode } from './lock-options.js'
 
 // Looking at locks, and freeing those of others.
@@ -197,7 +196,7 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
 /** @throws ParliamentError BAD_REQUEST */
 function whoseFrom(whose: WhoseLock): WhoseLock {
   checkOptions('the holder of a lock', whose, ['token', 'lease', 'all'])
-  warnOfIgnored('freeLock', whose, { token: true, lease: true, all: true })
+  checkOtherFields('freeLock', whose, { token: true, lease: true, all: true })
   const { token, lease, all } = whose
   for (const [what, given] of Object.entries(lease === undefined ? { token } : { token, lease }))
     if (!(Number.isSafeInteger(given) && given >= 1))

@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { lockBody, readLockAnswer, readUnlockAnswer, shareBody, stealBody, unlockBody } from '@paxon/law'
-import type { Clock } from '@paxon/messenger'
+import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, nameValue, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { onAbort } from '../calls/pending-calls.js'
@@ -267,7 +267,7 @@ export class Locks {
   #freeLater({ names }: SharedLease, lease: KeptLease, name: string): void {
     lease.isInDoubt = true
     // If it has no other lock, and is about to get none, it ends right away.
-    if (names.size > 1) this.#unlock(lease, name).catch(() => {})
+    if (names.size > 1) inBackground(() => this.#unlock(lease, name)).catch(() => {})
   }
 
   #unlock(lease: KeptLease, name: string, deadlineMs = DEADLINE_MS_MAX): Promise<boolean> {
@@ -339,7 +339,7 @@ export class Locks {
     // Whatever it may still hold or wait for ends with it.
     this.#shared.delete(shared)
     const deadlineMs = Math.min(this.#leases.leftMs(lease), DEADLINE_MS_MAX)
-    lease.end({ deadlineMs }).catch(() => {})
+    inBackground(() => lease.end({ deadlineMs })).catch(() => {})
   }
 }
 

@@ -45,7 +45,7 @@ export interface WebLockOptions {
   readonly steal?: boolean | undefined
   /** Ends the wait when it aborts. It has no effect once the lock is granted. */
   readonly signal?: AbortSignal | undefined
-  /** If this program dies, the lock becomes free after this time; as for `lock`. */
+  /** If this program dies, the lock becomes free after this time, which each new president begins again. */
   readonly ttlMs?: number | undefined
 }
 

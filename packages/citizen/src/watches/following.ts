@@ -1,4 +1,4 @@
-import type { Clock } from '@paxon/messenger'
+import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, ParliamentError, type Topic } from '@paxon/wire'
 import { onAbort } from '../calls/pending-calls.js'
 import { isFinal } from '../errors.js'
@@ -187,7 +187,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     if (signal !== undefined) this.#stopListening = onAbort(signal, () => this.end())
     this.#stopDeadline = clock.after(deadlineMs, () => this.fail(notServed(deadlineMs, feed.lastError)))
     if (this.#after !== null && !hasSeen(this.#after)) this.delayed()
-    feed.follow(this)
+    inBackground(() => feed.follow(this))
   }
 
   /**
@@ -253,7 +253,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
   #resume(): void {
     if (this.#state !== 'paused') return
     this.#state = 'following'
-    this.#options.feed.follow(this)
+    inBackground(() => this.#options.feed.follow(this))
   }
 
   #fetch(more: () => Promise<Piece<E>>): void {
@@ -282,7 +282,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     const { code } = error as Partial<ParliamentError>
     if (code !== undefined && code !== 'STATE_GONE' && isFinal(code)) return this.fail(error)
     this.startOver()
-    this.#options.feed.follow(this)
+    inBackground(() => this.#options.feed.follow(this))
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Clock } from '@paxon/messenger'
+import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.js'
 import { type Moment, msSince } from '../moment.js'
@@ -93,7 +93,7 @@ export class KeyMirror implements Mirror {
     this.ready = this.#readiness.promise
     this.done = this.#ending.promise
     this.#stopTimer = options.clock.after(options.deadlineMs, () => this.#fail(this.#lateError()))
-    this.#follow().then(
+    inBackground(() => this.#follow()).then(
       () => this.close(),
       (error) => this.#fail(error),
     )

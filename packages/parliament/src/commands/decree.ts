@@ -189,7 +189,10 @@ const limit = command({
   examples: [['decree limit 512MiB', 'for priests with 2 GiB of memory']],
   run: async ({ values, args: { size: given = '' }, json }) => {
     const bytes = memoryArgument(given)
+    // Node would print the library's warning too, in a form for programmers.
+    process.removeAllListeners('warning')
     const { decree, ...result } = await asCitizen(values, (citizen, signal) => citizen.limitMemory(bytes, { signal }))
+    if (result.warning !== undefined) process.stderr.write(`parliament: ${result.warning}\n`)
     const inMiB = (count: number) => `${(count / 2 ** 20).toFixed(1)} MiB`
     const line = `decree ${decree}: keys and values may take ${inMiB(result.limit)}, and take ${inMiB(result.used)}`
     print(json, { decree, result }, line)

@@ -117,6 +117,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   entry: null,
   ledgerBytes: null,
   rss: null,
+  heapLimitBytes: null,
   pid: null,
 })
 

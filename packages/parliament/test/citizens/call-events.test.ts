@@ -1,7 +1,9 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { SpanStatusCode } from '@opentelemetry/api'
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node'
 import type { CallEvent } from '@paxon/citizen'
+import { TestParliament } from '@paxon/simulator'
 import { traceCalls } from '../../../../examples/tracing/spans.js'
 import { Island } from '../../../priest/test/island.js'
 import { citizenOf, failure, settled } from './citizen.js'
@@ -56,6 +58,8 @@ describe('the diagnostics channels', () => {
     const island = await Island.founded('alpha')
     const citizen = citizenOf(island, ['alpha'])
     await settled(island, citizen.limitMemory(2 ** 20))
+    started = []
+    ended = []
     await failure(
       island,
       citizen.put('key', '€'.repeat(300_000)).then(() => citizen.put('other', '€'.repeat(300_000))),
@@ -70,7 +74,6 @@ describe('the diagnostics channels', () => {
     await failure(island, citizen.get('key'))
     expect(ended.map(({ code }) => code)).toEqual([
       null,
-      null,
       'REFUSED_BY_LAW',
       'ABORTED',
       'UNREACHABLE',
@@ -79,6 +82,29 @@ describe('the diagnostics channels', () => {
     ])
     expect(started).toEqual(ended)
   })
+})
+
+test('what a citizen does in the background runs in the context of no caller', async () => {
+  const caller = new AsyncLocalStorage<string>()
+  await using parliament = await TestParliament.start({ priests: 1 })
+  const citizen = await caller.run('ada', () => parliament.connect())
+  const config = caller.run('ada', () => citizen.mirror({ prefix: 'config/' }))
+  const ofWork = await caller.run('ada', () => citizen.lock('a', () => caller.getStore(), { ttlMs: 2_000 }))
+  const held = await caller.run('bob', () => citizen.acquire('b', { ttlMs: 2_000 }))
+  await config.ready
+  const changed = new Promise((resolve) => config.onChange(() => resolve(caller.getStore())))
+  await caller.run('eve', () => citizen.put('config/log', 'debug'))
+  const contexts: unknown[] = []
+  for (const name of ['paxon:call:start', 'paxon:call:end'])
+    await new Promise<void>((resolve) =>
+      subscribe(name, function note() {
+        contexts.push(caller.getStore())
+        unsubscribe(name, note)
+        resolve()
+      }),
+    )
+  expect([ofWork, await changed, ...contexts]).toEqual(['ada', undefined, undefined, undefined])
+  await held.release()
 })
 
 test('examples/tracing makes a span of each call, as a child of the span of its caller', async () => {

@@ -71,8 +71,15 @@ test('increment prints the sum, and refuses what is no whole number', async () =
   expect(await run('increment', 'n', '--ttl', '1h')).toEqual({ code: 0, stdout: '1\n', stderr: '' })
   const [lower] = await terminal.json(['increment', 'n', '--by', '-5', ...at])
   expect(lower).toMatchObject({ result: { value: -4, ttlMs: expect.any(Number) } })
-  await run('put', 'n', 'many')
-  expect(await run('increment', 'n')).toMatchObject({ code: 1, stdout: '', stderr: expect.stringContaining('"n"') })
+  await run('put', 'n', '41\n')
+  const stderr = expect.stringMatching(/"n".*line end/)
+  expect(await run('increment', 'n')).toMatchObject({ code: 1, stdout: '', stderr })
+})
+
+test('a memory limit that the heap of a priest cannot hold is set, with one line of warning', async () => {
+  const stderr = expect.stringMatching(/^parliament: .*heap.*alpha.*\n$/)
+  expect(await run('decree', 'limit', '512GiB')).toMatchObject({ code: 0, stderr })
+  expect(await run('decree', 'limit', '128MiB')).toMatchObject({ code: 0, stderr: '' })
 })
 
 test('no module is loaded that a read with --at does not need', async () => {

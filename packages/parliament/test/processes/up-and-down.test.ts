@@ -137,6 +137,7 @@ describe('an island of three real processes', () => {
         diskFreeBytes: expect.any(Number),
         ledgerBytes: expect.any(Number),
         rss: expect.any(Number),
+        heapLimitBytes: expect.any(Number),
         pid,
         parliament: first.parliament,
       })),

@@ -1,0 +1,41 @@
+import { Island } from '../../../priest/test/island.js'
+import { citizenOf, settled } from './citizen.js'
+
+afterEach(() => jest.restoreAllMocks())
+
+test('a memory limit above half of the smallest heap is set with a warning, also while a priest is down', async () => {
+  const warn = jest.spyOn(process, 'emitWarning').mockImplementation()
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const small = island.host('gamma')
+  small.kill()
+  small.heapLimitBytes = 2 ** 29
+  void small.start()
+  await island.until(() => small.status.president !== null)
+  island.host('beta').kill()
+  const citizen = citizenOf(island, ['alpha'], { learn: true })
+  expect(await settled(island, citizen.limitMemory(2 ** 28))).not.toHaveProperty('warning')
+  const warning = expect.stringMatching(/gamma, 512 MiB.*at most 256 MiB/)
+  expect(await settled(island, citizen.limitMemory(2 ** 29))).toMatchObject({ limit: 2 ** 29, warning })
+  expect(warn.mock.calls).toEqual([[warning, { code: 'PAXON_MEMORY_LIMIT' }]])
+})
+
+test('the version null, which get gives for a key that does not exist, is a condition', async () => {
+  const island = await Island.founded('alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  const { version } = await settled(island, citizen.get('a'))
+  for (const ok of [true, false]) {
+    expect(await settled(island, citizen.cas('a', { ifVersion: version, to: 'v' }))).toMatchObject({ ok })
+    expect(await settled(island, citizen.cas('b', { ifVersion: version, to: 'v', ttlMs: 9_000 }))).toMatchObject({ ok })
+    const transaction = citizen.transact({ if: [{ key: 'c', version }], then: [{ put: 'c', value: 'v' }] })
+    expect(await settled(island, transaction)).toMatchObject({ ok })
+  }
+})
+
+test('an increment of a number with a line end names that cause', async () => {
+  const island = await Island.founded('alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  await settled(island, citizen.put('n', '41\n'))
+  const error = { code: 'REFUSED_BY_LAW', outcome: 'none', message: expect.stringMatching(/"n".*line end/) }
+  await expect(settled(island, citizen.increment('n'))).rejects.toMatchObject(error)
+  await expect(settled(island, citizen.transact({ then: [{ increment: 'n' }] }))).rejects.toMatchObject(error)
+})
