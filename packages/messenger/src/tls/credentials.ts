@@ -5,7 +5,8 @@ import type { Pem, TlsIdentity, TlsOptions } from './options.js'
 import { certificatesIn, privateKeyIn, unusable } from './pem.js'
 
 // Refuses here what diallers would refuse. Open connections outlast a certificate, so a bad one would otherwise be
-// noticed only when all priests have it, and one of them starts again.
+// noticed only when all priests have it, and one of them starts again. These checks are those that can be made at
+// once, as `setTls` needs them. OpenSSL has the last word, in handshake.ts.
 
 /** Certificates that were found usable. */
 export interface Credentials {
@@ -16,6 +17,9 @@ export interface Credentials {
   /** As clean PEM. Undefined: those that Node knows. */
   readonly authorities: readonly string[] | undefined
 }
+
+/** @internal */
+export const KEY_DOES_NOT_FIT = 'does not fit the certificate'
 
 const FOR_SERVERS = '1.3.6.1.5.5.7.3.1'
 
@@ -37,13 +41,14 @@ export function credentialsFrom(options: TlsOptions, urls: readonly string[], no
   const [own] = chain
   const privateKey = privateKeyIn(key, ofKey)
   if (!chain.some((each) => each.checkPrivateKey(privateKey)))
-    throw unusable(ofKey, `does not fit the certificate in ${ofCert}: give the key for which that one was made`)
-  const isInOrder = chain.every((each, at) => chain.slice(at + 1, at + 2).every((next) => isSignedBy(each, next)))
-  if (!isInOrder || !own.checkPrivateKey(privateKey))
+    throw unusable(ofKey, `${KEY_DOES_NOT_FIT} in ${ofCert}: give the key for which that one was made`)
+  if (!own.checkPrivateKey(privateKey))
     throw unusable(ofCert, 'has its chain in the wrong order: write its own certificate first, then who signed each')
-  const path = trusted === undefined ? chain : pathToRoot(chain, trusted, now)
-  if (path === null)
+  const signers = signersOf(own, chain, trusted ?? [], now)
+  if (trusted !== undefined && !signers.some((each) => isRootIn(trusted, each)))
     throw unusable(ofCert, `is not signed by an authority in ${ofCa}: add its root there, and intermediates behind it`)
+  // The authorities that Node knows may end the path early, before a cross-signed root that has expired.
+  const path = signers.filter((each, at) => trusted !== undefined || at < 2 || whyNotValid(each, now) === null)
   for (const each of path) {
     const why = whyNotValid(each, now)
     if (why !== null) throw unusable(chain.includes(each) ? ofCert : ofCa, why)
@@ -72,19 +77,29 @@ function authoritiesIn(ca: Pem | readonly Pem[], origin: string): X509Certificat
 const isSignedBy = (certificate: X509Certificate, issuer: X509Certificate): boolean =>
   certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
 
-/** The certificates by which a dialler would come from the first of the chain to a root that it trusts. */
-function pathToRoot(chain: readonly X509Certificate[], trusted: readonly X509Certificate[], now: number) {
+const isRootIn = (trusted: readonly X509Certificate[], { subject, issuer, raw }: X509Certificate): boolean =>
+  subject === issuer && trusted.some((each) => each.raw.equals(raw))
+
+/** A certificate and who signed each, up to a trusted root or as far as they are known. Their order does not matter. */
+function signersOf(
+  own: X509Certificate,
+  chain: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+  now: number,
+) {
   // An authority that was renewed may be there twice.
-  const usableUntil = (certificate: X509Certificate) => (whyNotValid(certificate, now) ? 0 : endOf(certificate))
-  const candidates = [...trusted.toSorted((a, b) => usableUntil(b) - usableUntil(a)), ...chain]
+  const isLapsed = (certificate: X509Certificate) => Number(whyNotValid(certificate, now) !== null)
+  const candidates = [
+    ...trusted.toSorted((a, b) => isLapsed(a) - isLapsed(b) || endOf(b) - endOf(a)),
+    ...chain.toSorted((a, b) => isLapsed(a) - isLapsed(b)),
+  ]
   const path: X509Certificate[] = []
-  for (let next = chain[0]; next !== undefined && !path.includes(next); ) {
-    const last = next
+  for (let next: X509Certificate | undefined = own; next !== undefined && !path.includes(next); ) {
+    const last: X509Certificate = next
     path.push(last)
-    if (last.subject === last.issuer && trusted.some(({ raw }) => raw.equals(last.raw))) return path
-    next = candidates.find((each) => isSignedBy(last, each))
+    next = isRootIn(trusted, last) ? undefined : candidates.find((each) => isSignedBy(last, each))
   }
-  return null
+  return path
 }
 
 const endOf = ({ validTo }: X509Certificate): number => Date.parse(validTo)

@@ -1,4 +1,5 @@
-import { isIP, type Socket } from 'node:net'
+import { isIP } from 'node:net'
+import type { Duplex } from 'node:stream'
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { showInvisible } from '@paxon/wire'
 
@@ -6,9 +7,9 @@ import { showInvisible } from '@paxon/wire'
 const contexts = new WeakMap<readonly string[], SecureContext>()
 
 /** Begins TLS over a socket that is connected to this host. */
-export function dialTls(socket: Socket, host: string, authorities: readonly string[] | undefined): TLSSocket {
+export function dialTls(socket: Duplex, host: string, authorities: readonly string[] | undefined): TLSSocket {
   return connect({
-    socket: socket.setNoDelay(),
+    socket,
     host,
     servername: isIP(host) === 0 ? host : '',
     // Also with NODE_TLS_REJECT_UNAUTHORIZED=0. The proof of the secret is not bound to the connection, so whoever
@@ -25,14 +26,17 @@ function contextOf(authorities: readonly string[]): SecureContext {
 }
 
 interface TlsError extends Error {
-  readonly code?: string
+  readonly code?: string | undefined
   readonly reason?: string
 }
 
 const CAUSE_LENGTH_MAX = 300
 
-/** Why a handshake has failed and what to do; null for an error that has nothing to do with TLS. */
-export function tlsFailureText({ code = '', reason, message }: TlsError): string | null {
+/**
+ * Why a handshake has failed and what to do; null for an error that has nothing to do with TLS.
+ * @param socket knows whether it has refused the certificate, for whichever of OpenSSL's many reasons
+ */
+export function tlsFailureText({ code = '', reason, message }: TlsError, socket?: TLSSocket): string | null {
   // The other side chooses the names in it. The messages of OpenSSL have numbers that differ each time.
   const cause = showInvisible((reason ?? openSslReason(message) ?? message).slice(0, CAUSE_LENGTH_MAX))
   if (/wrong version number|packet length too long/.test(cause))
@@ -42,10 +46,12 @@ export function tlsFailureText({ code = '', reason, message }: TlsError): string
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return `its certificate is for another name (${cause.trim()}): dial a name that it has, or give it another`
   if (/SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)|CERT_SIGNATURE_FAILURE/.test(code))
-    return `its certificate is from an unknown authority (${cause}): ${NAME_THE_AUTHORITY}`
-  return /^(?:EPROTO|ERR_(?:SSL|TLS)_)|CERT|INVALID_(?:CA|PURPOSE)/.test(code) ? `TLS has failed (${cause})` : null
+    return `its certificate is from an unknown authority, or lacks an intermediate one (${cause}): ${NAME_THE_AUTHORITY}`
+  if (socket?.authorizationError) return `its certificate is not accepted (${cause}): give it another`
+  return /^(?:EPROTO|ERR_(?:SSL|TLS)_)/.test(code) ? `TLS has failed (${cause})` : null
 }
 
-const NAME_THE_AUTHORITY = 'name that one with --tls-ca FILE, the option tls.ca, or NODE_EXTRA_CA_CERTS=FILE'
+const NAME_THE_AUTHORITY =
+  'name the root with --tls-ca FILE, the option tls.ca, or NODE_EXTRA_CA_CERTS=FILE, and put intermediates into its --tls-cert'
 
 const openSslReason = (message: string): string | undefined => /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1]

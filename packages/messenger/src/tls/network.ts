@@ -2,6 +2,7 @@ import { checkOptions, definedOf, ParliamentError } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.js'
 import { type Credentials, credentialsFrom } from './credentials.js'
+import { handshakeFailure } from './handshake.js'
 import { type TlsCertificates, type TlsIdentity, type TlsOptions, type TlsTrust, withTls } from './options.js'
 
 const HOUR_MS = 3_600_000
@@ -66,6 +67,7 @@ export class TlsNetwork implements Network {
     this.#options = options
     this.#warnedOfEndAt = Number.NEGATIVE_INFINITY
     this.#warnOfEnd()
+    void this.#warnOfRefusal()
   }
 
   dial(options: DialOptions, done: (connection: Connection | null, failure: DialFailure | null) => void): () => void {
@@ -99,6 +101,7 @@ export class TlsNetwork implements Network {
       cancel = this.#owner.clock.after(HOUR_MS, look)
     }
     look()
+    void this.#warnOfRefusal()
     return {
       port: listener.port,
       close: (done) => {
@@ -116,6 +119,16 @@ export class TlsNetwork implements Network {
     const end = new Date(endsAt).toISOString()
     const what = `its certificate, or that of its authority, ${now > endsAt ? 'has ended' : 'ends'} on ${end}`
     this.#owner.warn?.({ event: 'certificate ends', end }, `${what}: renew it, since nobody can connect after that`)
+  }
+
+  async #warnOfRefusal(): Promise<void> {
+    const credentials = this.#credentials
+    const why = await handshakeFailure(credentials)
+    if (why !== null && credentials === this.#credentials)
+      this.#owner.warn?.(
+        { event: 'certificate refused', why },
+        `whoever trusts the same authorities as this process cannot connect to it, since ${why}`,
+      )
   }
 
   #wallNow(): number {

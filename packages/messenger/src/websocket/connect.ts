@@ -1,5 +1,6 @@
-import { type LookupAddress, lookup } from 'node:dns'
+import type { LookupAddress } from 'node:dns'
 import { connect, isIP, type Socket } from 'node:net'
+import { lookUp } from './lookup.js'
 
 /**
  * After so long without an answer the next address of a name is tried too, ms (RFC 8305). A host that is 300 ms away is
@@ -18,7 +19,7 @@ type Connected = (error: DialError | null, socket: Socket | null) => void
 /**
  * Connects to the first address of a host that answers. Earlier attempts go on while later addresses are tried: Node
  * itself ends each after 250 ms, so that it never reaches a host which is further away than that.
- * @returns gives up; `done` is not called then
+ * @returns gives up; `done` is not called then. To be called after a failure too.
  */
 export function connectToHost(host: string, port: number, done: Connected): () => void {
   const attempts = new Set<Socket>()
@@ -26,8 +27,10 @@ export function connectToHost(host: string, port: number, done: Connected): () =
   let untried: readonly LookupAddress[] = []
   let nextTimer: NodeJS.Timeout | undefined
   let isOver = false
+  let endLookup = () => {}
 
   const end = () => {
+    if (!isOver) endLookup()
     isOver = true
     clearTimeout(nextTimer)
     for (const socket of attempts) socket.destroy()
@@ -57,19 +60,18 @@ export function connectToHost(host: string, port: number, done: Connected): () =
     })
   }
   const found = (error: Error | null, addresses: readonly LookupAddress[]) => {
-    if (isOver) return
     if (error !== null) return done(error, null)
     untried = byTurns(addresses)
     tryNext()
   }
   const family = isIP(host)
-  if (family === 0) sharedLookup(host, found)
+  if (family === 0) endLookup = lookUp(host, found)
   else found(null, [{ address: host, family }])
   return end
 }
 
 /**
- * IPv6 and IPv4 in turn, beginning with what the system prefers, since all addresses of one kind may be unreachable.
+ * IPv6 and IPv4 in turn, beginning with the kind of the first, since all addresses of one kind may be unreachable.
  */
 function byTurns(addresses: readonly LookupAddress[]): LookupAddress[] {
   const preferred = addresses.filter(({ family }) => family === addresses[0]?.family)
@@ -81,28 +83,4 @@ function joined(errors: readonly DialError[]): DialError {
   const [first] = errors
   if (first !== undefined && errors.length === 1) return first
   return Object.assign(new AggregateError(errors), { code: first?.code ?? 'ENOTFOUND' })
-}
-
-type LookupDone = (error: Error | null, addresses: readonly LookupAddress[]) => void
-
-/** Those who wait for each lookup that is under way. */
-const lookups = new Map<string, LookupDone[]>()
-
-/**
- * Looks a name up for each dial, but never twice at once. A lookup cannot be cancelled: while a name server does not
- * answer, it occupies one of the few threads that Node has for lookups, for many seconds. Without this, the dials to
- * one absent priest would keep others from being dialled.
- */
-function sharedLookup(name: string, done: LookupDone): void {
-  const waiting = lookups.get(name)
-  if (waiting !== undefined) {
-    waiting.push(done)
-    return
-  }
-  const all = [done]
-  lookups.set(name, all)
-  lookup(name, { all: true }, (error, addresses) => {
-    lookups.delete(name)
-    for (const each of all) each(error, addresses)
-  })
 }

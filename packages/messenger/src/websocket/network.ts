@@ -1,7 +1,9 @@
 import type { ClientRequestArgs } from 'node:http'
 import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { definedOf, type Optional, SUBPROTOCOL } from '@paxon/wire'
 import WebSocket from 'ws'
+import { BrowserConnection, type BrowserSocket } from '../browser/network.js'
 import { limitExchange, systemClock } from '../clocks.js'
 import {
   CLOSE_TIMEOUT_MS,
@@ -20,6 +22,7 @@ import { connectToHost, type DialError } from './connect.js'
 import { WebSocketConnection } from './connection.js'
 import { dialInTurn } from './dial-queue.js'
 import { listenForWebSockets } from './listen.js'
+import { slowLookupText } from './lookup.js'
 import { DEFAULT_SETTINGS, dialLimitMs, dialledUrl, INVALID_ADDRESS, type WebSocketSettings } from './options.js'
 
 /** Connections over WebSocket, in Node. One port serves all doors, which differ by their path, and GET requests. */
@@ -59,18 +62,28 @@ function dialWebSocket(
 
   let settled = false
   let stopConnecting = () => {}
+  let secured: TLSSocket | undefined
   const limitMs = dialLimitMs(options)
-  const cancelLate = limitExchange(systemClock, limitMs, () => fail('unreachable', `no answer in ${limitMs} ms`))
+  const late = () => fail('unreachable', slowLookupText(url) ?? `no answer in ${limitMs} ms`)
+  const cancelLate = limitExchange(systemClock, limitMs, late)
   const webSocket = new WebSocket(requested, SUBPROTOCOL, {
-    ...clientOptions(options.maxFrameBytes),
+    ...clientOptions(options),
     createConnection: connect as unknown as WebSocket.ClientOptions['createConnection'],
   })
-  let socket: Socket
+  let socket: Socket | undefined
   webSocket.once('upgrade', (response) => {
     socket = response.socket
   })
   webSocket.once('open', () => {
-    if (settle()) done(new WebSocketConnection(webSocket, socket, 'dialled', url, settings.highWaterBytes), null)
+    if (!settle()) return
+    const { highWaterBytes } = settings
+    if (socket !== undefined) done(new WebSocketConnection(webSocket, socket, 'dialled', url, highWaterBytes), null)
+    // Bun 1.3 puts a module of its own in the place of ws, which shows no more of its socket than a browser does.
+    else
+      done(
+        new BrowserConnection(webSocket as unknown as BrowserSocket, url, options.maxFrameBytes, highWaterBytes),
+        null,
+      )
   })
   webSocket.once('unexpected-response', (_request, response) => {
     const status = `${response.statusCode} ${response.statusMessage}`
@@ -79,7 +92,7 @@ function dialWebSocket(
   })
   // terminate() causes an error too, and an error that nobody handles would end the process.
   webSocket.on('error', (error: DialError) => {
-    const ofTls = tlsFailureText(error)
+    const ofTls = tlsFailureText(error, secured)
     if (ofTls === null) fail(kindOf(error), error.errors?.map(({ message }) => message).join(', ') ?? error.message)
     else fail('tls', ofTls)
   })
@@ -89,8 +102,9 @@ function dialWebSocket(
   function connect(to: ClientRequestArgs, connected: (error: Error | null, socket?: Socket) => void): void {
     const host = String(to.host)
     stopConnecting = connectToHost(host, Number(to.port), (error, socket) => {
-      if (socket === null) connected(error)
-      else connected(null, url.startsWith('wss:') ? dialTls(socket, host, options.authorities) : socket)
+      if (socket === null) return connected(error)
+      if (url.startsWith('wss:')) secured = dialTls(socket.setNoDelay(), host, options.authorities)
+      connected(null, secured ?? socket)
     })
   }
   function settle(): boolean {
@@ -110,8 +124,13 @@ function dialWebSocket(
   }
 }
 
-function clientOptions(maxFrameBytes: number): WebSocket.ClientOptions & { closeTimeout: number } {
+function clientOptions({
+  maxFrameBytes,
+  authorities,
+}: DialOptions): WebSocket.ClientOptions & { closeTimeout: number; tls: object } {
   return {
+    // Only Bun 1.3 reads this, since it makes the connection itself.
+    tls: definedOf({ ca: authorities, rejectUnauthorized: true }),
     perMessageDeflate: false,
     maxPayload: maxFrameBytes,
     closeTimeout: CLOSE_TIMEOUT_MS,

@@ -31,10 +31,16 @@ export class Authority implements Issued {
   private readonly name: string
 
   /** @param parent signs it; without one it is a root */
-  constructor(parent?: Authority, wanted: Wanted & { readonly name?: string } = {}) {
+  constructor(parent?: Authority, wanted: Wanted & { readonly name?: string; readonly extensions?: string } = {}) {
     this.key = wanted.key ?? newKey()
     this.name = wanted.name ?? `authority-${randomBytes(4).toString('hex')}`
-    this.cert = signed(this.name, this.key, 'basicConstraints=CA:TRUE', { to: 1_000, ...wanted }, parent)
+    this.cert = signed(
+      this.name,
+      this.key,
+      wanted.extensions ?? 'basicConstraints=CA:TRUE',
+      { to: 1_000, ...wanted },
+      parent,
+    )
   }
 
   issue(wanted: Wanted = {}): Issued {

@@ -1,6 +1,6 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { ParliamentError } from '@paxon/wire'
-import { PEM_BYTES_MAX, type TlsOptions } from '../../src/index.js'
+import { PEM_BYTES_MAX, type TlsOptions, tryCertificates } from '../../src/index.js'
 import { credentialsFrom } from '../../src/tls/credentials.js'
 import { Authority, DAY_MS } from './authority.js'
 
@@ -50,7 +50,6 @@ test.each<[string, () => TlsOptions, RegExp]>([
   ['one whose root is not trusted', () => ({ ...below, ca: middle.cert }), /^tls\.cert .*root/],
   ['one of an expired authority', () => ({ ...lapsed.issue(), ca: lapsed.cert }), /^tls\.ca .*expired/],
   ['a chain that begins with an authority', () => ({ ...below, cert: middle.cert + below.cert }), /^tls\.cert .*order/],
-  ['a chain with its root too early', () => ({ ...below, cert: below.cert + root.cert + middle.cert }), /order/],
   ['a key that does not fit', () => ({ key: below.key }), /^tls\.key .*tls\.cert/],
   ['a key with a passphrase', () => ({ key: locked('pkcs8') }), /^tls\.key .*passphrase/],
   ['the same in the older format', () => ({ key: locked('sec1') }), /^tls\.key .*passphrase/],
@@ -96,4 +95,36 @@ test('names are judged as diallers judge them', () => {
   const wild = root.issue({ names: 'DNS:*.pods.test,DNS:*.short,IP:::1' })
   for (const host of ['a.pods.test', '[::1]']) expect(read(wild, `wss://${host}:1`).identity).not.toBeNull()
   for (const host of ['a.b.pods.test', 'a.short']) expect(() => read(wild, `wss://${host}:1`)).toThrow(host)
+})
+
+describe('OpenSSL has the last word', () => {
+  const renewed = new Authority(undefined, { name: 'new-root' })
+  const crossed = (wanted = {}) => new Authority(root, { name: 'new-root', key: renewed.key, ...wanted }).cert
+  const belowNew = renewed.issue()
+
+  test.each<[string, () => TlsOptions]>([
+    ['its root before the intermediate', () => ({ ...below, cert: below.cert + root.cert + middle.cert })],
+    ['its own certificate twice', () => ({ ...below, cert: below.cert + below.cert + middle.cert })],
+    ['the intermediate twice', () => ({ ...below, cert: below.cert + middle.cert + middle.cert })],
+    ['a cross-signed root', () => ({ ...belowNew, cert: belowNew.cert + crossed() + root.cert + renewed.cert })],
+    [
+      'an expired one before it',
+      () => ({ ...belowNew, cert: belowNew.cert + crossed({ from: -2, to: -1 }) + crossed() }),
+    ],
+    ['only names that the handshake does not ask for', () => root.issue({ names: 'DNS:b.test' })],
+  ])('and accepts a chain with %s', async (_, chain) => {
+    expect(await tryCertificates({ ca: root.cert, ...chain() })).toBeNull()
+  })
+
+  test.each([
+    ['basicConstraints=CA:TRUE\nnameConstraints=permitted;DNS:corp.test', /subtree/],
+    ['basicConstraints=CA:TRUE,pathlen:0', /path length/],
+    ['basicConstraints=CA:FALSE', /not accepted/],
+    ['basicConstraints=CA:TRUE\nextendedKeyUsage=clientAuth', /purpose/],
+  ])('and refuses what is below an authority with %j', async (extensions, cause) => {
+    const limited = new Authority(root, { extensions })
+    const issuer = new Authority(limited)
+    const { cert, key } = issuer.issue()
+    expect(await tryCertificates({ cert: cert + issuer.cert + limited.cert, key, ca: root.cert })).toMatch(cause)
+  })
 })

@@ -108,6 +108,24 @@ describe('a dial says what is wrong with', () => {
   })
 })
 
+test('a dial fails as one of TLS for a reason of OpenSSL that Node has no code for', async () => {
+  const limited = new Authority(authority, {
+    extensions: 'basicConstraints=CA:TRUE\nnameConstraints=permitted;DNS:a.test',
+  })
+  const { cert, key } = limited.issue()
+  const { wss } = await open(new Side({ cert: cert + limited.cert, key }))
+  expect(await dial(new Side({ ca }), wss)).toEqual(failedWith(/subtree/))
+})
+
+test('a listener warns of a certificate that the authorities of Node do not accept', async () => {
+  const listener = new Side(authority.issue())
+  await open(listener)
+  expect(await listener.firstLogged()).toEqual({
+    event: 'certificate refused',
+    why: expect.stringContaining('intermediate'),
+  })
+})
+
 test('no option switches the check of certificates off', () => {
   const unchecked = { ca, rejectUnauthorized: false }
   expect(() => new Side(unchecked)).toThrow(expect.objectContaining({ code: 'BAD_REQUEST' }))

@@ -2,7 +2,7 @@ import dns from 'node:dns'
 import { createServer } from 'node:http'
 import net, { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
-import { WebSocketServer } from 'ws'
+import WebSocket, { WebSocketServer } from 'ws'
 import { WebSocketNetwork } from '../../src/index.js'
 import { DIALS_AT_ONCE } from '../../src/websocket/dial-queue.js'
 import { dial, inTime, openPort, reach } from '../conformance/port.js'
@@ -123,14 +123,14 @@ describe('a dial', () => {
     }
   })
 
-  /** No test asks a real name server. */
+  /** No test asks a real name server: names below `localhost` are left to the system. */
   const mockLookup = (lookup: (name: string, options: unknown, done: (...answer: never[]) => void) => void) =>
     jest.spyOn(dns, 'lookup').mockImplementation(lookup as unknown as typeof dns.lookup)
 
   test('of an unknown name is unreachable', async () => {
-    const error = Object.assign(new Error('getaddrinfo ENOTFOUND nobody.test'), { code: 'ENOTFOUND' })
+    const error = Object.assign(new Error('getaddrinfo ENOTFOUND nobody.localhost'), { code: 'ENOTFOUND' })
     mockLookup((_name, _options, done) => process.nextTick(done, error))
-    expect(await dial(network, 'ws://nobody.test:1')).toMatchObject({ kind: 'unreachable' })
+    expect(await dial(network, 'ws://nobody.localhost:1')).toMatchObject({ kind: 'unreachable' })
   })
 
   test('of a name with several addresses is refused if one of them refuses and none accepts', async () => {
@@ -142,11 +142,11 @@ describe('a dial', () => {
       { address: '127.0.0.1', family: 4 },
     ]
     const spy = mockLookup((_name, _options, done) => process.nextTick(done, null, addresses))
-    expect(await dial(network, `ws://two.test:${port.listener.port}`)).toEqual({
+    expect(await dial(network, `ws://two.localhost:${port.listener.port}`)).toEqual({
       kind: 'refused',
       message: expect.stringContaining('127.0.0.1'),
     })
-    await dial(network, `ws://two.test:${port.listener.port}`)
+    await dial(network, `ws://two.localhost:${port.listener.port}`)
     // Each dial looks the name up again.
     expect(spy).toHaveBeenCalledTimes(2)
   })
@@ -166,7 +166,7 @@ describe('a dial', () => {
       if (host === '127.0.0.2') setTimeout(() => socket.connect(listener.port, '127.0.0.1'), 300)
       return socket
     })
-    const near = await reach(network, `ws://far.test:${listener.port}`, { timeoutMs: 1_000 })
+    const near = await reach(network, `ws://far.localhost:${listener.port}`, { timeoutMs: 1_000 })
     expect(tried).toEqual(['127.0.0.2', '127.0.0.3'])
     near.connection.terminate()
     await close()
@@ -184,7 +184,7 @@ describe('a dial', () => {
     const { listener, close } = await openPort(network)
     const answers: ((error: null, all: readonly { address: string; family: number }[]) => void)[] = []
     mockLookup((_name, _options, done) => answers.push(done as unknown as (typeof answers)[number]))
-    const url = `ws://slow.test:${listener.port}`
+    const url = `ws://slow.localhost:${listener.port}`
     for (let dials = 0; dials < 2; dials++)
       expect(await dial(network, url, { timeoutMs: 20 })).toMatchObject({ kind: 'unreachable' })
     const last = reach(network, url)
@@ -206,4 +206,18 @@ describe('a dial', () => {
     expect([...(await inTime('a frame', bytes))]).toEqual([0x82, 0x83, 0, 0, 0, 0, 97, 98, 99])
     near.connection.terminate()
   })
+})
+
+test('a dial works where ws has no event `upgrade`, as under Bun 1.3', async () => {
+  const port = await openPort(network)
+  const { emit } = WebSocket.prototype
+  const spy = jest.spyOn(WebSocket.prototype, 'emit').mockImplementation(function (this: WebSocket, event, ...values) {
+    return event !== 'upgrade' && emit.call(this, event, ...values)
+  })
+  const near = await reach(network, `ws://127.0.0.1:${port.listener.port}`).finally(() => spy.mockRestore())
+  const far = await port.arrival('peer')
+  near.send('there')
+  far.send('back')
+  expect([await far.receives(1), await near.receives(1)]).toEqual([['there'], ['back']])
+  await port.close()
 })

@@ -1,0 +1,32 @@
+import { Duplex, PassThrough } from 'node:stream'
+import { createServer } from 'node:tls'
+import { type Credentials, credentialsFrom } from './credentials.js'
+import { dialTls, tlsFailureText } from './dial.js'
+import type { TlsOptions } from './options.js'
+
+/**
+ * Why a dialler with these authorities would refuse this certificate; null if it would not, or there is none.
+ * @throws ParliamentError USAGE for what is wrong without a handshake
+ * @internal
+ */
+export const tryCertificates = async (options: TlsOptions): Promise<string | null> =>
+  handshakeFailure(credentialsFrom(options, [], Date.now()))
+
+/** Lets OpenSSL judge a certificate, in a handshake in memory. The names in it are left to {@link credentialsFrom}. */
+export async function handshakeFailure({ identity, authorities }: Credentials): Promise<string | null> {
+  if (identity === null) return null
+  const [there, back] = [new PassThrough(), new PassThrough()]
+  const end = (readable: Duplex, writable: Duplex) => Duplex.from({ readable, writable }).on('error', () => {})
+  createServer(identity).emit('connection', end(there, back))
+  const dialler = dialTls(end(back, there), 'localhost', authorities)
+  const why = await new Promise<string | null>((resolve) => {
+    dialler.on('secureConnect', () => resolve(null))
+    dialler.on('error', (error: NodeJS.ErrnoException) => {
+      // Node compares names only after OpenSSL has accepted the chain.
+      if (error.code === 'ERR_TLS_CERT_ALTNAME_INVALID') resolve(null)
+      else resolve(tlsFailureText(error, dialler) ?? error.message)
+    })
+  })
+  for (const stream of [dialler, there, back]) stream.destroy()
+  return why
+}
