@@ -1,17 +1,16 @@
 import { type Access, askPriest, type PriestAnswer } from '@paxon/god'
-import type { PriestStatus } from '@paxon/wire'
 import { command } from '../command.js'
-import { judgeHealth, progressOf, type Trial } from '../output/health-report.js'
+import { type HealthReport, judgeHealth, progressOf, type Trial } from '../output/health-report.js'
 import { EXIT, print } from '../output/print.js'
 import { countdown, networkDefault, roundTrip, secretFile } from '../settings/flags.js'
 import { at, dir, type PriestAddresses, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
 import { tlsCa, tlsFilesFrom } from '../settings/tls.js'
-import { accessWith, askStatus, STATUS_ROUND_TRIPS, statusIn, surveyPriests } from './survey.js'
+import { accessWith, askStatus, isOver, persist, STATUS_ROUND_TRIPS, statusIn, surveyPriests } from './survey.js'
 
-/** The part of the deadline in which a priest has to answer, and afterwards to carry out the decree. */
-const ANSWER_SHARE = 1 / 5
+/** After this part of the deadline without a result, another priest is asked for the decree too. */
+const TURN_SHARE = 1 / 5
 /** How often a priest is asked that has not carried out the decree yet: it hears of it with the next heartbeat, ms. */
 const ASK_AGAIN_MS = 100
 
@@ -23,9 +22,9 @@ const settings = {
   'secret-file': secretFile,
   'tls-ca': tlsCa,
   deadline: value(
-    'how long it may take; a priest that needs over a fifth of it is absent or lags',
+    'how long it may take; a priest that needs longer is absent or lags',
     duration,
-    networkDefault(5_000, STATUS_ROUND_TRIPS / ANSWER_SHARE),
+    networkDefault(5_000, STATUS_ROUND_TRIPS / TURN_SHARE),
   ),
   'round-trip': roundTrip,
 } satisfies Settings
@@ -40,76 +39,102 @@ export const health = command({
   ],
   run: async ({ values, json }) => {
     const leftMs = countdown(values.deadline)
-    const answerMs = Math.ceil(values.deadline * ANSWER_SHARE)
     const addresses = await priestAddresses(values)
     const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls)
-    const urls = await priestsToTry(addresses, access, answerMs)
+    const report = await examine(addresses, access, leftMs)
     if (addresses.guessed) sayGuessed()
-    const trial = await passDecree(urls, addresses, access, () => leftMs() - answerMs)
-    const decree = trial.passed ? trial.decree : 0
-    const lines = await surveyPriests(addresses, (url, parliament) =>
-      statusAfter(decree, url, parliament, access, countdown(Math.min(answerMs, leftMs()))),
-    )
-    const report = judgeHealth(trial, lines)
     print(json, report, report.text)
     return EXIT_OF[report.health]
   },
 })
 
-/** The addresses at which a priest answers: first the president's, then those of priests that hear one. */
-async function priestsToTry(addresses: PriestAddresses, access: Access, answerMs: number): Promise<string[]> {
-  const found: { url: string; rank: number }[] = []
-  await surveyPriests(addresses, async (url, parliament) => {
-    const answer = await askStatus(url, parliament, access, countdown(answerMs))
-    const status = statusIn(answer)
-    if (status !== null)
-      found.push({ url, rank: status.president === null ? 2 : status.president === status.name ? 0 : 1 })
-    return answer
+/** Every priest has until the deadline. So that a frozen one holds up nothing, the decree is tried meanwhile. */
+export async function examine(addresses: PriestAddresses, access: Access, leftMs: () => number): Promise<HealthReport> {
+  const turnMs = leftMs() * TURN_SHARE
+  const atMostATurn = (event: Promise<unknown>) =>
+    new Promise<void>((resolve) => {
+      const cancel = access.clock.after(turnMs, resolve)
+      void event.then(cancel).then(resolve)
+    })
+  const firstAnswers = new Map<string, Promise<PriestAnswer>>()
+  const attempts: Promise<Trial | null>[] = []
+  let lastTurn = Promise.resolve()
+  let pass: (trial: Trial) => void = () => {}
+  let hasPassed = false
+  const passed = new Promise<Trial>((resolve) => {
+    pass = resolve
   })
-  return found.sort((a, b) => a.rank - b.rank).map(({ url }) => url)
+  /** One priest after the other, but a slow one goes on trying beside the next. */
+  const tryInTurn = (url: string) => {
+    const attempt = lastTurn.then(async () => {
+      const trial = hasPassed || isOver(leftMs) ? null : await passDecree(url, addresses.parliament, access, leftMs)
+      hasPassed ||= trial?.passed === true
+      if (trial?.passed) pass(trial)
+      return trial
+    })
+    lastTurn = lastTurn.then(() => atMostATurn(attempt))
+    return attempt
+  }
+  const surveyed = surveyPriests(addresses, async (url, parliament) => {
+    const asked = askStatus(url, parliament, access, leftMs)
+    firstAnswers.set(url, asked)
+    const status = statusIn(await asked)
+    // The president comes first, since its reason for a refusal says most.
+    if (status !== null && status.president === status.name) attempts.unshift(tryInTurn(url))
+    else if (status !== null) attempts.push(othersTurn.then(() => tryInTurn(url)))
+    return asked
+  })
+  const othersTurn: Promise<void> = atMostATurn(surveyed.catch(() => {}))
+  const failed = surveyed.then(async () => (await Promise.all(attempts)).find((trial) => trial !== null) ?? TOO_LATE)
+  const trial = await Promise.race([passed, failed])
+  if (attempts.length === 0) return judgeHealth(NOBODY, await surveyed)
+  const lines = await surveyPriests(addresses, (url, parliament) =>
+    statusAfter(trial, firstAnswers.get(url), () => askStatus(url, parliament, access, leftMs), leftMs),
+  )
+  return judgeHealth(trial, lines)
 }
+
+const NOBODY: Trial = { passed: false, code: 'UNREACHABLE', why: 'no priest answers' }
+const TOO_LATE: Trial = { passed: false, code: 'NO_MAJORITY', why: 'no decree passed in time' }
 
 /**
  * Opens a session, as each client does before its first write. That is a decree for every law and release, it needs
  * the disks of a majority, is refused like any write if they are full, and changes no key.
+ * @returns null if the priest does not answer
  */
 async function passDecree(
-  urls: readonly string[],
-  { parliament }: PriestAddresses,
-  access: Access,
-  leftMs: () => number,
-): Promise<Trial> {
-  let refusal: Extract<Trial, { passed: false }> | null = null
-  for (const [index, url] of urls.entries()) {
-    // A priest that is cut off keeps the request until its time is over, and must leave some for the others.
-    const ms = Math.floor(index === urls.length - 1 ? leftMs() : leftMs() / 2)
-    if (ms < 1) break
-    // The priest gives up first, so that its reason arrives.
-    const request = { type: 'session', id: 1, left: Math.floor(ms * 0.8), ownId: true } as const
-    const { reply } = await askPriest(url, access, { request, parliament, leftMs: countdown(ms) })
-    if (reply?.type === 'answer') return { passed: true, decree: reply.decree, parliament: reply.parliament }
-    if (reply?.type === 'error') refusal ??= { passed: false, code: reply.code, why: reply.message }
-  }
-  if (refusal !== null) return refusal
-  return urls.length === 0
-    ? { passed: false, code: 'UNREACHABLE', why: 'no priest answers' }
-    : { passed: false, code: 'NO_MAJORITY', why: 'no decree passed in time' }
-}
-
-/** Asks a priest until it has synced and carried out the decree, or its time is over. */
-async function statusAfter(
-  decree: number,
   url: string,
   parliament: string | null,
   access: Access,
   leftMs: () => number,
+): Promise<Trial | null> {
+  const { reply } = await persist(leftMs, () => {
+    // The priest gives up first, so that its reason arrives.
+    const request = { type: 'session', id: 1, left: Math.ceil(leftMs() * 0.8), ownId: true } as const
+    return askPriest(url, access, { request, parliament, leftMs })
+  })
+  if (reply?.type === 'answer') return { passed: true, decree: reply.decree, parliament: reply.parliament }
+  return reply?.type === 'error' ? { passed: false, code: reply.code, why: reply.message } : null
+}
+
+/** Asks a priest again, until it has synced and carried out the decree. When the time is over, its last answer counts. */
+async function statusAfter(
+  trial: Trial,
+  first: Promise<PriestAnswer> | undefined,
+  ask: () => Promise<PriestAnswer>,
+  leftMs: () => number,
 ): Promise<PriestAnswer> {
-  let answer = await askStatus(url, parliament, access, leftMs)
-  const lags = (status: PriestStatus | null) => status !== null && progressOf(status) < decree
-  while (lags(statusIn(answer)) && leftMs() > ASK_AGAIN_MS) {
-    await new Promise<void>((resolve) => access.clock.after(ASK_AGAIN_MS, resolve))
-    const next = await askStatus(url, parliament, access, leftMs)
-    if (next.reply !== null) answer = next
+  let answer = await (first ?? ask())
+  const known = statusIn(answer)
+  if (trial.passed && known !== null && progressOf(known) >= trial.decree) return answer
+  while (!isOver(leftMs)) {
+    const next = await ask()
+    if (next.reply !== null || !isOver(leftMs)) answer = next
+    const status = statusIn(next)
+    // Waiting would not change what is said of a priest without a vote, or of another parliament.
+    const isAwaited = trial.passed && status?.state === 'legislator' && next.welcome?.parliament === trial.parliament
+    if (!isAwaited || progressOf(status) >= trial.decree) break
+    await new Promise((resolve) => setTimeout(resolve, Math.min(ASK_AGAIN_MS, leftMs())))
   }
   return answer
 }

@@ -23,7 +23,7 @@ import { flag, type Settings, value } from '../settings/settings.js'
 import { tlsCa, tlsFilesFrom, warningsOnStderr } from '../settings/tls.js'
 import { accessWith, askStatus, STATUS_ROUND_TRIPS, type StatusLine, surveyPriests } from './survey.js'
 
-const ANSWER_MS = 1_000
+const DEADLINE_MS = 5_000
 const WATCH_MS = 1_000
 /** Clears the terminal. */
 const CLEAR = '\u001b[2J'
@@ -34,7 +34,7 @@ const settings = {
   'secret-file': secretFile,
   'tls-ca': tlsCa,
   deadline: value<number | null>('how long to wait for answers', duration, {
-    defaultText: '1s for each priest',
+    defaultText: '5s, with --watch 1s for each priest',
     default: null,
   }),
   'round-trip': roundTrip,
@@ -55,12 +55,12 @@ export const status = command({
     const tlsFiles = await tlsFilesFrom(values)
     const access = accessWith(values['secret-file'], tlsFiles.tls)
     if (values.watch) tlsFiles.follow(warningsOnStderr, (tls) => access.network.set(tls))
-    const answerMs = stretch(ANSWER_MS, values['round-trip'], STATUS_ROUND_TRIPS)
+    const answerMs = stretch(values.watch ? WATCH_MS : DEADLINE_MS, values['round-trip'], STATUS_ROUND_TRIPS)
     const asTable = !json && process.stdout.isTTY
     const redraws = asTable && values.watch
     if (redraws) printText(CLEAR)
     for (let isFirst = true; ; isFirst = false) {
-      const leftMs = values.deadline === null ? () => answerMs : countdown(values.deadline)
+      const leftMs = values.deadline === null && values.watch ? () => answerMs : countdown(values.deadline ?? answerMs)
       const lines = await surveyPriests(addresses, (url, parliament) =>
         askStatus(url, parliament, access, countdown(leftMs())),
       )
@@ -71,6 +71,7 @@ export const status = command({
         disputeText(lines),
         fullStoreText(lines),
         otherSecretsText(lines),
+        ...lines.map(unresolvedText),
       ].filter((note) => note !== null)
       if (asTable) {
         // Some terminals do not know their size, and report 0 columns.
@@ -87,6 +88,9 @@ export const status = command({
     }
   },
 })
+
+const unresolvedText = (line: StatusLine): string | null =>
+  line.pid === null && line.unresolved ? `${line.name ?? line.url} was not asked, since ${line.unresolved}.` : null
 
 /** Empty while the law answers. */
 const lawText = ({ law }: StatusLine): string => (law === null || law.state === 'good' ? '' : `  law ${law.state}`)

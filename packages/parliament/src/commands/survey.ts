@@ -1,5 +1,5 @@
 import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
-import { learntAddress, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
+import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
 import { HANDSHAKE_ROUND_TRIPS, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { secretFrom } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
@@ -13,11 +13,17 @@ export const STATUS_ROUND_TRIPS = HANDSHAKE_ROUND_TRIPS + 2
 
 /**
  * One line of `parliament status`. Of a priest that does not tell its status, only the address is known, and perhaps
- * the name. `absent`: it was made absent, and says no more than that.
+ * the name. `absent`: it was made absent, and says no more than that. `unresolved`: its host name was not found in time.
  */
 export type StatusLine =
   | (PriestStatus & { readonly present: boolean; readonly absent: boolean; readonly parliament: string | null })
-  | ({ readonly name: string | null; readonly url: string; readonly present: false; readonly absent: boolean } & {
+  | ({
+      readonly name: string | null
+      readonly url: string
+      readonly present: false
+      readonly absent: boolean
+      readonly unresolved?: string
+    } & {
       readonly [K in Exclude<keyof PriestStatus | 'parliament', 'name' | 'url' | 'present'>]: null
     })
 
@@ -139,7 +145,23 @@ export function accessWith(secretFile: string | null, tls: TlsOptions): Access &
 
 /** @param parliament priests of any other parliament refuse to answer; null: any may answer */
 export const askStatus = (url: string, parliament: string | null, access: Access, leftMs: () => number) =>
-  askPriest(url, access, { request: { type: 'status', id: 1 }, parliament, leftMs })
+  persist(leftMs, () => askPriest(url, access, { request: { type: 'status', id: 1 }, parliament, leftMs }))
+
+/** A failure within this time is an answer, such as a refused connection. No limit of a handshake is as short. */
+const AT_ONCE_MS = 1_000
+
+/** Asks until the time is over. A priest ends a handshake that takes seconds, as it may on a busy machine. */
+export async function persist(leftMs: () => number, ask: () => Promise<PriestAnswer>): Promise<PriestAnswer> {
+  for (;;) {
+    const before = leftMs()
+    const answer = await ask()
+    const isAnswered = answer.reply !== null || answer.isAbsent || answer.secretError !== null || 'tlsError' in answer
+    if (isAnswered || isOver(leftMs) || before - leftMs() < AT_ONCE_MS) return answer
+  }
+}
+
+/** A timer may fire a little early. */
+export const isOver = (leftMs: () => number): boolean => leftMs() < 10
 
 export const statusIn = ({ reply }: PriestAnswer): PriestStatus | null =>
   reply?.type === 'status' ? reply.status : null
@@ -156,8 +178,10 @@ export async function surveyPriests(
   const secretErrors: string[] = []
   // The island may be deleted and founded again while it is watched.
   const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
+  const slowLookups = new Map<string, string | null>()
   const lines = await survey(addresses, async (url) => {
     const answer = await ask(url, parliament)
+    slowLookups.set(url, slowLookupText(url))
     const { welcome, isAbsent, secretError } = answer
     const status = statusIn(answer)
     if (secretError !== null) secretErrors.push(secretError)
@@ -167,5 +191,8 @@ export async function surveyPriests(
   if (secretErrors[0] !== undefined && lines.every(({ pid }) => pid === null))
     throw new ParliamentError('WRONG_SECRET', secretErrors[0])
   if (lines.length === 0) throw noPriestFound()
-  return lines
+  return lines.map((line) => {
+    const unresolved = slowLookups.get(line.url)
+    return line.pid === null && unresolved ? { ...line, unresolved } : line
+  })
 }

@@ -63,8 +63,12 @@ export function judgeHealth(trial: Trial, all: readonly StatusLine[]): HealthRep
   const majority = Math.floor(seats.length / 2) + 1
   const count = `${present} of ${seats.length} seats present`
   const isFounded = told.some(({ parliament }) => parliament !== null)
+  // The decree proves a majority and a president, also where this command cannot reach them.
+  const seen =
+    present < majority ? `so a majority works, but only ${present} of ${seats.length} seats are seen from here` : count
+  const presiding = told.some(({ name }) => name === president) ? `, ${president} presides` : ''
   const head = trial.passed
-    ? `${code === null ? 'writes pass' : 'no new key fits'}, ${count}${president === null ? '' : `, ${president} presides`}`
+    ? `${code === null ? 'writes pass' : 'no new key fits'}, ${seen}${presiding}`
     : `no write can pass: ${isFounded && present < majority ? `${count}, and a majority needs ${majority}` : trial.why}`
   const change = changeOf(rollOf(told))
   const notes = [head, ...problems.map(({ text }) => text), ...(change === null ? [] : [`a ${change.text}`])]
@@ -92,6 +96,8 @@ const problem = (kind: Problem['problem'], priest: string | null, text: string):
 function absenceOf({ name, line, isHeard }: Seat, trial: Trial): Problem | null {
   if (line === undefined) return problem('absent', name, `${name} does not answer`)
   if (line.absent) return problem('absent', name, `${name ?? line.url} was made absent`)
+  if (line.pid === null && line.unresolved)
+    return problem('absent', name, `${name ?? line.url} was not asked, since ${line.unresolved}`)
   if (line.pid === null) return problem('absent', name, `${name ?? 'the priest'} does not answer at ${line.url}`)
   if (line.role !== 'legislator' || line.state !== 'legislator')
     return problem('no vote', name, `${name} has no vote yet`)

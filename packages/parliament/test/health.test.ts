@@ -1,0 +1,81 @@
+import type { PriestAnswer, PriestQuestion } from '@paxon/god'
+import { examine } from '../src/commands/health.js'
+import { accessWith } from '../src/commands/survey.js'
+import { countdown } from '../src/settings/flags.js'
+
+const PARLIAMENT = 'a'.repeat(32)
+const NAMES = ['alpha', 'beta', 'gamma']
+const NOTHING: PriestAnswer = { welcome: null, reply: null, isAbsent: false, secretError: null }
+const priests = Object.fromEntries(NAMES.map((name) => [name, `ws://${name}:1`]))
+
+/** How a priest takes its nth connection: after how many ms it answers, or hangs up. */
+let mockManner: (name: string, nth: number) => { readonly ms: number; readonly hangsUp?: boolean }
+let connections: string[]
+let decree: number
+
+async function mockAsk(url: string, { request, leftMs }: PriestQuestion): Promise<unknown> {
+  const name = new URL(url).hostname
+  const { ms, hangsUp } = mockManner(name, connections.filter((each) => each === name).length)
+  connections.push(name)
+  const isLate = ms > leftMs()
+  await new Promise((resolve) => setTimeout(resolve, Math.min(ms, leftMs())))
+  if (hangsUp || isLate) return NOTHING
+  const seats = NAMES.map((name) => ({ name, present: true }))
+  const votes = { role: 'legislator', state: 'legislator', president: 'alpha', law: null, seats }
+  const reply =
+    request?.type === 'session'
+      ? { type: 'answer', decree: ++decree, parliament: PARLIAMENT }
+      : { type: 'status', status: { name, url, present: true, pid: 1, applied: decree, ...votes } }
+  return { ...NOTHING, welcome: { parliament: PARLIAMENT, priests }, reply }
+}
+jest.mock('@paxon/god', () => ({
+  ...jest.requireActual<object>('@paxon/god'),
+  askPriest: (url: string, _: unknown, question: PriestQuestion) => mockAsk(url, question),
+}))
+jest.mock('@paxon/messenger', () => ({
+  ...jest.requireActual<object>('@paxon/messenger'),
+  slowLookupText: (url: string) => (mockManner(new URL(url).hostname, 0).ms === 1e6 ? 'its lookup is slow' : null),
+}))
+
+beforeEach(() => jest.useFakeTimers())
+afterEach(() => jest.useRealTimers())
+
+async function health(manner: typeof mockManner) {
+  mockManner = manner
+  connections = []
+  decree = 0
+  const leftMs = countdown(10_000)
+  const addresses = { urls: Object.values(priests), names: new Map(), guessed: false, folder: null, parliament: null }
+  const ended = examine(addresses, accessWith(null, {}), leftMs).then((report) => ({ ...report, leftMs: leftMs() }))
+  await jest.advanceTimersByTimeAsync(10_010)
+  return ended
+}
+
+test('priests that need more than a fifth of the deadline for each answer are healthy', async () => {
+  expect(await health(() => ({ ms: 3_000 }))).toMatchObject({ health: 'healthy', present: 3 })
+})
+
+test('a priest that ends a slow handshake is asked again', async () => {
+  expect(await health((_, nth) => ({ ms: nth < 2 ? 3_000 : 10, hangsUp: nth < 2 }))).toMatchObject({
+    health: 'healthy',
+  })
+})
+
+test('a refused connection is an answer, and one decree is enough', async () => {
+  const report = await health((name) => ({ ms: 10, hangsUp: name === 'gamma' }))
+  expect(report).toMatchObject({ health: 'degraded', present: 2 })
+  expect(report.leftMs).toBeGreaterThan(9_900)
+  expect(decree).toBe(1)
+})
+
+test('a president that freezes after its first answer leaves time for the others', async () => {
+  const report = await health((name, nth) => ({ ms: name === 'alpha' && nth > 0 ? 20_000 : 10 }))
+  expect(report).toMatchObject({ health: 'degraded', problems: [{ priest: 'alpha' }] })
+})
+
+test('slow lookups are named, and the line claims neither a minority nor a president that it has not seen', async () => {
+  const { text, ...report } = await health((name) => ({ ms: name === 'beta' ? 10 : 1e6 }))
+  expect(report).toMatchObject({ health: 'degraded', president: 'alpha', present: 1 })
+  expect(text).toMatch(/a majority works.*; alpha was not asked, since its lookup is slow; gamma/)
+  expect(text).not.toMatch(/presides|seats present/)
+})
