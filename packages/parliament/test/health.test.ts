@@ -1,7 +1,9 @@
-import type { PriestAnswer, PriestQuestion } from '@paxon/god'
+import type { askPriest, PriestAnswer } from '@paxon/god'
 import { examine } from '../src/commands/health.js'
 import { accessWith } from '../src/commands/survey.js'
 import { countdown } from '../src/settings/flags.js'
+
+type PriestQuestion = Parameters<typeof askPriest>[2]
 
 const PARLIAMENT = 'a'.repeat(32)
 const NAMES = ['alpha', 'beta', 'gamma']

@@ -27,7 +27,7 @@ const server = createSocket('udp4', (query, { port, address }) => {
   const [name, type] = [labels.join('.').toLowerCase(), query.readUInt16BE(at + 1)]
   if (type === A) asked.push(name)
   const entry = zone[name]
-  const data = entry === 'silent' ? entry : entry?.[type]
+  const data = entry === 'silent' ? 'silent' : entry?.[type]
   if (data === 'silent') return
   const head = [...query.subarray(0, 2), 0x81, entry ? 0x80 : 0x83, 0, 1, 0, data ? 1 : 0, 0, 0, 0, 0]
   const record = data ? [0xc0, 12, 0, type, 0, 1, 0, 0, 0, 0, 0, data.length, ...data] : []
