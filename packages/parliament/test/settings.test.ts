@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { isLoopback } from '@paxon/messenger'
 import { run } from '../src/index.js'
 import { secretFrom } from '../src/settings/flags.js'
+import { flagsToPassOn, optionsOf, passedOnSettings, priestSettings } from '../src/settings/priest-settings.js'
 import {
   duration,
   hostPort,
@@ -47,6 +48,28 @@ test('a flag wins over its variable, that over the config file, and that over th
   expect(of({ env, config: file })).toEqual(['ENV', 'PARLIAMENT_LISTEN'])
   expect(of({ env: { PARLIAMENT_LISTEN: '' }, config: file })).toEqual(['FILE', 'listen in c.json'])
   expect(of({})).toEqual(['NOWHERE', 'default'])
+})
+
+test('a priest reads each setting that up passes on as up has read it', () => {
+  const given = {
+    ...{ law: '/law.js', 'secret-file': '/secret', 'accept-secrets': '/old', rights: '/rights.json' },
+    ...{ messagebook: '', history: '2 GiB', 'snapshot-every': '7', 'round-trip': '0.8s', 'log-level': 'warn' },
+    'allow-origin': 'https://a.example,https://b.example',
+  }
+  for (const flags of [given, {}]) {
+    const { values } = resolveSettings(passedOnSettings, { ...nothing, flags })
+    const passed = readPlainly(priestSettings, flagsToPassOn(values))?.flags ?? {}
+    expect(resolveSettings(priestSettings, { ...nothing, flags: passed }).values).toMatchObject(values)
+  }
+})
+
+test('settings become options of Priest, and citizens get the address for priests unless they have their own', async () => {
+  const of = (flags: Sources['flags']) => optionsOf(resolveSettings(priestSettings, { ...nothing, flags }).values)
+  const flags = { advertise: 'ws://a:1', history: '1MiB', 'snapshot-every': '7' }
+  const options = { advertiseCitizens: 'ws://a:1', history: 2 ** 20, snapshotIntervals: { decrees: 7 } }
+  expect(await of(flags)).toMatchObject(options)
+  expect(await of({ ...flags, 'advertise-citizens': 'ws://b:1' })).toMatchObject({ advertiseCitizens: 'ws://b:1' })
+  expect(await of({})).not.toHaveProperty('messagebook')
 })
 
 test('a list may be given several times, splits at commas, and is an array in the config file', () => {

@@ -1,5 +1,5 @@
 import { KeyValueLaw, type Law } from '@paxon/law'
-import { type OptionNames, type Secret, type TlsOptions, warnOfIgnored } from '@paxon/messenger'
+import { type Secret, type TlsOptions, warnOfIgnored } from '@paxon/messenger'
 import type { Bounds, Timing } from '@paxon/synod'
 import { badRequest, checkOptions, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import type { Environment } from './environment.js'
@@ -91,49 +91,41 @@ interface PriestTuning {
   readonly openBookFile?: ((path: string) => BookFile) | undefined
 }
 
-const ALL_OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
-  name: true,
-  dir: true,
-  god: true,
-  secret: true,
-  acceptSecrets: true,
-  rights: true,
-  tls: true,
-  insecure: true,
-  listen: true,
-  advertise: true,
-  advertiseCitizens: true,
-  roundTripMs: true,
-  law: true,
-  log: true,
-  resume: true,
-  environment: true,
-  pageBytes: true,
-  stoppedNote: true,
-  messagebook: true,
-  openBookFile: true,
-  history: true,
-  snapshotIntervals: true,
-  timing: true,
-  bounds: true,
-  requestLimits: true,
-  latestLevel: true,
+/**
+ * What happens to a field that is spelt nearly like this option. It is refused where a priest without the option would
+ * go wrong in silence. Otherwise it gets a warning, like any field that is no option.
+ */
+const IF_MISSPELT: Readonly<Record<Exclude<keyof PriestOptions, 'http'>, 'refuse' | 'warn'>> = {
+  name: 'warn',
+  dir: 'warn',
+  god: 'refuse',
+  secret: 'refuse',
+  acceptSecrets: 'refuse',
+  rights: 'refuse',
+  tls: 'warn',
+  insecure: 'refuse',
+  listen: 'refuse',
+  advertise: 'refuse',
+  advertiseCitizens: 'refuse',
+  roundTripMs: 'warn',
+  law: 'warn',
+  log: 'warn',
+  resume: 'refuse',
+  environment: 'warn',
+  pageBytes: 'warn',
+  stoppedNote: 'warn',
+  messagebook: 'refuse',
+  openBookFile: 'warn',
+  history: 'refuse',
+  snapshotIntervals: 'warn',
+  timing: 'warn',
+  bounds: 'warn',
+  requestLimits: 'warn',
+  latestLevel: 'warn',
 }
 
-/** Those that are easily misspelt, and would be missed in silence. */
-const OPTIONS = [
-  'god',
-  'secret',
-  'acceptSecrets',
-  'rights',
-  'insecure',
-  'listen',
-  'advertise',
-  'advertiseCitizens',
-  'resume',
-  'messagebook',
-  'history',
-]
+const ALL_OPTIONS = Object.fromEntries(Object.keys(IF_MISSPELT).map((name) => [name, true as const]))
+const OPTIONS = Object.entries(IF_MISSPELT).flatMap(([name, answer]) => (answer === 'refuse' ? [name] : []))
 
 /**
  * Checks what a program without types may get wrong. The addresses of gods may be one text, as in a variable.
@@ -142,7 +134,7 @@ const OPTIONS = [
 export function priestOptionsFrom(options: PriestOptions): PriestOptions {
   checkOptions('the options of a priest', options, OPTIONS)
   const { http, ...others } = options
-  // Programs may hand over settings of their own under that name, which a priest ignores.
+  // A program may pass its own settings object, in which `http` means something else. Only a function is a door.
   const usable = typeof http === 'function' ? options : others
   warnOfIgnored('a Priest', options, typeof http === 'function' ? { ...ALL_OPTIONS, http: true } : ALL_OPTIONS)
   const { name, dir, listen, messagebook, history } = options
@@ -159,7 +151,7 @@ export function priestOptionsFrom(options: PriestOptions): PriestOptions {
     if (typeof text === 'string') return listOf(text)
     throw badRequest(`god has ${nameValue(text)}: give addresses such as ws://god:4700.`)
   })
-  // WebSockets also take http://, and without any scheme an address would never answer.
+  // An address without a scheme could never be dialled, so it gets ws://. Other schemes stay, since http:// works too.
   return { ...usable, god: gods.map((url) => (/^[a-z]+:\/\//i.test(url) ? url : `ws://${url}`)) }
 }
 

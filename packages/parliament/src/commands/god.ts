@@ -6,7 +6,7 @@ import { command } from '../command.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print.js'
 import { chamberSite } from '../settings/chamber-site.js'
-import { listenerSettings, originFrom, refuseExposure } from '../settings/flags.js'
+import { insecure, originFrom, refuseExposure, roundTrip, secretFile } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
 import { type HostPort, hostPort, hostPortText, names } from '../settings/readers.js'
 import { acceptSecrets, readSecrets } from '../settings/secrets.js'
@@ -35,7 +35,9 @@ const settings = {
     tokenFrom,
     { env: 'PARLIAMENT_CHAMBER_TOKEN', defaultText: 'nobody may', default: null, isSecret: true },
   ),
-  ...listenerSettings,
+  'secret-file': secretFile,
+  insecure,
+  'round-trip': roundTrip,
   'accept-secrets': acceptSecrets,
   ...tlsSettings,
   'log-level': logLevel,
@@ -54,7 +56,7 @@ const requiresTls = (values: Values<typeof settings>): boolean => values['tls-ce
 const servesHttps = (values: Values<typeof settings>): boolean =>
   values['tls-cert'] !== null && values.chamber?.startsWith('https:') === true
 
-/** What god's port serves besides its health check. Processes on other machines can only be made absent. */
+/** The chamber page, if it is asked for. This god starts no processes, so the page can only make priests absent. */
 function pagesOf(values: Values<typeof settings>, god: () => God, hasSecret: boolean): { readonly pages?: Pages } {
   const { chamber: origin, 'chamber-token': token } = values
   const site = chamberSite()
@@ -63,7 +65,7 @@ function pagesOf(values: Values<typeof settings>, god: () => God, hasSecret: boo
     throw new ParliamentError('USAGE', '--chamber: the page was not built: run "node scripts/build-chamber.js"')
   if (requiresTls(values) && !servesHttps(values))
     throw new ParliamentError('USAGE', `--chamber is ${origin}, and god requires TLS: write it with https://`)
-  // A browser makes no plain connection from such a page.
+  // A browser refuses ws:// from a page that came over https://, so the page gets the addresses with wss://.
   const dialled = (url: string) => (servesHttps(values) ? withTls(url) : url)
   const pages = chamberPages({
     site,
@@ -120,7 +122,7 @@ export const god = command({
           onStopped: (why) => reject(new ParliamentError('USAGE', why)),
           onDown: async () => {
             await god.dismissAll()
-            // The answer to whoever asked for this must leave first.
+            // Closing ends all connections, so the answer to `parliament down` must be sent first.
             setImmediate(() => end())
           },
         },

@@ -1,86 +1,19 @@
 import { resolve } from 'node:path'
 import { httpDoor } from '@paxon/http'
 import { isTemporaryError } from '@paxon/ledger'
-import { WebSocketNetwork } from '@paxon/messenger'
-import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest, stoppedFile } from '@paxon/priest'
-import type { Name } from '@paxon/synod'
+import { EXIT_INVARIANT, EXIT_LEDGER, Priest, stoppedFile } from '@paxon/priest'
 import { ParliamentError, stretch } from '@paxon/wire'
 import { type Call, command } from '../command.js'
 import { forCommandLine } from '../output/advice.js'
-import { logFormat, logLevel, openLog } from '../output/logger.js'
+import { openLog } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print.js'
-import {
-  allowOrigin,
-  historyFlag,
-  historyFrom,
-  listenerSettings,
-  messagebookFlag,
-  refuseExposure,
-  snapshotEvery,
-} from '../settings/flags.js'
-import { lawFrom } from '../settings/law-module.js'
-import { ISLAND } from '../settings/priests.js'
-import {
-  type HostPort,
-  hostPort,
-  hostPortText,
-  isWildcard,
-  name,
-  path,
-  shownPath,
-  url,
-  urls,
-} from '../settings/readers.js'
-import type { Reread } from '../settings/reread.js'
-import { acceptSecrets, readSecrets, rightsFile, type SecretFiles } from '../settings/secrets.js'
-import { flag, list, type Settings, type Values, value } from '../settings/settings.js'
-import { tlsFilesFrom, tlsSettings } from '../settings/tls.js'
+import { refuseExposure } from '../settings/flags.js'
+import { optionsOf, priestSettings as settings } from '../settings/priest-settings.js'
+import { isWildcard, shownPath } from '../settings/readers.js'
+import { readSecrets } from '../settings/secrets.js'
+import { type Setting, textsFor, type Values } from '../settings/settings.js'
+import { tlsFilesFrom } from '../settings/tls.js'
 import { onSignals } from '../signals.js'
-
-const settings = {
-  name: value<Name | null>('its name', name, { env: 'PARLIAMENT_NAME', default: null }),
-  god: list<readonly string[]>('the address of god, ws://host:port; repeatable', urls, {
-    env: 'PARLIAMENT_GOD',
-    default: [],
-  }),
-  dir: value('the folder of the island; this priest has DIR/NAME', path, {
-    env: 'PARLIAMENT_DIR',
-    defaultText: ISLAND,
-    default: ISLAND,
-  }),
-  listen: value<HostPort>('HOST:PORT to listen on; port 0 stands for any free one', hostPort, {
-    env: 'PARLIAMENT_LISTEN',
-    defaultText: '127.0.0.1:4701',
-    default: { host: '127.0.0.1', port: 4_701 },
-  }),
-  advertise: value<string | null>('the address at which other priests reach it', url, {
-    env: 'PARLIAMENT_ADVERTISE',
-    defaultText: 'ws://HOST:PORT of --listen',
-    default: null,
-  }),
-  'advertise-citizens': value<string | null>('the address at which citizens reach it', url, {
-    env: 'PARLIAMENT_ADVERTISE_CITIZENS',
-    defaultText: 'that for other priests',
-    default: null,
-  }),
-  law: value<string | null>('a module with your own law', path, { defaultText: 'keys and values', default: null }),
-  messagebook: messagebookFlag,
-  history: historyFlag,
-  'snapshot-every': snapshotEvery,
-  ...listenerSettings,
-  'accept-secrets': acceptSecrets,
-  rights: rightsFile,
-  ...tlsSettings,
-  'allow-origin': allowOrigin,
-  resume: flag('start although it stopped because of an error (STOPPED.json)'),
-  'print-config': flag('show each setting and where it came from, and exit'),
-  'log-level': logLevel,
-  'log-format': logFormat,
-  'log-file': value<string | null>('a file for its log, rolled at 16 MiB', path, {
-    defaultText: 'stdout',
-    default: null,
-  }),
-} satisfies Settings
 
 export const priest = command({
   usage: 'priest',
@@ -94,63 +27,43 @@ export const priest = command({
     ],
     ['priest --name alpha --print-config', 'what it would run with'],
   ],
-  run: async (call) => {
-    const { values } = call
-    if (values['print-config']) return await printConfig(call)
-    if (values.name === null)
-      throw new ParliamentError('USAGE', 'this priest has no name: give it one, such as --name alpha')
-    refuseExposure(values)
-    refuseUnreachable(values)
-    const secrets = await readSecrets(values)
-    return await runPriest({ ...values, name: values.name }, secrets)
-  },
+  run: (call) => (call.values['print-config'] ? printConfig(call) : runPriest(call.values)),
 })
 
 /** A priest that has not ended so long after it was told to leave is ended without leaving. */
 const LEAVE_MS = 2_000
 
 /** Runs a priest until it has left. @returns the exit code. @throws ParliamentError USAGE when it could not enter */
-async function runPriest(
-  values: Values<typeof settings> & { readonly name: Name },
-  secrets: Reread<SecretFiles> | null,
-): Promise<number> {
+async function runPriest(values: Values<typeof settings>): Promise<number> {
+  const { name, dir } = values
+  if (name === null) throw new ParliamentError('USAGE', 'this priest has no name: give it one, such as --name alpha')
+  refuseExposure(values)
+  refuseUnreachable(values)
+  const secrets = await readSecrets(values)
   const tlsFiles = await tlsFilesFrom(values)
-  const { log, flush } = await openLog(values, { priest: values.name }, values['log-file'])
-  // The priest does not depend on stdout. Only a law may print there.
+  const { log, flush } = await openLog(values, { priest: name }, values['log-file'])
+  // Only the log and a law write to stdout, so the priest goes on if nobody reads it.
   outliveReaders()
   const stop = (code: number): never => {
     flush()
     process.exit(code)
   }
-  const stoppedNote = stoppedFile(resolve(values.dir, values.name))
+  const stoppedNote = stoppedFile(resolve(dir, name))
   const broken = (error: unknown): never => {
     log.fatal({ event: 'broken', err: error }, `unexpected error, the priest stops: ${messageOf(error)}`)
     if (!isTemporaryError(error)) stoppedNote.leave({ exit: EXIT_INVARIANT, why: messageOf(error) })
     return stop(EXIT_INVARIANT)
   }
   process.on('uncaughtException', broken).on('unhandledRejection', broken)
-  const { advertise, 'advertise-citizens': citizens } = values
-  const advertiseCitizens = citizens ?? advertise
   const priest = new Priest({
-    name: values.name,
-    dir: values.dir,
-    god: values.god,
-    listen: values.listen,
-    resume: values.resume,
+    ...(await optionsOf(values)),
+    ...secrets?.value.secrets,
+    name,
+    dir,
     tls: tlsFiles.tls,
-    insecure: values.insecure,
-    roundTripMs: values['round-trip'],
     log,
     stoppedNote,
     http: httpDoor,
-    history: historyFrom(values.history),
-    snapshotIntervals: { decrees: values['snapshot-every'] },
-    environment: nodeEnvironment(new WebSocketNetwork({ allowOrigins: values['allow-origin'] })),
-    ...(values.messagebook === null ? {} : { messagebook: values.messagebook }),
-    ...secrets?.value.secrets,
-    ...(advertise === null ? {} : { advertise }),
-    ...(advertiseCitizens === null ? {} : { advertiseCitizens }),
-    ...(values.law === null ? {} : { law: await lawFrom(values.law) }),
   })
   const ignoreSignals = onSignals((count) => {
     if (count > 1) stop(EXIT.DONE)
@@ -183,14 +96,14 @@ async function runPriest(
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
-/** Null for wrong use, which is reported as by any other command. */
+/** @returns null for wrong use, which is thrown on and reported like that of any other command */
 function exitCodeOf(error: unknown): number | null {
   if (!(error instanceof ParliamentError)) return EXIT_INVARIANT
   if (error.code === 'LEDGER_FAILED') return EXIT_LEDGER
   return error.code === 'INVARIANT_BROKEN' ? EXIT_INVARIANT : null
 }
 
-/** Whatever else keeps a priest from entering is wrong use of a folder or a flag, so the exit code is 2. */
+/** Any other error at the start comes from a wrong folder or flag, so it gets the exit code of wrong use. */
 const asUsageError = (error: unknown): unknown =>
   error instanceof ParliamentError ? new ParliamentError('USAGE', error.message, 'none', { cause: error }) : error
 
@@ -202,8 +115,7 @@ const adviceFor = (exit: number): string =>
 
 async function printConfig({ values, origins, json }: Call<typeof settings>): Promise<number> {
   for (const setting of Object.keys(settings) as (keyof typeof settings)[]) {
-    const text = setting === 'round-trip' ? `${values[setting]}ms` : textOf(values[setting])
-    const shown = (settings as Settings)[setting]?.isSecret && typeof text === 'string' ? shownPath(text) : text
+    const shown = shownValue(settings[setting], values[setting])
     const from = origins[setting]
     print(
       json,
@@ -211,18 +123,18 @@ async function printConfig({ values, origins, json }: Call<typeof settings>): Pr
       `${setting} = ${shown === null || shown === '' ? '-' : shown}  (${from})`,
     )
     if (setting !== 'secret-file' || shown === null) continue
-    // Checks all files with secrets, and shows none.
+    // Reading the files shows a mistake in them now, and not only when the priest starts.
     await readSecrets(values)
     print(json, { setting: 'secret', value: '********', from: shown }, `secret = ********  (${shown})`)
   }
   return EXIT.DONE
 }
 
-/** The value as one would write it. */
-function textOf(of: string | number | boolean | HostPort | readonly string[] | null): string | number | boolean | null {
-  if (of === null || typeof of !== 'object') return of
-  if (!('host' in of)) return of.join(',')
-  return hostPortText(of)
+/** Plain numbers and switches keep their type, for `--json`. */
+function shownValue(setting: Setting<unknown>, of: unknown): unknown {
+  if (of === null || (setting.write === undefined && typeof of !== 'string' && !Array.isArray(of))) return of
+  const text = textsFor(setting, of).join(',')
+  return setting.isSecret ? shownPath(text) : text
 }
 
 /** @throws ParliamentError USAGE where other priests would be told an address such as 0.0.0.0 */

@@ -5,17 +5,20 @@ import { ISLAND_NAMES, ISLAND_PORT, ISLAND_SIZE, Island } from '@paxon/god'
 import { type ErrorCode, ParliamentError, shellWord } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../command.js'
-import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
+import { openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print.js'
 import { chamberSite } from '../settings/chamber-site.js'
-import { allowOrigin, historyFlag, messagebookFlag, roundTrip, secretFile, snapshotEvery } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
 import { checkLaw } from '../settings/law-module.js'
+import { flagsToPassOn, passedOnSettings } from '../settings/priest-settings.js'
 import { ISLAND, islandDir } from '../settings/priests.js'
-import { path, wholeNumber } from '../settings/readers.js'
-import { acceptSecrets, readSecrets, rightsFile } from '../settings/secrets.js'
+import { wholeNumber } from '../settings/readers.js'
+import { readSecrets } from '../settings/secrets.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import { onSignals } from '../signals.js'
+
+// The help of `up` lists these two further down.
+const { 'round-trip': roundTrip, 'log-level': logLevel, ...passedOn } = passedOnSettings
 
 const settings = {
   priests: value<number | null>('how many priests', wholeNumber(1, ISLAND_NAMES.length), {
@@ -31,14 +34,7 @@ const settings = {
       default: null,
     },
   ),
-  law: value<string | null>('a module with your own law', path, { defaultText: 'keys and values', default: null }),
-  messagebook: messagebookFlag,
-  history: historyFlag,
-  'snapshot-every': snapshotEvery,
-  'secret-file': secretFile,
-  'accept-secrets': acceptSecrets,
-  rights: rightsFile,
-  'allow-origin': allowOrigin,
+  ...passedOn,
   'round-trip': roundTrip,
   'no-restart': flag('do not restart priests that have ended'),
   'log-level': logLevel,
@@ -69,7 +65,7 @@ export const up = command({
       restarts: !values['no-restart'],
       roundTripMs: values['round-trip'],
       site: chamberSite(),
-      launch: { program: PROGRAM, flags: flagsOf(values) },
+      launch: { program: PROGRAM, flags: flagsToPassOn(values) },
       logger: log,
     })
     const leave = () => island.leave().catch((error: unknown) => log.error(String(error)))
@@ -113,27 +109,10 @@ const NOT_YET: readonly ErrorCode[] = [
 const WHAT_IT_LACKS =
   'If a majority has lost its ledgers for good, "parliament refound" founds another parliament from those that are left; "parliament status" says what each priest lacks.'
 
-/** These errors come from the law, so there is a president that asked it. */
+/** These errors come from the law. It is asked only once a president has a majority, so they count as an answer. */
 const ANSWERED: readonly ErrorCode[] = ['TOO_LARGE', 'REFUSED_BY_LAW']
 
 const PROGRAM = fileURLToPath(new URL('../../bin/parliament.js', import.meta.url))
-
-const flagsOf = (values: Values<typeof settings>): string[] => [
-  '--log-level',
-  values['log-level'],
-  '--history',
-  values.history,
-  '--snapshot-every',
-  `${values['snapshot-every']}`,
-  '--round-trip',
-  `${values['round-trip']}ms`,
-  ...(values.messagebook === null ? [] : ['--messagebook', values.messagebook]),
-  ...(values.law === null ? [] : ['--law', resolve(values.law)]),
-  ...(values['secret-file'] === null ? [] : ['--secret-file', resolve(values['secret-file'])]),
-  ...(values['accept-secrets'] === null ? [] : ['--accept-secrets', resolve(values['accept-secrets'])]),
-  ...(values.rights === null ? [] : ['--rights', resolve(values.rights)]),
-  ...values['allow-origin'].flatMap((origin) => ['--allow-origin', origin]),
-]
 
 /**
  * Waits until a linearizable inquiry is answered, which shows that there is a president with a majority. The question
@@ -189,7 +168,7 @@ function readyText(
   const width = Math.max(...priests.map(({ name }) => name.length))
   const hasDefaultPorts = priests.some(({ url }) => url === `ws://127.0.0.1:${ISLAND_PORT + 1}`)
   const by = secret === null ? '' : ` --secret-file ${shellWord(secret)}`
-  // In ./island a command finds the priests by itself, and at the default ports too unless there is another ./island.
+  // Without --at a command looks into ./island first, so the default ports alone might lead it to another parliament.
   const isFound = hasDefaultPorts && resolve(dir) === resolve(ISLAND)
   const at = `${isFound ? '' : ` --at ${priests[0]?.url ?? ''}`}${by}`
   return [

@@ -1,17 +1,7 @@
 import { isLoopback, secretWeakness } from '@paxon/messenger'
-import type { BookForm } from '@paxon/priest'
 import { cleanText, fileText, ParliamentError, ROUND_TRIP_MS, stretch } from '@paxon/wire'
-import {
-  duration,
-  fileBytes,
-  type HostPort,
-  roundTripTime,
-  secretPath,
-  shownPath,
-  size,
-  wholeNumber,
-} from './readers.js'
-import { flag, list, type Setting, switchWord, value } from './settings.js'
+import { duration, fileBytes, type HostPort, roundTripTime, secretPath, shownPath } from './readers.js'
+import { flag, type Setting, value } from './settings.js'
 
 // Flags that several commands share.
 
@@ -87,12 +77,8 @@ export function secretIn(bytes: Uint8Array): string {
   throw new RangeError(`${weakness}: write a secret into it, such as openssl rand -hex 32 prints`)
 }
 
-/** The flags of every command that listens. */
-export const listenerSettings = {
-  'secret-file': secretFile,
-  insecure: flag('listen beyond this machine without a secret, although anyone can connect'),
-  'round-trip': roundTrip,
-}
+/** `--insecure` of every command that listens. */
+export const insecure = flag('listen beyond this machine without a secret, although anyone can connect')
 
 interface ListenerValues {
   readonly listen: HostPort
@@ -110,14 +96,7 @@ export function refuseExposure({ listen, 'secret-file': secret, insecure }: List
   )
 }
 
-/** `--allow-origin`: the web pages whose browsers may connect as citizens. All others are refused. */
-export const allowOrigin: Setting<readonly string[]> = list<readonly string[]>(
-  'the origin of a web page, https://host, that may connect as a citizen; repeatable',
-  (texts) => texts.map(originFrom),
-  { env: 'PARLIAMENT_ALLOW_ORIGIN', defaultText: 'none', default: [] },
-)
-
-/** The origin as browsers send it. */
+/** Reads the address of a web page, and gives its origin as browsers send it. */
 export function originFrom(given: string): string {
   const text = cleanText(given)
   const url = URL.canParse(text) ? new URL(text) : null
@@ -128,41 +107,4 @@ export function originFrom(given: string): string {
       'write scheme and host, and the port if it is not the default one, such as https://app.example',
     )
   return url.origin
-}
-
-/** `--messagebook` of `priest` and `up`, alone or as `--messagebook digest`. */
-export const messagebookFlag: Setting<BookForm | null> = {
-  ...value<BookForm | null>('keep a messagebook in DIR/NAME; "digest": with decrees as SHA-256 only', messagebookForm, {
-    env: 'PARLIAMENT_MESSAGEBOOK',
-    defaultText: 'none',
-    default: null,
-  }),
-  kind: 'optional value',
-}
-
-/** `--history` of `priest` and `up`, as it was written: `64MiB`, or `all`. */
-export const historyFlag: Setting<string> = value(
-  'how much of old decrees the ledger keeps, such as 64MiB, or all',
-  (text) => (historyFrom(text) === 'all' ? 'all' : cleanText(text)),
-  { env: 'PARLIAMENT_HISTORY', defaultText: '64MiB', default: '64MiB' },
-)
-
-/** `--snapshot-every` of `priest` and `up`. */
-export const snapshotEvery: Setting<number> = value(
-  'after how many decrees this priest, as president, lets all save a snapshot',
-  wholeNumber(1, 1_000_000_000),
-  { env: 'PARLIAMENT_SNAPSHOT_EVERY', defaultText: '100000', default: 100_000 },
-)
-
-/** How many bytes a text stands for. @throws RangeError */
-export function historyFrom(text: string): number | 'all' {
-  return cleanText(text).toLowerCase() === 'all' ? 'all' : size(0, 'all')(text)
-}
-
-function messagebookForm(text: string): BookForm | null {
-  const word = cleanText(text).toLowerCase()
-  if (word === 'digest') return word
-  const isOn = word === '' || word === 'whole' || switchWord(word)
-  if (isOn === null) throw new RangeError('write it alone, or write digest')
-  return isOn ? 'whole' : null
 }

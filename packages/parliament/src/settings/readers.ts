@@ -31,8 +31,10 @@ const durationUpTo =
     return ms
   }
 
+const writeMs = (ms: number): string => `${ms}ms`
+
 /** `500ms`, `10 s`, `1m`, `1h`: whole ms from 1 up to an hour. */
-export const duration = durationUpTo(MS.h, '1h')
+export const duration = Object.assign(durationUpTo(MS.h, '1h'), { write: writeMs })
 
 /** The same up to a year, also in days: `30d`. */
 export const keyTtl = durationUpTo(KEY_TTL_MS_MAX, `${KEY_TTL_MS_MAX / MS.d}d`)
@@ -48,6 +50,7 @@ export function roundTripTime(text: string): number {
   if (ms > 0 && ms <= ROUND_TRIP_MS_MAX) return Math.max(1, Math.round(ms))
   throw new RangeError(`write a duration such as 800ms or 1.5s, up to ${ROUND_TRIP_MS_MAX / MS.s}s`)
 }
+roundTripTime.write = writeMs
 
 export const wholeNumber =
   (from: number, to: number) =>
@@ -99,6 +102,7 @@ export function hostPort(text: string): HostPort {
 
 /** The text that {@link hostPort} reads. */
 export const hostPortText = ({ host, port }: HostPort): string => `${host.includes(':') ? `[${host}]` : host}:${port}`
+hostPort.write = hostPortText
 
 /** Whether the host stands for all addresses of this machine. Others cannot connect to such an address. */
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::'

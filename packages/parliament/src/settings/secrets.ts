@@ -16,13 +16,6 @@ export const acceptSecrets = value<string | null>(
   { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null, isSecret: true },
 )
 
-/** `--rights` of `priest` and `up`. */
-export const rightsFile = value<string | null>(
-  'a JSON file with secrets for clients that may only use some keys and locks',
-  secretPath,
-  { env: 'PARLIAMENT_RIGHTS', defaultText: 'none', default: null, isSecret: true },
-)
-
 /** A larger file is not the one that the user meant. */
 const RIGHTS_BYTES_MAX = 256 * 1024
 

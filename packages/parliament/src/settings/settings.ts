@@ -28,6 +28,8 @@ export interface Setting<T> {
   readonly isFlagOnly?: boolean
   /** @throws RangeError which says what to write instead */
   readonly read: (texts: readonly string[]) => T
+  /** The text that `read` takes for a value, where that is not the value itself: `300ms` for 300. */
+  write?(value: T): string
 }
 
 export type Settings = Readonly<Record<string, Setting<unknown>>>
@@ -50,14 +52,13 @@ export interface Sources {
 
 type Options<T> = Pick<Setting<T>, 'env' | 'default' | 'defaultFor' | 'defaultText' | 'isSecret' | 'isFlagOnly'>
 
-/** Reads one value. @throws RangeError which says what to write instead */
-export type Reader<T> = ((text: string) => T) & Pick<Setting<T>, 'choices' | 'isPath'>
+/** Reads one value. Its fields become those of the setting. @throws RangeError which says what to write instead */
+export type Reader<T> = ((text: string) => T) & Pick<Setting<T>, 'choices' | 'isPath' | 'write'>
 
 export const value = <T>(describe: string, read: Reader<T>, options: Options<T>): Setting<T> => ({
   kind: 'value',
   describe,
-  ...(read.choices === undefined ? {} : { choices: read.choices }),
-  ...(read.isPath === undefined ? {} : { isPath: read.isPath }),
+  ...read,
   ...options,
   read: (texts) => {
     const [text, second] = texts
@@ -81,6 +82,10 @@ export const flag = (describe: string): Setting<boolean> => ({
   ...value(describe, yesOrNo, { default: false }),
   kind: 'switch',
 })
+
+/** A value as a user would write it: one text for each time that the flag is given. */
+export const textsFor = (setting: Setting<unknown>, of: unknown): string[] =>
+  of === null ? [] : [setting.write?.(of) ?? of].flat().map(String)
 
 /** @throws ParliamentError USAGE which names the place of the wrong value */
 export function resolveSettings<S extends Settings>(settings: S, sources: Sources): Resolved<S> {

@@ -1,0 +1,167 @@
+import { resolve } from 'node:path'
+import { WebSocketNetwork } from '@paxon/messenger'
+import { type BookForm, nodeEnvironment, type PriestOptions } from '@paxon/priest'
+import type { Name } from '@paxon/synod'
+import { cleanText } from '@paxon/wire'
+import { logFormat, logLevel } from '../output/logger.js'
+import { insecure, originFrom, roundTrip, secretFile } from './flags.js'
+import { lawFrom } from './law-module.js'
+import { islandDir } from './priests.js'
+import { type HostPort, hostPort, name, path, secretPath, size, url, urls, wholeNumber } from './readers.js'
+import { acceptSecrets } from './secrets.js'
+import { flag, list, type Setting, switchWord, textsFor, type Values, value } from './settings.js'
+import { tlsSettings } from './tls.js'
+
+type Options = Partial<PriestOptions>
+
+interface Uses<T, Up> {
+  /** `up` takes the setting too, and passes it on to its priests. */
+  readonly up?: Up
+  /** The options of `Priest` that the value becomes. It is not called for null. */
+  option?(value: NonNullable<T>): Options | Promise<Options>
+}
+
+type Row<T, Up extends boolean = boolean> = Setting<T> & Uses<T, Up>
+
+function row<T, Up extends boolean = false>(setting: Setting<T>, uses: Uses<T, Up> = {}): Row<T, Up> {
+  return { ...setting, ...uses }
+}
+
+/**
+ * The settings of a priest, in the order of `--help`. The commands `priest` and `up`, `--print-config` and
+ * docs/reference/FLAGS.md are made from these rows. A row without `option` is read by the command itself: the files of
+ * secrets and certificates, for example, are read again while the priest runs.
+ */
+export const priestSettings = {
+  name: row<Name | null>(value('its name', name, { env: 'PARLIAMENT_NAME', default: null })),
+  god: row(list('the address of god, ws://host:port; repeatable', urls, { env: 'PARLIAMENT_GOD', default: [] }), {
+    option: (god) => ({ god }),
+  }),
+  dir: row({ ...islandDir, describe: 'the folder of the island; this priest has DIR/NAME' }),
+  listen: row(
+    value<HostPort>('HOST:PORT to listen on; port 0 stands for any free one', hostPort, {
+      env: 'PARLIAMENT_LISTEN',
+      defaultText: '127.0.0.1:4701',
+      default: { host: '127.0.0.1', port: 4_701 },
+    }),
+    { option: (listen) => ({ listen }) },
+  ),
+  advertise: row(
+    value<string | null>('the address at which other priests reach it', url, {
+      env: 'PARLIAMENT_ADVERTISE',
+      defaultText: 'ws://HOST:PORT of --listen',
+      default: null,
+    }),
+    { option: (advertise) => ({ advertise, advertiseCitizens: advertise }) },
+  ),
+  'advertise-citizens': row(
+    value<string | null>('the address at which citizens reach it', url, {
+      env: 'PARLIAMENT_ADVERTISE_CITIZENS',
+      defaultText: 'that for other priests',
+      default: null,
+    }),
+    { option: (advertiseCitizens) => ({ advertiseCitizens }) },
+  ),
+  law: row(
+    value<string | null>('a module with your own law', path, { defaultText: 'keys and values', default: null }),
+    { up: true, option: async (file) => ({ law: await lawFrom(file) }) },
+  ),
+  messagebook: row(
+    {
+      ...value('keep a messagebook in DIR/NAME; "digest": with decrees as SHA-256 only', messagebookForm, {
+        env: 'PARLIAMENT_MESSAGEBOOK',
+        defaultText: 'none',
+        default: null,
+      }),
+      kind: 'optional value',
+    },
+    { up: true, option: (messagebook) => ({ messagebook }) },
+  ),
+  // The value stays a text, so that `--print-config` shows it with the user's unit.
+  history: row(
+    value(
+      'how much of old decrees the ledger keeps, such as 64MiB, or all',
+      (text) => (historyFrom(text) === 'all' ? 'all' : cleanText(text)),
+      { env: 'PARLIAMENT_HISTORY', defaultText: '64MiB', default: '64MiB' },
+    ),
+    { up: true, option: (text) => ({ history: historyFrom(text) }) },
+  ),
+  'snapshot-every': row(
+    value('after how many decrees this priest, as president, lets all save a snapshot', wholeNumber(1, 1_000_000_000), {
+      env: 'PARLIAMENT_SNAPSHOT_EVERY',
+      defaultText: '100000',
+      default: 100_000,
+    }),
+    { up: true, option: (decrees) => ({ snapshotIntervals: { decrees } }) },
+  ),
+  'secret-file': row(secretFile, { up: true }),
+  insecure: row(insecure, { option: (insecure) => ({ insecure }) }),
+  'round-trip': row(roundTrip, { up: true, option: (roundTripMs) => ({ roundTripMs }) }),
+  'accept-secrets': row(acceptSecrets, { up: true }),
+  rights: row(
+    value<string | null>('a JSON file with secrets for clients that may only use some keys and locks', secretPath, {
+      env: 'PARLIAMENT_RIGHTS',
+      defaultText: 'none',
+      default: null,
+      isSecret: true,
+    }),
+    { up: true },
+  ),
+  ...tlsSettings,
+  'allow-origin': row(
+    list<readonly string[]>(
+      'the origin of a web page, https://host, that may connect as a citizen; repeatable',
+      (texts) => texts.map(originFrom),
+      { env: 'PARLIAMENT_ALLOW_ORIGIN', defaultText: 'none', default: [] },
+    ),
+    { up: true, option: (allowOrigins) => ({ environment: nodeEnvironment(new WebSocketNetwork({ allowOrigins })) }) },
+  ),
+  resume: row(flag('start although it stopped because of an error (STOPPED.json)'), {
+    option: (resume) => ({ resume }),
+  }),
+  'print-config': row(flag('show each setting and where it came from, and exit')),
+  'log-level': row(logLevel, { up: true }),
+  'log-format': row(logFormat),
+  'log-file': row(
+    value<string | null>('a file for its log, rolled at 16 MiB', path, { defaultText: 'stdout', default: null }),
+  ),
+}
+
+type Table = typeof priestSettings
+type UpTable = { readonly [K in keyof Table as true extends Table[K]['up' & keyof Table[K]] ? K : never]: Table[K] }
+
+const rows: [string, Row<unknown>][] = Object.entries(priestSettings)
+const upRows = rows.filter(([, { up }]) => up)
+
+/** The rows that `up` takes too. */
+export const passedOnSettings = Object.fromEntries(upRows) as UpTable
+
+/** The flags with which `up` starts each priest. Paths are made absolute. */
+export const flagsToPassOn = (values: Values<UpTable>): string[] =>
+  upRows.flatMap(([name, setting]) =>
+    textsFor(setting, Reflect.get(values, name)).flatMap((text) =>
+      setting.kind === 'switch' ? `--${name}=${text}` : [`--${name}`, setting.isPath ? resolve(text) : text],
+    ),
+  )
+
+/** The options of `Priest` that the rows give. A later row wins. @throws ParliamentError USAGE */
+export async function optionsOf(values: Values<Table>): Promise<Options> {
+  const options: Options = {}
+  for (const [name, { option }] of rows) {
+    const given: NonNullable<unknown> | null = Reflect.get(values, name)
+    if (given !== null) Object.assign(options, await option?.(given))
+  }
+  return options
+}
+
+function historyFrom(text: string): number | 'all' {
+  return cleanText(text).toLowerCase() === 'all' ? 'all' : size(0, 'all')(text)
+}
+
+function messagebookForm(text: string): BookForm | null {
+  const word = cleanText(text).toLowerCase()
+  if (word === 'digest') return word
+  const isOn = word === '' || word === 'whole' || switchWord(word)
+  if (isOn === null) throw new RangeError('write it alone, or write digest')
+  return isOn ? 'whole' : null
+}
