@@ -115,7 +115,7 @@ const PARSING = {
 } as const
 
 /** Flags that every command has. */
-const COMMON_FLAGS = {
+export const COMMON_FLAGS = {
   json: { type: 'boolean', describe: 'print results as one JSON object a line' },
   config: { type: 'string', requiresArg: true, describe: 'a JSON file with settings' },
   help: { type: 'boolean', alias: 'h', describe: 'show help' },
