@@ -10,7 +10,7 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
   testPathIgnorePatterns,
   testEnvironment: 'node',
   sandboxInjectedGlobals: HOT_GLOBALS,
-  setupFiles: ['<rootDir>/checks/property-tests.ts'],
+  setupFiles: ['<rootDir>/testing/property-tests.ts'],
   transform: {
     '^.+\\.ts$|/examples/.+\\.js$': [
       '@swc/jest',

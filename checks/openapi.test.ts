@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROUTES } from '../packages/http/src/routes.js'
-import { HttpIsland, SECRET } from '../packages/http/test/http-island.js'
+import { HttpIsland, SECRET } from '../testing/http/http-island.js'
 import { Sandbox } from './packed/sandbox.js'
 
 /** The generator needs the API of TypeScript 5, so it is installed outside of the clone, as a user would have it. */

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
-import { isAlive } from '../../packages/parliament/test/processes/alive.js'
+import { isAlive } from '../../testing/processes/alive.js'
 import type { Sandbox } from './sandbox.js'
 
 const READY_MS = 60_000

@@ -1,6 +1,6 @@
-import { FakeParliament, FakePriest, openPort } from '../../citizen/test/fake-priest.js'
-import { World } from '../../citizen/test/world.js'
-import { eventually } from '../../parliament/test/processes/eventually.js'
+import { FakeParliament, FakePriest, openPort } from '../../../testing/citizen/fake-priest.js'
+import { World } from '../../../testing/citizen/world.js'
+import { eventually } from '../../../testing/eventually.js'
 import { Follower } from '../src/live/follower.js'
 import { absenceOf } from '../src/live/scene.js'
 

@@ -1,7 +1,7 @@
 import { ParliamentError } from '@paxon/wire'
+import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { World } from '../../../testing/citizen/world.js'
 import { Citizen, type CitizenOptions } from '../src/index.js'
-import { FakeParliament, FakePriest } from './fake-priest.js'
-import { World } from './world.js'
 
 // What programs without types hand over, or read from their environment.
 

@@ -1,6 +1,6 @@
 import type { CitizenReply, CitizenRequest } from '@paxon/wire'
-import { FakeParliament, FakePriest } from './fake-priest.js'
-import { failure, World } from './world.js'
+import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 
 const OTHER = 'f'.repeat(32)
 

@@ -1,7 +1,7 @@
 import { type Clock, type Listener, systemClock } from '@paxon/messenger'
+import { FakeParliament, FakePriest, openPort } from '../../../testing/citizen/fake-priest.js'
+import { World } from '../../../testing/citizen/world.js'
 import { type CallOptions, Citizen } from '../src/index.js'
-import { FakeParliament, FakePriest, openPort } from './fake-priest.js'
-import { World } from './world.js'
 
 /**
  * A program that computes without a pause reads nothing meanwhile. Priest and citizen share the event loop here, which

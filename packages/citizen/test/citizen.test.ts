@@ -1,9 +1,9 @@
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@paxon/law'
 import type { Network } from '@paxon/messenger'
 import type { CitizenRequest } from '@paxon/wire'
+import { FakeParliament, FakePriest, openPort, withoutPresident } from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 import { BODY_BYTES_MAX, Citizen } from '../src/index.js'
-import { FakeParliament, FakePriest, openPort, withoutPresident } from './fake-priest.js'
-import { failure, World } from './world.js'
 
 function setUp() {
   const world = new World()

@@ -6,8 +6,8 @@ import {
   type FakePriestOptions,
   type Script,
   withoutPresident,
-} from './fake-priest.js'
-import { failure, World } from './world.js'
+} from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 
 function setUp(options: FakePriestOptions = {}) {
   const world = new World()

@@ -1,6 +1,6 @@
+import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { World } from '../../../testing/citizen/world.js'
 import type { Citizen } from '../src/index.js'
-import { FakeParliament, FakePriest } from './fake-priest.js'
-import { World } from './world.js'
 
 const deadlineMs = 3_000
 

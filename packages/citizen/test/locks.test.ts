@@ -1,7 +1,7 @@
 import { leaseBody, lockBody } from '@paxon/law'
+import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 import type { Citizen, HeldLock } from '../src/index.js'
-import { FakeParliament, FakePriest } from './fake-priest.js'
-import { failure, World } from './world.js'
 
 const TTL = 10_000
 

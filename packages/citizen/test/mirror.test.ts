@@ -1,5 +1,5 @@
-import { errorReply, FakeParliament, FakePriest, type Script, serving } from './fake-priest.js'
-import { failure, World } from './world.js'
+import { errorReply, FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 
 const key = { key: 'a' }
 

@@ -1,6 +1,6 @@
+import { FakeParliament, FakePriest, serving } from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 import type { Citizen } from '../src/index.js'
-import { FakeParliament, FakePriest, serving } from './fake-priest.js'
-import { failure, World } from './world.js'
 
 // A priest of version 2 would close the connection at a request that it does not know, with all other calls on it.
 test.each<[string, (citizen: Citizen) => Promise<unknown>]>([

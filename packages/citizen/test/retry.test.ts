@@ -1,6 +1,12 @@
 import type { CitizenRequest, ErrorCode } from '@paxon/wire'
-import { errorReply, FakeParliament, FakePriest, type FakePriestOptions, type Script } from './fake-priest.js'
-import { failure, World } from './world.js'
+import {
+  errorReply,
+  FakeParliament,
+  FakePriest,
+  type FakePriestOptions,
+  type Script,
+} from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 
 function setUp(options: FakePriestOptions = {}) {
   const world = new World()

@@ -1,11 +1,11 @@
 import { ROUND_TRIP_MS } from '@paxon/wire'
 import fc from 'fast-check'
+import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { World } from '../../../testing/citizen/world.js'
 import { Call, Session } from '../src/calls/call.js'
 import { SendQueue } from '../src/calls/send-queue.js'
 import { type Hello, PriestConnection } from '../src/connection/priest-connection.js'
 import { timesFor } from '../src/times.js'
-import { FakeParliament, FakePriest } from './fake-priest.js'
-import { World } from './world.js'
 
 describe('Session', () => {
   test('acked is the largest number up to which all petitions are settled', () => {

@@ -1,5 +1,5 @@
-import { FakeParliament, FakePriest } from './fake-priest.js'
-import { failure, World } from './world.js'
+import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 
 function setUp() {
   const world = new World()

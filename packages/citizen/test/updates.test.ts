@@ -1,6 +1,6 @@
+import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 import type { Citizen } from '../src/index.js'
-import { FakeParliament, FakePriest } from './fake-priest.js'
-import { failure, World } from './world.js'
 
 function setUp(delayMs = 0) {
   const world = new World(delayMs)

@@ -1,7 +1,7 @@
 import { CLOSE } from '@paxon/wire'
+import { FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
+import { failure, World } from '../../../testing/citizen/world.js'
 import type { Citizen } from '../src/index.js'
-import { FakeParliament, FakePriest, type Script, serving } from './fake-priest.js'
-import { failure, World } from './world.js'
 
 const key = { key: 'a' }
 

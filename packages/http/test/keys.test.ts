@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
-import { eventually } from '../../parliament/test/processes/eventually.js'
+import { eventually } from '../../../testing/eventually.js'
+import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
 import { KEY_PATH } from '../src/route.js'
 import { ROUTES } from '../src/routes.js'
 import { ERROR_STATUSES } from '../src/statuses.js'
-import { HttpIsland, head, refused } from './http-island.js'
 
 let island: HttpIsland
 beforeAll(async () => {

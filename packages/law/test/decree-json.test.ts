@@ -1,4 +1,5 @@
 import fc from 'fast-check'
+import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../testing/law/helpers.js'
 import {
   casBody,
   decreeJson,
@@ -19,7 +20,6 @@ import {
   transactBody,
   unlockBody,
 } from '../src/index.js'
-import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from './helpers.js'
 
 const json = (decree: Uint8Array, law = 'key-value') => JSON.stringify(decreeJson(decree, law))
 

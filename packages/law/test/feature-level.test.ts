@@ -1,3 +1,4 @@
+import { bytesOf, jsonOf, opening, petition } from '../../../testing/law/helpers.js'
 import {
   type DecreeOutcome,
   ENTRY_BYTES,
@@ -13,7 +14,6 @@ import {
   readPutAnswer,
   SESSION_ID_MIN,
 } from '../src/index.js'
-import { bytesOf, jsonOf, opening, petition } from './helpers.js'
 
 const raise = (level: number) => encodeEnvelope({ kind: 'raise', level })
 const openingWithId = (uniqueId: number) => encodeEnvelope({ kind: 'session', time: 0, uniqueId })

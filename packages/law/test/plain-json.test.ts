@@ -1,7 +1,7 @@
 import fc from 'fast-check'
+import { bytesOf } from '../../../testing/law/helpers.js'
 import { isCostlyJson } from '../src/encoding.js'
 import { encodeJson, readPlainJson } from '../src/plain-json.js'
-import { bytesOf } from './helpers.js'
 
 const strictly = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 

@@ -11,7 +11,7 @@ import {
   type Run,
   replacesEntry,
 } from '@paxon/synod'
-import { chanceOf } from '../../synod/test/chance.js'
+import { chanceOf } from '../../../testing/chance.js'
 import {
   type Ledger,
   type NodeDisk,

@@ -1,7 +1,7 @@
 import fs from 'node:fs'
 import os from 'node:os'
 import { birthOf, heldToOf, type LedgerRecord, type Run } from '@paxon/synod'
-import { chanceOf } from '../../synod/test/chance.js'
+import { chanceOf } from '../../../testing/chance.js'
 import { type Disk, type Ledger, NodeDisk, openLedger, SimulatedDisk } from '../src/index.js'
 import { ALPHA, ballot, learnt, passedTo, promised, textOf, voted } from './kit.js'
 

@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import fc from 'fast-check'
+import { inTime } from '../../../testing/messenger/port.js'
 import { limitExchange, ManualClock, systemClock } from '../src/index.js'
-import { inTime } from './conformance/port.js'
 
 describe('the system clock', () => {
   const fired = (ms: number) =>

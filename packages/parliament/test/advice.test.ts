@@ -1,6 +1,6 @@
-import { Island } from '../../priest/test/island.js'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
+import { Island } from '../../../testing/priest/island.js'
 import { forCommandLine } from '../src/output/advice.js'
-import { citizenOf, settled } from './citizens/citizen.js'
 
 test('an error names an option to a program, and the flag for it on the command line', async () => {
   const island = await Island.founded('alpha')

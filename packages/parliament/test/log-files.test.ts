@@ -12,10 +12,10 @@ import fs, {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { eventually } from '../../../testing/eventually.js'
 import { keptLines, newLines, Tail } from '../src/output/log-reader.js'
 import { LogWriter, plainOutlet, RollingFile, rolledPath, rolledPaths } from '../src/output/log-writer.js'
 import { openLog } from '../src/output/logger.js'
-import { eventually } from './processes/eventually.js'
 
 let folder: string
 let path: string

@@ -2,8 +2,8 @@ import { refound, restore, setPresence } from '@paxon/god'
 import { Priest } from '@paxon/priest'
 import { TestParliament } from '@paxon/simulator'
 import { TIMING } from '@paxon/synod'
-import { Island } from '../../priest/test/island.js'
-import { citizenOf, settled } from './citizens/citizen.js'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
+import { Island } from '../../../testing/priest/island.js'
 
 /** The options of what `paxon` offers beside `Citizen`. */
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import * as messenger from '@paxon/messenger'
-import { Authority, type Issued } from '../../messenger/test/tls/authority.js'
+import { Authority, type Issued } from '../../../testing/messenger/authority.js'
 import { tlsFilesFrom, warningsOnStderr } from '../src/settings/tls.js'
 
 jest.mock('@paxon/messenger', () => {

@@ -1,5 +1,5 @@
 import { readLedger } from '@paxon/ledger'
-import { Island } from './island.js'
+import { Island } from '../../../testing/priest/island.js'
 
 test('one damaged batch in an old page: exactly the decrees in it are learnt again, and none of those in later pages', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')

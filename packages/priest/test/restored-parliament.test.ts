@@ -1,7 +1,7 @@
 import { getQuestion, putBody, readGetAnswer } from '@paxon/law'
 import { type CitizenReply, decodeSessionId } from '@paxon/wire'
-import { Island } from './island.js'
-import type { TestCitizen } from './test-citizen.js'
+import { Island } from '../../../testing/priest/island.js'
+import type { TestCitizen } from '../../../testing/priest/test-citizen.js'
 
 /** The whole parliament is stopped, and each ledger put back from an older copy. */
 

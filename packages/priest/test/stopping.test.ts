@@ -1,9 +1,9 @@
 import fs, { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Island } from '../../../testing/priest/island.js'
 import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest } from '../src/index.js'
 import { stoppedError, stoppedFile } from '../src/stopping.js'
-import { Island } from './island.js'
 
 test('a priest that leaves while it opens a long ledger releases its folder at once', async () => {
   const island = new Island('alpha')

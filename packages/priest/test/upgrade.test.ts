@@ -8,8 +8,8 @@ import {
   SESSION_ID_MIN,
 } from '@paxon/law'
 import { decodeSessionId } from '@paxon/wire'
-import type { Host } from './host.js'
-import { Island } from './island.js'
+import type { Host } from '../../../testing/priest/host.js'
+import { Island } from '../../../testing/priest/island.js'
 
 /** The options of a priest that runs the first release. */
 const OLD = { latestLevel: 1 } as const

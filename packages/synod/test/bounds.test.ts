@@ -1,8 +1,8 @@
+import { chanceOf } from '../../../testing/chance.js'
+import { decreeOf } from '../../../testing/synod/transcript.js'
 import { birthOf, type Identity, LastVotes, nameOf, Roll } from '../src/index.js'
-import { chanceOf } from './chance.js'
 import { Chamber } from './support/chamber.js'
 import { presidedOver } from './support/scenarios.js'
-import { decreeOf } from './support/transcript.js'
 
 const HUNG_MS = 5_000
 

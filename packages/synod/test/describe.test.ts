@@ -1,3 +1,4 @@
+import { decreeOf } from '../../../testing/synod/transcript.js'
 import {
   birthOf,
   decreeText,
@@ -8,7 +9,6 @@ import {
   noticeText,
   recordText,
 } from '../src/index.js'
-import { decreeOf } from './support/transcript.js'
 
 const alpha = { name: nameOf('alpha'), incarnation: 1 }
 const beta = { name: nameOf('beta'), incarnation: 2 }

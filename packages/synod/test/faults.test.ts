@@ -1,7 +1,7 @@
+import { chanceOf } from '../../../testing/chance.js'
+import { decreeOf } from '../../../testing/synod/transcript.js'
 import { applyRecord, emptyDurableState, type LedgerRecord, type Message, TIMING } from '../src/index.js'
-import { chanceOf } from './chance.js'
 import { Chamber } from './support/chamber.js'
-import { decreeOf } from './support/transcript.js'
 
 /**
  * Crashes, and lost, late and repeated messages: mistakes that other implementations of consensus protocols have made.

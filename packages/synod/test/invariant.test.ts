@@ -1,3 +1,4 @@
+import { decreeOf } from '../../../testing/synod/transcript.js'
 import { DecreeLog } from '../src/decrees/decree-log.js'
 import { type Ballot, BOUNDS, birthOf, emptyDurableState, nameOf, Rolls, TIMING } from '../src/index.js'
 import { BrokenInvariantError } from '../src/invariant.js'
@@ -5,7 +6,6 @@ import { LegislatorContext } from '../src/legislator-context.js'
 import { InheritedPetitions, newBallotInHand } from '../src/president/ballot-in-hand.js'
 import { oliveDays, Proposer } from '../src/president/proposals.js'
 import { Voter } from '../src/voter.js'
-import { decreeOf } from './support/transcript.js'
 
 /** The parts of a legislator, used as no correct core uses them. */
 

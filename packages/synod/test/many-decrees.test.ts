@@ -1,6 +1,6 @@
-import { chanceOf } from './chance.js'
+import { chanceOf } from '../../../testing/chance.js'
+import { decreeOf } from '../../../testing/synod/transcript.js'
 import { Chamber } from './support/chamber.js'
-import { decreeOf } from './support/transcript.js'
 
 describe('section 3.1: many decrees', () => {
   test('one NextBallot is for all decrees that the ledger lacks, and the answers have passed decrees and votes', () => {

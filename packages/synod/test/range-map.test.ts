@@ -1,5 +1,5 @@
+import { chanceOf } from '../../../testing/chance.js'
 import { RangeMap } from '../src/index.js'
-import { chanceOf } from './chance.js'
 
 const TO_MAX = 120
 

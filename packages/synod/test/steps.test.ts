@@ -1,5 +1,5 @@
+import { decreeOf } from '../../../testing/synod/transcript.js'
 import { Chamber } from './support/chamber.js'
-import { decreeOf } from './support/transcript.js'
 
 /** Section 2.3, step by step, for the first decree of a parliament of three. */
 describe('section 2.3: the steps of the protocol', () => {

@@ -1,4 +1,6 @@
 import { nameOf, OLIVE_DAY } from '@paxon/synod'
+import { joined } from '../../../testing/wire/arbitraries.js'
+import { helloOf, messageOf } from '../../../testing/wire/builders.js'
 import {
   BadFrame,
   DECREE_BYTES_MAX,
@@ -15,8 +17,6 @@ import {
   MESSAGES_MAX,
   RUN_MAX,
 } from '../src/index.js'
-import { joined } from './arbitraries.js'
-import { helloOf, messageOf } from './builders.js'
 
 const page = (decrees: readonly Uint8Array[]) => messageOf('Page', { decrees })
 const olives = (count: number) => new Array<Uint8Array>(count).fill(OLIVE_DAY)

@@ -1,6 +1,17 @@
 import { OLIVE_DAY } from '@paxon/synod'
 import fc from 'fast-check'
 import {
+  godMessage,
+  joined,
+  message,
+  peerFrame,
+  peerHello,
+  proofMessage,
+  reply,
+  request,
+} from '../../../testing/wire/arbitraries.js'
+import { messageOf } from '../../../testing/wire/builders.js'
+import {
   BadFrame,
   commonVersion,
   decodeGodMessage,
@@ -17,8 +28,6 @@ import {
   encodeRequests,
   RUN_MAX,
 } from '../src/index.js'
-import { godMessage, joined, message, peerFrame, peerHello, proofMessage, reply, request } from './arbitraries.js'
-import { messageOf } from './builders.js'
 
 test('olive-day decrees at the end of a run take no room, so those that follow a change of the roll cost nothing', () => {
   const window = [new Uint8Array([1]), ...new Array<Uint8Array>(4_095).fill(OLIVE_DAY)]

@@ -1,6 +1,5 @@
 import type { Disk } from '@paxon/ledger'
 import { OLIVE_DAY } from '@paxon/synod'
-import { audit, auditJson, auditProse, figure } from '../../src/index.js'
 import {
   about,
   ballot,
@@ -21,7 +20,8 @@ import {
   sound,
   tried,
   voted,
-} from './island.js'
+} from '../../../../testing/archive/island.js'
+import { audit, auditJson, auditProse, figure } from '../../src/index.js'
 
 const FIRST = ballot(1, 'alpha')
 const SECOND = ballot(2, 'beta')

@@ -1,22 +1,6 @@
 import { encodeEnvelope, MEMBERSHIP_LEVEL } from '@paxon/law'
 import type { SimulatedDisk } from '@paxon/ledger'
 import { OLIVE_DAY } from '@paxon/synod'
-import type { HostOptions } from '../../../priest/test/host.js'
-import { Folders } from '../../../priest/test/island-folders.js'
-import { RollIsland } from '../../../priest/test/roll/roll-island.js'
-import {
-  type AuditReport,
-  audit,
-  auditJson,
-  auditProse,
-  bookFirst,
-  bookProse,
-  figure,
-  ledgerLines,
-  openArchive,
-  openBook,
-  rollIn,
-} from '../../src/index.js'
 import {
   about,
   ballot,
@@ -31,7 +15,23 @@ import {
   rollOf,
   tried,
   voted,
-} from './island.js'
+} from '../../../../testing/archive/island.js'
+import type { HostOptions } from '../../../../testing/priest/host.js'
+import { Folders } from '../../../../testing/priest/island-folders.js'
+import { RollIsland } from '../../../../testing/priest/roll-island.js'
+import {
+  type AuditReport,
+  audit,
+  auditJson,
+  auditProse,
+  bookFirst,
+  bookProse,
+  figure,
+  ledgerLines,
+  openArchive,
+  openBook,
+  rollIn,
+} from '../../src/index.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)

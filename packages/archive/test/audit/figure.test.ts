@@ -1,6 +1,4 @@
 import { type LedgerRecord, OLIVE_DAY } from '@paxon/synod'
-import { FIGURE_1 } from '../../../synod/test/figure-1.js'
-import { audit, figure, ledgerLines, openArchive } from '../../src/index.js'
 import {
   ballot,
   begun,
@@ -18,7 +16,9 @@ import {
   sound,
   tried,
   voted,
-} from './island.js'
+} from '../../../../testing/archive/island.js'
+import { FIGURE_1 } from '../../../../testing/synod/figure-1.js'
+import { audit, figure, ledgerLines, openArchive } from '../../src/index.js'
 
 const LETTERS = ['Α', 'Β', 'Γ', 'Δ', 'Ε']
 const DECREES: Readonly<Record<string, Uint8Array>> = { α: put(1, 'α'), β: put(1, 'β') }

@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto'
 import { decreeJson, KeyValueLaw } from '@paxon/law'
 import type { SimulatedDisk } from '@paxon/ledger'
 import { OLIVE_DAY } from '@paxon/synod'
-import { type AuditReport, audit, auditJson, auditProse, type Check } from '../../src/index.js'
 import {
   about,
   ballot,
@@ -22,7 +21,8 @@ import {
   sound,
   tried,
   voted,
-} from './island.js'
+} from '../../../../testing/archive/island.js'
+import { type AuditReport, audit, auditJson, auditProse, type Check } from '../../src/index.js'
 
 type Line = Readonly<Record<string, unknown>>
 type Books = Record<string, Line[]>

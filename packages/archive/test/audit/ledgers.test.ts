@@ -1,8 +1,4 @@
 import type { LedgerRecord } from '@paxon/synod'
-import { numbersToCheck } from '../../src/audit/invariant.js'
-import { AuditedLedgers, LedgerScan } from '../../src/audit/ledgers.js'
-import { ContestedNumbers, VoteTable } from '../../src/audit/votes.js'
-import { audit, Findings } from '../../src/index.js'
 import {
   about,
   ballot,
@@ -17,7 +13,11 @@ import {
   sound,
   tried,
   voted,
-} from './island.js'
+} from '../../../../testing/archive/island.js'
+import { numbersToCheck } from '../../src/audit/invariant.js'
+import { AuditedLedgers, LedgerScan } from '../../src/audit/ledgers.js'
+import { ContestedNumbers, VoteTable } from '../../src/audit/votes.js'
+import { audit, Findings } from '../../src/index.js'
 
 const FIRST = ballot(1, 'alpha')
 const THIRD = ballot(3, 'alpha')

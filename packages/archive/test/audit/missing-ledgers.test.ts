@@ -1,5 +1,4 @@
 import { birthOf, OLIVE_DAY } from '@paxon/synod'
-import { audit, auditJson, auditProse } from '../../src/index.js'
 import {
   ballot,
   begun,
@@ -19,7 +18,8 @@ import {
   sound,
   tried,
   voted,
-} from './island.js'
+} from '../../../../testing/archive/island.js'
+import { audit, auditJson, auditProse } from '../../src/index.js'
 
 const FIRST = ballot(1, 'alpha')
 const SECOND = ballot(2, 'beta')

@@ -1,7 +1,17 @@
 import { decodeEnvelope, encodeEnvelope, LawExecutor, putBody, SESSION_ID_MIN } from '@paxon/law'
+import {
+  ballot,
+  FOUNDING,
+  found,
+  learnt,
+  passedTo,
+  put,
+  SESSION,
+  sound,
+  voted,
+} from '../../../../testing/archive/island.js'
 import { PassedDecrees } from '../../src/audit/passed-decrees.js'
 import { Findings } from '../../src/index.js'
-import { ballot, FOUNDING, found, learnt, passedTo, put, SESSION, sound, voted } from './island.js'
 
 /** The sound ledgers with two petitions that are repeated as decrees 6 and 7. */
 function repeated() {

@@ -2,8 +2,8 @@ import fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NodeDisk } from '@paxon/ledger'
+import { diskOf, longReign, sound } from '../../../../testing/archive/island.js'
 import { audit, auditJson, auditProse, figure, ledgerLines, openArchive, openBook } from '../../src/index.js'
-import { diskOf, longReign, sound } from './island.js'
 
 let dir = ''
 const disk = new NodeDisk()

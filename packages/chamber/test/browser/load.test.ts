@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { chamberPages } from '@paxon/god'
 import type { Connection } from '@paxon/messenger'
 import { type CitizenReply, encodeReplies } from '@paxon/wire'
-import { FakeParliament, FakePriest, openPort } from '../../../citizen/test/fake-priest.js'
-import { World } from '../../../citizen/test/world.js'
-import { eventually } from '../../../parliament/test/processes/eventually.js'
+import { FakeParliament, FakePriest, openPort } from '../../../../testing/citizen/fake-priest.js'
+import { World } from '../../../../testing/citizen/world.js'
+import { eventually } from '../../../../testing/eventually.js'
 import { inBrowser } from './in-browser.js'
 
 const ROOT = join(__dirname, '../../../..')

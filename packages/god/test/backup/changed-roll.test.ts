@@ -1,7 +1,7 @@
 import { NodeDisk } from '@paxon/ledger'
-import { RollIsland } from '../../../priest/test/roll/roll-island.js'
+import { beginningOf, temporaryFolder } from '../../../../testing/god/backups.js'
+import { RollIsland } from '../../../../testing/priest/roll-island.js'
 import { restore } from '../../src/index.js'
-import { beginningOf, temporaryFolder } from './kit.js'
 
 const at = temporaryFolder()
 

@@ -14,8 +14,16 @@ import {
   OLIVE_DAY,
 } from '@paxon/synod'
 import { CITIZEN_FRAME_BYTES_MAX, CLOSE, decodeRequests, encodeReplies, type PriestStatus } from '@paxon/wire'
+import {
+  backupOf,
+  beginningOf,
+  DECREES,
+  namesOf,
+  PARLIAMENT,
+  petition,
+  temporaryFolder,
+} from '../../../../testing/god/backups.js'
 import { type RefoundOptions, refound, restore } from '../../src/index.js'
-import { backupOf, beginningOf, DECREES, namesOf, PARLIAMENT, petition, temporaryFolder } from './kit.js'
 
 const at = temporaryFolder()
 const disk = new NodeDisk()

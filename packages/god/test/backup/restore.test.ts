@@ -13,9 +13,16 @@ import {
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { NodeDisk } from '@paxon/ledger'
+import {
+  backupOf,
+  beginningOf,
+  LargeBackup,
+  LEASED,
+  PARLIAMENT,
+  temporaryFolder,
+} from '../../../../testing/god/backups.js'
 import { type RestoreOptions, readIsland, restore } from '../../src/index.js'
 import { islandIn } from '../../src/island/island-file.js'
-import { backupOf, beginningOf, LargeBackup, LEASED, PARLIAMENT, temporaryFolder } from './kit.js'
 
 const at = temporaryFolder()
 const disk = new NodeDisk()

@@ -1,8 +1,8 @@
 import { decodeGodMessage, encodeGodMessage, type GodMessage } from '@paxon/wire'
-import { CLOSED_MIN, FAULTY, FRAMES, GROWTH_MAX, storm, WARM_UP } from '../../../messenger/test/storm.js'
-import { chanceOf } from '../../../synod/test/chance.js'
-import { godMessage, joined } from '../../../wire/test/arbitraries.js'
-import { HostileFrames, heapInUse, sampled } from '../../../wire/test/hostile-frames.js'
+import { chanceOf } from '../../../../testing/chance.js'
+import { CLOSED_MIN, FAULTY, FRAMES, GROWTH_MAX, storm, WARM_UP } from '../../../../testing/messenger/storm.js'
+import { godMessage, joined } from '../../../../testing/wire/arbitraries.js'
+import { HostileFrames, heapInUse, sampled } from '../../../../testing/wire/hostile-frames.js'
 import { ALPHA, BETA, FakePriest, GOD_URL, World } from '../world.js'
 
 jest.setTimeout(120_000)

@@ -1,7 +1,7 @@
 import { SimulatedDisk } from '@paxon/ledger'
-import { chanceOf } from '../../../synod/test/chance.js'
+import { chanceOf } from '../../../../testing/chance.js'
+import { backupOf, beginningOf } from '../../../../testing/god/backups.js'
 import { restore } from '../../src/index.js'
-import { backupOf, beginningOf } from '../backup/kit.js'
 
 const FILE = backupOf()
 const DIR = '/x/island'

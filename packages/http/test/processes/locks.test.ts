@@ -1,5 +1,5 @@
-import { eventually } from '../../../parliament/test/processes/eventually.js'
-import { HttpIsland, head, linesOf, refused } from '../http-island.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { HttpIsland, head, linesOf, refused } from '../../../../testing/http/http-island.js'
 
 let island: HttpIsland
 beforeAll(async () => {

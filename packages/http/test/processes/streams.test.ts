@@ -1,11 +1,11 @@
 import { systemClock } from '@paxon/messenger'
 import type { HttpHost } from '@paxon/priest'
-import { memoryInUse } from '../../../../checks/memory.js'
-import { eventually } from '../../../parliament/test/processes/eventually.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { HttpIsland, head, linesOf, refused } from '../../../../testing/http/http-island.js'
+import { memoryInUse } from '../../../../testing/memory.js'
 import { HTTP_LIMITS } from '../../src/limits.js'
 import type { OpenRequest } from '../../src/open-request.js'
 import { Streams } from '../../src/streams.js'
-import { HttpIsland, head, linesOf, refused } from '../http-island.js'
 
 let island: HttpIsland
 afterEach(() => island.stop())

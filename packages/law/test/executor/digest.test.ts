@@ -1,7 +1,16 @@
 import fc from 'fast-check'
+import {
+  bytesOf,
+  CountingLaw,
+  inquiry,
+  OLIVE_DAY,
+  opening,
+  Parliament,
+  petition,
+  put,
+} from '../../../../testing/law/helpers.js'
 import { Digest } from '../../src/executor/digest.js'
 import { casBody, deleteBody, getQuestion, KeyValueLaw, type Law, LawExecutor, putBody } from '../../src/index.js'
-import { bytesOf, CountingLaw, inquiry, OLIVE_DAY, opening, Parliament, petition, put } from '../helpers.js'
 
 const key = fc.constantFrom('a', 'b', '10', '9', '__proto__', '\ud800', 'é')
 const value = fc.constantFrom('1', '1e21', '0.1', '\udfff', '')

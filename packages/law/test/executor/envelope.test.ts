@@ -1,4 +1,5 @@
 import fc from 'fast-check'
+import { bytesOf } from '../../../../testing/law/helpers.js'
 import {
   decodeEnvelope,
   ENVELOPE_HEAD_BYTES_MAX,
@@ -7,7 +8,6 @@ import {
   encodeEnvelope,
   readTime,
 } from '../../src/index.js'
-import { bytesOf } from '../helpers.js'
 
 const whole = fc.oneof(fc.maxSafeNat(), fc.nat(300), fc.constantFrom(2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER))
 const body = fc.uint8Array({ maxLength: 80 })

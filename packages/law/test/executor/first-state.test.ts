@@ -1,3 +1,4 @@
+import { bytesOf, CountingLaw, inquireOf, opening, Parliament, petition, put } from '../../../../testing/law/helpers.js'
 import { joined } from '../../src/encoding.js'
 import {
   encodeEnvelope,
@@ -8,7 +9,6 @@ import {
   OLD_NAMED_MAX,
   SESSION_ID_MIN,
 } from '../../src/index.js'
-import { bytesOf, CountingLaw, inquireOf, opening, Parliament, petition, put } from '../helpers.js'
 
 const seats = ['ada', 'bob', 'eve'].map((name, index) => ({
   name,

@@ -1,5 +1,16 @@
 import fc from 'fast-check'
 import {
+  bytesOf,
+  CountingLaw,
+  inquiry,
+  OLIVE_DAY,
+  opening,
+  Parliament,
+  petition,
+  put,
+  textOf,
+} from '../../../../testing/law/helpers.js'
+import {
   BrokenLawError,
   encodeEnvelope,
   KeyValueLaw,
@@ -9,7 +20,6 @@ import {
   SESSIONS_MAX,
   UNACKED_ANSWERS_MAX,
 } from '../../src/index.js'
-import { bytesOf, CountingLaw, inquiry, OLIVE_DAY, opening, Parliament, petition, put, textOf } from '../helpers.js'
 
 function founded() {
   const law = new CountingLaw()

@@ -1,3 +1,4 @@
+import { bytesOf, jsonOf } from '../../../../testing/law/helpers.js'
 import { joined } from '../../src/encoding.js'
 import {
   decodeEnvelope,
@@ -24,7 +25,6 @@ import {
   transactBody,
   unlockBody,
 } from '../../src/index.js'
-import { bytesOf, jsonOf } from '../helpers.js'
 
 type Name = string | null
 const ownedBy = (owner: Name) => (owner === null ? {} : { owner })

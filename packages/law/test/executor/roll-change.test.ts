@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { bytesOf, OLIVE_DAY, textOf } from '../../../../testing/law/helpers.js'
 import {
   decodeEnvelope,
   type Envelope,
@@ -8,7 +9,6 @@ import {
   LawExecutor,
   MEMBERSHIP_LEVEL,
 } from '../../src/index.js'
-import { bytesOf, OLIVE_DAY, textOf } from '../helpers.js'
 
 const ALPHA = 4
 const birth = (digit: number) => `${digit}`.padStart(16, '0')

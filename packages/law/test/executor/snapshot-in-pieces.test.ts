@@ -1,5 +1,15 @@
 import fc from 'fast-check'
 import {
+  bytesOf,
+  CountingLaw,
+  inquiry,
+  OLIVE_DAY,
+  opening,
+  Parliament,
+  petition,
+  textOf,
+} from '../../../../testing/law/helpers.js'
+import {
   BrokenLawError,
   deleteBody,
   encodeEnvelope,
@@ -12,7 +22,6 @@ import {
   putBody,
   transactBody,
 } from '../../src/index.js'
-import { bytesOf, CountingLaw, inquiry, OLIVE_DAY, opening, Parliament, petition, textOf } from '../helpers.js'
 
 const joined = (pieces: Iterable<Uint8Array>): Uint8Array => new Uint8Array(Buffer.concat([...pieces]))
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
+import { textOf } from '../../../../testing/law/helpers.js'
 import { deleteBody, KeyValueLaw, limitBody, putBody } from '../../src/index.js'
 import { Entries, isBefore } from '../../src/key-value/entries.js'
-import { textOf } from '../helpers.js'
 
 const anyText = fc.string({ minLength: 1, maxLength: 4, unit: 'binary' })
 const highText = fc.string({

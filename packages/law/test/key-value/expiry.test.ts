@@ -1,3 +1,4 @@
+import { bytesOf, jsonOf, opening, textOf } from '../../../../testing/law/helpers.js'
 import {
   type BallotNumber,
   DELETED_MAX,
@@ -19,7 +20,6 @@ import {
   type TransactOperation,
   transactBody,
 } from '../../src/index.js'
-import { bytesOf, jsonOf, opening, textOf } from '../helpers.js'
 import { Store } from './store.js'
 
 const ALPHA: BallotNumber = [1, 'alpha', 1]

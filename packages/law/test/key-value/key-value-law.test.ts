@@ -1,4 +1,5 @@
 import fc from 'fast-check'
+import { bytesOf, inquireOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
 import {
   casBody,
   deleteBody,
@@ -16,7 +17,6 @@ import {
 } from '../../src/index.js'
 import { Entries } from '../../src/key-value/entries.js'
 import { readOperation } from '../../src/key-value/operations.js'
-import { bytesOf, inquireOf, jsonOf, textOf } from '../helpers.js'
 
 describe('the JSON of decrees and answers, which never changes', () => {
   test('put, get, delete', () => {

@@ -1,3 +1,4 @@
+import { bytesOf, jsonOf, petition, textOf } from '../../../../testing/law/helpers.js'
 import {
   DELETED_MAX,
   type Envelope,
@@ -10,7 +11,6 @@ import {
   putBody,
   renewQuestion,
 } from '../../src/index.js'
-import { bytesOf, jsonOf, petition, textOf } from '../helpers.js'
 import { Store } from './store.js'
 
 test('the JSON of leases and locks, which never changes', () => {

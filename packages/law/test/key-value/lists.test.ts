@@ -1,3 +1,4 @@
+import { bytesOf, textOf } from '../../../../testing/law/helpers.js'
 import {
   casBody,
   deleteBody,
@@ -23,7 +24,6 @@ import {
   transactBody,
   unlockBody,
 } from '../../src/index.js'
-import { bytesOf, textOf } from '../helpers.js'
 import { Store } from './store.js'
 
 const filled = (...keys: string[]) => {

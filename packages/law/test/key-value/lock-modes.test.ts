@@ -1,3 +1,4 @@
+import { bytesOf, textOf } from '../../../../testing/law/helpers.js'
 import {
   freeBody,
   KeyValueLaw,
@@ -15,7 +16,6 @@ import {
 } from '../../src/index.js'
 import { WAITING_MAX } from '../../src/key-value/leases.js'
 import { LeaseFilter } from '../../src/key-value/old-leases.js'
-import { bytesOf, textOf } from '../helpers.js'
 import { Store } from './store.js'
 
 /** A store of feature level 4 with the leases 1 to `count`. */

@@ -1,4 +1,5 @@
 import fc from 'fast-check'
+import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../../../../testing/law/helpers.js'
 import {
   decreeJsonString,
   deleteBody,
@@ -9,7 +10,6 @@ import {
   shortPutBody,
 } from '../../src/index.js'
 import { readOperation } from '../../src/key-value/operations.js'
-import { bytesOf, inquiry, OLIVE_DAY, opening, petition } from '../helpers.js'
 
 const text = fc.string({
   unit: fc.oneof(fc.constantFrom(...'az09 _"\\\n\u007fé😀'), fc.string({ maxLength: 1 })),

@@ -1,3 +1,4 @@
+import { jsonOf } from '../../../../testing/law/helpers.js'
 import {
   type Change,
   endBody,
@@ -16,7 +17,6 @@ import {
   transactBody,
   unlockBody,
 } from '../../src/index.js'
-import { jsonOf } from '../helpers.js'
 
 /** A key-value law of feature level 3 that gives each decree the next number, and the time 100 times that. */
 export class Store {

@@ -1,5 +1,5 @@
+import { bytesOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
 import { DELETED_MAX, encodeEnvelope, KeyValueLaw, LawExecutor, limitBody, transactBody } from '../../src/index.js'
-import { bytesOf, jsonOf, textOf } from '../helpers.js'
 import { Store } from './store.js'
 
 const LONG = 'x'.repeat(700_000)

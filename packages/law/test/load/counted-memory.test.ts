@@ -1,4 +1,5 @@
-import { memoryInUse } from '../../../../checks/memory.js'
+import { opening, petition } from '../../../../testing/law/helpers.js'
+import { memoryInUse } from '../../../../testing/memory.js'
 import {
   deleteBody,
   endBody,
@@ -9,7 +10,6 @@ import {
   lockBody,
   putBody,
 } from '../../src/index.js'
-import { opening, petition } from '../helpers.js'
 
 const KEYS = 40_000
 

@@ -1,7 +1,6 @@
-import { memoryInUse } from '../../../../checks/memory.js'
+import { bytesOf, CountingLaw, opening, petition, textOf } from '../../../../testing/law/helpers.js'
+import { memoryInUse, retainedBytes } from '../../../../testing/memory.js'
 import { encodeEnvelopes, getQuestion, KeyValueLaw, LawExecutor, putBody, readGetAnswer } from '../../src/index.js'
-import { bytesOf, CountingLaw, opening, petition, textOf } from '../helpers.js'
-import { retainedBytes } from '../retained.js'
 
 const MIB = 1024 * 1024
 const PART_BYTES = 40

@@ -1,4 +1,4 @@
-import { chanceOf } from '../../../synod/test/chance.js'
+import { chanceOf } from '../../../../testing/chance.js'
 import { type DiskFile, SimulatedDisk } from '../../src/index.js'
 import { Machine, PAGES, promised, Queue, voted } from '../kit.js'
 

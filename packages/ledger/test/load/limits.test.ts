@@ -1,5 +1,5 @@
 import { birthOf } from '@paxon/synod'
-import { chanceOf } from '../../../synod/test/chance.js'
+import { chanceOf } from '../../../../testing/chance.js'
 import { type Disk, type DiskFile, type Ledger, openLedger, PAGE_BYTES, SimulatedDisk } from '../../src/index.js'
 import { ALPHA, FOLDER, learnt, Machine, PAGES, passedTo, Queue, voted } from '../kit.js'
 

@@ -1,5 +1,5 @@
 import { holdsDecree } from '@paxon/synod'
-import { chanceOf } from '../../../synod/test/chance.js'
+import { chanceOf } from '../../../../testing/chance.js'
 import type { Ledger } from '../../src/index.js'
 import { ballot, Machine, PAGES, passedTo, promised, voted } from '../kit.js'
 

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import WebSocket from 'ws'
+import { dial, openPort, Recorder } from '../../../../testing/messenger/port.js'
 import {
   BrowserConnection,
   BrowserNetwork,
@@ -8,7 +9,6 @@ import {
 } from '../../src/browser/network.js'
 import * as forBrowsers from '../../src/browser.js'
 import * as forNode from '../../src/index.js'
-import { dial, openPort, Recorder } from '../conformance/port.js'
 
 const pageSockets = WebSocket as unknown as BrowserSocketClass
 

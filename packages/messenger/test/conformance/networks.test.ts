@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import WebSocket from 'ws'
+import { Authority } from '../../../../testing/messenger/authority.js'
 import { BrowserNetwork, type BrowserSocketClass } from '../../src/browser/network.js'
 import {
   AuthenticatedNetwork,
@@ -13,7 +14,6 @@ import {
   WebSocketNetwork,
   webMac,
 } from '../../src/index.js'
-import { Authority } from '../tls/authority.js'
 import { loopbackSetting, type Setting } from './scene.js'
 import { networkConformance } from './suite.js'
 

@@ -1,6 +1,13 @@
 import { createServer, type Socket } from 'node:net'
+import {
+  dial,
+  openPort,
+  type Port,
+  type PortOptions,
+  type Recorder,
+  reach,
+} from '../../../../testing/messenger/port.js'
 import type { DialOptions, DoorName, Network } from '../../src/index.js'
-import { dial, openPort, type Port, type PortOptions, type Recorder, reach } from './port.js'
 
 /** With more bytes buffered, send() must return false on every kind of network in these tests. */
 export const HIGH_WATER_BYTES = 1024 * 1024

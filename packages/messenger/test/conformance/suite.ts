@@ -1,5 +1,5 @@
+import { dial, LIMIT_BYTES, openPort, Recorder } from '../../../../testing/messenger/port.js'
 import type { Connection } from '../../src/index.js'
-import { dial, LIMIT_BYTES, openPort, Recorder } from './port.js'
 import { HIGH_WATER_BYTES, Scene, type Setting } from './scene.js'
 
 /** What every kind of network must do. Each test gets new networks. */

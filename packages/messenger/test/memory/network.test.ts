@@ -1,6 +1,6 @@
 import fc from 'fast-check'
+import { Recorder } from '../../../../testing/messenger/port.js'
 import { type Connection, ManualClock, MemoryHub, type MemoryHubOptions, MemoryNetwork } from '../../src/index.js'
-import { Recorder } from '../conformance/port.js'
 
 const MAX = { maxFrameBytes: 1_000, maxConnections: 10 }
 

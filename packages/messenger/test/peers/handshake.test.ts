@@ -1,6 +1,6 @@
 import { birthOf, nameOf } from '@paxon/synod'
 import { CLOSE, encodePeerFrame } from '@paxon/wire'
-import { helloOf } from '../../../wire/test/builders.js'
+import { helloOf } from '../../../../testing/wire/builders.js'
 import { ALPHA, ask, BETA, GAMMA, page, RawServer, TestNetwork, urlOf } from './test-network.js'
 
 const OTHER_BIRTH = birthOf('0123456789abcdef')

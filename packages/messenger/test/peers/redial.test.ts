@@ -1,6 +1,6 @@
 import { birthOf } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
-import { helloOf } from '../../../wire/test/builders.js'
+import { helloOf } from '../../../../testing/wire/builders.js'
 import { MESSENGER_LIMITS, MemoryNetwork } from '../../src/index.js'
 import { ALPHA, ask, BETA, GAMMA, RawServer, TestNetwork, urlOf } from './test-network.js'
 

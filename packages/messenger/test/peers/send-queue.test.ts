@@ -9,8 +9,8 @@ import {
   RUN_MAX,
 } from '@paxon/wire'
 import fc from 'fast-check'
-import { messagesOf } from '../../../wire/test/arbitraries.js'
-import { messageOf } from '../../../wire/test/builders.js'
+import { messagesOf } from '../../../../testing/wire/arbitraries.js'
+import { messageOf } from '../../../../testing/wire/builders.js'
 import { type Clock, type CloseReason, NETWORK_CLOSE } from '../../src/index.js'
 import { FrameEncoder, PendingFrame, sizeOfForwarded, sizeOfMessage } from '../../src/peers/send-queue.js'
 import { StallDetector } from '../../src/peers/stall-detector.js'

@@ -1,6 +1,6 @@
 import type { Message } from '@paxon/synod'
 import { CLOSE, encodePeerFrame, MESSAGES_MAX } from '@paxon/wire'
-import { helloOf } from '../../../wire/test/builders.js'
+import { helloOf } from '../../../../testing/wire/builders.js'
 import { MESSENGER_LIMITS, type MessengerLimits, NETWORK_CLOSE } from '../../src/index.js'
 import { ALPHA, ask, BETA, GAMMA, page, RawServer, TestNetwork } from './test-network.js'
 

@@ -1,6 +1,6 @@
 import { type Identity, type Message, type Name, nameOf } from '@paxon/synod'
 import { decodeHello, decodePeerFrame, encodeHello, type PeerFrame, type PeerHello } from '@paxon/wire'
-import { helloOf, messageOf } from '../../../wire/test/builders.js'
+import { helloOf, messageOf } from '../../../../testing/wire/builders.js'
 import {
   type CloseReason,
   type Connection,

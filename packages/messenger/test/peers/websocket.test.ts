@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import type { Message, Name } from '@paxon/synod'
-import { helloOf } from '../../../wire/test/builders.js'
+import { helloOf } from '../../../../testing/wire/builders.js'
 import { type Listener, Messenger, type MessengerLimits, systemClock, WebSocketNetwork } from '../../src/index.js'
 import { ALPHA, ask, BETA, page } from './test-network.js'
 

@@ -1,5 +1,8 @@
 import { once } from 'node:events'
 import { connect } from 'node:tls'
+import { Authority, DAY_MS } from '../../../../testing/messenger/authority.js'
+import { dial, inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
+import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
 import {
   type Clock,
   ManualClock,
@@ -12,9 +15,6 @@ import {
 } from '../../src/index.js'
 import { END_WARNING_MS, FAILURES_LOGGED_MAX, FAILURES_MS } from '../../src/tls/network.js'
 import { SPARE_SOCKETS } from '../../src/websocket/listen.js'
-import { dial, inTime, openPort, type Port, reach } from '../conformance/port.js'
-import { RawClient, upgradeRequest } from '../websocket/raw-client.js'
-import { Authority, DAY_MS } from './authority.js'
 
 const authority = new Authority()
 const ca = authority.cert

@@ -1,11 +1,11 @@
 import dns from 'node:dns'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import fc from 'fast-check'
+import type { Recorder } from '../../../../testing/messenger/port.js'
+import { inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
+import { clientFrame, closeCodeAtEnd, RawClient } from '../../../../testing/messenger/raw-client.js'
 import { WebSocketNetwork } from '../../src/index.js'
 import { WebSocketConnection } from '../../src/websocket/connection.js'
-import type { Recorder } from '../conformance/port.js'
-import { inTime, openPort, type Port, reach } from '../conformance/port.js'
-import { clientFrame, closeCodeAtEnd, RawClient } from './raw-client.js'
 
 const network = new WebSocketNetwork()
 const TEXT = 1

@@ -3,10 +3,10 @@ import { createServer } from 'node:http'
 import net, { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
 import WebSocket, { WebSocketServer } from 'ws'
+import { Authority } from '../../../../testing/messenger/authority.js'
+import { dial, inTime, openPort, reach } from '../../../../testing/messenger/port.js'
 import { WebSocketNetwork } from '../../src/index.js'
 import { DIALS_AT_ONCE } from '../../src/websocket/dial-queue.js'
-import { dial, inTime, openPort, reach } from '../conformance/port.js'
-import { Authority } from '../tls/authority.js'
 
 const network = new WebSocketNetwork()
 

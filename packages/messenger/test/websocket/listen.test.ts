@@ -1,7 +1,7 @@
 import { Server } from 'node:net'
+import { openPort, type Port, type PortOptions, reach } from '../../../../testing/messenger/port.js'
+import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
 import { type DoorName, POST_BYTES_MAX, WebSocketNetwork } from '../../src/index.js'
-import { openPort, type Port, type PortOptions, reach } from '../conformance/port.js'
-import { RawClient, upgradeRequest } from './raw-client.js'
 
 const network = new WebSocketNetwork()
 let port: Port

@@ -5,8 +5,8 @@ import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@
 import type { CallEvent } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import { traceCalls } from '../../../../examples/tracing/spans.js'
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, failure, settled } from './citizen.js'
+import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 

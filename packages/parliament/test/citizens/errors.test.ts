@@ -1,6 +1,6 @@
-import { Island } from '../../../priest/test/island.js'
-import { TwistedLaw } from '../../../priest/test/twisted-law.js'
-import { citizenOf, failure, said, settled } from './citizen.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 
 /** The error codes that a program gets from the citizens' library (docs/ERRORS.md), with real priests in memory. */
 

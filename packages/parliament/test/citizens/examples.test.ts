@@ -3,8 +3,8 @@ import { register } from '../../../../examples/discovery/register.js'
 import { order } from '../../../../examples/inventory/order.js'
 import { stand } from '../../../../examples/leader/stand.js'
 import { runNightly } from '../../../../examples/nightly/nightly.js'
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, settled } from './citizen.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 /** What the examples are made of, when something fails. The programs themselves run in checks/packed.test.ts. */
 

@@ -1,5 +1,5 @@
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, settled } from './citizen.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 /** Citizens look for a priest that can answer, with real priests in memory. */
 

@@ -1,7 +1,7 @@
 import type { Citizen, Leader } from '@paxon/citizen'
 import { MemoryNetwork, type Network } from '@paxon/messenger'
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, failure, said, settled } from './citizen.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 /** Locks, leases and elections with real priests, which tell waiters of their turn and end what nobody renews. */
 

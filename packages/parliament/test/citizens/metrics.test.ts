@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
-import { Authority } from '../../../messenger/test/tls/authority.js'
+import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.js'
+import { Authority } from '../../../../testing/messenger/authority.js'
+import type { Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { samplesOf } from '../../../../testing/scrape.js'
 import { metricsPage } from '../../../priest/src/metrics/metrics.js'
-import type { Host } from '../../../priest/test/host.js'
-import { Island } from '../../../priest/test/island.js'
-import { samplesOf } from '../../../priest/test/scrape.js'
-import { citizenOf, failure, settled } from './citizen.js'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const scrape = async (host: Host) => samplesOf(await host.priest.metrics())

@@ -2,10 +2,10 @@ import { Citizen } from '@paxon/citizen'
 import { getQuestion, putBody, stealBody, unlockBody } from '@paxon/law'
 import { httpToken } from '@paxon/messenger'
 import { LEVELS, type ParliamentError } from '@paxon/wire'
+import { settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
+import { HttpIsland } from '../../../../testing/http/http-island.js'
 import { ROUTES } from '../../../http/src/routes.js'
-import { HttpIsland } from '../../../http/test/http-island.js'
-import { settled } from './citizen.js'
-import { RightsIsland, rightsOf, SECRET, secretOf } from './rights-island.js'
 
 /** Every request against every kind of right. All keys and locks of the rows begin with `a/`. */
 

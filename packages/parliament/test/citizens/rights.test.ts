@@ -2,11 +2,11 @@ import { BODY_BYTES_MAX } from '@paxon/citizen'
 import { endBody, getQuestion, KeyValueLaw, listQuestion, putBody, renewQuestion } from '@paxon/law'
 import { Priest } from '@paxon/priest'
 import { type CitizenReply, CLOSE, LEVELS, textOf, utf8 } from '@paxon/wire'
-import { CountingLaw } from '../../../law/test/helpers.js'
+import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
+import { CountingLaw } from '../../../../testing/law/helpers.js'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
 import { REFUSALS_MS } from '../../../priest/src/logging/refusal-log.js'
-import type { TestCitizen } from '../../../priest/test/test-citizen.js'
-import { failure, said, settled } from './citizen.js'
-import { RightsIsland, rightsOf, SECRET, secretOf } from './rights-island.js'
 
 const PREFIXES = { billing: { read: ['cfg/'], write: ['billing/'] }, shop: { write: ['shop/'] } }
 const left = 5_000

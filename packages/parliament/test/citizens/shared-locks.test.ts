@@ -1,10 +1,10 @@
 import type { Citizen, ListedLock, WebLock } from '@paxon/citizen'
 import { leaseBody, lockBody, shareBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
 import { Following } from '../../../citizen/src/watches/following.js'
 import { Watches } from '../../../citizen/src/watches/watch.js'
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, failure, said, settled } from './citizen.js'
 
 /** Shared locks, freeing, and the Web Locks API, with real priests. */
 

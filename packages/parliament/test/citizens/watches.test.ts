@@ -1,9 +1,9 @@
 import type { WatchEvent } from '@paxon/citizen'
 import { KeyValueLaw, leaseBody, lockBody, transactBody, unlockBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { drawer } from '../../../priest/test/host.js'
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, failure, said, settled } from './citizen.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { drawer } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 /** Watches and lists of the client library, with real priests in memory. */
 

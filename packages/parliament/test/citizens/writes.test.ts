@@ -1,5 +1,5 @@
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, settled } from './citizen.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 afterEach(() => jest.restoreAllMocks())
 

@@ -11,7 +11,7 @@ import {
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { ParliamentError } from '@paxon/wire'
-import { backupOf, LargeBackup, temporaryFolder } from '../../../god/test/backup/kit.js'
+import { backupOf, LargeBackup, temporaryFolder } from '../../../../testing/god/backups.js'
 import { writeBackupFile } from '../../src/output/backup-target.js'
 
 const at = temporaryFolder()

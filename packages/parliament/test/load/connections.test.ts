@@ -1,8 +1,8 @@
 import { getQuestion } from '@paxon/law'
 import { AuthenticatedNetwork, type CloseReason, type Connection, MemoryNetwork, nodeMac } from '@paxon/messenger'
 import { CLOSE } from '@paxon/wire'
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, settled } from '../citizens/citizen.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 /** The close codes of docs/ERRORS.md, and how the citizens' library or another priest reacts to each. */
 

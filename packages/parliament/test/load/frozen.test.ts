@@ -1,7 +1,7 @@
 import type { Citizen } from '@paxon/citizen'
-import type { Host } from '../../../priest/test/host.js'
-import { Island } from '../../../priest/test/island.js'
-import { citizenOf, failure, said, settled } from '../citizens/citizen.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import type { Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 /** Priests that are frozen or cut off say nothing, and their connections stay open. */
 

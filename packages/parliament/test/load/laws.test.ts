@@ -1,9 +1,9 @@
 import { getQuestion, KeyValueLaw, type Law, putBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { Island } from '../../../priest/test/island.js'
-import type { TestCitizen } from '../../../priest/test/test-citizen.js'
-import { flipped, TwistedLaw } from '../../../priest/test/twisted-law.js'
-import { citizenOf, failure, said, settled } from '../citizens/citizen.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
+import { flipped, TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 
 /** The error codes of docs/ERRORS.md that have to do with the law and sessions, with real priests in memory. */
 

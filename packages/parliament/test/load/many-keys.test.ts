@@ -1,7 +1,7 @@
 import type { Citizen, WatchEvent } from '@paxon/citizen'
-import { Island } from '../../../priest/test/island.js'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
 import { coalesced } from '../../src/running/coalesce.js'
-import { citizenOf, failure, said, settled } from '../citizens/citizen.js'
 
 async function setUp() {
   const island = await Island.founded('alpha')

@@ -1,9 +1,9 @@
 import { closeSync, openSync, readdirSync, readFileSync, renameSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { run } from './command.js'
-import { TEST_MS } from './eventually.js'
-import { haveEnded, Island, type Ready } from './island.js'
+import { TEST_MS } from '../../../../testing/eventually.js'
+import { run } from '../../../../testing/processes/command.js'
+import { haveEnded, Island, type Ready } from '../../../../testing/processes/island.js'
 
 jest.setTimeout(TEST_MS)
 

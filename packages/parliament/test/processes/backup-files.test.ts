@@ -1,8 +1,8 @@
 import { chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { ISLAND_PORT } from '@paxon/god'
-import { backupOf, LEASED } from '../../../god/test/backup/kit.js'
-import { eventually } from './eventually.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { backupOf, LEASED } from '../../../../testing/god/backups.js'
 import { Terminal } from './terminal.js'
 
 /** Backups and other output where they meet files, pipes, terminals and disks that fill. */

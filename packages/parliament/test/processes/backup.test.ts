@@ -13,9 +13,9 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { PROGRAM, run } from './command.js'
-import { eventually } from './eventually.js'
-import { Island } from './island.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { PROGRAM, run } from '../../../../testing/processes/command.js'
+import { Island } from '../../../../testing/processes/island.js'
 
 /** A backup of a living parliament, and what `restore` and `refound` make of it and of ledgers, as real processes. */
 

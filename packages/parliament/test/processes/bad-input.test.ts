@@ -1,8 +1,8 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import type { Ended } from './command-server.js'
-import { eventually, soon } from './eventually.js'
-import { haveEnded } from './island.js'
+import { eventually, soon } from '../../../../testing/eventually.js'
+import type { Ended } from '../../../../testing/processes/command-server.js'
+import { haveEnded } from '../../../../testing/processes/island.js'
 import { leftovers, NOTHING, nothingIsLeft } from './leftovers.js'
 import { kill, Terminal } from './terminal.js'
 

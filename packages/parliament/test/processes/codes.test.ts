@@ -13,8 +13,8 @@ import {
   type FrameParts,
   type PeerHello,
 } from '@paxon/wire'
-import type { Ended } from './command-server.js'
-import { soon } from './eventually.js'
+import { soon } from '../../../../testing/eventually.js'
+import type { Ended } from '../../../../testing/processes/command-server.js'
 import { openMutePriest } from './mute-priest.js'
 import { type Running, Terminal } from './terminal.js'
 

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { Citizen } from '@paxon/citizen'
+import { eventually, soon } from '../../../../testing/eventually.js'
 import { type ProcessRow, tableOfProc, tableOfPs } from '../../src/running/process-table.js'
 import { ProcessTree } from '../../src/running/process-tree.js'
-import { eventually, soon } from './eventually.js'
 import { kill, type Running, type StartOptions, Terminal } from './terminal.js'
 
 /** What becomes of the commands that `lock` and `watch` run, and of the processes that these start. */

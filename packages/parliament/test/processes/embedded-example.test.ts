@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { resolve } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { Priest } from '@paxon/priest'
-import { DEADLINE_MS } from './eventually.js'
+import { DEADLINE_MS } from '../../../../testing/eventually.js'
 import { Running, Terminal } from './terminal.js'
 
 const EXAMPLE = resolve(__dirname, '../../../../examples/embedded/main.js')

@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { join } from 'node:path'
 import { CLOSE } from '@paxon/wire'
-import { run } from './command.js'
-import { soon } from './eventually.js'
-import { Island } from './island.js'
+import { soon } from '../../../../testing/eventually.js'
+import { run } from '../../../../testing/processes/command.js'
+import { Island } from '../../../../testing/processes/island.js'
 import { openMutePriest } from './mute-priest.js'
 
 const island = new Island()

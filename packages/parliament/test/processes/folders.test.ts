@@ -1,7 +1,7 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { run } from './command.js'
-import { Island } from './island.js'
+import { run } from '../../../../testing/processes/command.js'
+import { Island } from '../../../../testing/processes/island.js'
 import { leftovers, NOTHING } from './leftovers.js'
 import { Terminal } from './terminal.js'
 

@@ -1,7 +1,7 @@
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { TEST_MS } from './eventually.js'
-import { haveEnded, Island } from './island.js'
+import { TEST_MS } from '../../../../testing/eventually.js'
+import { haveEnded, Island } from '../../../../testing/processes/island.js'
 import { Terminal } from './terminal.js'
 
 jest.setTimeout(TEST_MS)

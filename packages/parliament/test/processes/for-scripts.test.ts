@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { eventually } from './eventually.js'
+import { eventually } from '../../../../testing/eventually.js'
 import { openMutePriest } from './mute-priest.js'
 import { Terminal } from './terminal.js'
 

@@ -1,6 +1,6 @@
-import { run } from './command.js'
-import { eventually, TEST_MS } from './eventually.js'
-import { haveEnded, Island } from './island.js'
+import { eventually, TEST_MS } from '../../../../testing/eventually.js'
+import { run } from '../../../../testing/processes/command.js'
+import { haveEnded, Island } from '../../../../testing/processes/island.js'
 
 jest.setTimeout(TEST_MS)
 

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { PROGRAM, run } from './command.js'
-import { ownEnvironment } from './command-server.js'
-import { DEADLINE_MS, soon } from './eventually.js'
-import { Island } from './island.js'
+import { DEADLINE_MS, soon } from '../../../../testing/eventually.js'
+import { PROGRAM, run } from '../../../../testing/processes/command.js'
+import { ownEnvironment } from '../../../../testing/processes/command-server.js'
+import { Island } from '../../../../testing/processes/island.js'
 
 const ROOT = join(__dirname, '../../../..')
 const PAGE = readFileSync(join(ROOT, 'docs/HTTP.md'), 'utf8')

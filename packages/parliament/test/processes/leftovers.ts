@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
-import { eventually } from './eventually.js'
+import { eventually } from '../../../../testing/eventually.js'
 
 /** What commands have left behind in a folder: processes, ports and locks, found in /proc. */
 export interface Leftovers {

@@ -1,5 +1,5 @@
 import type { Citizen } from '@paxon/citizen'
-import { soon } from './eventually.js'
+import { soon } from '../../../../testing/eventually.js'
 
 /** A citizen that puts one value after another. */
 export class Load {

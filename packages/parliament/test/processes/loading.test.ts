@@ -2,9 +2,9 @@ import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { PROGRAM } from './command.js'
-import { ownEnvironment } from './command-server.js'
-import { DEADLINE_MS } from './eventually.js'
+import { DEADLINE_MS } from '../../../../testing/eventually.js'
+import { PROGRAM } from '../../../../testing/processes/command.js'
+import { ownEnvironment } from '../../../../testing/processes/command-server.js'
 
 /** Which modules a command loads, and from where. Its input and output are pipes, as in a script or a container. */
 

@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs'
 import { Citizen, type ListedLock } from '@paxon/citizen'
 import { leaseBody, lockBody } from '@paxon/law'
-import { isAlive } from './alive.js'
-import { eventually, soon } from './eventually.js'
+import { eventually, soon } from '../../../../testing/eventually.js'
+import { isAlive } from '../../../../testing/processes/alive.js'
 import { type Running, Terminal } from './terminal.js'
 
 /** `parliament lock` and `decree transact`. */

@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '../../../../testing/eventually.js'
 import { LogWriter, plainOutlet } from '../../src/output/log-writer.js'
-import { eventually } from './eventually.js'
 
 let folder: string
 beforeEach(() => {

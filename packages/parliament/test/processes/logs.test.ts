@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { run } from './command.js'
-import { eventually, soon, TEST_MS } from './eventually.js'
-import { Island } from './island.js'
+import { eventually, soon, TEST_MS } from '../../../../testing/eventually.js'
+import { run } from '../../../../testing/processes/command.js'
+import { Island } from '../../../../testing/processes/island.js'
 import { type Reign, reigns } from './reigns.js'
 import { Terminal } from './terminal.js'
 

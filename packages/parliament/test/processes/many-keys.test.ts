@@ -1,7 +1,7 @@
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { eventually, soon } from './eventually.js'
+import { eventually, soon } from '../../../../testing/eventually.js'
 import { Terminal } from './terminal.js'
 
 /** `import`, `delete --prefix`, `get --wait` and `watch --coalesce`. */

@@ -4,9 +4,9 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from '
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { samplesOf } from '../../../priest/test/scrape.js'
-import { eventually, TEST_MS } from './eventually.js'
-import { Island } from './island.js'
+import { eventually, TEST_MS } from '../../../../testing/eventually.js'
+import { Island } from '../../../../testing/processes/island.js'
+import { samplesOf } from '../../../../testing/scrape.js'
 import { MONITORING, promtool, withPrometheus } from './prometheus.js'
 
 jest.setTimeout(TEST_MS)

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { pathToFileURL } from 'node:url'
 import { Citizen } from '@paxon/citizen'
-import { eventually, soon } from './eventually.js'
+import { eventually, soon } from '../../../../testing/eventually.js'
 import { Release } from './released.js'
 import { Terminal } from './terminal.js'
 

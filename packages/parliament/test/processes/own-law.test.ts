@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { run } from './command.js'
-import { Island } from './island.js'
+import { run } from '../../../../testing/processes/command.js'
+import { Island } from '../../../../testing/processes/island.js'
 
 /** Cut ledgers, snapshots and backups of a parliament that keeps the law of examples/own-law. */
 

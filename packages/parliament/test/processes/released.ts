@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { pathToFileURL } from 'node:url'
-import { soon } from './eventually.js'
+import { soon } from '../../../../testing/eventually.js'
 
 const ROOT = resolve(__dirname, '../../../..')
 const STORED = join(ROOT, 'chaos/released')

@@ -4,9 +4,9 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { dirname, join, resolve } from 'node:path'
 import type { RollStatus } from '@paxon/citizen'
-import { type Command, type Json, PROGRAM, run } from './command.js'
-import { eventually } from './eventually.js'
-import { Island } from './island.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { type Command, type Json, PROGRAM, run } from '../../../../testing/processes/command.js'
+import { Island } from '../../../../testing/processes/island.js'
 import { FirstRelease, Release } from './released.js'
 
 /** Changes of the roll with gods and priests that are started one by one, as in containers. */

@@ -1,9 +1,9 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { run } from './command.js'
-import { runShort } from './command-server.js'
-import { eventually } from './eventually.js'
-import { haveEnded, Island } from './island.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { run } from '../../../../testing/processes/command.js'
+import { runShort } from '../../../../testing/processes/command-server.js'
+import { haveEnded, Island } from '../../../../testing/processes/island.js'
 import { nothingIsLeft } from './leftovers.js'
 import { Load } from './load.js'
 

@@ -4,8 +4,8 @@ import { Citizen } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { PriestOptions } from '@paxon/priest'
-import { drawer } from '../../../priest/test/host.js'
-import { Island } from '../../../priest/test/island.js'
+import { drawer } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { Command, type Json } from './command.js'
+import { Command, type Json } from '../../../../testing/processes/command.js'
 import { Terminal } from './terminal.js'
 
 const run = async (...words: readonly string[]): Promise<{ code: number | null; last: Json | undefined }> => {

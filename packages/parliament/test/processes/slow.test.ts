@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { getQuestion } from '@paxon/law'
 import { encodeRequests, SUBPROTOCOL } from '@paxon/wire'
 import WebSocket from 'ws'
-import { eventually } from './eventually.js'
-import { Island } from './island.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { Island } from '../../../../testing/processes/island.js'
 import { Load } from './load.js'
 
 const MIB = 1024 * 1024

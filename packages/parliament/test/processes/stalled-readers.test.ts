@@ -2,9 +2,9 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, constants, existsSync, openSync, readFileSync, readSync, writeSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { PROGRAM } from './command.js'
-import { ownEnvironment } from './command-server.js'
-import { eventually, soon } from './eventually.js'
+import { eventually, soon } from '../../../../testing/eventually.js'
+import { PROGRAM } from '../../../../testing/processes/command.js'
+import { ownEnvironment } from '../../../../testing/processes/command-server.js'
 import { kill, Running, Terminal } from './terminal.js'
 
 /** Commands that run for long, while nobody takes what they print. */

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { eventually } from './eventually.js'
+import { eventually } from '../../../../testing/eventually.js'
 import { type Running, Terminal } from './terminal.js'
 
 let terminal: Terminal

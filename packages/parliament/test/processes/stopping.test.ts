@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
+import { Island } from '../../../../testing/processes/island.js'
 import { REPEAT_MS } from '../../src/signals.js'
-import { Island } from './island.js'
 import { nothingIsLeft } from './leftovers.js'
 import { Load } from './load.js'
 

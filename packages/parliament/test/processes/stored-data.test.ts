@@ -2,8 +2,8 @@ import { readFileSync, renameSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { NodeDisk, readLedger } from '@paxon/ledger'
-import { run } from './command.js'
-import { Island } from './island.js'
+import { run } from '../../../../testing/processes/command.js'
+import { Island } from '../../../../testing/processes/island.js'
 import { unpack } from './released.js'
 
 /** What release 1718b970 has stored opens whole: ledgers of the formats 2 and 3, snapshots, and a backup. */

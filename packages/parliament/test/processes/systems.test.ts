@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { ownEnvironment } from './command-server.js'
-import { eventually } from './eventually.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { ownEnvironment } from '../../../../testing/processes/command-server.js'
 import { kill, Terminal } from './terminal.js'
 
 const ROOT = resolve(__dirname, '../../../..')

@@ -3,8 +3,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
-import { type Ended, ownEnvironment, runShort } from './command-server.js'
-import { soon, TEST_MS } from './eventually.js'
+import { soon, TEST_MS } from '../../../../testing/eventually.js'
+import { type Ended, ownEnvironment, runShort } from '../../../../testing/processes/command-server.js'
 
 const PROGRAM = resolve(__dirname, '../../bin/parliament.js')
 const MAIN = resolve(__dirname, '../../dist/main.js')

@@ -1,4 +1,4 @@
-import { soon } from './eventually.js'
+import { soon } from '../../../../testing/eventually.js'
 import { Terminal } from './terminal.js'
 
 /** `parliament list` and `parliament watch`. */

@@ -1,6 +1,6 @@
-import type { Host } from '../host.js'
-import { Island } from '../island.js'
-import { TestGod } from '../test-god.js'
+import type { Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { TestGod } from '../../../../testing/priest/test-god.js'
 
 /** Checks that decrees pass: a citizen of this host opens a session. */
 const decrees = async (island: Island, host: Host): Promise<number> => {

@@ -1,8 +1,8 @@
 import type { Address } from '@paxon/synod'
-import { PORT } from '../host.js'
-import { RollIsland, seatsOf } from '../roll/roll-island.js'
-import { TestGod } from '../test-god.js'
-import { TestPeer } from '../test-peer.js'
+import { PORT } from '../../../../testing/priest/host.js'
+import { RollIsland, seatsOf } from '../../../../testing/priest/roll-island.js'
+import { TestGod } from '../../../../testing/priest/test-god.js'
+import { TestPeer } from '../../../../testing/priest/test-peer.js'
 
 /** God tells of priests that are long gone, as the gods of earlier releases do. */
 

@@ -1,7 +1,7 @@
 import { getQuestion, putBody, readGetAnswer } from '@paxon/law'
-import { drawer, type Host } from '../host.js'
-import { Island } from '../island.js'
-import type { TestCitizen } from '../test-citizen.js'
+import { drawer, type Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 

@@ -1,7 +1,7 @@
 import { putBody } from '@paxon/law'
+import { Island } from '../../../../testing/priest/island.js'
 import { CITIZEN_BYTES_MAX } from '../../src/overload.js'
 import type { RequestMessage } from '../../src/requests/request.js'
-import { Island } from '../island.js'
 import { BETA, Bench, petition, session, TestRequester } from '../requests/request-table-bench.js'
 
 const KIB = 1_024

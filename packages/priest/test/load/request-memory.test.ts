@@ -1,8 +1,8 @@
 import { decodeRequests, encodeRequests } from '@paxon/wire'
-import { bufferBytes, retainedBytes } from '../../../law/test/retained.js'
+import { bufferBytes, retainedBytes } from '../../../../testing/memory.js'
+import { Island } from '../../../../testing/priest/island.js'
 import { decodeForwarded, encodeForwardedRequests, lifeOf } from '../../src/requests/forwarding.js'
 import { type PendingRequest, pendingRequest, type RequestMessage } from '../../src/requests/request.js'
-import { Island } from '../island.js'
 import { BETA, Bench, inquiry, petition, TestRequester } from '../requests/request-table-bench.js'
 
 const MIB = 1024 * 1024

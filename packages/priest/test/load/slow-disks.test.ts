@@ -1,6 +1,6 @@
 import { getQuestion, putBody } from '@paxon/law'
-import { drawer, type Host } from '../host.js'
-import { Island } from '../island.js'
+import { drawer, type Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 const THREE = ['alpha', 'beta', 'gamma']
 const FIVE = [...THREE, 'delta', 'epsilon']

@@ -1,8 +1,8 @@
 import { KeyValueLaw, putBody } from '@paxon/law'
-import type { Host } from '../host.js'
-import { Island } from '../island.js'
-import type { TestCitizen } from '../test-citizen.js'
-import { TestGod } from '../test-god.js'
+import type { Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
+import { TestGod } from '../../../../testing/priest/test-god.js'
 
 /** The default of real parliaments: so many decrees may pass before the law has applied the first. */
 const ALPHA = 4_096

@@ -1,8 +1,8 @@
 import { getQuestion, putBody } from '@paxon/law'
 import { CLOSE } from '@paxon/wire'
-import type { Host } from '../host.js'
-import { Island } from '../island.js'
-import type { TestCitizen } from '../test-citizen.js'
+import type { Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
 
 const MIB = 1024 * 1024
 const NAMES = ['alpha', 'beta', 'gamma'] as const

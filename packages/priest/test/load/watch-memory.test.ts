@@ -1,7 +1,7 @@
 import { KeyValueLaw, LATEST_LEVEL, listQuestion, putBody } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import type { CitizenReply, Topic } from '@paxon/wire'
-import { memoryInUse } from '../../../../checks/memory.js'
+import { memoryInUse } from '../../../../testing/memory.js'
 import { Watches } from '../../src/watches/watches.js'
 
 const MIB = 2 ** 20

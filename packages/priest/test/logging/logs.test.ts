@@ -1,11 +1,11 @@
 import { type Fault, ManualClock } from '@paxon/messenger'
 import { type Ballot, nameOf, noEffects } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
+import { Island } from '../../../../testing/priest/island.js'
 import { DecreeDebugLog } from '../../src/logging/decree-debug-log.js'
 import { FaultLog, LawErrorLog, UnreadableLog } from '../../src/logging/fault-log.js'
 import { type Log, silentLog } from '../../src/logging/log.js'
 import { PresidentLog, StallLog } from '../../src/logging/member-log.js'
-import { Island } from '../island.js'
 
 const lines: [Record<string, unknown>, string][] = []
 beforeEach(() => {

@@ -1,7 +1,7 @@
 import { casBody, deleteBody, lockBody, putBody } from '@paxon/law'
+import type { Host, LogLine } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
 import { silentLog } from '../../src/index.js'
-import type { Host, LogLine } from '../host.js'
-import { Island } from '../island.js'
 
 const THREE = ['alpha', 'beta', 'gamma']
 const FIVE = [...THREE, 'delta', 'epsilon']

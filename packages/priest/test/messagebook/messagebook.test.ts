@@ -1,6 +1,6 @@
 import { encodeEnvelope, putBody } from '@paxon/law'
 import type { Message } from '@paxon/synod'
-import { Island } from '../island.js'
+import { Island } from '../../../../testing/priest/island.js'
 import { ALPHA, BALLOT, BETA, Bench } from '../loop-bench.js'
 
 const PUT = encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 5, body: putBody('x', '3') })

@@ -3,6 +3,7 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { BadFrame, type CitizenReply, CLOSE, encodeRequests, type PriestStatus } from '@paxon/wire'
 import fc from 'fast-check'
+import { Island } from '../../../../testing/priest/island.js'
 import { Counts } from '../../src/metrics/counts.js'
 import type { Requester } from '../../src/requester.js'
 import { CitizenConnection } from '../../src/requests/citizen-connection.js'
@@ -17,7 +18,6 @@ import {
 import { type PendingRequest, splitIntoFrames } from '../../src/requests/request.js'
 import type { RequestTable } from '../../src/requests/request-table.js'
 import { Access } from '../../src/rights/access.js'
-import { Island } from '../island.js'
 
 const MIB = 1024 * 1024
 const BETA = nameOf('beta')

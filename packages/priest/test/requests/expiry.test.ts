@@ -1,8 +1,8 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
+import type { Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
 import { Sweeper } from '../../src/requests/sweeper.js'
-import type { Host } from '../host.js'
-import { Island } from '../island.js'
 
 let island: Island
 let citizen: Citizen

@@ -1,4 +1,4 @@
-import { RollIsland, watched } from './roll-island.js'
+import { RollIsland, watched } from '../../../../testing/priest/roll-island.js'
 
 const TTL_MS = 2_000
 

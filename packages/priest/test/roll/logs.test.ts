@@ -1,4 +1,4 @@
-import { logged, RollIsland } from './roll-island.js'
+import { logged, RollIsland } from '../../../../testing/priest/roll-island.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)

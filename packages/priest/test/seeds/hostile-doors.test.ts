@@ -2,11 +2,19 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { decodePeerFrame, encodeHello, encodePeerFrame, encodeRequests } from '@paxon/wire'
 import fc from 'fast-check'
-import { CLOSED_MIN, FAULTY, FRAMES, GROWTH_MAX, type Storm, storm, WARM_UP } from '../../../messenger/test/storm.js'
-import { joined, peerFrame, peerHello, request } from '../../../wire/test/arbitraries.js'
-import { HostileFrames, heapInUse, sampled } from '../../../wire/test/hostile-frames.js'
-import { drawer, PORT } from '../host.js'
-import { Island } from '../island.js'
+import {
+  CLOSED_MIN,
+  FAULTY,
+  FRAMES,
+  GROWTH_MAX,
+  type Storm,
+  storm,
+  WARM_UP,
+} from '../../../../testing/messenger/storm.js'
+import { drawer, PORT } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { joined, peerFrame, peerHello, request } from '../../../../testing/wire/arbitraries.js'
+import { HostileFrames, heapInUse, sampled } from '../../../../testing/wire/hostile-frames.js'
 
 jest.setTimeout(120_000)
 

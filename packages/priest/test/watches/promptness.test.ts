@@ -1,6 +1,6 @@
 import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
-import { Island } from '../island.js'
+import { Island } from '../../../../testing/priest/island.js'
 
 test('a watcher at a follower hears of a lone write as soon as the writer at the president does', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')

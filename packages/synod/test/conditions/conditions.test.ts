@@ -1,4 +1,6 @@
 import fc from 'fast-check'
+import { FIGURE_1 } from '../../../../testing/synod/figure-1.js'
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import {
   type BallotOnRecord,
   breaches,
@@ -9,8 +11,6 @@ import {
   nameOf,
   succeeded,
 } from '../../src/index.js'
-import { FIGURE_1 } from '../figure-1.js'
-import { decreeOf } from '../support/transcript.js'
 
 const names = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 const author = { name: nameOf('alpha'), incarnation: 1 }

@@ -1,4 +1,5 @@
 import fc from 'fast-check'
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import {
   type Ballot,
   type BallotOnRecord,
@@ -20,7 +21,6 @@ import {
   type SynodOnRecord,
 } from '../../src/index.js'
 import { BasicProtocol } from '../support/basic-protocol.js'
-import { decreeOf } from '../support/transcript.js'
 
 /** A state that the protocol reaches when it takes these choices among the enabled actions. */
 const reached = fc.array(fc.nat({ max: 9_999 }), { minLength: 5, maxLength: 100, size: 'max' }).map((choices) => {

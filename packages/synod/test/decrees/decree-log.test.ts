@@ -1,8 +1,8 @@
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { birthOf, emptyDurableState, LegislatorCore, nameOf } from '../../src/index.js'
 import { Chamber } from '../support/chamber.js'
 import { readmission } from '../support/roll-law.js'
 import { presidedOver } from '../support/scenarios.js'
-import { decreeOf } from '../support/transcript.js'
 
 /**
  * What a president may announce as passed, and what those that hear it may take as passed.

@@ -1,6 +1,6 @@
+import { chanceOf } from '../../../../testing/chance.js'
 import { ElectionTime } from '../../src/election/election-time.js'
 import { type Message, TIMING } from '../../src/index.js'
-import { chanceOf } from '../chance.js'
 import { Chamber } from '../support/chamber.js'
 
 const { electionMs } = TIMING

@@ -1,8 +1,8 @@
+import { chanceOf } from '../../../../testing/chance.js'
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { TIMING } from '../../src/index.js'
-import { chanceOf } from '../chance.js'
 import { Chamber } from '../support/chamber.js'
 import { living, pass, presided, presidentOf, rounds } from '../support/scenarios.js'
-import { decreeOf } from '../support/transcript.js'
 
 describe('section 3.3.1: picking a president', () => {
   test('when all are connected and none hears a president, the last by name of those that hold most stands at once', () => {

@@ -1,5 +1,5 @@
+import { chanceOf } from '../../../../testing/chance.js'
 import { birthOf, type Message, TIMING } from '../../src/index.js'
-import { chanceOf } from '../chance.js'
 import { Chamber } from '../support/chamber.js'
 import { beat, catchUp, late, lose, losesGamma, pass } from '../support/scenarios.js'
 

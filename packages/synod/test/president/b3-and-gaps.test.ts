@@ -1,4 +1,6 @@
 import fc from 'fast-check'
+import { chanceOf } from '../../../../testing/chance.js'
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import {
   type Ballot,
   ballotText,
@@ -12,10 +14,8 @@ import {
   Roll,
   type Seat,
 } from '../../src/index.js'
-import { chanceOf } from '../chance.js'
 import { Chamber } from '../support/chamber.js'
 import { presidedOver } from '../support/scenarios.js'
-import { decreeOf } from '../support/transcript.js'
 
 const seats: Seat[] = ['alpha', 'beta', 'gamma', 'delta', 'epsilon'].map((name, i) => ({
   name: nameOf(name),

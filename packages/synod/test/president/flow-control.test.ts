@@ -1,9 +1,9 @@
+import { chanceOf } from '../../../../testing/chance.js'
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { BOUNDS, TIMING } from '../../src/index.js'
 import { CongestionWindow } from '../../src/president/flow-control.js'
-import { chanceOf } from '../chance.js'
 import { Chamber, type ChamberOptions } from '../support/chamber.js'
 import { presidedOver } from '../support/scenarios.js'
-import { decreeOf } from '../support/transcript.js'
 
 const KIB = 1_024
 

@@ -1,8 +1,8 @@
+import { chanceOf } from '../../../../testing/chance.js'
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import type { Event } from '../../src/events.js'
-import { chanceOf } from '../chance.js'
 import type { Chamber } from '../support/chamber.js'
 import { beat, lose, presidedOver } from '../support/scenarios.js'
-import { decreeOf } from '../support/transcript.js'
 
 describe('a priest far behind', () => {
   /** alpha presides, and gamma has missed so many decrees that it lags. */

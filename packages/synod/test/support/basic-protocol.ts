@@ -1,3 +1,4 @@
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import {
   type Ballot,
   type BallotOnRecord,
@@ -12,7 +13,6 @@ import {
   type SynodOnRecord,
   sameBallot,
 } from '../../src/index.js'
-import { decreeOf } from './transcript.js'
 
 type Ledger = { -readonly [K in keyof PriestOnRecord]: PriestOnRecord[K] }
 type OnRecord = BallotOnRecord & { readonly voters: Set<string> }

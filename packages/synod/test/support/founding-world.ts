@@ -17,7 +17,7 @@ import {
   nameOf,
 } from '../../src/index.js'
 
-import './transcript.js'
+import '../../../../testing/synod/transcript.js'
 
 const LAW = { name: 'kv', version: 1 }
 

@@ -1,5 +1,5 @@
+import { chanceOf } from '../../../../testing/chance.js'
 import { type Birth, type Bounds, legislatorText, type Name } from '../../src/index.js'
-import { chanceOf } from '../chance.js'
 import { Chamber } from './chamber.js'
 import { isReadmission, levelAfter } from './roll-law.js'
 

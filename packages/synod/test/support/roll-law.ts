@@ -1,5 +1,5 @@
+import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { birthOf, type Decree, decreeText, type Name, nameOf, type RollChange, type Seat } from '../../src/index.js'
-import { decreeOf } from './transcript.js'
 
 /**
  * A law that knows only one kind of decree (section 3.3.6): `readmit NAME BIRTH` gives the seat of a

@@ -1,3 +1,4 @@
+import { decreeOf, Transcript } from '../../../../testing/synod/transcript.js'
 import {
   type Bounds,
   ballotText,
@@ -22,7 +23,6 @@ import {
 } from '../../src/index.js'
 import { MemoryLedger } from './memory-ledger.js'
 import { levelAfter, raise, readmission, rollChanges } from './roll-law.js'
-import { decreeOf, Transcript } from './transcript.js'
 import { Watcher } from './watcher.js'
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']

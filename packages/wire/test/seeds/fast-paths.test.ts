@@ -1,4 +1,6 @@
 import fc from 'fast-check'
+import { joined, message, reply, request } from '../../../../testing/wire/arbitraries.js'
+import { messageOf } from '../../../../testing/wire/builders.js'
 import {
   decodeFrame,
   decodePeerFrame,
@@ -11,8 +13,6 @@ import {
   INQUIRIES_VERSION,
   utf8,
 } from '../../src/index.js'
-import { joined, message, reply, request } from '../arbitraries.js'
-import { messageOf } from '../builders.js'
 
 /** Values of the wrong type, and of the right one but out of range. */
 const wrong = fc.oneof(

@@ -1,5 +1,15 @@
 import fc from 'fast-check'
 import {
+  godMessage,
+  joined,
+  peerFrame,
+  peerHello,
+  proofMessage,
+  reply,
+  request,
+} from '../../../../testing/wire/arbitraries.js'
+import { heapInUse } from '../../../../testing/wire/hostile-frames.js'
+import {
   BadFrame,
   decodeGodMessage,
   decodeHello,
@@ -15,8 +25,6 @@ import {
   encodeReplies,
   encodeRequests,
 } from '../../src/index.js'
-import { godMessage, joined, peerFrame, peerHello, proofMessage, reply, request } from '../arbitraries.js'
-import { heapInUse } from '../hostile-frames.js'
 
 const DECODERS = [
   decodeHello,

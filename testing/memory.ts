@@ -20,3 +20,15 @@ export function memoryInUse(): NodeJS.MemoryUsage {
   }
   return usage
 }
+
+/** Bytes of array buffers that are still reachable. */
+export function bufferBytes(): number {
+  return memoryInUse().arrayBuffers
+}
+
+/** Bytes of array buffers that are given back once `forget` has been called, whatever else the process holds. */
+export function retainedBytes(forget: () => void): number {
+  const before = bufferBytes()
+  forget()
+  return before - bufferBytes()
+}

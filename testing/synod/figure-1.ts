@@ -1,5 +1,5 @@
-import { type BallotOnRecord, nameOf } from '../src/index.js'
-import { decreeOf } from './support/transcript.js'
+import { type BallotOnRecord, nameOf } from '../../packages/synod/src/index.js'
+import { decreeOf } from './transcript.js'
 
 const author = { name: nameOf('alpha'), incarnation: 1 }
 

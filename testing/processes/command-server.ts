@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface, type Interface } from 'node:readline'
 import type { Readable } from 'node:stream'
-import { soon } from './eventually.js'
+import { soon } from '../eventually.js'
 
 const SERVER = resolve(__dirname, 'command-server-process.js')
-const BUILD = resolve(__dirname, '../../dist/main.js')
+const BUILD = resolve(__dirname, '../../packages/parliament/dist/main.js')
 
 export interface Ended {
   readonly code: number | null

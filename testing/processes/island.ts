@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
+import { eventually } from '../eventually.js'
 import { isAlive } from './alive.js'
 import { Command, type Json, PROGRAM, run } from './command.js'
-import { eventually } from './eventually.js'
 
 export interface Ready {
   readonly parliament: string

@@ -2,7 +2,7 @@ import { SimulatedDisk } from '@paxon/ledger'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import type { ParliamentError, PriestStatus } from '@paxon/wire'
-import { type Log, MemoryNote, Priest, type PriestOptions } from '../src/index.js'
+import { type Log, MemoryNote, Priest, type PriestOptions } from '../../packages/priest/src/index.js'
 import type { Surroundings } from './surroundings.js'
 
 /** The port of every priest. */

@@ -8,7 +8,7 @@ import type {
   Listener,
   ListenOptions,
   Network,
-} from '../../src/index.js'
+} from '../../packages/messenger/src/index.js'
 
 export const LIMIT_BYTES = 4 * 1024 * 1024
 

@@ -13,7 +13,7 @@ import {
 } from '@paxon/law'
 import { type BackupHead, backupStart, type Disk, readLedger, readSnapshot } from '@paxon/ledger'
 import { type Name, nameOf } from '@paxon/synod'
-import { memoryInUse } from '../../../../checks/memory.js'
+import { memoryInUse } from '../memory.js'
 
 /** What the tests of this folder share. */
 

@@ -15,9 +15,9 @@ import {
   SNAPSHOT_STATES,
   STATES,
   type Topic,
-} from '../src/index.js'
-import { FIELDS, type Field } from '../src/message-fields.js'
-import { MESSAGES } from '../src/peer-frame.js'
+} from '../../packages/wire/src/index.js'
+import { FIELDS, type Field } from '../../packages/wire/src/message-fields.js'
+import { MESSAGES } from '../../packages/wire/src/peer-frame.js'
 
 /**
  * Everything that the types allow to be sent, with more values from the edges of their ranges than chance would draw.

@@ -1,7 +1,7 @@
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import type { Island } from '../../../priest/test/island.js'
+import type { Island } from '../priest/island.js'
 
 /** The citizens' library, with real priests of an island in memory. */
 

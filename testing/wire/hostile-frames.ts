@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { memoryInUse } from '../../../checks/memory.js'
+import { memoryInUse } from '../memory.js'
 
 /** Numbers in [0, 1). */
 export type Chance = () => number

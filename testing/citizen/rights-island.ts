@@ -1,10 +1,10 @@
 import type { Citizen, CitizenOptions } from '@paxon/citizen'
 import { AuthenticatedNetwork, MemoryNetwork, nodeMac } from '@paxon/messenger'
 import type { RightsEntry } from '@paxon/priest'
-import type { HostOptions } from '../../../priest/test/host.js'
-import { PORT } from '../../../priest/test/host.js'
-import { Island } from '../../../priest/test/island.js'
-import { TestCitizen } from '../../../priest/test/test-citizen.js'
+import type { HostOptions } from '../priest/host.js'
+import { PORT } from '../priest/host.js'
+import { Island } from '../priest/island.js'
+import { TestCitizen } from '../priest/test-citizen.js'
 import { citizenOf } from './citizen.js'
 
 /** The secret of an entry, or with `shared` that of the parliament. */

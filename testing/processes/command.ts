@@ -3,12 +3,12 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { soon, TEST_MS } from '../eventually.js'
 import { ownEnvironment, runShort } from './command-server.js'
-import { soon, TEST_MS } from './eventually.js'
 
 /** The `parliament` command of this build. */
-export const PROGRAM = join(__dirname, '..', '..', 'bin', 'parliament.js')
-const BUILD = join(__dirname, '..', '..', 'dist', 'main.js')
+export const PROGRAM = join(__dirname, '../../packages/parliament/bin/parliament.js')
+const BUILD = join(__dirname, '../../packages/parliament/dist/main.js')
 
 // Tests of processes wait for several things in turn. Each wait has a deadline of its own, and this is for their sum.
 jest.setTimeout(TEST_MS)
