@@ -1,7 +1,7 @@
 import { Citizen, ParliamentError } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import { changeKey, type KeyPage, type KeyRow, leftOf, lineEndOf, ROWS, readKeys } from '../src/live/keys.js'
-import { Reading } from '../src/live/reading.js'
+import { RefreshedAnswer } from '../src/live/refreshed-answer.js'
 
 let parliament: TestParliament
 let citizen: Citizen
@@ -94,7 +94,7 @@ test('the ends of lines are known, unless they differ', () => {
 
 test('a list is read once for each moment, and never again after a refusal', async () => {
   const ask = jest.fn<Promise<string>, []>().mockResolvedValue('secret')
-  const reading = new Reading(ask, () => {})
+  const reading = new RefreshedAnswer(ask, () => {})
   await Promise.all(['1', '2'].map((moment) => reading.refresh(moment)))
   await reading.refresh('1')
   expect([ask.mock.calls.length, reading.answer]).toEqual([1, 'secret'])

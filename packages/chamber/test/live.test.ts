@@ -2,8 +2,8 @@ import type { PriestStatus } from '@paxon/citizen'
 import { nameOf } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
 import { changesText } from '../src/live/follower.js'
-import { History, SAMPLES_MAX } from '../src/live/history.js'
-import { rollOf } from '../src/live/roll.js'
+import { PageHistory, SAMPLES_MAX } from '../src/live/history.js'
+import { rollOf } from '../src/live/priest-rows.js'
 import { type LivePriest, liveScene, pauseOf, presidentOf } from '../src/live/scene.js'
 
 const STATUS: PriestStatus = {
@@ -139,7 +139,7 @@ test('what god says of a process counts only while its priest is silent', () => 
 
 describe('the history', () => {
   test('has each thing that happens once', () => {
-    const history = new History()
+    const history = new PageHistory()
     const next = { president: 'gamma', ballot: [4, 'gamma'] } satisfies Partial<PriestStatus>
     const electing = [priest('alpha', ALL), killed('beta'), priest('gamma', ALL)]
     const alone = [priest('alpha', { ...hearing('alpha'), ...LEADERLESS }), killed('beta'), killed('gamma')]
@@ -153,7 +153,7 @@ describe('the history', () => {
   })
 
   test('has a sample a second, a gap where nobody looked, and no more than a minute', () => {
-    const history = new History()
+    const history = new PageHistory()
     history.latencyMs = 3
     for (let at = 0; at <= 2_000; at += 250) history.add(at, healthy({ passed: 5_000 + at / 10 }))
     expect(history.samples).toEqual(Array(2).fill({ decreesPerSecond: 100, latencyMs: 3, usedBytes: null }))

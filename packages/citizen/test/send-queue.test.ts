@@ -2,14 +2,14 @@ import { ROUND_TRIP_MS } from '@paxon/wire'
 import fc from 'fast-check'
 import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
-import { Call, Session } from '../src/calls/call.js'
+import { Call, OwnSession } from '../src/calls/call.js'
 import { SendQueue } from '../src/calls/send-queue.js'
 import { type Hello, PriestConnection } from '../src/connection/priest-connection.js'
 import { timesFor } from '../src/times.js'
 
-describe('Session', () => {
+describe('OwnSession', () => {
   test('acked is the largest number up to which all petitions are settled', () => {
-    const session = new Session(7)
+    const session = new OwnSession(7)
     for (let i = 0; i < 4; i++) session.takeSeq()
     session.settle(2)
     expect(session.acked).toBe(0)
@@ -22,7 +22,7 @@ describe('Session', () => {
   })
 
   test('has room while at most 1,024 petitions are above acked', () => {
-    const session = new Session(7)
+    const session = new OwnSession(7)
     for (let i = 1; i <= 1024; i++) {
       expect(session.hasRoom).toBe(true)
       expect(session.takeSeq()).toBe(i)
@@ -37,7 +37,7 @@ describe('Session', () => {
   test('in whatever order petitions are settled, acked is what a naive count gives', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray([1, 2, 3, 4, 5, 6, 7, 8], { minLength: 0 }), (order) => {
-        const session = new Session(1)
+        const session = new OwnSession(1)
         for (let i = 0; i < 8; i++) session.takeSeq()
         const settled = new Set<number>()
         for (const seq of order) {
@@ -65,7 +65,7 @@ test('the next petition is found at once, however many inquiries there were sinc
     owner,
   )
   const queue = new SendQueue(timesFor(ROUND_TRIP_MS), () => {})
-  queue.session = new Session(1)
+  queue.session = new OwnSession(1)
   const begin = performance.now()
   // Ids are given to all calls. To look at each id between the two would take seconds.
   for (const id of [1, 1_000_000_000]) {

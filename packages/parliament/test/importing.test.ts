@@ -1,6 +1,6 @@
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import fc from 'fast-check'
-import { Entries, IMPORT_KEYS_MAX } from '../src/importing/entries.js'
+import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.js'
 import { entriesIn, type Format } from '../src/importing/read-entries.js'
 
 /** How `import` reads its files. */
@@ -236,7 +236,7 @@ test('keys and values are checked against the limits of the store, with the pref
 })
 
 test('an import has a limit on its keys', () => {
-  const entries = new Entries('', '')
+  const entries = new ImportEntries('', '')
   jest.spyOn(entries.all, 'size', 'get').mockReturnValue(IMPORT_KEYS_MAX)
   expect(() => entries.add('a', '', 0)).toThrow(`${IMPORT_KEYS_MAX}`)
 })

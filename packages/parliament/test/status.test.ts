@@ -2,7 +2,7 @@ import { nameOf } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import { type StatusAnswer, type StatusLine, survey, untoldLine } from '../src/commands/survey.js'
 import { isNodeTooOld, wantsColours } from '../src/output/print.js'
-import { standingOf } from '../src/output/standing.js'
+import { standingOf } from '../src/output/roll-standing.js'
 import {
   changeText,
   disputeText,

@@ -67,7 +67,7 @@ const CHECK_MS = 150
 
 /** Runs one parliament from one seed, from its founding to the check of everything that it said. */
 export async function simulate(options: RunOptions): Promise<Outcome> {
-  const run = new Run(options)
+  const run = new SeedRun(options)
   const crash = (error: unknown) =>
     run.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
   process.on('unhandledRejection', crash)
@@ -85,7 +85,7 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
   return run.outcome()
 }
 
-class Run {
+class SeedRun {
   readonly world: World
   private readonly plan: Plan
   /** All machines, in service or not. */

@@ -18,7 +18,7 @@ import { AgreementChecker, checkDigests, FoundingChecker } from '../src/checkers
 import { AnswerChecker } from '../src/checkers/answers.js'
 import { DurabilityChecker, RollbackChecker } from '../src/checkers/durability.js'
 import { Messagebooks } from '../src/checkers/messagebooks.js'
-import { RollModel } from '../src/checkers/rolls.js'
+import { RollModel } from '../src/checkers/roll-model.js'
 import { checkIdentities, checkToldRolls, SeatChecker } from '../src/checkers/seats.js'
 import { Verdict } from '../src/outcome.js'
 import type { Call, Ended, Wish } from '../src/world/history.js'

@@ -50,7 +50,10 @@ export interface Identity extends Legislator {
   readonly birth: Birth
 }
 
-/** An entry of the roll. Every seat has weight 1: nothing sets another weight. */
+/**
+ * An entry of the roll. In a real parliament every seat has weight 1. Only the simulator's chamber sets another, to
+ * show what a quorum that is too small does.
+ */
 export interface Seat extends Identity {
   readonly weight: number
 }

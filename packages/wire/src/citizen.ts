@@ -4,7 +4,7 @@ import { textOf, utf8 } from './bytes.js'
 import { ERROR_CODES } from './errors.js'
 import {
   BadFrame,
-  ByteReader,
+  BodySplitter,
   encodeFrameAround,
   encodeFrameOf,
   type FrameParts,
@@ -13,7 +13,7 @@ import {
 } from './frame.js'
 import { HeadCodec } from './head-codec.js'
 import { MESSAGES_MAX } from './limits.js'
-import { rollStateSchema, wantedSchema } from './roll.js'
+import { rollStateSchema, wantedSchema } from './roll-state.js'
 import { columnSchema, nameSchema, numberSchema, parliamentSchema, recordSchema, versionsSchema } from './schemas.js'
 import { object, withoutEval } from './without-eval.js'
 
@@ -417,7 +417,7 @@ function bodiesOf(messages: readonly (CitizenRequest | CitizenReply)[]): Uint8Ar
  * @throws BadFrame when the heads stand for more messages than a frame may have, or the bodies are longer than they
  * say
  */
-function checked<M>(messages: M[], reader: ByteReader): M[] {
+function checked<M>(messages: M[], reader: BodySplitter): M[] {
   if (messages.length > MESSAGES_MAX) throw new BadFrame(`the frame has over ${MESSAGES_MAX} messages`)
   reader.end()
   return messages
@@ -435,7 +435,7 @@ export function decodeSessionId(body: Uint8Array): number | null {
 /** @throws BadFrame */
 export function decodeRequests(frame: Uint8Array): CitizenRequest[] {
   const end = headEnd(frame)
-  const reader = new ByteReader(frame, end)
+  const reader = new BodySplitter(frame, end)
   const requests: CitizenRequest[] = []
   for (const head of requestHeads.read(frame, end)) {
     switch (head.type) {
@@ -470,7 +470,7 @@ export function decodeRequests(frame: Uint8Array): CitizenRequest[] {
 /** @throws BadFrame */
 export function decodeReplies(frame: Uint8Array): CitizenReply[] {
   const end = headEnd(frame)
-  const reader = new ByteReader(frame, end)
+  const reader = new BodySplitter(frame, end)
   const replies: CitizenReply[] = []
   for (const head of replyHeads.read(frame, end)) {
     if (head.type === 'state') {

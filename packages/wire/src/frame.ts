@@ -125,7 +125,7 @@ export function decodeFrame(frame: Uint8Array): { head: unknown; bytes: Uint8Arr
 }
 
 /** Splits the bytes behind a head, in the order in which the head names their lengths. */
-export class ByteReader {
+export class BodySplitter {
   private readonly buffer: ArrayBufferLike
   /** Into the buffer. */
   private offset: number
@@ -163,3 +163,6 @@ export class ByteReader {
     if (this.offset !== this.to) throw new BadFrame('the frame is longer than its head says')
   }
 }
+
+/** @deprecated It is called {@link BodySplitter}. */
+export { BodySplitter as ByteReader }

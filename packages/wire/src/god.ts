@@ -1,7 +1,7 @@
 import type { FoundingMessage } from '@paxon/synod'
 import * as z from 'zod'
 import { decodeFrame, encodeFrame, type FrameParts } from './frame.js'
-import { rollStateSchema } from './roll.js'
+import { rollStateSchema } from './roll-state.js'
 import {
   addressSchema,
   birthSchema,

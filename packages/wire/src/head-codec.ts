@@ -3,7 +3,7 @@ import { utf8 } from './bytes.js'
 import { HEAD_AT, parseHead } from './frame.js'
 import { MESSAGES_MAX } from './limits.js'
 import type { JsonObject } from './message-fields.js'
-import { COMMA, LIST, LIST_END, OBJECT_END, Scanner, Words } from './scanner.js'
+import { COMMA, LIST, LIST_END, OBJECT_END, RecentValues, Scanner } from './scanner.js'
 import { parseHeadAs } from './schemas.js'
 
 type Heads = z.ZodDiscriminatedUnion<readonly z.ZodObject[]>
@@ -102,7 +102,7 @@ class Field {
   /** Undefined if the field does not come next, or its value is wrong. */
   readonly read: (scanner: Scanner) => unknown
   private readonly label: string
-  private readonly words = new Words()
+  private readonly words = new RecentValues()
 
   constructor(name: string, schema: z.ZodType) {
     this.name = name

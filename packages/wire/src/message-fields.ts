@@ -14,7 +14,7 @@ import {
   SEATS_MAX,
   type VoteRun,
 } from '@paxon/synod'
-import { BadFrame, type ByteReader } from './frame.js'
+import { BadFrame, type BodySplitter } from './frame.js'
 import { DECREE_BYTES_MAX, RUN_MAX } from './limits.js'
 import { isColumn } from './schemas.js'
 
@@ -34,7 +34,7 @@ export interface Field<T> {
    * @param place where the object is in the head, such as `messages.0`
    * @throws BadFrame when the object has no such field, or something else in its place
    */
-  readonly read: (json: JsonObject, name: string, place: string, bytes: ByteReader) => T
+  readonly read: (json: JsonObject, name: string, place: string, bytes: BodySplitter) => T
   /**
    * How it is read without a JSON parser: as a whole number in a range, as a word that is one of a few values for a
    * long time, or as the lengths of decrees. A list is not.
@@ -72,7 +72,7 @@ export function readFields<T>(
   fields: Fields<T>,
   json: unknown,
   place: string,
-  bytes: ByteReader,
+  bytes: BodySplitter,
   value: Partial<T> = {},
 ): T {
   if (!isObject(json)) throw unexpected(place, 'an object')
@@ -141,7 +141,7 @@ function sizesText(decrees: readonly Decree[], bytes: Uint8Array[]): string {
 export function decreesIn(
   { lengths = [], olive = 0 }: JsonObject,
   from: number,
-  bytes: ByteReader,
+  bytes: BodySplitter,
 ): Decree[] | undefined {
   if (!isColumn(lengths, DECREE_BYTES_MAX, RUN_MAX) || !isWhole(olive) || olive > RUN_MAX) return undefined
   const count = lengths.length + olive

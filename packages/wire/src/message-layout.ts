@@ -1,8 +1,8 @@
 import type { Message } from '@paxon/synod'
 import { utf8 } from './bytes.js'
-import type { ByteReader } from './frame.js'
+import type { BodySplitter } from './frame.js'
 import { decreesIn, type Field, type JsonObject, labelOf } from './message-fields.js'
-import { OBJECT_END, type Scanner, Words } from './scanner.js'
+import { OBJECT_END, RecentValues, type Scanner } from './scanner.js'
 
 const LENGTHS = utf8(labelOf('lengths'))
 
@@ -11,7 +11,7 @@ interface Place {
   readonly field: Field<unknown>
   readonly label: string
   readonly labelBytes: Uint8Array
-  readonly words: Words
+  readonly words: RecentValues
 }
 
 /**
@@ -32,7 +32,7 @@ export class MessageLayout {
     this.start = utf8(this.startText)
     this.places = Object.entries(fields).map(([name, field]) => {
       const label = labelOf(name)
-      return { name, field, label, labelBytes: utf8(label), words: new Words() }
+      return { name, field, label, labelBytes: utf8(label), words: new RecentValues() }
     })
   }
 
@@ -49,7 +49,7 @@ export class MessageLayout {
    * @returns undefined where the general way has to decide, whether the message is valid or not
    * @throws BadFrame
    */
-  scan(scanner: Scanner, bytes: ByteReader): Message | undefined {
+  scan(scanner: Scanner, bytes: BodySplitter): Message | undefined {
     const message: JsonObject = { type: this.type }
     for (const { name, field, labelBytes, words } of this.places) {
       const { form } = field
@@ -73,7 +73,7 @@ export class MessageLayout {
   }
 }
 
-function scanDecrees(scanner: Scanner, from: number, bytes: ByteReader): unknown {
+function scanDecrees(scanner: Scanner, from: number, bytes: BodySplitter): unknown {
   const lengths = scanner.skip(LENGTHS) ? scanner.column() : undefined
   return lengths && decreesIn({ lengths }, from, bytes)
 }

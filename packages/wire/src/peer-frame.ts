@@ -2,7 +2,7 @@ import type { Message } from '@paxon/synod'
 import { utf8 } from './bytes.js'
 import {
   BadFrame,
-  ByteReader,
+  BodySplitter,
   encodeFrameAround,
   type FrameParts,
   HEAD_AT,
@@ -108,7 +108,7 @@ function scanned(frame: Uint8Array): PeerFrame | null {
   const end = headEnd(frame)
   const scanner = new Scanner(frame, HEAD_AT)
   if (!scanner.skip(START_BYTES)) return null
-  const reader = new ByteReader(frame, end)
+  const reader = new BodySplitter(frame, end)
   const messages: Message[] = []
   do {
     const message = LAYOUTS.find(({ start }) => scanner.skip(start))?.scan(scanner, reader)
@@ -124,7 +124,7 @@ function scanned(frame: Uint8Array): PeerFrame | null {
 function parsed(frame: Uint8Array): PeerFrame {
   const end = headEnd(frame)
   const head = parseHead(frame, end)
-  const reader = new ByteReader(frame, end)
+  const reader = new BodySplitter(frame, end)
   if (!isObject(head)) throw unexpected('the head', 'an object')
   const { messages, carried = [] } = head
   if (!Array.isArray(messages) || messages.length > MESSAGES_MAX)
@@ -141,7 +141,7 @@ function parsed(frame: Uint8Array): PeerFrame {
 }
 
 /** @param place where the message is in the head @throws BadFrame */
-function messageIn(json: unknown, place: string, bytes: ByteReader): Message {
+function messageIn(json: unknown, place: string, bytes: BodySplitter): Message {
   const type = isObject(json) ? json.type : undefined
   if (!isMessageType(type)) throw unexpected(`${place}.type`, 'a message that this version knows')
   const fields: Fields<Message> = MESSAGES[type]

@@ -60,7 +60,7 @@ export class Scanner {
 const WORDS_MAX = 8
 
 /** The last values of a field that were read in the general way, so that they need not be read and checked again. */
-export class Words {
+export class RecentValues {
   private readonly known: { readonly value: unknown; readonly text: string; readonly bytes: Uint8Array }[] = []
 
   /** Undefined unless one of them comes next. */

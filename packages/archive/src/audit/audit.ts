@@ -27,7 +27,7 @@ import { type BelievedPriest, BookRecord, believedPriests, checkInvariant, numbe
 import { AuditedLedgers, type AuditedPriest, type LedgerExtent } from './ledgers.js'
 import type { PassedDecrees } from './passed-decrees.js'
 import type { AuditReport, PriestReport } from './report.js'
-import { RollTally, seatOf } from './rolls.js'
+import { RollTally, seatOf } from './roll-tally.js'
 import { decreeKey } from './votes.js'
 
 export interface AuditOptions {

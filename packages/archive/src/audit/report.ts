@@ -3,7 +3,7 @@ import type { Founding } from '@paxon/synod'
 import type { LedgerCopy } from '../folders.js'
 import { seatText } from './conditions.js'
 import { CHECKS, type Check, type UnreadFile, type UnreadLines, type Violation } from './findings.js'
-import { changeProse, type RollReport, rollProse } from './rolls.js'
+import { changeProse, type RollReport, rollProse } from './roll-tally.js'
 
 export interface AuditReport {
   readonly priests: readonly PriestReport[]

@@ -10,7 +10,7 @@ import {
 import type { HeldDecree, LedgerReading } from '@paxon/ledger'
 import { type Ballot, ballotJson, ballotText, type Founding, heldToOf, legislatorText } from '@paxon/synod'
 import { heldDecreesText } from '../audit/report.js'
-import { changeProse } from '../audit/rolls.js'
+import { changeProse } from '../audit/roll-tally.js'
 import type { LedgerRoll } from '../folders.js'
 import { csvField, onOneLine } from '../text.js'
 

@@ -1,9 +1,9 @@
 import { Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
 import { systemClock } from '@paxon/messenger'
 import type { Absence, Line } from '../scene/scene.js'
-import { History } from './history.js'
+import { PageHistory } from './history.js'
 import type { LivePriest } from './scene.js'
-import { oneLine } from './units.js'
+import { oneLine } from './value-texts.js'
 
 /** How often each priest is asked for its status, and how long it may take to answer. */
 const ASK_MS = 250
@@ -57,7 +57,7 @@ export class Follower {
   roll: RollStatus | null = null
   /** What god says of the processes. */
   troubles: Readonly<Record<string, Absence>> = {}
-  readonly history = new History()
+  readonly history = new PageHistory()
   private readonly options: FollowerOptions
   private readonly known: Map<string, LivePriest>
   /** What the watch has told. */

@@ -15,14 +15,14 @@ export interface Sample {
 }
 
 export interface Happening {
-  /** By the clock of {@link History.add}. */
+  /** By the clock of {@link PageHistory.add}. */
   readonly at: number
   readonly kind: 'election' | 'absence' | 'return' | 'lost' | 'roll'
   readonly text: string
 }
 
 /** What the page has seen since it was opened. Priests keep no such record for clients. */
-export class History {
+export class PageHistory {
   /** How long the last linearizable read has taken; null if it has failed. */
   latencyMs: number | null = null
   /** When the president was seen to have a new ballot. */

@@ -17,10 +17,10 @@ export function replayBook(book: string): Recording | null {
     if (line !== null) lines.push(line)
     start = end < 0 ? book.length : end + 1
   }
-  return lines.length === 0 ? null : new Replay(lines).recording
+  return lines.length === 0 ? null : new BookReplay(lines).recording
 }
 
-class Replay {
+class BookReplay {
   readonly recording: Recording
   /** The decrees of ballots, by ballot and number. A vote names numbers only. */
   private readonly begun = new Map<string, string>()

@@ -86,7 +86,7 @@ type State =
 
 /** Identifies a petition, however often it is sent: the law executes each (session, seq) once. */
 export interface PetitionId {
-  readonly session: Session
+  readonly session: OwnSession
   readonly seq: number
 }
 
@@ -276,7 +276,7 @@ function codeWithoutDoubt(last: ParliamentError | null): ErrorCode {
  * Numbers the petitions of a citizen, so that the law executes each once, however often it is sent. `acked` tells the
  * law which answers it need not keep any more.
  */
-export class Session {
+export class OwnSession {
   /** Its id, or the number of the decree that opened it. */
   readonly number: number
   #lastSeq = 0

@@ -18,7 +18,7 @@ import {
   wrongParliamentError,
 } from '../errors.js'
 import { CALLS_MAX, retryPauseMs } from '../limits.js'
-import { Call, type Operation, Session } from './call.js'
+import { Call, type Operation, OwnSession } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
 import { SendQueue } from './send-queue.js'
 
@@ -200,7 +200,7 @@ export class PendingCalls implements ConnectionManagerOwner {
       kind: 'session',
       done: ({ decree, body }) => {
         this.#sessionCall = null
-        this.#queue.session = new Session(decodeSessionId(body) ?? decree)
+        this.#queue.session = new OwnSession(decodeSessionId(body) ?? decree)
       },
     }
     this.#sessionCall = this.#register(operation, deadlineAt - now, (error) => {

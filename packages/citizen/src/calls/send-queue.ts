@@ -3,7 +3,7 @@ import { type CitizenRequest, MESSAGES_MAX } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import { DECREE_TIMEOUTS, FRAME_FILL_BYTES, INQUIRIES_MAX, PETITION_BYTES_MAX, REQUEST_HEAD_BYTES } from '../limits.js'
 import type { Times } from '../times.js'
-import type { Call, Session } from './call.js'
+import type { Call, OwnSession } from './call.js'
 
 /** Calls that were not sent yet, in the order of their ids. A `Set` would make garbage with each few that pass. */
 class Line {
@@ -36,7 +36,7 @@ interface Queue {
  */
 export class SendQueue {
   /** New petitions are numbered in this session; null until it is open. */
-  session: Session | null = null
+  session: OwnSession | null = null
   /** The calls about the roll that are not settled. */
   readonly rollCalls = new Set<Call>()
   /** Petitions that have no number in a session yet. */

@@ -6,7 +6,7 @@ import type { Fault } from './faults.js'
 import { IncomingPeers } from './incoming.js'
 import { type MessengerLimits, messengerLimits } from './limits.js'
 import { OutgoingPeer } from './outgoing.js'
-import { type Dropped, FrameEncoder, type SendQueue } from './send-queue.js'
+import { type Dropped, FrameEncoder, type PeerSendQueue } from './send-queue.js'
 
 /** Who dialled: `out`, this priest; `in`, the peer. */
 export type Direction = 'out' | 'in'
@@ -201,7 +201,7 @@ export class Messenger {
     this.incoming.shut(LEAVING)
   }
 
-  private queue(name: Name): SendQueue | null {
+  private queue(name: Name): PeerSendQueue | null {
     return this.outgoing.get(name)?.queue ?? null
   }
 

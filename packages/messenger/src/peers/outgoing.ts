@@ -5,7 +5,7 @@ import type { CloseReason, Connection, DialFailure, Network } from '../network.j
 import { Redialer } from '../redialer.js'
 import { type Fault, isFault } from './faults.js'
 import type { MessengerLimits } from './limits.js'
-import { type Dropped, SendQueue } from './send-queue.js'
+import { type Dropped, PeerSendQueue } from './send-queue.js'
 
 export interface OutgoingPeerOptions {
   readonly network: Network
@@ -32,7 +32,7 @@ type State =
   | {
       readonly kind: 'connected'
       readonly connection: Connection
-      readonly queue: SendQueue
+      readonly queue: PeerSendQueue
       readonly hello: PeerHello
       readonly sinceMs: number
     }
@@ -84,7 +84,7 @@ export class OutgoingPeer {
   }
 
   /** Null while the peer is not connected. */
-  get queue(): SendQueue | null {
+  get queue(): PeerSendQueue | null {
     return this.state.kind === 'connected' ? this.state.queue : null
   }
 
@@ -136,7 +136,7 @@ export class OutgoingPeer {
     if (refusal !== null) return this.refuse(connection, refusal)
     this.disconnect()
     const { clock, limits, dropped, onMet } = this.options
-    const queue = new SendQueue(connection, {
+    const queue = new PeerSendQueue(connection, {
       clock,
       limits,
       dropped,

@@ -38,7 +38,7 @@ export interface SendQueueOptions {
  * What is sent to one connected peer. Its buffer is bounded: a slow peer gets fewer decrees, and one that takes
  * nothing loses its connection.
  */
-export class SendQueue {
+export class PeerSendQueue {
   readonly connection: Connection
   private readonly options: SendQueueOptions
   private readonly stalls: StallDetector

@@ -1,7 +1,7 @@
 import { stretch } from '@paxon/wire'
 import { command } from '../command.js'
 import { EXIT, print, printText, wantsColours } from '../output/print.js'
-import { standingOf } from '../output/standing.js'
+import { standingOf } from '../output/roll-standing.js'
 import {
   changeText,
   disputeText,

@@ -15,7 +15,7 @@ const SHORT_CHARS = BODY_BYTES_MAX / 8
  * The keys and values of a text that is being read. Each fault is a RangeError, which ends a sentence that begins with
  * the name of the file. It quotes keys but no values, which may be secrets.
  */
-export class Entries {
+export class ImportEntries {
   readonly text: string
   readonly all = new Map<string, string>()
   private readonly prefix: string

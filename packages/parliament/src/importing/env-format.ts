@@ -1,6 +1,6 @@
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { quoted } from '@paxon/wire'
-import { after, closingAfter, type Entries } from './entries.js'
+import { after, closingAfter, type ImportEntries } from './entries.js'
 
 // Reads files of environment variables. The usual libraries skip a broken line in silence, take the last of two equal
 // keys, and tell no places, so a part of the file could be lost unnoticed.
@@ -16,15 +16,15 @@ const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '
 /** A drive, and then a single backslash that would be read as an escape, as in `C:\temp` and `D:\logs\new`. */
 const WINDOWS_PATH = /^[A-Za-z]:\\(?!\\)(?:[nrt]|.*\\[nrt])/
 
-/** @throws RangeError as {@link Entries} does */
-export function readEnv(entries: Entries): void {
+/** @throws RangeError as {@link ImportEntries} does */
+export function readEnv(entries: ImportEntries): void {
   const { text } = entries
   for (let at = after(BLANKS, text, 0); at < text.length; at = after(BLANKS, text, at))
     at = text[at] === '#' ? after(REST_OF_LINE, text, at) : readEntry(entries, at)
 }
 
 /** @returns the end of its last line */
-function readEntry(entries: Entries, at: number): number {
+function readEntry(entries: ImportEntries, at: number): number {
   const { text } = entries
   const end = after(REST_OF_LINE, text, at)
   const [head, name] = NAME.exec(text.slice(at, end)) ?? []

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { quoted } from '@paxon/wire'
 import { refuseWindowsPath } from '../settings/json-input.js'
-import type { Entries } from './entries.js'
+import type { ImportEntries } from './entries.js'
 import { type Field, type FlatObject, JsonObjects, noText } from './json-objects.js'
 
 // What the objects mean in the formats that are JSON.
@@ -10,9 +10,9 @@ export type JsonFormat = 'list' | 'object' | 'consul' | 'etcd'
 
 /**
  * @param given null to tell it from the first object
- * @throws RangeError as {@link Entries} does
+ * @throws RangeError as {@link ImportEntries} does
  */
-export function readJson(entries: Entries, given: JsonFormat | null, separator: string | null): void {
+export function readJson(entries: ImportEntries, given: JsonFormat | null, separator: string | null): void {
   let format = given
   for (const object of new JsonObjects(entries, separator)) {
     format ??= formatOf(entries, object)
@@ -31,7 +31,7 @@ const isOfEtcd = (object: FlatObject): boolean =>
   (object.fields.some(({ name }) => /^(?:create|mod)_?revision$/i.test(name)) && fieldOf(object, 'key') !== undefined)
 
 /** A wrong guess would write wrong keys or values, so there is none. */
-function formatOf(entries: Entries, object: FlatObject): JsonFormat {
+function formatOf(entries: ImportEntries, object: FlatObject): JsonFormat {
   const has = (name: string) => fieldOf(object, name) !== undefined
   const isNumber = (name: string) => typeof fieldOf(object, name)?.value === 'number'
   if (isOfEtcd(object)) return 'etcd'
@@ -47,7 +47,7 @@ function formatOf(entries: Entries, object: FlatObject): JsonFormat {
   throw entries.fault(object.at, 'has the fields "key" and "value"', advice)
 }
 
-function addFields(entries: Entries, { fields, at, stands }: FlatObject, takesLiterals: boolean): void {
+function addFields(entries: ImportEntries, { fields, at, stands }: FlatObject, takesLiterals: boolean): void {
   if (stands !== 'alone') throw entries.fault(at, 'has more than the object', 'write one object only')
   for (const field of fields) {
     refuseWindowsPath(entries.text, field.from, field.to)
@@ -59,7 +59,7 @@ function addFields(entries: Entries, { fields, at, stands }: FlatObject, takesLi
 }
 
 /** An object with `key` and `value`. Its other fields, such as the version, belong to the store that it comes from. */
-function addRecord(entries: Entries, object: FlatObject, format: Exclude<JsonFormat, 'object'>): void {
+function addRecord(entries: ImportEntries, object: FlatObject, format: Exclude<JsonFormat, 'object'>): void {
   const only = (name: string): Field => {
     const [field, second] = object.fields.filter((each) => each.name.toLowerCase() === name)
     if (field === undefined)
@@ -77,12 +77,12 @@ function addRecord(entries: Entries, object: FlatObject, format: Exclude<JsonFor
 const fieldOf = ({ fields }: FlatObject, name: string): Field | undefined =>
   fields.find((field) => field.name.toLowerCase() === name)
 
-function textIn(entries: Entries, { value, from }: Field, key: string): string {
+function textIn(entries: ImportEntries, { value, from }: Field, key: string): string {
   if (typeof value === 'string') return value
   throw noText(entries, from, value === null ? 'null' : `a ${typeof value}`, key)
 }
 
-function base64In(entries: Entries, field: Field, key: string): string {
+function base64In(entries: ImportEntries, field: Field, key: string): string {
   // Consul has null for an empty value.
   const base64 = field.value === null ? '' : textIn(entries, field, key)
   const bytes = Buffer.from(base64, 'base64')

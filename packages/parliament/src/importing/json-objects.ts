@@ -3,9 +3,9 @@ import { JSON_DEPTH_MAX, jsonMistake } from '../settings/json-input.js'
 import {
   after,
   closingAfter,
-  type Entries,
   IMPORT_BYTES_MAX,
   IMPORT_KEYS_MAX,
+  type ImportEntries,
   tooManyBytes,
   tooManyKeys,
 } from './entries.js'
@@ -33,11 +33,11 @@ const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|/y
 const DUMP = /\{\s*(?:"count"\s*:\s*"?\d+"?\s*,\s*)?(?:"header"\s*:\s*\{\s*"cluster_id"|"kvs"\s*:\s*\[)/y
 
 /**
- * Reads JSON as objects without anything nested. It throws as {@link Entries} does. `JSON.parse` tells no places and
+ * Reads JSON as objects without anything nested. It throws as {@link ImportEntries} does. `JSON.parse` tells no places and
  * hides a key that stands twice, and `jsonc-parser` takes some 40 bytes of memory for each escape in a text.
  */
 export class JsonObjects {
-  private readonly entries: Entries
+  private readonly entries: ImportEntries
   private readonly text: string
   private readonly separator: string | null
   /** Where the next token begins. */
@@ -46,7 +46,7 @@ export class JsonObjects {
   private nameChars = 0
 
   /** @param separator joins the names of what is nested; null refuses that */
-  constructor(entries: Entries, separator: string | null) {
+  constructor(entries: ImportEntries, separator: string | null) {
     this.entries = entries
     this.text = entries.text
     this.separator = separator
@@ -167,5 +167,5 @@ export class JsonObjects {
   }
 }
 
-export const noText = (entries: Entries, at: number, what: string, key: string): RangeError =>
+export const noText = (entries: ImportEntries, at: number, what: string, key: string): RangeError =>
   entries.fault(at, `has ${what} for ${quoted(key)}`, 'values are texts, so write one in quotation marks')

@@ -1,7 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { fileText, ParliamentError } from '@paxon/wire'
 import { statOf } from '../stat-of.js'
-import { Entries, IMPORT_BYTES_MAX, tooManyBytes } from './entries.js'
+import { IMPORT_BYTES_MAX, ImportEntries, tooManyBytes } from './entries.js'
 import { readEnv } from './env-format.js'
 import { readJson } from './json-formats.js'
 
@@ -36,7 +36,7 @@ export function entriesIn(
   bytes: Uint8Array,
   { format, prefix, separator = null }: Reading,
 ): ReadonlyMap<string, string> {
-  const entries = new Entries(fileText(bytes), prefix)
+  const entries = new ImportEntries(fileText(bytes), prefix)
   const first = entries.text.trimStart().charAt(0)
   // In a pipe this mostly means that the command before has failed.
   if (first === '' && format !== 'list' && format !== 'env')

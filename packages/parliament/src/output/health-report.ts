@@ -1,7 +1,7 @@
 import { DISK_RESERVE_BYTES } from '@paxon/ledger'
 import { type ErrorCode, type PriestStatus, STORE_WARN_PERCENT } from '@paxon/wire'
 import type { StatusLine } from '../commands/survey.js'
-import { changeOf, rollOf } from './standing.js'
+import { changeOf, rollOf } from './roll-standing.js'
 
 // What `parliament health` makes of a decree that it has tried to pass, and of the statuses after it.
 

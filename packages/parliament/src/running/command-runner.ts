@@ -60,7 +60,7 @@ const ADVICE: Readonly<Record<string, string>> = {
 export class CommandRunner {
   readonly #options: RunnerOptions
   #guard: Guard | null = null
-  #run: Run | null = null
+  #run: CommandRun | null = null
 
   /** From now on SIGUSR1 and SIGUSR2 belong to the commands. Between two runs they do nothing. */
   constructor(options: RunnerOptions) {
@@ -88,7 +88,7 @@ export class CommandRunner {
         const [{ code }] = (await once(child, 'error')) as [NodeJS.ErrnoException]
         throw new CannotRun(file, code)
       }
-      this.#run = new Run(child, child.pid, guard, this.#options, now)
+      this.#run = new CommandRun(child, child.pid, guard, this.#options, now)
       stdin?.feed(child)
       return await this.#run.outcome()
     } finally {
@@ -134,7 +134,7 @@ const BEATS = 25
 const WONDER_MS = 2_000
 
 /** One run of a command. It keeps the guard told which processes there are, and until when they may run. */
-class Run {
+class CommandRun {
   readonly #child: ChildProcess
   readonly #guard: Guard
   readonly #options: RunnerOptions

@@ -25,7 +25,7 @@ export type Trust = 'fresh' | 'hearsay' | 'none'
  * Where peers and citizens find each priest, this one included. The book is bounded, and gods and peers may tell of any
  * number of priests that are long gone. So it is never closed to an address: it drops those that are worth least.
  */
-export class AddressBook {
+export class PeerAddressBook {
   private readonly me: Name
   private readonly use: AddressUse
   private readonly addresses: Map<Name, Address>

@@ -23,7 +23,7 @@ import {
 import type { Environment } from '../environment.js'
 import type { Log } from '../logging/log.js'
 import { logUnfounded, logWrongSecret } from '../logging/member-log.js'
-import { AddressBook, type Trust } from './address-book.js'
+import { PeerAddressBook, type Trust } from './address-book.js'
 import { GodLink } from './god-link.js'
 
 export interface GodClientOptions {
@@ -40,7 +40,7 @@ export interface GodClientOptions {
   readonly environment: Environment
   /** Writes records to the ledger. @returns the position of the last one */
   readonly write: (records: readonly LedgerRecord[]) => number
-  readonly onAddresses: (book: AddressBook) => void
+  readonly onAddresses: (book: PeerAddressBook) => void
   /** The address of this priest is forgotten, so it is not dialled any more. */
   readonly onForgotten: (name: Name) => void
   /**
@@ -80,7 +80,7 @@ export class GodClient {
   private readonly priest: FoundingPriest
   /** One link for each god, as far as is known, with the id of the god that it has met last. */
   private readonly links = new Map<GodLink, string | null>()
-  readonly addresses: AddressBook
+  readonly addresses: PeerAddressBook
   /** Answers to god, and the start as a member, which wait until the ledger is synced up to their position. */
   private readonly waitingForSync: { readonly position: number; readonly act: () => void }[] = []
   private position = 0
@@ -104,7 +104,7 @@ export class GodClient {
     this.durableState = { ...ledger.durableState, entries: new RangeMap() }
     this.doubtedBefore = this.durableState.doubted
     this.priest = new FoundingPriest(me, this.durableState, isEmpty(this.durableState))
-    this.addresses = new AddressBook(me.name, address, this.durableState.addresses, {
+    this.addresses = new PeerAddressBook(me.name, address, this.durableState.addresses, {
       isNeeded: (name) => this.needed?.has(name) ?? null,
       isMet: options.isMet,
     })

@@ -1,11 +1,11 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Log } from '../logging/log.js'
-import { type CopiedStore, Drawing } from './drawing.js'
+import { type CopiedStore, SnapshotPieces } from './pieces.js'
 
 interface Snapshot {
   readonly number: number
-  readonly pieces: Drawing
+  readonly pieces: SnapshotPieces
 }
 
 /** A snapshot that could not be saved. */
@@ -61,7 +61,7 @@ export class SnapshotSaver {
     const isThere = this.current?.number === number || store.all.some((info) => info.number === number)
     if (isThere) return
     try {
-      this.next = { number, pieces: new Drawing(draw(), copied) }
+      this.next = { number, pieces: new SnapshotPieces(draw(), copied) }
     } catch (error) {
       return this.failed(number, error, true)
     }
@@ -100,7 +100,7 @@ export class SnapshotSaver {
     }
   }
 
-  private writeNext(writer: SnapshotWriter, number: number, pieces: Drawing): void {
+  private writeNext(writer: SnapshotWriter, number: number, pieces: SnapshotPieces): void {
     const { clock } = this.options
     const begun = clock.now()
     let piece: Uint8Array | null

@@ -24,7 +24,7 @@ import {
   type VoteRun,
 } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
-import { RollModel } from './rolls.js'
+import { RollModel } from './roll-model.js'
 
 /**
  * B1 (the paper, section 2.1) over all messages of a run: each ballot belongs to one priest, and within a ballot each

@@ -115,7 +115,7 @@ export class LeaseChecker {
 
   /** Compares what owners were told with the decrees. @param level the feature level of the founding */
   check(decrees: readonly Decree[], level: number): void {
-    const replay = new Replay(this.verdict, level, [...new Set([...this.grants.keys(), ...this.contested])])
+    const replay = new LeaseReplay(this.verdict, level, [...new Set([...this.grants.keys(), ...this.contested])])
     for (const [index, decree] of decrees.entries()) replay.apply(index + 1, decree)
     for (const grant of [...this.grants.values()].flat())
       if (replay.find(grant) === undefined)
@@ -143,7 +143,7 @@ const endedEarlyText = ({ lease, owner }: KnownLease): string =>
   `lease ${lease} of ${owner} has ended, which was renewed in time`
 
 /** Carries all decrees out once more, and looks at each lock and lease after each of them. */
-class Replay {
+class LeaseReplay {
   readonly living = new Set<number>()
   private readonly verdict: Verdict
   private readonly locks: readonly string[]

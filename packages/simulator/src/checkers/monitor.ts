@@ -12,7 +12,7 @@ import type { Trace } from '../world/trace.js'
 import { AgreementChecker, FoundingChecker } from './agreement.js'
 import { B1Checker, B3Checker, InvariantChecker } from './conditions.js'
 import { DurabilityChecker, RollbackChecker } from './durability.js'
-import { majorityOf, RollModel } from './rolls.js'
+import { majorityOf, RollModel } from './roll-model.js'
 import { SeatChecker } from './seats.js'
 import { SnapshotChecker } from './snapshots.js'
 

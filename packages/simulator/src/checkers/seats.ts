@@ -10,7 +10,7 @@ import {
   type Voted,
 } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
-import { majorityOf, namesText, type RollModel } from './rolls.js'
+import { majorityOf, namesText, type RollModel } from './roll-model.js'
 
 /** The votes that others have sent to the president of a ballot. */
 interface Poll {

@@ -1,5 +1,5 @@
 import type { RollWish } from '@paxon/citizen'
-import { majorityOf, namesText } from '../checkers/rolls.js'
+import { majorityOf, namesText } from '../checkers/roll-model.js'
 import type { Chance } from '../world/chance.js'
 import type { GodHost, PriestHost, World } from '../world/hosts.js'
 

@@ -1,6 +1,6 @@
 import type { ChangeRollOptions, RollStatus, RollWish } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
-import { namesText } from '../checkers/rolls.js'
+import { namesText } from '../checkers/roll-model.js'
 import type { ToldRoll } from '../checkers/seats.js'
 import type { Faults } from '../faults/faults.js'
 import type { RollChangesPlan } from '../faults/plan.js'

@@ -1,4 +1,4 @@
-import { oneLine } from '../../live/units.js'
+import { oneLine } from '../../live/value-texts.js'
 import { button, byId, type Child, html } from '../elements.js'
 
 /** Opens a dialog above the page. Escape closes it, and the focus goes back to where it was. */

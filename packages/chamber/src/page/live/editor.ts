@@ -1,7 +1,7 @@
 import type { Citizen, Got } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { type Basis, changeKey, lineEndOf } from '../../live/keys.js'
-import { timeText } from '../../live/units.js'
+import { timeText } from '../../live/value-texts.js'
 import { button, html, remark } from '../elements.js'
 import { askFirst, openDialog, textOf } from './dialog.js'
 

@@ -1,9 +1,9 @@
 import { STORE_WARN_PERCENT } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { SAMPLES_MAX, type Sample, storeOf } from '../../live/history.js'
-import { rollOf, stateOf } from '../../live/roll.js'
+import { rollOf, stateOf } from '../../live/priest-rows.js'
 import { attendanceOf, type LivePriest, pauseOf } from '../../live/scene.js'
-import { bytesText, countText, timeText } from '../../live/units.js'
+import { bytesText, countText, timeText } from '../../live/value-texts.js'
 import { byId, html, patch, remark, svg, table } from '../elements.js'
 
 // The panels of the live page that only show how the parliament is.

@@ -4,9 +4,9 @@ import { ballotText } from '@paxon/synod'
 import type { Follower } from '../../live/follower.js'
 import { storeOf } from '../../live/history.js'
 import { type KeyPage, type KeyRow, leftOf, ROWS, readKeys } from '../../live/keys.js'
-import { Reading } from '../../live/reading.js'
+import { RefreshedAnswer } from '../../live/refreshed-answer.js'
 import { hasOwnLaw, pauseOf, presidentOf } from '../../live/scene.js'
-import { countText, oneLine, timeText } from '../../live/units.js'
+import { countText, oneLine, timeText } from '../../live/value-texts.js'
 import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
 import { askFirst } from './dialog.js'
 import { createKey, editKey } from './editor.js'
@@ -24,7 +24,7 @@ abstract class ListView<T, P> {
   protected readonly input: HTMLInputElement
   /** Where the page that is shown begins, and before it those of the earlier pages. It is empty for the first one. */
   private starts: readonly P[] = []
-  private reading: Reading<T>
+  private reading: RefreshedAnswer<T>
   private readonly bar: HTMLElement
   private readonly list = html('div', { class: 'list' }, remark('The list is being read…'))
   private readonly onChange: () => void
@@ -91,9 +91,9 @@ abstract class ListView<T, P> {
     this.onChange()
   }
 
-  private readingOf(): Reading<T> {
+  private readingOf(): RefreshedAnswer<T> {
     const [prefix, start] = [this.input.value, this.starts.at(-1) ?? null]
-    return new Reading((before) => this.read(prefix, start, before), this.onChange)
+    return new RefreshedAnswer((before) => this.read(prefix, start, before), this.onChange)
   }
 }
 

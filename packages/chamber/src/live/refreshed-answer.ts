@@ -5,7 +5,7 @@ import { whyOf } from './follower.js'
  * Keeps the answer to a question up to date: it asks again whenever the parliament has moved on, and only once at a
  * time. So a view costs the same however fast decrees pass.
  */
-export class Reading<T> {
+export class RefreshedAnswer<T> {
   /** The last answer; it stays when a later attempt fails. */
   answer: T | null = null
   failure: string | null = null

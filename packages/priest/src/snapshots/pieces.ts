@@ -8,7 +8,7 @@ export type CopiedStore = Pick<KeyValueLaw, 'leftBytes' | 'use'>
  * decrees replace, up to a second store. If they do so faster than the disk takes the pieces, these are drawn ahead,
  * and wait outside of the heap.
  */
-export class Drawing {
+export class SnapshotPieces {
   /** Null once all are drawn, which frees the copy. */
   private pieces: Iterator<Uint8Array> | null
   private readonly store: CopiedStore | null
