@@ -233,15 +233,16 @@ const [LIST, LIST_END, OBJECT, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d]
  * brackets takes a parser fifty times as long as a MiB of text, and a peer or a citizen could block a priest with it.
  * For bytes that are no JSON the answer may be either.
  * @param valuesMax how many values all lists and objects may have together; an empty one counts as one value
+ * @param text the same JSON decoded, if that is at hand. The answer is the same, and comes sooner for long ASCII
  */
-export function isCostlyJson(json: Uint8Array, valuesMax = Number.POSITIVE_INFINITY): boolean {
+export function isCostlyJson(json: Uint8Array, valuesMax = Number.POSITIVE_INFINITY, text = ''): boolean {
   const { length } = json
   if (length <= SHORT_JSON_BYTES) return false
   let depth = 0
   let values = 0
   for (let at = 0; at < length; at++) {
     const byte = json[at]
-    if (byte === QUOTE) at = textEnd(json, at + 1)
+    if (byte === QUOTE) at = textEnd(json, at + 1, text)
     else if (byte === LIST_END || byte === OBJECT_END) depth -= 1
     else if (byte === COMMA || byte === LIST || byte === OBJECT) {
       values += 1
@@ -253,8 +254,11 @@ export function isCostlyJson(json: Uint8Array, valuesMax = Number.POSITIVE_INFIN
 }
 
 /** The offset of the quote that ends a string. */
-function textEnd(json: Uint8Array, from: number): number {
+function textEnd(json: Uint8Array, from: number, text: string): number {
   const { length } = json
+  // Only ASCII has the same offsets in both. A text is searched a hundred times as fast as bytes are.
+  const quote = text.length === length ? text.indexOf('"', from) : -1
+  if (quote >= 0 && json[quote - 1] !== BACKSLASH) return quote
   let at = from
   while (at < length && json[at] !== QUOTE) at += json[at] === BACKSLASH ? 2 : 1
   return at

@@ -1,5 +1,5 @@
 import { decodeUtf8, isCostlyJson, utf8Length } from '../encoding.js'
-import { encodeJson, readPlainJson } from '../plain-json.js'
+import { encodeJson } from '../json-writer.js'
 
 /** What the JSON of operations, questions and answers is checked with. */
 
@@ -38,20 +38,17 @@ export const countGiven = (a: unknown, b: unknown, c: unknown, d?: unknown): num
   Number(a !== undefined) + Number(b !== undefined) + Number(c !== undefined) + Number(d !== undefined)
 
 /** Null for bytes that are no JSON object in UTF-8. */
-export const decodeFields = <T>(bytes: Uint8Array): Fields<T> | null => fieldsOf(readPlainJson(bytes) ?? parsed(bytes))
+export const decodeFields = <T>(bytes: Uint8Array): Fields<T> | null => parsed(decodeUtf8(bytes) ?? '')
 
-/**
- * The same for bytes that anybody may have sent.
- * @param valuesMax as for {@link isCostlyJson}; at least 16
- */
+/** The same for bytes that anybody may have sent. @param valuesMax as for {@link isCostlyJson} */
 export function decodeUnlessCostly<T>(bytes: Uint8Array, valuesMax: number): Fields<T> | 'costly' | null {
-  const plain = readPlainJson(bytes)
-  return plain === null && isCostlyJson(bytes, valuesMax) ? 'costly' : fieldsOf(plain ?? parsed(bytes))
+  const text = decodeUtf8(bytes) ?? ''
+  return isCostlyJson(bytes, valuesMax, text) ? 'costly' : parsed(text)
 }
 
-function parsed(bytes: Uint8Array): unknown {
+function parsed<T>(text: string): Fields<T> | null {
   try {
-    return JSON.parse(decodeUtf8(bytes) ?? 'null')
+    return fieldsOf(JSON.parse(text))
   } catch {
     return null
   }

@@ -1,7 +1,7 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
 import { EXPIRY_LEVEL, FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
+import { encodeJson } from '../json-writer.js'
 import { KEY_VALUE, type Law } from '../law.js'
-import { encodeJson } from '../plain-json.js'
 import { incremented } from './counters.js'
 import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
 import { EXPIRY_BYTES, readingOf, swept, UNSWEPT } from './expiry.js'
