@@ -6,10 +6,12 @@ import {
   type Envelope,
   SESSION_ID_MIN,
 } from './executor/envelope.js'
-import { type Operation, readOperation, readQuestion } from './key-value/operations.js'
-import { isPlainPut } from './key-value/put-json-writer.js'
-import type { GetQuestion, Question } from './key-value/questions.js'
 import { KEY_VALUE } from './law.js'
+import type { Fields } from './operations/fields.js'
+import { OPERATIONS, type Operation, readOperation } from './operations/operations.js'
+import { isPlainPut } from './operations/put-json-writer.js'
+import { type GetQuestion, QUESTION_NAMES, type Question, readQuestion } from './operations/questions.js'
+import type { Shown } from './operations/row.js'
 
 /** Decrees as JSON and as short texts, for people and for tools that read ledgers. */
 
@@ -120,58 +122,54 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
 const ballotText = ([round, name, incarnation]: BallotNumber): string =>
   `${round}:${name}${incarnation === 1 ? '' : `.${incarnation}`}`
 
-function bodyText(body: BodyJson): string {
-  if (!('op' in body)) return `b64 ${body.b64}`
-  switch (body.op) {
-    case 'put':
-      return `put ${body.key} ${body.value}${'lease' in body ? ` for lease ${body.lease}` : ''}`
-    case 'delete':
-      return `delete ${body.key}`
-    case 'cas':
-      return `cas ${body.key} ${body.to}`
-    case 'limit':
-      return `limit ${body.bytes}`
-    case 'transact':
-    case 'transact2': {
-      const { op, ...transaction } = body
-      return `${op} ${JSON.stringify(transaction)}`
-    }
-    case 'lease':
-      return `lease for ${body.ttl} ms`
-    case 'end':
-      return `end lease ${body.lease}`
-    case 'lock':
-    case 'share':
-    case 'steal':
-    case 'unlock':
-      return `${body.op} ${body.lock} for lease ${body.lease}`
-    case 'free':
-      return `free ${body.lock} of lease ${body.lease} with token ${body.token}`
-    case 'session':
-      return 'session'
-    case 'readmit':
-      return `readmit ${body.name} ${body.birth}`
-    case 'want':
-      return `want the roll ${body.names.join(' ')}`
-    case 'enrol':
-      return `enrol what decree ${body.after} wants${body.newcomers.map(({ name, birth }) => `, ${name} ${birth}`).join('')}`
-    case 'settle':
-      return `settle the roll of decree ${body.after}`
-    case 'raise':
-      return `raise the feature level to ${body.level}`
-    case 'save':
-      return 'save a snapshot'
-    case 'presides':
-      return `ballot ${body.ballot} presides`
-    case 'sweep':
-      return `sweep keys that are due, in ballot ${body.ballot}`
-    case 'expire':
-      return `expire leases ${body.leases}`
-    case 'inquire': {
-      if ('key' in body) return `inquire ${body.key}`
-      if ('b64' in body) return `inquire b64 ${body.b64}`
-      const { op, ...question } = body
-      return `${op} ${JSON.stringify(question)}`
-    }
-  }
+const bodyText = (body: BodyJson): string => ('op' in body ? (ROWS.get(body.op)?.text(body) ?? '') : `b64 ${body.b64}`)
+
+/** Whether {@link decreeJsonText} can show a body that was read from a file. Only what it shows is checked. */
+export function isShowableBody(body: Readonly<Record<string, unknown>>): boolean {
+  if (body.op === undefined) return typeof body.b64 === 'string'
+  const row = ROWS.get(body.op)
+  if (row === undefined || row.isShowable?.(body) === false) return false
+  return Object.entries(row.shown).every(([field, type]) => typeof body[field] === type)
 }
+
+interface TextRow<T> {
+  readonly shown: Shown<T>
+  /** Checks what `shown` cannot say. */
+  isShowable?(body: Fields<T>): boolean
+  text(body: T): string
+}
+
+/** The bodies that are no operation of the key-value law. */
+type OtherBody = Exclude<BodyJson, Operation | Base64> | Extract<BodyJson, { op: 'inquire' }>
+
+const OTHERS: { readonly [Op in OtherBody['op']]: TextRow<Extract<OtherBody, { op: Op }>> } = {
+  session: { shown: {}, text: () => 'session' },
+  readmit: { shown: { name: 'string', birth: 'string' }, text: ({ name, birth }) => `readmit ${name} ${birth}` },
+  want: {
+    shown: { after: 'number' },
+    isShowable: ({ names }) => Array.isArray(names),
+    text: ({ names }) => `want the roll ${names.join(' ')}`,
+  },
+  enrol: {
+    shown: { after: 'number' },
+    isShowable: ({ newcomers }) => Array.isArray(newcomers) && newcomers.every(Boolean),
+    text: ({ after, newcomers }) =>
+      `enrol what decree ${after} wants${newcomers.map(({ name, birth }) => `, ${name} ${birth}`).join('')}`,
+  },
+  settle: { shown: { after: 'number' }, text: ({ after }) => `settle the roll of decree ${after}` },
+  raise: { shown: { level: 'number' }, text: ({ level }) => `raise the feature level to ${level}` },
+  save: { shown: {}, text: () => 'save a snapshot' },
+  presides: { shown: { ballot: 'string' }, text: ({ ballot }) => `ballot ${ballot} presides` },
+  sweep: { shown: { ballot: 'string' }, text: ({ ballot }) => `sweep keys that are due, in ballot ${ballot}` },
+  expire: { shown: { ballot: 'string' }, text: ({ leases }) => `expire leases ${leases}` },
+  inquire: {
+    shown: {},
+    isShowable: (body) =>
+      QUESTION_NAMES.some((name) => name !== 'op' && name in body) ||
+      typeof ('key' in body ? body.key : body.b64) === 'string',
+    text: ({ op, ...asked }) =>
+      `${op} ${'key' in asked ? asked.key : 'b64' in asked ? `b64 ${asked.b64}` : JSON.stringify(asked)}`,
+  },
+}
+
+const ROWS = new Map<unknown, TextRow<BodyJson>>(Object.entries({ ...OPERATIONS, ...OTHERS }))

@@ -36,9 +36,12 @@ export {
 } from './executor/sessions.js'
 export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
 export { memoryOf } from './key-value/entries.js'
-export { KEY_TTL_MS_MAX } from './key-value/expiry.js'
-export { KEY_BYTES_MAX, type Reason, startsWith, VALUE_BYTES_MAX } from './key-value/fields.js'
 export * from './key-value/key-value-law.js'
+export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'
+export type { Law } from './law.js'
+export * from './operations/answers.js'
+export * from './operations/bodies.js'
+export { KEY_BYTES_MAX, KEY_TTL_MS_MAX, type Reason, startsWith, VALUE_BYTES_MAX } from './operations/fields.js'
 export {
   type EndAnswer,
   type EndLease,
@@ -62,57 +65,21 @@ export {
   type Unlock,
   type UnlockAnswer,
   WAITING_SHOWN_MAX,
-} from './key-value/lease-operations.js'
-export type { LockEntry, LockRange, LocksAnswer } from './key-value/lock-list.js'
-export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'
+} from './operations/lease-operations.js'
+export type { LockEntry, LockRange, LocksAnswer } from './operations/lock-list.js'
 export {
-  type Answer,
-  type CasAnswer,
   type CasCondition,
-  casBody,
-  type DeleteAnswer,
-  deleteBody,
-  endBody,
-  freeBody,
-  type GetAnswer,
-  isRefusal,
   type LeasedPut,
   type Limit,
-  type LimitAnswer,
-  leaseBody,
   levelOfOperation,
-  limitBody,
-  lockBody,
   MEMORY_MAX_LEAST,
   maySetTtl,
+  nameOfOperation,
   type Operation,
-  type PutAnswer,
-  putBody,
-  type Refusal,
-  readCasAnswer,
-  readDeleteAnswer,
-  readEndAnswer,
-  readFreeAnswer,
-  readGetAnswer,
-  readLeaseAnswer,
-  readLimitAnswer,
-  readListAnswer,
-  readLockAnswer,
-  readLockState,
-  readLocksAnswer,
   readOperation,
-  readPutAnswer,
-  readQuestion,
-  readRenewAnswer,
-  readTransactAnswer,
-  readUnlockAnswer,
-  shareBody,
-  shortPutBody,
-  stealBody,
-  transactBody,
-  unlockBody,
-} from './key-value/operations.js'
-export { PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from './key-value/put-json-writer.js'
+  rowOfOperation,
+} from './operations/operations.js'
+export { PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from './operations/put-json-writer.js'
 export {
   EMPTY_QUESTION,
   type GetQuestion,
@@ -131,11 +98,18 @@ export {
   type Question,
   RENEWED_MAX,
   type RenewQuestion,
+  readQuestion,
   renewQuestion,
-} from './key-value/questions.js'
+  rowOfQuestion,
+} from './operations/questions.js'
+export type { Access, Subject } from './operations/row.js'
 export {
   type Condition,
   type IncrementResult,
+  rowOfStep,
+  STEP_NAMES,
+  STEPS,
+  type StepName,
   TRANSACTION_SIZE_MAX,
   type Transact,
   type TransactAnswer,
@@ -143,8 +117,7 @@ export {
   type TransactOperation,
   type TransactPut,
   type TransactResult,
-} from './key-value/transaction-json.js'
-export type { Law } from './law.js'
+} from './operations/transactions.js'
 export type { Pieces } from './piece-reader.js'
 export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './readable.js'
 export { shortLivedBytes } from './short-lived-bytes.js'

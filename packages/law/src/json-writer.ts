@@ -1,4 +1,4 @@
-import { encodeUtf8, encodeUtf8Into, writeDecimal } from './encoding.js'
+import { digitsOf, encodeUtf8, encodeUtf8Into, writeDecimal } from './encoding.js'
 import { HEAP_BYTES_MAX, SHARING_BYTES_MAX, shortLivedBytes } from './short-lived-bytes.js'
 
 /**
@@ -59,6 +59,17 @@ export function encodeJson(json: unknown): Uint8Array {
   at = 0
   writeValue(json)
   return at < SCRATCH_BYTES ? copyOfWritten() : encodeUtf8(JSON.stringify(json))
+}
+
+const PUT_ANSWER_START = encodeUtf8('{"version":')
+
+/** Writes the most frequent answer, faster than {@link encodeJson}. */
+export function encodePutAnswer(version: number): Uint8Array {
+  const from = PUT_ANSWER_START.length
+  const bytes = new Uint8Array(from + digitsOf(version) + 1)
+  for (let i = 0; i < from; i++) bytes[i] = PUT_ANSWER_START[i] ?? 0
+  bytes[writeDecimal(bytes, from, version)] = OBJECT_END
+  return bytes
 }
 
 /** What does not fit into the scratch is dropped, and `at` is then beyond {@link SCRATCH_BYTES}. */

@@ -4,8 +4,8 @@ export const KEY_VALUE = 'key-value'
 /**
  * A deterministic state machine (the paper, section 4): the same decrees in the same order give the same answers and
  * the same snapshots on every priest. It must not use a clock, randomness or anything else outside of itself, since its
- * state must come from the decrees alone. Priests compare the answers to decrees, not the states. So a difference
- * between states goes unnoticed until an answer differs.
+ * state must come from the decrees alone. Priests compare their answers to all decrees, and their snapshots. So a
+ * difference between states is noticed when an answer differs, or else at the next snapshot.
  */
 export interface Law {
   /** A parliament keeps the name and version that it was founded with. A priest with another law is refused. */

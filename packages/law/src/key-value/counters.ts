@@ -1,4 +1,4 @@
-import type { Reason } from './fields.js'
+import type { Reason } from '../operations/fields.js'
 
 /** As JavaScript writes whole numbers. Any other text may mean something else to whoever wrote it. */
 const WHOLE_NUMBER = /^(?:0|-?[1-9]\d{0,15})$/

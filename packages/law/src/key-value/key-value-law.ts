@@ -1,26 +1,20 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
 import { EXPIRY_LEVEL, FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
-import { encodeJson } from '../json-writer.js'
+import { encodeJson, encodePutAnswer } from '../json-writer.js'
 import { KEY_VALUE, type Law } from '../law.js'
-import { incremented } from './counters.js'
-import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
-import { EXPIRY_BYTES, readingOf, swept, UNSWEPT } from './expiry.js'
-import { isKey, isValue, isVersion, isWhole, type Reason } from './fields.js'
-import { type AnyLockRequest, type LeaseOperation, leaseEnded } from './lease-operations.js'
-import { answerForForeignLease, mayUse } from './lease-owners.js'
-import { Leases, leaseBytes } from './leases.js'
-import { endOfLocksPage } from './lock-list.js'
-import { type Moment, placeBytes } from './locks.js'
+import type { Answer, GetAnswer } from '../operations/answers.js'
+import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/fields.js'
+import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.js'
+import { endOfLocksPage } from '../operations/lock-list.js'
+import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.js'
 import {
-  type Answer,
-  encodePutAnswer,
-  type GetAnswer,
-  type Operation,
-  type Put,
-  readOperation,
+  LIST_ENTRIES_MAX,
+  type ListEntry,
+  type ListRange,
+  type Question,
+  RENEWED_MAX,
   readQuestion,
-} from './operations.js'
-import { LIST_ENTRIES_MAX, type ListEntry, type ListRange, type Question, RENEWED_MAX } from './questions.js'
+} from '../operations/questions.js'
 import type {
   Condition,
   Transact,
@@ -28,7 +22,12 @@ import type {
   TransactIncrement,
   TransactOperation,
   TransactResult,
-} from './transaction-json.js'
+} from '../operations/transactions.js'
+import { incremented } from './counters.js'
+import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
+import { readingOf, swept, UNSWEPT } from './key-clock.js'
+import { Leases, leaseBytes } from './leases.js'
+import { type Moment, placeBytes } from './locks.js'
 
 /**
  * The most keys in a parliament of feature level 1, and in one that was raised from it, until a decree sets a memory
@@ -48,6 +47,8 @@ export const UNITS_MAX = 1_000_000_000
 export const MEMORY_MAX_DEFAULT = 128 * 1024 * 1024
 /** What V8 needs for an entry beside the characters of its key and value, measured with bench/state-memory.js. */
 export const ENTRY_BYTES = 200
+/** The same for the end of a key that has a time to live. */
+const EXPIRY_BYTES = 70
 /**
  * From feature level 4 on, leases and locks may take this much memory however full the store is, so that too many keys
  * stop nobody who needs a lock. It is enough for 10,000 locks with short names, each with a lease of its own.
@@ -88,8 +89,8 @@ const NO_ENTRY: GetAnswer = { value: null, version: null }
 const LINE_END = 0x0a
 
 /**
- * The built-in law: values by key, each with a version. The JSON of its decrees, questions and answers is in
- * operations.ts.
+ * The built-in law: values by key, each with a version. The folder `operations` has the JSON of its decrees,
+ * questions and answers.
  */
 export class KeyValueLaw implements Law {
   static readonly NAME = KEY_VALUE
@@ -158,8 +159,9 @@ export class KeyValueLaw implements Law {
   }
 
   private carryOut(operation: Operation, now: Moment, asker: string | null): Answer | Reason {
-    const foreign = asker === null ? null : answerForForeignLease(operation, asker, this.leases, (of) => this.holds(of))
+    const foreign = asker === null ? null : this.answerForForeignLease(operation, asker)
     if (foreign !== null) return foreign
+    const { leases } = this
     const { number } = now
     switch (operation.op) {
       case 'put': {
@@ -178,12 +180,43 @@ export class KeyValueLaw implements Law {
       case 'limit':
         this.bytesMax = operation.bytes
         return { limit: operation.bytes, used: this.bytes + this.leases.bytes }
-      case 'transact':
-      case 'transact2':
-        return this.transact(operation, now)
+      case 'lease': {
+        const refusal = this.refusalForLeases(leaseBytes(asker))
+        if (refusal !== null) return refusal
+        leases.grant(number, operation.ttl, asker)
+        return { lease: number }
+      }
+      case 'end': {
+        const { lease } = operation
+        const ended = leases.has(lease)
+        leases.end(lease, now)
+        if (ended) this.deleteKeysOf(lease, DELETED_MAX)
+        return { ended }
+      }
+      case 'lock':
+      case 'share':
+      case 'steal':
+        return this.lock(operation, now)
+      case 'free':
+        return { freed: leases.free(operation, now) }
+      case 'unlock':
+        return { released: leases.release(operation.lock, operation.lease, now) }
       default:
-        return this.carryOutForLease(operation, now, asker)
+        return this.transact(operation, now)
     }
+  }
+
+  /** Answers as if the leases of other owners had ended. @returns null for an operation that uses none of them */
+  private answerForForeignLease(operation: Operation, asker: string): Answer | Reason | null {
+    const refusalOf = (user: Operation | TransactOperation) =>
+      'lease' in user && !this.hasLease(user.lease, asker) ? leaseEnded(user.lease) : null
+    if ('then' in operation) {
+      const steps = operation.if.every((condition) => this.holds(condition)) ? operation.then : operation.else
+      return steps.map(refusalOf).find((refusal) => refusal !== null) ?? null
+    }
+    const refusal = refusalOf(operation)
+    const { ifForeignLease = refusal } = rowOfOperation(operation)
+    return refusal === null ? null : ifForeignLease
   }
 
   /** @returns null, or a refusal, and then nothing has changed */
@@ -395,33 +428,6 @@ export class KeyValueLaw implements Law {
     }
   }
 
-  private carryOutForLease(operation: LeaseOperation, now: Moment, asker: string | null): Answer | Reason {
-    const { leases } = this
-    switch (operation.op) {
-      case 'lease': {
-        const refusal = this.refusalForLeases(leaseBytes(asker))
-        if (refusal !== null) return refusal
-        leases.grant(now.number, operation.ttl, asker)
-        return { lease: now.number }
-      }
-      case 'end': {
-        const { lease } = operation
-        const ended = leases.has(lease)
-        leases.end(lease, now)
-        if (ended) this.deleteKeysOf(lease, DELETED_MAX)
-        return { ended }
-      }
-      case 'lock':
-      case 'share':
-      case 'steal':
-        return this.lock(operation, now)
-      case 'free':
-        return { freed: leases.free(operation, now) }
-      case 'unlock':
-        return { released: leases.release(operation.lock, operation.lease, now) }
-    }
-  }
-
   private lock(request: AnyLockRequest, now: Moment): Answer | Reason {
     const { leases } = this
     if (!leases.has(request.lease)) return leaseEnded(request.lease)
@@ -475,9 +481,13 @@ export class KeyValueLaw implements Law {
     return this.leases.from(number)
   }
 
-  /** Whether a lease lives. @param asker as for {@link apply} */
+  /**
+   * Whether a lease lives. It belongs to the entry of the rights that began it, and counts as ended for all other
+   * entries: its number is easy to guess, and whoever ends it deletes its keys and frees its locks.
+   * @param asker as for {@link apply}. The shared secret may use any lease
+   */
   hasLease(lease: number, asker: string | null = null): boolean {
-    return mayUse(asker, this.leases.ownerOf(lease))
+    return asker === null ? this.leases.has(lease) : this.leases.ownerOf(lease) === asker
   }
 
   /** Whether all keys and locks of a lease begin with one of the prefixes. */

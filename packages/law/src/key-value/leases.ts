@@ -1,7 +1,6 @@
 import { isOwner } from '../executor/owner.js'
 import { LOCK_MODES_LEVEL } from '../feature-level.js'
-import { compare, keyOf, memoryOf, sortKeyOf } from './entries.js'
-import { isKey, isValue, isVersion, isWhole, KEY_BYTES_MAX, type Reason } from './fields.js'
+import { isKey, isValue, isVersion, isWhole, KEY_BYTES_MAX, type Reason } from '../operations/fields.js'
 import {
   type AnyLockRequest,
   type FreeLock,
@@ -10,12 +9,13 @@ import {
   leaseEnded,
   PERMITS_MAX,
   type RenewedLease,
-} from './lease-operations.js'
-import type { LockEntry, LockRange } from './lock-list.js'
+} from '../operations/lease-operations.js'
+import type { LockEntry, LockRange } from '../operations/lock-list.js'
+import type { LockQuestion } from '../operations/questions.js'
+import { compare, keyOf, memoryOf, sortKeyOf } from './entries.js'
 import { appended, type LockHolder, Locks, type Moment, REFERENCE_BYTES } from './locks.js'
-import type { LockQuestion } from './questions.js'
-import type { Place } from './queues.js'
 import { Tree } from './tree.js'
+import type { Place } from './waiter-index.js'
 
 /** The most locks that a lease may hold or wait for: the answer to its renewal names those that it holds. */
 export const LOCKS_OF_LEASE_MAX = 1_000

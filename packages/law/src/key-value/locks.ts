@@ -1,8 +1,8 @@
+import { type Holder, type LockState, PERMITS_MAX, WAITING_SHOWN_MAX } from '../operations/lease-operations.js'
+import type { LockEntry, LockRange } from '../operations/lock-list.js'
 import { compare, memoryOf } from './entries.js'
-import { type Holder, type LockState, PERMITS_MAX, WAITING_SHOWN_MAX } from './lease-operations.js'
-import type { LockEntry, LockRange } from './lock-list.js'
-import { type Place, Queues } from './queues.js'
 import { Tree } from './tree.js'
+import { type Place, WaiterIndex } from './waiter-index.js'
 
 /**
  * What V8 needs for a lock and its holder, beside the characters of the name and the value, measured with
@@ -37,7 +37,7 @@ const NOBODY: Lock = { holders: [], waiting: 0 }
 /** Who holds each lock, and who gets it next. `Leases` sees to it that a lease has one place at most in each. */
 export class Locks {
   private locks = new Tree<string, Lock>(compare)
-  private queues = new Queues()
+  private queues = new WaiterIndex()
   /** Locks that the first in the queue could have; see {@link grant}. */
   private free = new Tree<string, undefined>(compare)
   private usedBytes = 0

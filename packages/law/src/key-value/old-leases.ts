@@ -1,5 +1,5 @@
 import { decodeUtf8, joined } from '../encoding.js'
-import { isKey, isValue, isVersion, VALUE_BYTES_MAX } from './fields.js'
+import { isKey, isValue, isVersion, VALUE_BYTES_MAX } from '../operations/fields.js'
 
 /** The leases in the state with which another parliament begins, and what belongs to them. */
 export interface OldLeases {

@@ -16,7 +16,7 @@ import {
   VALUE_BYTES_MAX,
 } from '../../src/index.js'
 import { Entries } from '../../src/key-value/entries.js'
-import { readOperation } from '../../src/key-value/operations.js'
+import { readOperation } from '../../src/operations/operations.js'
 
 describe('the JSON of decrees and answers, which never changes', () => {
   test('put, get, delete', () => {

@@ -9,7 +9,7 @@ import {
   putBody,
   shortPutBody,
 } from '../../src/index.js'
-import { readOperation } from '../../src/key-value/operations.js'
+import { readOperation } from '../../src/operations/operations.js'
 
 const text = fc.string({
   unit: fc.oneof(fc.constantFrom(...'az09 _"\\\n\u007fé😀'), fc.string({ maxLength: 1 })),

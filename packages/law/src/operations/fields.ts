@@ -1,12 +1,20 @@
-import { decodeUtf8, isCostlyJson, utf8Length } from '../encoding.js'
+import { decodeUtf8, isCostlyJson, SHORT_JSON_BYTES, utf8Length } from '../encoding.js'
+import { TRANSACTIONS_LEVEL } from '../feature-level.js'
 import { encodeJson } from '../json-writer.js'
 
-/** What the JSON of operations, questions and answers is checked with. */
+/**
+ * What the JSON of operations, questions and answers is checked with.
+ *
+ * The text of a refusal is part of the law's answer, which must be the same on every priest for ever. So the texts are
+ * fixed in this folder, and never taken from the JavaScript engine, whose messages differ between versions.
+ */
 
 /** The longest key, in bytes of UTF-8. */
 export const KEY_BYTES_MAX = 1_024
 /** The longest value, in bytes of UTF-8. */
 export const VALUE_BYTES_MAX = 1_048_576
+/** The longest time to live of a key: a year, also a leap year. */
+export const KEY_TTL_MS_MAX = 366 * 86_400_000
 
 /** Why the law refuses an operation or a question, as a sentence. */
 export type Reason = string
@@ -33,17 +41,19 @@ export const isVersion = (version: unknown): version is number => Number.isSafeI
 export const fits = (text: string, bytesMax: number): boolean =>
   3 * text.length <= bytesMax || (text.length <= bytesMax && utf8Length(text) <= bytesMax)
 
-/** How many of these fields are there. */
-export const countGiven = (a: unknown, b: unknown, c: unknown, d?: unknown): number =>
-  Number(a !== undefined) + Number(b !== undefined) + Number(c !== undefined) + Number(d !== undefined)
-
 /** Null for bytes that are no JSON object in UTF-8. */
 export const decodeFields = <T>(bytes: Uint8Array): Fields<T> | null => parsed(decodeUtf8(bytes) ?? '')
 
-/** The same for bytes that anybody may have sent. @param valuesMax as for {@link isCostlyJson} */
-export function decodeUnlessCostly<T>(bytes: Uint8Array, valuesMax: number): Fields<T> | 'costly' | null {
+/**
+ * The same for bytes that anybody may have sent, which may be too costly to parse.
+ * @param what begins the reason for such bytes
+ */
+export function decodeUnlessCostly<T>(bytes: Uint8Array, level: number, what: string): Fields<T> | Reason {
   const text = decodeUtf8(bytes) ?? ''
-  return isCostlyJson(bytes, valuesMax, text) ? 'costly' : parsed(text)
+  // Without transactions and renewals, JSON has 4 values at most.
+  const valuesMax = level < TRANSACTIONS_LEVEL ? 16 : 1_024
+  if (!isCostlyJson(bytes, valuesMax, text)) return parsed(text) ?? 'not a JSON object in UTF-8'
+  return `${what}: its JSON is over ${SHORT_JSON_BYTES} bytes long and has more than ${valuesMax} values`
 }
 
 function parsed<T>(text: string): Fields<T> | null {

@@ -3,6 +3,7 @@ import { FIRST_LEVEL, LATEST_LEVEL, LEASES_LEVEL, LOCK_MODES_LEVEL } from '../fe
 import {
   BAD_KEY,
   BAD_LEASE,
+  decodeUnlessCostly,
   encodeChecked,
   type Fields,
   fieldsOf,
@@ -16,8 +17,9 @@ import {
 } from './fields.js'
 import { BAD_LOCK, isLock } from './lease-operations.js'
 import { type LockRange, type LocksQuestion, locksQuestionOf } from './lock-list.js'
+import { namesOf, type Row, reads } from './row.js'
 
-/** The JSON of the questions to the key-value law. All but `get` exist from feature level 3 on. */
+/** The table of the questions to the key-value law, and how clients write them. */
 
 export interface GetQuestion {
   readonly op: 'get'
@@ -56,7 +58,15 @@ export interface RenewQuestion {
   /** Also asks which locks they wait for. Below feature level 4 it is not read. */
   readonly queues?: true
 }
-export type Question = GetQuestion | ListQuestion | LockQuestion | LocksQuestion | RenewQuestion
+/** By the first field of each, which names it. */
+interface Questions {
+  op: GetQuestion
+  lock: LockQuestion
+  renew: RenewQuestion
+  locks: LocksQuestion
+  list: ListQuestion
+}
+export type Question = Questions[keyof Questions]
 
 /** `value` is null where only keys were asked for. */
 export type ListEntry = readonly [key: string, value: string | null, version: number]
@@ -89,42 +99,82 @@ export const renewQuestion = (leases: readonly number[], queues = false): Uint8A
  */
 export const EMPTY_QUESTION = encodeUtf8('{"op":"get","key":""}')
 
-const GET_START = encodeUtf8('{"op":')
+export interface QuestionRow<T> extends Row<T> {
+  /** Checks the fields, and gives those that the law knows at this feature level, with its own name as the first. */
+  read(fields: Fields<T>, level: number): Question | Reason
+}
+
+/** The order counts: of a question with several of these fields, the first row reads it. */
+const QUESTIONS: { readonly [Name in keyof Questions]: QuestionRow<Questions[Name]> } = {
+  op: {
+    level: FIRST_LEVEL,
+    read: ({ op, key }) => (op !== 'get' ? NOT_GET : isKey(key) ? { op, key } : BAD_KEY),
+    accesses: ({ key }) => reads('the key', key),
+  },
+  lock: {
+    level: LEASES_LEVEL,
+    read: ({ lock, lease }, level) => lockQuestionOf(lock, level < LOCK_MODES_LEVEL ? undefined : lease),
+    accesses: ({ lock }) => reads('the lock', lock),
+  },
+  renew: {
+    level: LEASES_LEVEL,
+    read: ({ renew, queues }, level) =>
+      !isRenewed(renew) ? BAD_RENEWAL : queues === true && level >= LOCK_MODES_LEVEL ? { renew, queues } : { renew },
+    accesses: () => [],
+  },
+  locks: {
+    level: LOCK_MODES_LEVEL,
+    read: ({ locks }) => locksQuestionOf(locks),
+    accesses: ({ locks }) => reads('the locks with the prefix', locks.prefix ?? ''),
+  },
+  list: {
+    level: LEASES_LEVEL,
+    read: ({ list }) => listOf(fieldsOf<ListRange>(list) ?? { limit: 0 }),
+    accesses: ({ list: { prefix = '', from, to } }) =>
+      from === undefined || to === undefined
+        ? reads('the keys with the prefix', prefix)
+        : [{ kind: 'range', prefix, from, to }],
+  },
+}
+
+export const QUESTION_NAMES = namesOf(QUESTIONS)
+const HEADS = QUESTION_NAMES.map((name) => ({ name, level: QUESTIONS[name].level, start: encodeUtf8(`{"${name}":`) }))
 const RENEW_START = encodeUtf8('{"renew":')
-const LOCKS_START = encodeUtf8('{"locks":')
-const NEW_STARTS = ['{"list":', '{"lock":'].map(encodeUtf8).concat(RENEW_START)
+
+export const rowOfQuestion = (question: Question): QuestionRow<Question> =>
+  QUESTIONS[QUESTION_NAMES.find((name) => name in question) as keyof Questions]
 
 /**
  * The feature level from which on the key-value law knows a question. It only looks at how the client library begins
  * it; any other question is left to the law.
  */
-export function levelOfQuestion(question: Uint8Array): number {
-  if (startsWith(question, GET_START)) return FIRST_LEVEL
-  if (startsWith(question, LOCKS_START)) return LOCK_MODES_LEVEL
-  return NEW_STARTS.some((start) => startsWith(question, start)) ? 3 : FIRST_LEVEL
-}
+export const levelOfQuestion = (question: Uint8Array): number =>
+  HEADS.find(({ start }) => startsWith(question, start))?.level ?? FIRST_LEVEL
 
 /** Whether a question looks like one that renews leases. It costs next to nothing for others. */
 export const isRenewal = (question: Uint8Array): boolean => startsWith(question, RENEW_START)
 
 const NO_QUESTION = 'not a question to this law'
+const NOT_GET = `${NO_QUESTION}: "op" is not get`
+const NOT_AT_START = `${NO_QUESTION}: one that renews leases begins with {"renew":`
 const BAD_RANGE =
   'a list has texts of up to 1024 bytes as "prefix", "from", "to" and "after", a whole number from 1 as "limit", and true as "keys"'
 const BAD_RENEWAL = `"renew" is not a list of 1 to ${RENEWED_MAX} leases, which are whole numbers from 1`
 
-/** @param level the feature level, on which it depends which questions there are */
-export function questionOf(fields: Fields<Question>, level = LATEST_LEVEL): Question | Reason {
-  const { op, key, list, lock, renew } = fields
-  if (op === 'get') return isKey(key) ? { op, key } : BAD_KEY
-  // The first releases answer the other questions like any that they do not know.
-  if (level < LEASES_LEVEL) return `${NO_QUESTION}: "op" is not get`
-  if (op !== undefined) return `${NO_QUESTION}: "op" is not get`
-  const { lease, queues, locks }: Partial<typeof fields> = level < LOCK_MODES_LEVEL ? {} : fields
-  if (lock !== undefined) return lockQuestionOf(lock, lease)
-  if (renew !== undefined) return !isRenewed(renew) ? BAD_RENEWAL : queues === true ? { renew, queues } : { renew }
-  if (locks !== undefined) return locksQuestionOf(locks)
-  if (list !== undefined) return listOf(fieldsOf<ListRange>(list) ?? { limit: 0 })
-  return `${NO_QUESTION}: it has neither "op":"get" nor "list", "lock" or "renew"`
+/** Returns the question, or the reason why these bytes are none. @param level the feature level */
+export function readQuestion(question: Uint8Array, level = LATEST_LEVEL): Question | Reason {
+  const fields = decodeUnlessCostly<Question>(question, level, NO_QUESTION)
+  const read = typeof fields === 'string' ? fields : questionOf(fields, level)
+  // The president renews only what it recognises by its start. Without this, a lease would end although its owner was
+  // told that it lives.
+  return typeof read === 'object' && 'renew' in read && !isRenewal(question) ? NOT_AT_START : read
+}
+
+function questionOf(fields: Fields<Question>, level = LATEST_LEVEL): Question | Reason {
+  for (const head of HEADS)
+    if (head.level <= level && fields[head.name] !== undefined) return QUESTIONS[head.name].read(fields, level)
+  // Each level answers a question that it does not know as the first release with that level does.
+  return level < LEASES_LEVEL ? NOT_GET : `${NO_QUESTION}: it has neither "op":"get" nor "list", "lock" or "renew"`
 }
 
 function lockQuestionOf(lock: unknown, lease: unknown): LockQuestion | Reason {

@@ -1,14 +1,13 @@
-/** Keys that expire: their limits, and the clock by which they end. They exist from feature level 4 on. */
+/**
+ * The clock by which keys end, from feature level 4 on. The law deletes no key by itself. The president's `Sweeper`, in
+ * the package `priest`, decides when to propose a sweep, and that decree deletes the keys which are due by this clock.
+ */
 
-/** The longest time to live of a key: a year, also a leap year. */
-export const KEY_TTL_MS_MAX = 366 * 86_400_000
-/** What V8 needs for the end of a key, beside its entry, measured with bench/state-memory.js. */
-export const EXPIRY_BYTES = 70
 /** One sweep moves the clock by so much at most, ms. A president sweeps more often while any key has a TTL. */
 export const SWEEP_STEP_MS_MAX = 2_000
 
 /**
- * The clock by which keys end, in ms. Parliament time cannot serve: it jumps when a decree passes late that an earlier
+ * The clock counts ms. Parliament time cannot serve: it jumps when a decree passes late that an earlier
  * president has stamped. This clock moves only from one sweep to the next of the same ballot, which one process has
  * timed. So it never runs faster than real time. It is a value: each sweep gives another one.
  */

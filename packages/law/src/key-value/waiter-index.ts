@@ -26,8 +26,9 @@ const byPermits = (a: By<'permits' | 'turn'>, b: By<'permits' | 'turn'>): number
 
 /**
  * Those who wait for locks, sorted in three ways. So no step goes through a queue or copies one, however long it is.
+ * This only finds them: `Locks` decides who gets a lock next.
  */
-export class Queues {
+export class WaiterIndex {
   private inTurn = new Tree<By<'turn'>, Waiter>(byTurn)
   private ofLeases = new Tree<By<'lease'>, Waiter>(byLease)
   private ofPermits = new Tree<By<'permits' | 'turn'>, undefined>(byPermits)
@@ -84,8 +85,8 @@ export class Queues {
     return least?.lock === lock ? least.permits : Number.POSITIVE_INFINITY
   }
 
-  copy(): Queues {
-    const copy = new Queues()
+  copy(): WaiterIndex {
+    const copy = new WaiterIndex()
     copy.inTurn = this.inTurn.copy()
     copy.ofLeases = this.ofLeases.copy()
     copy.ofPermits = this.ofPermits.copy()

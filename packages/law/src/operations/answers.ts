@@ -1,0 +1,106 @@
+import { decodeFields, type Fields, isValue, isVersion, isWhole, type Reason } from './fields.js'
+import {
+  type EndAnswer,
+  type FreeAnswer,
+  isEndAnswer,
+  isFreeAnswer,
+  isLeaseAnswer,
+  isLockAnswer,
+  isLockState,
+  isRenewAnswer,
+  isUnlockAnswer,
+  type LeaseAnswer,
+  type LockAnswer,
+  type LockState,
+  type RenewAnswer,
+  type UnlockAnswer,
+} from './lease-operations.js'
+import { isLocksAnswer, type LocksAnswer } from './lock-list.js'
+import { isListAnswer, type ListAnswer } from './questions.js'
+import { isTransactAnswer, type TransactAnswer } from './transactions.js'
+
+/** The answers of the key-value law, and how clients read them. The package exports all that this file does. */
+
+/** The answer to an operation or question that the law cannot read or does not allow. Nothing was changed. */
+export interface Refusal {
+  readonly refused: Reason
+}
+/** The version of a key is the number of the decree that wrote it. */
+export interface PutAnswer {
+  readonly version: number
+}
+/** Whether the key had a value. */
+export interface DeleteAnswer {
+  readonly deleted: boolean
+}
+/** `value` and `version` are those after the operation; null where the key has none. */
+export interface CasAnswer extends Omit<GetAnswer, 'lease'> {
+  readonly ok: boolean
+}
+/** The limit that is in force, and the memory that keys and values take. */
+export interface LimitAnswer {
+  readonly limit: number
+  readonly used: number
+}
+/** Null where the key has no value. */
+export interface GetAnswer {
+  readonly value: string | null
+  readonly version: number | null
+  /** What is left of its time to live, if it has one. */
+  readonly ttlMs?: number
+  /** The lease with which it ends, if it has one. It is told from feature level 4 on. */
+  readonly lease?: number
+}
+export type Answer =
+  | PutAnswer
+  | DeleteAnswer
+  | CasAnswer
+  | LimitAnswer
+  | GetAnswer
+  | TransactAnswer
+  | LeaseAnswer
+  | EndAnswer
+  | LockAnswer
+  | UnlockAnswer
+  | FreeAnswer
+  | LocksAnswer
+  | ListAnswer
+  | LockState
+  | RenewAnswer
+  | Refusal
+
+/**
+ * The functions from here on read answers. @throws RangeError if the bytes are no such answer: they are of another law
+ * or version
+ */
+export const readPutAnswer = (answer: Uint8Array): PutAnswer | Refusal => readAnswer(answer, isPutAnswer)
+export const readDeleteAnswer = (answer: Uint8Array): DeleteAnswer | Refusal => readAnswer(answer, isDeleteAnswer)
+export const readCasAnswer = (answer: Uint8Array): CasAnswer | Refusal => readAnswer(answer, isCasAnswer)
+export const readLimitAnswer = (answer: Uint8Array): LimitAnswer | Refusal => readAnswer(answer, isLimitAnswer)
+export const readGetAnswer = (answer: Uint8Array): GetAnswer | Refusal => readAnswer(answer, isGetAnswer)
+export const readTransactAnswer = (answer: Uint8Array): TransactAnswer | Refusal => readAnswer(answer, isTransactAnswer)
+export const readLeaseAnswer = (answer: Uint8Array): LeaseAnswer | Refusal => readAnswer(answer, isLeaseAnswer)
+export const readEndAnswer = (answer: Uint8Array): EndAnswer | Refusal => readAnswer(answer, isEndAnswer)
+export const readLockAnswer = (answer: Uint8Array): LockAnswer | Refusal => readAnswer(answer, isLockAnswer)
+export const readUnlockAnswer = (answer: Uint8Array): UnlockAnswer | Refusal => readAnswer(answer, isUnlockAnswer)
+export const readFreeAnswer = (answer: Uint8Array): FreeAnswer | Refusal => readAnswer(answer, isFreeAnswer)
+export const readLocksAnswer = (answer: Uint8Array): LocksAnswer | Refusal => readAnswer(answer, isLocksAnswer)
+export const readListAnswer = (answer: Uint8Array): ListAnswer | Refusal => readAnswer(answer, isListAnswer)
+export const readLockState = (answer: Uint8Array): LockState | Refusal => readAnswer(answer, isLockState)
+export const readRenewAnswer = (answer: Uint8Array): RenewAnswer | Refusal => readAnswer(answer, isRenewAnswer)
+
+export const isRefusal = (answer: Answer): answer is Refusal => 'refused' in answer
+
+/** @param isForm whether an object has all fields of T, each with a value of its type */
+function readAnswer<T extends Answer>(answer: Uint8Array, isForm: (fields: Fields<T>) => boolean): T | Refusal {
+  const fields = decodeFields<T | Refusal>(answer)
+  if (fields !== null && (isForm(fields) || typeof fields.refused === 'string')) return fields as T | Refusal
+  throw new RangeError('this is no answer of the key-value law')
+}
+
+const isPutAnswer = (fields: Fields<PutAnswer>): boolean => isVersion(fields.version)
+const isDeleteAnswer = (fields: Fields<DeleteAnswer>): boolean => typeof fields.deleted === 'boolean'
+const isLimitAnswer = (fields: Fields<LimitAnswer>): boolean => isVersion(fields.limit) && isWhole(fields.used)
+const isGetAnswer = ({ value, version }: Fields<GetAnswer>): boolean =>
+  (isValue(value) && isVersion(version)) || (value === null && version === null)
+const isCasAnswer = (fields: Fields<CasAnswer>): boolean => typeof fields.ok === 'boolean' && isGetAnswer(fields)

@@ -1,0 +1,62 @@
+import { LATEST_LEVEL } from '../feature-level.js'
+import { encodeChecked, type Fields, isKey, isValue } from './fields.js'
+import type { LockRequest, ShareRequest } from './lease-operations.js'
+import { type CasCondition, OPERATIONS, type Operation } from './operations.js'
+import { isPlainPut } from './put-json-writer.js'
+import { opFor, type Transaction } from './transactions.js'
+
+/** How clients write operations. The package exports all that this file does. */
+
+/**
+ * @param lease the key ends with it
+ * @throws RangeError if the key or the value is over its limit, or the lease is no whole number from 1
+ */
+export const putBody = (key: string, value: string, lease?: number): Uint8Array =>
+  bodyOf({ op: 'put', key, value, lease })
+
+/**
+ * The same for a short key and value of printable ASCII, without a quote or a backslash. Null for all else, also for
+ * what is no text, so that nothing has to be checked before.
+ */
+export function shortPutBody(key: unknown, value: unknown): Uint8Array | null {
+  const body = isKey(key) && isValue(value) && value.length < SHORT_PUT_BYTES_MAX ? putBody(key, value) : null
+  return body !== null && body.length <= SHORT_PUT_BYTES_MAX && isPlainPut(body) ? body : null
+}
+const SHORT_PUT_BYTES_MAX = 1_024
+
+/** @throws RangeError if the key is over its limit */
+export const deleteBody = (key: string): Uint8Array => bodyOf({ op: 'delete', key })
+
+/** @throws RangeError if the key or a value is over its limit, or there is not exactly one condition */
+export function casBody(key: string, change: { readonly to: string } & CasCondition): Uint8Array {
+  const { to, if: value, ifVersion, ifAbsent }: Fields<typeof change> = change
+  return bodyOf({ op: 'cas', key, to, if: value, ifVersion, ifAbsent })
+}
+
+/** @throws RangeError unless the limit is a whole number from `MEMORY_MAX_LEAST` on */
+export const limitBody = (bytes: number): Uint8Array => bodyOf({ op: 'limit', bytes })
+
+/** @throws RangeError if there are too many conditions and operations, or one is malformed or over a limit */
+export const transactBody = (transaction: Transaction): Uint8Array =>
+  encodeChecked(OPERATIONS[opFor(transaction)].read(transaction, LATEST_LEVEL))
+
+/** @throws RangeError if the time to live is out of range */
+export const leaseBody = (ttlMs: number): Uint8Array => bodyOf({ op: 'lease', ttl: ttlMs })
+/** @throws RangeError if the lease is no whole number from 1 */
+export const endBody = (lease: number): Uint8Array => bodyOf({ op: 'end', lease })
+/** @throws RangeError if the name or the value is over its limit, or a number is out of range */
+export const lockBody = (lock: string, { lease, permits, value, wait }: Omit<LockRequest, 'op' | 'lock'>): Uint8Array =>
+  bodyOf({ op: 'lock', lock, lease, permits, value, wait })
+/** @throws RangeError if the name is over its limit, or the lease is no whole number from 1 */
+export const unlockBody = (lock: string, lease: number): Uint8Array => bodyOf({ op: 'unlock', lock, lease })
+/** @throws RangeError as {@link lockBody}; so do the next two */
+export const shareBody = (lock: string, { lease, value, wait }: Omit<ShareRequest, 'op' | 'lock'>): Uint8Array =>
+  bodyOf({ op: 'share', lock, lease, value, wait })
+export const stealBody = (lock: string, lease: number, value: string): Uint8Array =>
+  bodyOf({ op: 'steal', lock, lease, value })
+export const freeBody = (lock: string, lease: number, token: number): Uint8Array =>
+  bodyOf({ op: 'free', lock, lease, token })
+
+/** The law's own reader checks the fields, and puts them in the order on which `levelOfOperation` relies. */
+const bodyOf = (fields: Fields<Operation> & Pick<Operation, 'op'>): Uint8Array =>
+  encodeChecked(OPERATIONS[fields.op].read(fields, LATEST_LEVEL))

@@ -1,0 +1,271 @@
+import { EXPIRY_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
+import {
+  BAD_KEY,
+  BAD_LEASE,
+  BAD_VALUE,
+  type Fields,
+  fieldsOf,
+  isKey,
+  isValue,
+  isVersion,
+  isWhole,
+  KEY_TTL_MS_MAX,
+  type Reason,
+} from './fields.js'
+import { type Access, namesOf, type Row, reads, writes } from './row.js'
+
+/** Transactions, which have several conditions and steps in one decree, and the table of the steps. */
+
+/**
+ * Each feature level that adds a step, or a field of one, needs an operation of its own. Within a known operation an
+ * older priest would ignore the new field, and tell of success.
+ */
+export const TRANSACT_LEVELS = { transact: TRANSACTIONS_LEVEL, transact2: EXPIRY_LEVEL } as const
+type TransactLevel = (typeof TRANSACT_LEVELS)[Transact['op']]
+
+/** The most conditions and operations that a transaction may have together. */
+export const TRANSACTION_SIZE_MAX = 128
+
+/** What a key has (null: no value), or that a lock is held with this token. */
+export type Condition =
+  | { readonly key: string; readonly is: string | null }
+  | { readonly key: string; readonly version: number }
+  | { readonly held: string; readonly token: number }
+
+/** By the field that names the step. Its value is a key. */
+interface Steps {
+  put: TransactPut
+  increment: TransactIncrement
+  delete: { readonly delete: string }
+  /** Deletes keys that begin with this text, but only so many that a decree stays short. */
+  deletePrefix: { readonly deletePrefix: string }
+  get: { readonly get: string }
+}
+export type StepName = keyof Steps
+/** A step sees what those before it have changed. */
+export type TransactOperation = Steps[StepName]
+
+export interface TransactPut {
+  readonly put: string
+  readonly value: string
+  /** The key ends with this lease. If the lease has ended, the whole transaction is refused. */
+  readonly lease?: number
+  /** The key ends after this time. Without it, and without `keepTtl`, the key has no time to live any more. */
+  readonly ttlMs?: number
+  /** The key ends when it would have ended without this put. */
+  readonly keepTtl?: true
+}
+
+/** Adds to a value that is a whole number. The key keeps its lease and its time to live. */
+export interface TransactIncrement {
+  readonly increment: string
+  /** By default 1. */
+  readonly by?: number
+  /** Counts only if this creates the key. */
+  readonly ttlMs?: number
+}
+
+export interface Transaction {
+  /** All must hold; without any the operations in `then` are carried out. */
+  readonly if?: readonly Condition[]
+  readonly then: readonly TransactOperation[]
+  readonly else?: readonly TransactOperation[]
+}
+
+export interface Transact extends Required<Transaction> {
+  readonly op: keyof typeof TRANSACT_LEVELS
+}
+
+/** The answer to each operation, in the same form as if it stood alone. */
+export type TransactResult =
+  | { readonly version: number }
+  | { readonly deleted: boolean }
+  /** How many keys a `deletePrefix` has deleted, and whether more are left. */
+  | { readonly deleted: number; readonly more: boolean }
+  | { readonly value: string | null; readonly version: number | null; readonly ttlMs?: number }
+  | IncrementResult
+
+export interface IncrementResult {
+  /** The sum. */
+  readonly value: number
+  readonly version: number
+  /** What is left of the time to live, if the key has one. */
+  readonly ttlMs?: number
+}
+
+export interface TransactAnswer {
+  /** Whether all conditions held, so that `then` was carried out; otherwise it was `else`. */
+  readonly ok: boolean
+  readonly results: readonly TransactResult[]
+}
+
+export interface StepRow<T, Name = keyof T> extends Row<T> {
+  readonly level: TransactLevel
+  /** The fields beside its name, each with the feature level from which on it is read. */
+  readonly fields: { readonly [Field in Exclude<keyof T, Name>]: TransactLevel }
+  /** Checks the fields. @param key the value of its name, which is checked already, as is any `ttlMs` */
+  read(key: string, fields: Fields<T>, level: number): T | Reason
+  /** For a line on the chamber page. */
+  text(step: T): string
+}
+
+export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } = {
+  put: {
+    level: TRANSACTIONS_LEVEL,
+    fields: { value: TRANSACTIONS_LEVEL, lease: TRANSACTIONS_LEVEL, ttlMs: EXPIRY_LEVEL, keepTtl: EXPIRY_LEVEL },
+    read: putOf,
+    accesses: (step) => writes('the key', step.put),
+    text: (step) => `put ${step.put} ${step.value}`,
+  },
+  increment: {
+    level: EXPIRY_LEVEL,
+    fields: { by: EXPIRY_LEVEL, ttlMs: EXPIRY_LEVEL },
+    read: (increment, { by = 1, ttlMs }) => {
+      if (typeof by !== 'number' || !Number.isSafeInteger(by)) return BAD_BY
+      return isTtl(ttlMs) ? { increment, by, ttlMs } : { increment, by }
+    },
+    accesses: (step) => writes('the key', step.increment),
+    text: (step) => `increment ${step.increment}`,
+  },
+  delete: {
+    level: TRANSACTIONS_LEVEL,
+    fields: {},
+    read: (key) => ({ delete: key }),
+    accesses: (step) => writes('the key', step.delete),
+    text: (step) => `delete ${step.delete}`,
+  },
+  deletePrefix: {
+    level: TRANSACTIONS_LEVEL,
+    fields: {},
+    read: (deletePrefix) => ({ deletePrefix }),
+    accesses: (step) => writes('the keys with the prefix', step.deletePrefix),
+    text: (step) => `delete prefix ${step.deletePrefix}`,
+  },
+  get: {
+    level: TRANSACTIONS_LEVEL,
+    fields: {},
+    read: (get) => ({ get }),
+    accesses: (step) => reads('the key', step.get),
+    text: (step) => `get ${step.get}`,
+  },
+}
+
+function putOf(
+  put: string,
+  { value, lease, ttlMs, keepTtl }: Fields<TransactPut>,
+  level: number,
+): TransactPut | Reason {
+  if (!isValue(value)) return BAD_VALUE
+  if (lease !== undefined && !isVersion(lease)) return BAD_LEASE
+  const step = lease === undefined ? { put, value } : { put, value, lease }
+  if (level < EXPIRY_LEVEL) return step
+  if (keepTtl === undefined) return isTtl(ttlMs) ? Object.assign(step, { ttlMs }) : step
+  return keepTtl === true && ttlMs === undefined ? Object.assign(step, { keepTtl } as const) : BAD_KEEP
+}
+
+const isTtl = (ttlMs: unknown): ttlMs is number => isVersion(ttlMs) && ttlMs <= KEY_TTL_MS_MAX
+
+const NO_FIELDS = {} as Fields<never>
+const BAD_LISTS = 'a transaction has "then", a list of operations, and may have the lists "if" and "else"'
+const BAD_CONDITION =
+  'it is neither "key" with either "is" (a value or null) or "version" (a whole number from 1), nor "held" with "token"'
+const BAD_OPERATION = 'it has not exactly one of "put", "delete", "deletePrefix" and "get"'
+const BAD_BY = '"by" is not a whole number between -(2^53 - 1) and 2^53 - 1'
+const BAD_TTL = `"ttlMs" is not a whole number from 1 to ${KEY_TTL_MS_MAX}`
+const BAD_KEEP = '"keepTtl" is true or left out, and does not go with "ttlMs"'
+
+export const STEP_NAMES = namesOf(STEPS)
+
+export const rowOfStep = (step: TransactOperation): StepRow<TransactOperation> =>
+  STEPS[STEP_NAMES.find((name) => name in step) as StepName]
+
+/** Both branches count, and all conditions, since the branch that is taken tells the value of a key. */
+export const accessesOfTransaction = ({ if: conditions, then, else: otherwise }: Transact): Access[] => [
+  ...conditions.flatMap((one) => ('held' in one ? reads('the lock', one.held) : reads('the key', one.key))),
+  ...[...then, ...otherwise].flatMap((step) => rowOfStep(step).accesses(step)),
+]
+
+/** The steps that came after `transact`, and the fields that came after their step, each with its level. */
+const LATER_FIELDS = STEP_NAMES.flatMap((name) => {
+  const { level, fields } = STEPS[name]
+  const later = Object.entries<number>(fields).filter(([, since]) => since > level)
+  return level > TRANSACTIONS_LEVEL ? [[name, level] as const, ...later] : later
+})
+const OPS = namesOf(TRANSACT_LEVELS)
+
+/** The oldest operation that can carry out a transaction, so that priests of older releases still do where they can. */
+export function opFor({ then, else: otherwise }: Transaction): Transact['op'] {
+  let level = TRANSACTIONS_LEVEL
+  for (const steps of [then, otherwise])
+    for (const step of Array.isArray(steps) ? steps : [])
+      for (const [field, since] of LATER_FIELDS)
+        if (since > level && fieldsOf<Record<string, unknown>>(step)?.[field] !== undefined) level = since
+  return OPS.find((op) => TRANSACT_LEVELS[op] === level) ?? 'transact'
+}
+
+export function transactionOf(
+  op: Transact['op'],
+  { if: conditions = [], then, else: otherwise = [] }: Fields<Transaction>,
+): Transact | Reason {
+  if (!Array.isArray(conditions) || !Array.isArray(then) || !Array.isArray(otherwise)) return BAD_LISTS
+  const size = conditions.length + then.length + otherwise.length
+  if (size > TRANSACTION_SIZE_MAX)
+    return `the transaction has ${size} conditions and operations, and may have ${TRANSACTION_SIZE_MAX}`
+  const readStep = (fields: Fields<TransactOperation>) => stepOf(fields, TRANSACT_LEVELS[op])
+  const ifs = readAll('if', conditions, conditionOf)
+  if (typeof ifs === 'string') return ifs
+  const thens = readAll('then', then, readStep)
+  if (typeof thens === 'string') return thens
+  const elses = readAll('else', otherwise, readStep)
+  return typeof elses === 'string' ? elses : { op, if: ifs, then: thens, else: elses }
+}
+
+function readAll<T extends object>(
+  list: string,
+  all: readonly unknown[],
+  read: (fields: Fields<T>) => T | Reason,
+): readonly T[] | Reason {
+  const items: T[] = []
+  for (const each of all) {
+    const item = read(fieldsOf<T>(each) ?? NO_FIELDS)
+    if (typeof item === 'string') return `"${list}" ${items.length + 1} of the transaction: ${item}`
+    items.push(item)
+  }
+  return items
+}
+
+function conditionOf({ key, is, version, held, token }: Fields<Condition>): Condition | Reason {
+  if (held !== undefined) {
+    if (key !== undefined || !isVersion(token)) return BAD_CONDITION
+    return isKey(held) ? { held, token } : BAD_KEY
+  }
+  if (!isKey(key)) return BAD_KEY
+  if (is !== undefined && version === undefined) return is === null || isValue(is) ? { key, is } : BAD_VALUE
+  return is === undefined && isVersion(version) ? { key, version } : BAD_CONDITION
+}
+
+function stepOf(fields: Fields<TransactOperation>, level: number): TransactOperation | Reason {
+  if (level >= EXPIRY_LEVEL && fields.ttlMs !== undefined && !isTtl(fields.ttlMs)) return BAD_TTL
+  const given = STEP_NAMES.filter((name) => fields[name] !== undefined && STEPS[name].level <= level)
+  const [name] = given
+  if (name === undefined || given.length > 1) return notOneStep(given, level)
+  const key = fields[name]
+  return isKey(key) ? STEPS[name].read(key, fields, level) : BAD_KEY
+}
+
+function notOneStep(given: readonly StepName[], level: number): Reason {
+  const later = given.find((name) => STEPS[name].level > TRANSACTIONS_LEVEL)
+  if (later === undefined) return BAD_OPERATION
+  const others = STEP_NAMES.filter((name) => name !== later && STEPS[name].level <= level).map((name) => `"${name}"`)
+  return `"${later}" goes with none of ${others.slice(0, -1).join(', ')} and ${others.at(-1)}`
+}
+
+export const isTransactAnswer = (fields: Fields<TransactAnswer>): boolean =>
+  typeof fields.ok === 'boolean' && Array.isArray(fields.results) && fields.results.every(isResult)
+
+function isResult(result: unknown): boolean {
+  const { version, deleted, more, value } = fieldsOf<TransactResult>(result) ?? {}
+  if (deleted !== undefined) return typeof deleted === 'boolean' || (isWhole(deleted) && typeof more === 'boolean')
+  if (!isVersion(version)) return version === null && value === null
+  return value === undefined || isValue(value) || Number.isSafeInteger(value)
+}
