@@ -440,7 +440,7 @@ export class LawExecutor {
     if (this.featureLevel < LEASES_LEVEL) return UNREADABLE
     const presides = this.rollHistory.preside(envelope.ballot)
     if (envelope.kind === 'presides') return { kind: 'presides' }
-    const ended = presides ? this.builtIn?.expire(envelope.leases, number, this.lastTime) : []
+    const ended = presides ? this.onBuiltIn(number, (law) => law.expire(envelope.leases, number, this.lastTime)) : []
     return { kind: 'expired', leases: ended ?? [] }
   }
 
@@ -449,7 +449,16 @@ export class LawExecutor {
     const which = this.rollHistory.sweep(ballot)
     if (which === 'deposed') return { kind: 'swept', keys: 0 }
     this.advanceTime(time)
-    return { kind: 'swept', keys: this.builtIn?.sweep(number, time, which === 'first') ?? 0 }
+    return { kind: 'swept', keys: this.onBuiltIn(number, (law) => law.sweep(number, time, which === 'first')) ?? 0 }
+  }
+
+  /** The built-in law throws if one of its invariants is broken. Its state must then not be read or saved any more. */
+  private onBuiltIn<T>(number: number, work: (law: KeyValueLaw) => T): T | null {
+    try {
+      return this.builtIn && work(this.builtIn)
+    } catch (thrown) {
+      throw this.breakAt(number, 'threw', thrown)
+    }
   }
 
   private openSession(number: number, { uniqueId, owner }: SessionEnvelope): DecreeOutcome {

@@ -144,12 +144,12 @@ export class Entries {
   }
 
   /** @param before what {@link get} gives for the key */
-  delete(key: string, before: Entry): boolean {
+  delete(key: string, before: Entry): void {
     if (before.version <= this.sharedUpTo) this.leftEntryBytes += before.bytes
     const sortKey = sortKeyOf(key)
     this.recent[placeOf(sortKey)] = undefined
     this.moveEnd(sortKey, before.expiry, 0)
-    return this.tree.delete(sortKey)
+    this.tree.delete(sortKey)
   }
 
   copy(): Entries {

@@ -1,5 +1,6 @@
 import { ByteWriter, decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
 import { EXPIRY_LEVEL, FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
+import { invariant } from '../invariant.js'
 import { encodeJson, encodePutAnswer } from '../json-writer.js'
 import { KEY_VALUE, type Law } from '../law.js'
 import type { Answer, GetAnswer } from '../operations/answers.js'
@@ -150,7 +151,7 @@ export class KeyValueLaw implements Law {
     return encodeJson(typeof answer === 'string' ? { refused: answer } : answer)
   }
 
-  /** The same result by a shorter way, for the most frequent decree. */
+  /** A put without a lease is the most frequent decree. It changes one key, so its changes need not be gathered. */
   private applyPut({ key, value }: Put, version: number): Uint8Array {
     const refusal = this.put(key, value, version)
     if (refusal !== null) return encodeJson({ refused: refusal })
@@ -246,7 +247,7 @@ export class KeyValueLaw implements Law {
     return keys > keysMax ? `there are ${keysMax} keys already: delete one before you put a new one` : null
   }
 
-  /** A change that adds nothing is always allowed. */
+  /** A change that adds nothing is always allowed, so that a store above its limit can still shrink. */
   private refusalForSize(units: number, moreUnits: number, bytes: number, moreBytes: number): Reason | null {
     const { bytesMax, unitsMax } = this
     if (bytesMax === null)
@@ -256,7 +257,7 @@ export class KeyValueLaw implements Law {
     return moreBytes > 0 && bytes + this.leases.bytes + moreBytes > bytesMax ? memoryExceeded(bytesMax) : null
   }
 
-  /** Where there is no memory limit, leases and locks have the one of a new parliament for themselves. */
+  /** A parliament from feature level 1 may have no memory limit. Leases and locks alone then keep to the default one. */
   private refusalForLeases(moreBytes: number): Reason | null {
     const { bytesMax, leases } = this
     if (this.level >= EXPIRY_LEVEL && leases.bytes + moreBytes <= LEASES_ROOM_BYTES) return null
@@ -264,7 +265,7 @@ export class KeyValueLaw implements Law {
     return leases.bytes + moreBytes > MEMORY_MAX_DEFAULT ? memoryExceeded(MEMORY_MAX_DEFAULT) : null
   }
 
-  /** @param entry what the key has */
+  /** @param entry what the key has before this write */
   private write(
     key: string,
     entry: Entry | undefined,
@@ -280,6 +281,15 @@ export class KeyValueLaw implements Law {
     this.bytes += bytes - (entry === undefined ? 0 : entry.bytes)
     this.entries.set(key, entry, value, version, bytes, lease, endsAt)
     if (lease !== leaseBefore) this.changeLease(key, leaseBefore, lease)
+    this.checkMemory()
+  }
+
+  /** The counts are running totals, and a restored priest counts anew. If they drifted, priests would differ in refusals. */
+  private checkMemory(): void {
+    const { units, entries } = this
+    const ofTexts = this.bytes - ENTRY_BYTES * entries.size - EXPIRY_BYTES * entries.expiringCount
+    invariant(units <= ofTexts && ofTexts <= 2 * units, 'each character of a key or value counts as one or two bytes')
+    invariant(entries.size > 0 || units === 0, 'no characters are counted where there are no keys')
   }
 
   private changeLease(key: string, from: number, to: number): void {
@@ -295,7 +305,9 @@ export class KeyValueLaw implements Law {
     this.units -= key.length + entry.value.length
     this.bytes -= entry.bytes
     if (entry.lease !== 0) this.leases.disown(entry.lease, entry.sortKey)
-    return this.entries.delete(key, entry)
+    this.entries.delete(key, entry)
+    this.checkMemory()
+    return true
   }
 
   /** Carries out a part of the work of a decree, and tells {@link onChanges} what it has changed. */
@@ -403,7 +415,7 @@ export class KeyValueLaw implements Law {
     return ttlMs === undefined ? 0 : readingOf(this.clock, time) + ttlMs
   }
 
-  /** At least 1, since a key is there until a sweep deletes it. */
+  /** At least 1 ms: a key that is due can still be read until a sweep deletes it. */
   private leftUntil(endsAt: number, time: number): number {
     return Math.max(1, endsAt - readingOf(this.clock, time))
   }

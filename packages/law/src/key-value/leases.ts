@@ -1,5 +1,6 @@
 import { isOwner } from '../executor/owner.js'
 import { LOCK_MODES_LEVEL } from '../feature-level.js'
+import { invariant } from '../invariant.js'
 import { isKey, isValue, isVersion, isWhole, KEY_BYTES_MAX, type Reason } from '../operations/fields.js'
 import {
   type AnyLockRequest,
@@ -116,6 +117,8 @@ export class Leases {
     this.usedBytes -= bytes
     this.replacedBytes += bytes
     if (this.hasKeys(lease)) this.ended.set(lease, undefined)
+    invariant(this.usedBytes >= LEASE_BYTES * this.size, 'the memory of each lease is counted')
+    invariant(this.size > 0 || this.bytes === 0, 'no leases and locks take memory after the last lease has ended')
   }
 
   /** About how long {@link end} takes, compared with the deletion of a key. */
@@ -177,10 +180,10 @@ export class Leases {
     const { lock, lease } = request
     const had = this.living.get(lease)?.locks.includes(lock) ? locks.placeOf(lock, lease) : undefined
     const held = had && locks.holderOf(lock, lease)
-    // One of several holders is not yet what a steal makes it.
+    // A steal is a repetition only if the lease holds the lock alone. One of several holders must still evict the others.
     if (request.op === 'steal') return held?.permits === 1 ? { token: held.token } : null
     if (had === undefined) return request.wait || locks.isFreeFor(lock, placeFor(request)) ? null : { token: null }
-    // With the token of a reader, a writer would take the lock for its own.
+    // If a reader asked again as a writer and got its old token, it would write while others read.
     if (had.shared !== (request.op === 'share'))
       return `lease ${lease} holds the lock or waits for it in another mode: use another lease`
     return held === undefined ? { token: null, waiting: locks.positionOf(lock, lease) } : { token: held.token }
@@ -202,7 +205,7 @@ export class Leases {
     const { locks } = this
     const { lock: name, lease } = request
     const of = this.living.get(lease)
-    if (of === undefined) throw new RangeError(leaseEnded(lease))
+    invariant(of !== undefined, 'only a living lease gets a place in a lock')
     if (request.op !== 'steal') locks.enter(name, placeFor(request), now)
     else
       for (const holder of locks.seize(name, placeFor(request), now))

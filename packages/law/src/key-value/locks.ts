@@ -1,3 +1,4 @@
+import { invariant } from '../invariant.js'
 import { type Holder, type LockState, PERMITS_MAX, WAITING_SHOWN_MAX } from '../operations/lease-operations.js'
 import type { LockEntry, LockRange } from '../operations/lock-list.js'
 import { compare, memoryOf } from './entries.js'
@@ -15,7 +16,7 @@ export const REFERENCE_BYTES = 8
 /** The memory that a place in a lock takes. The lease and the lock itself have the name too. */
 export const placeBytes = (name: string, value: string): number => PLACE_BYTES + memoryOf(name) + memoryOf(value)
 
-/** A lock is a value: each step gives another one. So a copy of the state costs nothing. */
+/** A change replaces a lock and never alters it. So a copy of the state can share it. */
 interface Lock {
   /** In the order of their tokens. Either all of them are readers, or none is. */
   readonly holders: readonly LockHolder[]
@@ -34,7 +35,10 @@ export interface Moment {
 
 const NOBODY: Lock = { holders: [], waiting: 0 }
 
-/** Who holds each lock, and who gets it next. `Leases` sees to it that a lease has one place at most in each. */
+/**
+ * Who holds each lock, and in which order readers and writers get it. `Leases` sees to it that a lease has one place at
+ * most in each.
+ */
 export class Locks {
   private locks = new Tree<string, Lock>(compare)
   private queues = new WaiterIndex()
@@ -152,10 +156,12 @@ export class Locks {
   }
 
   /**
-   * Gives the lock to the first in the queue, or to all readers at its head. Nobody overtakes, or one that wants the
-   * lock for itself would wait for ever. The number of the decree is the token, which only readers may share, so for
-   * others a decree grants a lock once. More than one permit is free if several leases end at once, or one leaves that
-   * gave a smaller number.
+   * Gives the lock to the first in the queue, or to all readers at its head. Readers do not overtake a writer that
+   * waits, or it could wait for ever.
+   *
+   * The token is the number of the decree, and only readers may share one. So a decree grants a lock to one writer at
+   * most, even if several permits are free: after several leases have ended at once, or after the one with the fewest
+   * permits has left. Later decrees grant the rest, with {@link grantFree}.
    */
   private grant(name: string, lock: Lock, now: Moment): Lock {
     const first = this.nextFor(name, lock)
@@ -195,7 +201,29 @@ export class Locks {
     return this.locks.get(name) ?? NOBODY
   }
 
+  /** Each change by a decree goes through here. */
   private set(name: string, before: Lock, after: Lock): void {
+    this.store(name, before, after)
+    this.check(after)
+  }
+
+  /** Holders are only added at the end, so each is checked against the one before it when it is granted the lock. */
+  private check({ holders, waiting }: Lock): void {
+    const [earlier, last] = [holders.at(-2), holders.at(-1)]
+    if (earlier !== undefined && last !== undefined) {
+      invariant(earlier.shared === last.shared, 'readers hold a lock together with readers only')
+      invariant(
+        holders.length <= Math.min(earlier.permits, last.permits),
+        'no more hold a lock than its holders permit',
+      )
+      invariant(last.shared || earlier.token < last.token, 'a later holder has a higher token')
+    }
+    const waiters = this.queues.size
+    invariant(waiting >= 0 && waiting <= waiters, 'those who are counted as waiting have a place in the queue')
+    invariant(this.usedBytes >= PLACE_BYTES * (holders.length + waiters), 'the memory of each place is counted')
+  }
+
+  private store(name: string, before: Lock, after: Lock): void {
     this.replacedBytes += PLACE_BYTES + REFERENCE_BYTES * before.holders.length
     if (after.holders.length + after.waiting === 0) this.locks.delete(name)
     else this.locks.set(name, after)
@@ -266,7 +294,7 @@ export class Locks {
     const { holders, waiting } = before
     const isHolder = 'token' in place
     if (!isHolder) this.queues.add(name, place)
-    this.set(
+    this.store(
       name,
       before,
       isHolder ? { holders: appended(holders, place), waiting } : { holders, waiting: waiting + 1 },

@@ -312,7 +312,9 @@ test('from feature level 2 on the memory limit alone says how many keys there ma
     return founded
   }
   const [first, second] = [law(1), law(2)]
-  const size = jest.spyOn(Entries.prototype, 'size', 'get').mockReturnValue(8_000_000)
+  jest.spyOn(Entries.prototype, 'size', 'get').mockReturnValue(8_000_000)
+  // These keys take no memory, which the law would notice.
+  jest.spyOn(KeyValueLaw.prototype as unknown as { checkMemory(): void }, 'checkMemory').mockReturnValue()
   const refused = { refused: 'there are 8000000 keys already: delete one before you put a new one' }
   expect(readPutAnswer(first.apply(putBody('a', ''), 1))).toEqual(refused)
   expect(readPutAnswer(second.apply(putBody('a', ''), 1))).toEqual({ version: 1 })
@@ -320,7 +322,7 @@ test('from feature level 2 on the memory limit alone says how many keys there ma
   expect(readPutAnswer(first.apply(putBody('a', ''), 2))).toEqual(refused)
   first.apply(limitBody(2 ** 30), 3)
   expect(readPutAnswer(first.apply(putBody('a', ''), 4))).toEqual({ version: 4 })
-  size.mockRestore()
+  jest.restoreAllMocks()
 })
 
 test('with the most characters that there may be, more are refused, and fewer are accepted', () => {

@@ -103,6 +103,19 @@ test.each([
   expect(words(decree)).toBeNull()
 })
 
+test.each(['v', '"', '\\', '\n', 'é', '","value":"'])(
+  'a long put with %j in its key or value is read as it was written',
+  (part) => {
+    const long = 'v'.repeat(5_000)
+    for (const [key, value] of [
+      [part, long],
+      ['k', part + long],
+      ['k', long + part],
+    ] as const)
+      expect(readOperation(putBody(key, value))).toEqual({ op: 'put', key, value })
+  },
+)
+
 test('an empty value is a plain put too', () => {
   const decree = petition(4, 2, putBody('k', ''))
   expect(words(decree)).toBe(json(decree))

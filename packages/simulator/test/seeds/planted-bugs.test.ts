@@ -110,7 +110,12 @@ describe('a planted bug is found:', () => {
   }
 
   it('a writer gets a lock beside readers', async () => {
-    const locks = Locks.prototype as unknown as { hasRoomFor(name: string, lock: { holders: Holder[] }): boolean }
+    const locks = Locks.prototype as unknown as {
+      hasRoomFor(name: string, lock: { holders: Holder[] }): boolean
+      check(): void
+    }
+    // The law's own invariant would stop the priests before the checker sees the fault.
+    jest.spyOn(locks, 'check').mockReturnValue()
     jest.spyOn(locks, 'hasRoomFor').mockImplementation((_, { holders }) => holders.every(({ shared }) => shared))
     expect((await withSharers({ read: 0.6, steal: 0, free: 0 })).why).toMatch(/got lock1 .* while .* holds it/)
   })
