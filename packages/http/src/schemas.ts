@@ -1,4 +1,4 @@
-import { KEY_TTL_MS_MAX, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, PERMITS_MAX } from '@paxon/law'
+import { KEY_TTL_MS_MAX, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, PERMITS_MAX, type StepName } from '@paxon/law'
 import { ERROR_CODES, LEVELS } from '@paxon/wire'
 import * as z from 'zod'
 
@@ -58,21 +58,24 @@ export const condition = z.union([
   z.strictObject({ held: lockName, token }),
 ])
 
-export const step = z.union([
-  z.strictObject({ put: key, value, ...ofWrite, keepTtl: z.boolean().optional() }),
-  z.strictObject({ increment: key, ...ofIncrement }),
-  z.strictObject({ delete: key }),
-  z.strictObject({ deletePrefix: key }),
-  z.strictObject({ get: key }),
-])
+const anyStep = <Schemas extends Record<StepName, z.ZodType>>(schemas: Schemas) =>
+  z.union(Object.values(schemas) as Schemas[StepName][])
 
-export const stepResult = z.union([
-  z.object(incremented),
-  z.object(stored),
-  z.object({ version }),
-  z.object({ deleted: z.boolean() }),
-  z.object({ deleted: count, more: z.boolean() }),
-])
+export const step = anyStep({
+  put: z.strictObject({ put: key, value, ...ofWrite, keepTtl: z.boolean().optional() }),
+  increment: z.strictObject({ increment: key, ...ofIncrement }),
+  delete: z.strictObject({ delete: key }),
+  deletePrefix: z.strictObject({ deletePrefix: key }),
+  get: z.strictObject({ get: key }),
+})
+
+export const stepResult = anyStep({
+  increment: z.object(incremented),
+  get: z.object(stored),
+  put: z.object({ version }),
+  delete: z.object({ deleted: z.boolean() }),
+  deletePrefix: z.object({ deleted: count, more: z.boolean() }),
+})
 
 /** A list in a result. */
 export const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).readonly()

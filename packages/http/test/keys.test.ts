@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { VALUE_BYTES_MAX } from '@paxon/law'
 import { eventually } from '../../../testing/eventually.js'
 import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
+import type { TransactStep } from '@paxon/citizen'
+import { STEP_NAMES, STEPS, type StepName, VALUE_BYTES_MAX } from '@paxon/law'
 import { KEY_PATH } from '../src/route.js'
 import { ROUTES } from '../src/routes.js'
+import { step, stepResult } from '../src/schemas.js'
 import { ERROR_STATUSES } from '../src/statuses.js'
 
 let island: HttpIsland
@@ -79,6 +81,27 @@ test('calls have the arguments and results of the library', async () => {
   })
   expect(await island.call('delete', { key: 'a' })).toMatchObject({ deleted: false })
   expect(await island.call('get', { key: 'a' })).toMatchObject({ value: null, version: null })
+})
+
+/** Each step on a key that has the value 1, with its result. */
+const EXAMPLES: { [Name in StepName]: [Extract<TransactStep, Record<Name, string>>, object] } = {
+  put: [{ put: 'step', value: '2' }, { version: expect.any(Number) }],
+  increment: [
+    { increment: 'step', by: 2 },
+    { value: 3, version: expect.any(Number) },
+  ],
+  delete: [{ delete: 'step' }, { deleted: true }],
+  deletePrefix: [{ deletePrefix: 'step' }, { deleted: 1, more: false }],
+  get: [{ get: 'step' }, { value: '1', version: expect.any(Number) }],
+}
+
+test.each(STEP_NAMES)('the step %s has the same fields in the law, the library and HTTP', async (name) => {
+  const fields = step.options.map(({ shape }) => Object.keys(shape))
+  expect(fields).toContainEqual([name, ...Object.keys(STEPS[name].fields)])
+  const [example, result] = EXAMPLES[name]
+  const { results } = await island.call('transact', { then: [{ put: 'step', value: '1' }, example] })
+  expect(results[1]).toEqual(result)
+  expect(stepResult.options.map((schema) => schema.safeParse(results[1]).data)).toContainEqual(result)
 })
 
 test('keys get a time to live or a lease, and counters count', async () => {

@@ -102,7 +102,7 @@ export {
   renewQuestion,
   rowOfQuestion,
 } from './operations/questions.js'
-export type { Access, Subject } from './operations/row.js'
+export type { Access, Row, Subject } from './operations/row.js'
 export {
   type Condition,
   type IncrementResult,

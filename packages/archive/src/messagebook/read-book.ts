@@ -1,4 +1,4 @@
-import type { DecreeJson } from '@paxon/law'
+import { type DecreeJson, isShowableBody } from '@paxon/law'
 import { type Ballot, type Legislator, parseBallot, parseLegislator } from '@paxon/synod'
 
 /** A messagebook as it was when it was opened. Its priest may be running, and write more. */
@@ -256,47 +256,6 @@ function decreeIn(value: unknown): BookDecree {
   if (value === null || typeof value === 'string') return value
   const { b64, body } = fieldsOf(value)
   if (body === undefined) text(b64)
-  else if (!isBody(fieldsOf(body))) throw new InvalidLine()
+  else if (!isShowableBody(fieldsOf(body))) throw new InvalidLine()
   return value as BookDecree
-}
-
-/**
- * The fields that are shown of each operation, where they must have a certain type. `inquire` has one of several, and
- * of a transaction all is shown as it is.
- */
-const SHOWN: ReadonlyMap<unknown, readonly string[]> = new Map([
-  [undefined, ['b64']],
-  ['put', ['key', 'value']],
-  ['delete', ['key']],
-  ['cas', ['key', 'to']],
-  ['limit', ['bytes']],
-  ['session', []],
-  ['readmit', ['name', 'birth']],
-  ['want', ['after']],
-  ['enrol', ['after']],
-  ['settle', ['after']],
-  ['raise', ['level']],
-  ['save', []],
-  ['transact', []],
-  ['transact2', []],
-  ['lease', ['ttl']],
-  ['end', ['lease']],
-  ['lock', ['lock', 'lease']],
-  ['unlock', ['lock', 'lease']],
-  ['share', ['lock', 'lease']],
-  ['steal', ['lock', 'lease']],
-  ['free', ['lock', 'lease', 'token']],
-  ['presides', ['ballot']],
-  ['expire', ['ballot']],
-  ['sweep', ['ballot']],
-])
-/** All others are texts. */
-const NUMBERS: ReadonlySet<string> = new Set(['after', 'bytes', 'level', 'ttl', 'lease', 'token'])
-
-function isBody(body: Fields): boolean {
-  if (body.op === 'inquire' && ['list', 'lock', 'locks', 'renew'].some((question) => question in body)) return true
-  if (body.op === 'want' && !Array.isArray(body.names)) return false
-  if (body.op === 'enrol' && !(Array.isArray(body.newcomers) && body.newcomers.every(Boolean))) return false
-  const shown = body.op === 'inquire' ? ['key' in body ? 'key' : 'b64'] : SHOWN.get(body.op)
-  return shown?.every((field) => typeof body[field] === (NUMBERS.has(field) ? 'number' : 'string')) === true
 }

@@ -5,6 +5,7 @@ import {
   KEY_TTL_MS_MAX,
   type Answer as LawAnswer,
   type Refusal,
+  STEP_NAMES,
   VALUE_BYTES_MAX,
 } from '@paxon/law'
 import { badRequest, checkMs, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
@@ -106,8 +107,8 @@ export function checkKeys(what: string, given: object, names: readonly string[])
 }
 
 /** Whether an argument of this name, or such a field of a transaction, is the name of a key or a lock. */
-const isKeyName = (name: string): boolean =>
-  /(?:^|\.)(?:key|name|put|increment|delete|deletePrefix|get|held)$/.test(name)
+const isKeyName = (name: string): boolean => KEY_NAMES.has(name.slice(name.lastIndexOf('.') + 1))
+const KEY_NAMES = new Set(['key', 'name', 'held', ...STEP_NAMES])
 
 const exceeds = (text: string, bytesMax: number): boolean => utf8(text).length > bytesMax
 

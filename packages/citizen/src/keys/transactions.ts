@@ -1,4 +1,13 @@
-import { type Condition, type IncrementResult, readTransactAnswer, transactBody } from '@paxon/law'
+import {
+  type Condition,
+  type IncrementResult,
+  readTransactAnswer,
+  STEP_NAMES,
+  STEPS,
+  type StepName,
+  type TransactOperation,
+  transactBody,
+} from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
 import { type Lease, leaseId } from '../locks/leases.js'
@@ -26,16 +35,18 @@ export type TransactStep =
   /** Reads a key. */
   | { readonly get: string }
 
+interface ResultsByStep {
+  put: { /** The new version of the key. */ readonly version: number }
+  increment: IncrementResult
+  delete: { /** Whether the key existed. */ readonly deleted: boolean }
+  deletePrefix: { /** How many keys. */ readonly deleted: number /** Whether some are left. */; readonly more: boolean }
+  get: Stored
+}
+
 /** What a step results in. */
-export type StepResult<Step> = Step extends { readonly put: string }
-  ? { /** The new version of the key. */ readonly version: number }
-  : Step extends { readonly increment: string }
-    ? IncrementResult
-    : Step extends { readonly delete: string }
-      ? { /** Whether the key existed. */ readonly deleted: boolean }
-      : Step extends { readonly deletePrefix: string }
-        ? { /** How many keys. */ readonly deleted: number /** Whether some are left. */; readonly more: boolean }
-        : Stored
+export type StepResult<Step> = {
+  [Name in StepName]: Step extends Readonly<Record<Name, string>> ? ResultsByStep[Name] : never
+}[StepName]
 
 /** The results of a list of steps, in the same order. */
 export type StepResults<Steps extends readonly TransactStep[]> = {
@@ -73,13 +84,7 @@ const LISTS = ['if', 'then', 'else'] as const
 /** What a condition and a step may have: the field that says its kind, and those that go with it. */
 const FIELDS = {
   if: itemFieldsOf({ key: ['is', 'version'], held: ['token'] }),
-  then: itemFieldsOf({
-    put: ['value', 'lease', 'ttlMs', 'keepTtl'],
-    increment: ['by', 'ttlMs'],
-    delete: [],
-    deletePrefix: [],
-    get: [],
-  }),
+  then: itemFieldsOf(Object.fromEntries(STEP_NAMES.map((name) => [name, Object.keys(STEPS[name].fields)]))),
 }
 
 /** For each field, the kinds that it goes with; none for one that says the kind itself. */
@@ -95,14 +100,19 @@ function itemFieldsOf(kinds: Readonly<Record<string, readonly string[]>>): ItemF
 }
 
 /** How the fields without texts are read. Texts are checked together with those of other calls. */
-const READERS: Readonly<Record<string, (name: string, given: unknown) => unknown>> = {
+const READERS: Readonly<Record<string, FieldReader>> = {
   version: (_, version) => version,
   token: (_, token) => token,
   lease: leaseId,
   ttlMs: keyTtlFrom,
   keepTtl: (_, keeps) => (keeps === false ? undefined : keeps),
   by: stepFrom,
-}
+} satisfies Record<FieldWithoutText<Condition | TransactOperation>, FieldReader>
+
+type FieldReader = (name: string, given: unknown) => unknown
+type FieldWithoutText<Item> = Item extends unknown
+  ? { [Field in keyof Item]-?: string extends Item[Field] ? never : Field }[keyof Item]
+  : never
 
 /** Passes a transaction. */
 export function transact<const Then extends readonly TransactStep[], const Else extends readonly TransactStep[]>(

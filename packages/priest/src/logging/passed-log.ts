@@ -1,4 +1,4 @@
-import { decodeEnvelope, type Operation } from '@paxon/law'
+import { decodeEnvelope, nameOfOperation } from '@paxon/law'
 import {
   type Ballot,
   ballotText,
@@ -198,25 +198,6 @@ export class PassedLog {
     if (isOliveDay(decree)) return 'olive-day'
     const envelope = decodeEnvelope(decree)
     if (envelope?.kind !== 'decree') return envelope?.kind ?? 'unreadable'
-    const head = this.isKeyValue ? String.fromCharCode(...envelope.body.subarray(0, HEAD_BYTES)) : ''
-    return OPERATIONS.find((op) => head.startsWith(`{"op":"${op}"`)) ?? 'write'
+    return (this.isKeyValue ? nameOfOperation(envelope.body) : undefined) ?? 'write'
   }
 }
-
-/** The client library begins the JSON of an operation with its name, so a large one need not be read. */
-const HEAD_BYTES = 20
-const OPERATIONS: readonly Operation['op'][] = [
-  'put',
-  'delete',
-  'cas',
-  'transact',
-  'transact2',
-  'limit',
-  'lease',
-  'end',
-  'lock',
-  'unlock',
-  'share',
-  'steal',
-  'free',
-]

@@ -1,7 +1,5 @@
+import type { Subject } from '@paxon/law'
 import { showInvisible } from '@paxon/wire'
-
-/** What is asked for, as a refusal calls it. */
-export type Subject = 'the key' | 'the lock' | 'the keys with the prefix' | 'the locks with the prefix'
 
 /** Why a request is refused, as the end of a sentence that begins with the name of the entry; null if it is allowed. */
 export type Objection = string | null
