@@ -38,6 +38,7 @@ export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LE
 export { memoryOf } from './key-value/entries.js'
 export * from './key-value/key-value-law.js'
 export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'
+export { PAGE_BYTES_MAX } from './key-value/pages.js'
 export type { Law } from './law.js'
 export * from './operations/answers.js'
 export * from './operations/bodies.js'

@@ -24,7 +24,7 @@ export interface Entry {
 
 /** When a key ends. */
 interface Expiry {
-  /** By the clock of the keys (expiry.ts); at least 1. */
+  /** By the clock of the keys (key-clock.ts); at least 1. */
   readonly endsAt: number
   readonly sortKey: string
 }

@@ -1,4 +1,4 @@
-import { ByteWriter, decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
+import { joined } from '../encoding.js'
 import { EXPIRY_LEVEL, FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { encodeJson, encodePutAnswer } from '../json-writer.js'
@@ -6,16 +6,8 @@ import { KEY_VALUE, type Law } from '../law.js'
 import type { Answer, GetAnswer } from '../operations/answers.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/fields.js'
 import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.js'
-import { endOfLocksPage } from '../operations/lock-list.js'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.js'
-import {
-  LIST_ENTRIES_MAX,
-  type ListEntry,
-  type ListRange,
-  type Question,
-  RENEWED_MAX,
-  readQuestion,
-} from '../operations/questions.js'
+import { type Question, readQuestion } from '../operations/questions.js'
 import type {
   Condition,
   Transact,
@@ -29,6 +21,8 @@ import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
 import { Leases, leaseBytes } from './leases.js'
 import { type Moment, placeBytes } from './locks.js'
+import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
+import { linesOf, notASnapshot, piecesOf } from './snapshot-lines.js'
 
 /**
  * The most keys in a parliament of feature level 1, and in one that was raised from it, until a decree sets a memory
@@ -61,8 +55,6 @@ export const LEASES_ROOM_BYTES = 8 * 1024 * 1024
  * hold up every priest.
  */
 export const DELETED_MAX = 1_000
-/** A page of a list, and the answer to a renewal, end before they are longer, but have one entry at least. */
-export const PAGE_BYTES_MAX = 1024 * 1024
 /** The most bytes that the answer to a transaction may have. */
 export const TRANSACT_ANSWER_BYTES_MAX = 1.5 * 1024 * 1024
 
@@ -87,7 +79,6 @@ interface Written {
 }
 
 const NO_ENTRY: GetAnswer = { value: null, version: null }
-const LINE_END = 0x0a
 
 /**
  * The built-in law: values by key, each with a version. The folder `operations` has the JSON of its decrees,
@@ -543,34 +534,19 @@ export class KeyValueLaw implements Law {
   }
 
   private answerTo(question: Question, time: number, asker: string | null): Uint8Array {
-    if ('list' in question) return this.list(question.list)
+    if ('list' in question) return pageOfKeys(this.entries, question.list)
     if ('lock' in question) return encodeJson(this.leases.stateOf(question, time, this.level))
-    if ('locks' in question)
-      return encodePage('{"places":[', this.leases.locksIn(question.locks, time), LIST_ENTRIES_MAX, endOfLocksPage)
-    if ('renew' in question) {
-      const renewed = question.renew.map((lease) =>
-        this.hasLease(lease, asker) ? this.leases.renewed(lease, question.queues) : null,
+    if ('locks' in question) return pageOfLocks(this.leases.locksIn(question.locks, time))
+    if ('renew' in question)
+      return pageOfRenewals(
+        question.renew.map((lease) =>
+          this.hasLease(lease, asker) ? this.leases.renewed(lease, question.queues) : null,
+        ),
       )
-      return encodePage('{"leases":[', renewed, RENEWED_MAX, () => ']}')
-    }
     const entry = this.entries.get(question.key)
     const stored = this.stored(entry, time)
     const tellsLease = entry !== undefined && entry.lease !== 0 && this.level >= EXPIRY_LEVEL
     return encodeJson(tellsLease ? { ...stored, lease: entry.lease } : stored)
-  }
-
-  private list(range: ListRange): Uint8Array {
-    const limit = Math.min(range.limit ?? LIST_ENTRIES_MAX, LIST_ENTRIES_MAX)
-    const end = (last: ListEntry | null) => `],"next":${JSON.stringify(last === null ? null : last[0])}}`
-    return encodePage('{"entries":[', this.entriesIn(range), limit, end)
-  }
-
-  private *entriesIn({ prefix = '', from = '', to, after, keys }: ListRange): Generator<ListEntry, undefined> {
-    const start = [prefix, from, after ?? ''].reduce((a, b) => (isBefore(a, b) ? b : a))
-    for (const [key, { value, version }] of this.entries.inOrder(start)) {
-      if (!key.startsWith(prefix) || (to !== undefined && !isBefore(key, to))) return
-      if (key !== after) yield [key, keys ? null : value, version]
-    }
   }
 
   private stored(entry: Entry | undefined, time: number): GetAnswer {
@@ -640,34 +616,19 @@ export class KeyValueLaw implements Law {
    * fourth value, and one with a time to live has its end as a fifth.
    */
   snapshot(): Uint8Array {
-    return joined(this.pieces())
+    return joined(piecesOf(this.lines()))
   }
 
   /** The bytes of {@link snapshot} as of this call. They are written while they are drawn, and decrees may go on. */
   snapshotInPieces(): Iterable<Uint8Array> {
-    return this.copy().pieces()
-  }
-
-  private *pieces(): Generator<Uint8Array, undefined> {
-    let writer = new ByteWriter()
-    const line = (json: unknown) => {
-      writer.bytes(encodeJson(json))
-      writer.byte(LINE_END)
-    }
-    const { name, version, level, bytesMax } = this
-    const { at, sweptAt } = this.clock
-    const clock = at + sweptAt === 0 ? [] : [at, sweptAt]
-    line(level === FIRST_LEVEL ? [name, version] : [name, version, level, bytesMax, ...clock])
-    for (const json of this.lines()) {
-      line(json)
-      if (writer.size < PIECE_BYTES) continue
-      yield writer.done()
-      writer = new ByteWriter()
-    }
-    yield writer.done()
+    return piecesOf(this.copy().lines())
   }
 
   private *lines(): Generator<readonly unknown[], undefined> {
+    const { name, version, level, bytesMax } = this
+    const { at, sweptAt } = this.clock
+    const clock = at + sweptAt === 0 ? [] : [at, sweptAt]
+    yield level === FIRST_LEVEL ? [name, version] : [name, version, level, bytesMax, ...clock]
     yield* this.leases.lines()
     for (const [key, { value, version, lease, expiry }] of this.entries.inOrder())
       if (expiry !== null) yield [key, value, version, lease, expiry.endsAt]
@@ -682,14 +643,11 @@ export class KeyValueLaw implements Law {
     let units = 0
     let allBytes = 0
     const lines = linesOf(snapshot)
-    const [name, lawVersion, level = FIRST_LEVEL, bytesMax = null, at = 0, sweptAt = 0] = parseLine(
-      lines.next().value ?? '',
-    )
+    const [name, lawVersion, level = FIRST_LEVEL, bytesMax = null, at = 0, sweptAt = 0] = lines.next().value ?? []
     if (name !== this.name || lawVersion !== this.version) throw notASnapshot('its head is another')
     if (!isVersion(level) || (bytesMax !== null && !isVersion(bytesMax)) || !isWhole(at) || !isWhole(sweptAt))
       throw notASnapshot('its head has another form')
-    for (const line of lines) {
-      const json = parseLine(line)
+    for (const json of lines) {
       const [key, value, version, lease = 0, endsAt = 0] = json
       if (count === 0 && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
         if (!leases.read(json)) throw notASnapshot('a lease or a lock has another form')
@@ -729,54 +687,8 @@ const memoryExceeded = (bytesMax: number): Reason =>
 
 const ANSWER_TOO_LONG = `the values that a transaction gets may have ${TRANSACT_ANSWER_BYTES_MAX} bytes: get fewer at once`
 
-const COMMA = 0x2c
-
-/**
- * Encodes a list as JSON, up to its limit or {@link PAGE_BYTES_MAX}.
- * @param end what follows, given the last item if more are left, else null
- */
-function encodePage<T>(start: string, items: Iterable<T>, limit: number, end: (next: T | null) => string): Uint8Array {
-  const writer = new ByteWriter()
-  writer.bytes(encodeUtf8(start))
-  let count = 0
-  let last: T | null = null
-  let isCut = false
-  for (const item of items) {
-    const json = encodeJson(item)
-    isCut = count >= limit || (count > 0 && writer.size + json.length > PAGE_BYTES_MAX)
-    if (isCut) break
-    if (count > 0) writer.byte(COMMA)
-    writer.bytes(json)
-    last = item
-    count += 1
-  }
-  writer.bytes(encodeUtf8(end(isCut ? last : null)))
-  return writer.done()
-}
-
 function matches(cas: Extract<Operation, { op: 'cas' }>, entry: Entry | undefined): boolean {
   if ('ifAbsent' in cas) return entry === undefined
   if ('if' in cas) return entry?.value === cas.if
   return entry?.version === cas.ifVersion
 }
-
-function* linesOf(snapshot: Uint8Array): Generator<string, undefined> {
-  for (let from = 0; from < snapshot.length; ) {
-    const end = snapshot.indexOf(LINE_END, from)
-    const line = end < 0 ? null : decodeUtf8(snapshot.subarray(from, end))
-    if (line === null) throw notASnapshot('a line is cut off or not UTF-8')
-    yield line
-    from = end + 1
-  }
-}
-
-function parseLine(line: string): unknown[] {
-  try {
-    const json: unknown = JSON.parse(line)
-    return Array.isArray(json) ? json : []
-  } catch {
-    return []
-  }
-}
-
-const notASnapshot = (why: string) => new RangeError(`this is no snapshot of the ${KeyValueLaw.NAME} law: ${why}`)

@@ -1,5 +1,6 @@
 import { decodeUtf8, joined } from '../encoding.js'
 import { isKey, isValue, isVersion, VALUE_BYTES_MAX } from '../operations/fields.js'
+import { LINE_END, parseLine } from './snapshot-lines.js'
 
 /** The leases in the state with which another parliament begins, and what belongs to them. */
 export interface OldLeases {
@@ -32,7 +33,7 @@ export const OLD_NAMED_MAX = 100
 
 /** JSON takes up to six bytes for one of a value. */
 const LINE_BYTES_MAX = 7 * VALUE_BYTES_MAX
-const [LINE_END, QUOTE, COMMA] = [0x0a, 0x22, 0x2c]
+const [QUOTE, COMMA] = [0x22, 0x2c]
 
 /** Finds the leases in a snapshot of the key-value law while its bytes pass, and can leave them out. */
 export class LeaseFilter {
@@ -82,7 +83,7 @@ export class LeaseFilter {
 
   /** `KeyValueLaw.snapshot` says which lines there are. @returns whether this one ends with a lease */
   private note(line: Uint8Array): boolean {
-    const [first, second, third, fourth, value, token] = fieldsOf(line)
+    const [first, second, third, fourth, value, token] = parseLine(decodeUtf8(line) ?? '')
     const { count, leases, holders } = this
     if (isVersion(first) && isVersion(second)) {
       count.leases += 1
@@ -101,12 +102,3 @@ export class LeaseFilter {
 
 /** Only `[key,value,version]` has a text before its last field. Most lines are such, and need not be parsed. */
 const isPlainEntry = (line: Uint8Array): boolean => line[1] === QUOTE && line[line.lastIndexOf(COMMA) - 1] === QUOTE
-
-function fieldsOf(line: Uint8Array): readonly unknown[] {
-  try {
-    const json: unknown = JSON.parse(decodeUtf8(line) ?? '')
-    return Array.isArray(json) ? json : []
-  } catch {
-    return []
-  }
-}

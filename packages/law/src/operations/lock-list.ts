@@ -47,10 +47,6 @@ export function locksQuestionOf(range: unknown): LocksQuestion | Reason {
 
 const isPart = (text: unknown): text is string => typeof text === 'string' && fits(text, LOCK_TEXT_BYTES_MAX)
 
-/** How a page ends. @param last its last entry if more follow */
-export const endOfLocksPage = (last: LockEntry | null): string =>
-  `],"next":${JSON.stringify(last === null ? null : { from: last[0], skip: last[1] + 1 })}}`
-
 export const isLocksAnswer = ({ places, next }: Fields<LocksAnswer>): boolean =>
   typeof next === 'object' &&
   Array.isArray(places) &&

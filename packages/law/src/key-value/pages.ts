@@ -1,0 +1,58 @@
+import { ByteWriter, encodeUtf8 } from '../encoding.js'
+import { encodeJson } from '../json-writer.js'
+import type { RenewedLease } from '../operations/lease-operations.js'
+import type { LockEntry } from '../operations/lock-list.js'
+import { LIST_ENTRIES_MAX, type ListEntry, type ListRange, RENEWED_MAX } from '../operations/questions.js'
+import { type Entries, isBefore } from './entries.js'
+
+/** The answers that may be too long for one message, and then end early. */
+
+/** A page of a list, and the answer to a renewal, end before they are longer, but have one entry at least. */
+export const PAGE_BYTES_MAX = 1024 * 1024
+
+export function pageOfKeys(entries: Entries, range: ListRange): Uint8Array {
+  const limit = Math.min(range.limit ?? LIST_ENTRIES_MAX, LIST_ENTRIES_MAX)
+  return encodePage('{"entries":[', entriesIn(entries, range), limit, (last) => endWith(last?.[0] ?? null))
+}
+
+export const pageOfLocks = (places: Iterable<LockEntry>): Uint8Array =>
+  encodePage('{"places":[', places, LIST_ENTRIES_MAX, (last) => endWith(last && { from: last[0], skip: last[1] + 1 }))
+
+export const pageOfRenewals = (leases: readonly (RenewedLease | null)[]): Uint8Array =>
+  encodePage('{"leases":[', leases, RENEWED_MAX, () => ']}')
+
+const endWith = (next: unknown): string => `],"next":${JSON.stringify(next)}}`
+
+function* entriesIn(entries: Entries, range: ListRange): Generator<ListEntry, undefined> {
+  const { prefix = '', from = '', to, after, keys } = range
+  const start = [prefix, from, after ?? ''].reduce((a, b) => (isBefore(a, b) ? b : a))
+  for (const [key, { value, version }] of entries.inOrder(start)) {
+    if (!key.startsWith(prefix) || (to !== undefined && !isBefore(key, to))) return
+    if (key !== after) yield [key, keys ? null : value, version]
+  }
+}
+
+const COMMA = 0x2c
+
+/**
+ * Encodes a list as JSON, up to its limit or {@link PAGE_BYTES_MAX}.
+ * @param end what follows, given the last item if more are left, else null
+ */
+function encodePage<T>(start: string, items: Iterable<T>, limit: number, end: (next: T | null) => string): Uint8Array {
+  const writer = new ByteWriter()
+  writer.bytes(encodeUtf8(start))
+  let count = 0
+  let last: T | null = null
+  let isCut = false
+  for (const item of items) {
+    const json = encodeJson(item)
+    isCut = count >= limit || (count > 0 && writer.size + json.length > PAGE_BYTES_MAX)
+    if (isCut) break
+    if (count > 0) writer.byte(COMMA)
+    writer.bytes(json)
+    last = item
+    count += 1
+  }
+  writer.bytes(encodeUtf8(end(isCut ? last : null)))
+  return writer.done()
+}

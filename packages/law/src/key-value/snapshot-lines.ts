@@ -1,0 +1,41 @@
+import { ByteWriter, decodeUtf8, PIECE_BYTES } from '../encoding.js'
+import { encodeJson } from '../json-writer.js'
+import { KEY_VALUE } from '../law.js'
+
+/** A snapshot of the key-value law has one list of JSON in each line. `KeyValueLaw.snapshot` says which there are. */
+
+export const LINE_END = 0x0a
+
+export function* piecesOf(lines: Iterable<readonly unknown[]>): Generator<Uint8Array, undefined> {
+  let writer = new ByteWriter()
+  for (const line of lines) {
+    writer.bytes(encodeJson(line))
+    writer.byte(LINE_END)
+    if (writer.size < PIECE_BYTES) continue
+    yield writer.done()
+    writer = new ByteWriter()
+  }
+  yield writer.done()
+}
+
+export function* linesOf(snapshot: Uint8Array): Generator<readonly unknown[], undefined> {
+  for (let from = 0; from < snapshot.length; ) {
+    const end = snapshot.indexOf(LINE_END, from)
+    const line = end < 0 ? null : decodeUtf8(snapshot.subarray(from, end))
+    if (line === null) throw notASnapshot('a line is cut off or not UTF-8')
+    yield parseLine(line)
+    from = end + 1
+  }
+}
+
+/** Empty for a line that is no list. */
+export function parseLine(line: string): readonly unknown[] {
+  try {
+    const json: unknown = JSON.parse(line)
+    return Array.isArray(json) ? json : []
+  } catch {
+    return []
+  }
+}
+
+export const notASnapshot = (why: string) => new RangeError(`this is no snapshot of the ${KEY_VALUE} law: ${why}`)
