@@ -1,7 +1,7 @@
+import { opening, petition } from '../../../../testing/law/helpers.js'
 import { BrokenLawError, deleteBody, encodeEnvelope, KeyValueLaw, LawExecutor, transactBody } from '../../src/index.js'
 import { Entries } from '../../src/key-value/entries.js'
 import { Locks } from '../../src/key-value/locks.js'
-import { opening, petition } from '../helpers.js'
 import { Store } from './store.js'
 
 /** Each test plants a fault, since no decree can break these rules. */
