@@ -9,7 +9,7 @@ import { type Mac, type Secret, secretText } from './secret/proofs.js'
 import { onlyTrust, TlsNetwork } from './tls/network.js'
 
 export * from './browser.js'
-export { KEY_DOES_NOT_FIT } from './tls/credentials.js'
+export { KEY_DOES_NOT_FIT } from './tls/certificate-checks.js'
 export { tryCertificates } from './tls/handshake.js'
 export { TlsNetwork } from './tls/network.js'
 export { slowLookupText } from './websocket/lookup.js'

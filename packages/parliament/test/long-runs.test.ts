@@ -20,9 +20,9 @@ import { priest } from '../src/commands/priest.js'
 import { readEntries } from '../src/importing/read-entries.js'
 import { keptLines } from '../src/output/log-reader.js'
 import { prettyLines } from '../src/output/logger.js'
+import { readSecrets } from '../src/reloading/secrets.js'
 import { readConfig } from '../src/settings/config-file.js'
 import { secretFrom } from '../src/settings/flags.js'
-import { readSecrets } from '../src/settings/secrets.js'
 import { resolveSettings } from '../src/settings/settings.js'
 
 // Each door and each reader of files gets long runs of one or two characters. On these, a pattern or a loop that starts

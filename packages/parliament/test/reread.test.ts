@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
-import { type ReadFiles, Reread } from '../src/settings/reread.js'
+import { type ReadFiles, Reread } from '../src/reloading/reread.js'
 
 let dir = ''
 let file = ''

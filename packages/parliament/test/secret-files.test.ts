@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
-import { readSecrets } from '../src/settings/secrets.js'
+import { readSecrets } from '../src/reloading/secrets.js'
 
 const sesame = (name: string) => `open sesame for ${name}`
 const BILLING = { secretFiles: ['billing.secret'], read: ['cfg/'], write: ['billing/'] }

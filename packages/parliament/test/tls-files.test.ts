@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import * as messenger from '@paxon/messenger'
 import { Authority, type Issued } from '../../../testing/messenger/authority.js'
-import { tlsFilesFrom, warningsOnStderr } from '../src/settings/tls.js'
+import { tlsFilesFrom, warningsOnStderr } from '../src/reloading/certificates.js'
 
 jest.mock('@paxon/messenger', () => {
   const actual = jest.requireActual<typeof messenger>('@paxon/messenger')

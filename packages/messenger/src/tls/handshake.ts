@@ -1,6 +1,6 @@
 import { Duplex, PassThrough } from 'node:stream'
 import { createServer } from 'node:tls'
-import { type Credentials, credentialsFrom } from './credentials.js'
+import { type Credentials, credentialsFrom } from './certificate-checks.js'
 import { dialTls, tlsFailureText } from './dial.js'
 import type { TlsOptions } from './options.js'
 

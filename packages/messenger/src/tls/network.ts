@@ -1,7 +1,7 @@
 import { checkOptions, definedOf, ParliamentError } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.js'
-import { type Credentials, credentialsFrom } from './credentials.js'
+import { type Credentials, credentialsFrom } from './certificate-checks.js'
 import { handshakeFailure } from './handshake.js'
 import { type TlsCertificates, type TlsIdentity, type TlsOptions, type TlsTrust, withTls } from './options.js'
 

@@ -2,9 +2,9 @@ import { commandGod, endIsland } from '@paxon/god'
 import { command } from '../command.js'
 import { openStderrLog } from '../output/logger.js'
 import { EXIT, print } from '../output/print.js'
+import { tlsFilesFrom } from '../reloading/certificates.js'
 import { secretFrom } from '../settings/flags.js'
 import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'
-import { tlsFilesFrom } from '../settings/tls.js'
 
 export const down = command({
   usage: 'down',

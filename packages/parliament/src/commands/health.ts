@@ -2,11 +2,12 @@ import { type Access, askPriest, type PriestAnswer } from '@paxon/god'
 import { command } from '../command.js'
 import { type HealthReport, judgeHealth, progressOf, type Trial } from '../output/health-report.js'
 import { EXIT, print } from '../output/print.js'
+import { tlsFilesFrom } from '../reloading/certificates.js'
 import { countdown, networkDefault, roundTrip, secretFile } from '../settings/flags.js'
 import { at, dir, type PriestAddresses, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
-import { tlsCa, tlsFilesFrom } from '../settings/tls.js'
+import { tlsCa } from '../settings/tls.js'
 import { accessWith, askStatus, isOver, persist, STATUS_ROUND_TRIPS, statusIn, surveyPriests } from './survey.js'
 
 /** After this part of the deadline without a result, another priest is asked for the decree too. */

@@ -16,11 +16,12 @@ import {
   statusTable,
   storeOf,
 } from '../output/status-table.js'
+import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { countdown, roundTrip, secretFile } from '../settings/flags.js'
 import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
-import { tlsCa, tlsFilesFrom, warningsOnStderr } from '../settings/tls.js'
+import { tlsCa } from '../settings/tls.js'
 import { accessWith, askStatus, STATUS_ROUND_TRIPS, type StatusLine, surveyPriests } from './survey.js'
 
 const DEADLINE_MS = 5_000

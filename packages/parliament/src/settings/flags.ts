@@ -39,6 +39,13 @@ export const secretFile: Setting<string | null> = value<string | null>(
   { env: 'PARLIAMENT_SECRET_FILE', default: null, isSecret: true },
 )
 
+/** `--accept-secrets` of `god`, `priest` and `up`. */
+export const acceptSecrets = value<string | null>(
+  'a folder with more secrets that are accepted, one in each file, while the secret is being changed',
+  secretPath,
+  { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null, isSecret: true },
+)
+
 /** No secret is longer. A larger file is not the one that the user meant. */
 export const SECRET_BYTES_MAX = 4_096
 

@@ -4,11 +4,12 @@ import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { isOfTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { ParliamentError, shellWord, stretch } from '@paxon/wire'
+import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { onSignals } from '../signals.js'
 import { deadline, roundTrip, secretFile, secretFrom } from './flags.js'
 import { names, path, urls } from './readers.js'
 import { flag, list, type Setting, type Settings, type Values, value } from './settings.js'
-import { tlsCa, tlsFilesFrom, warningsOnStderr } from './tls.js'
+import { tlsCa } from './tls.js'
 
 // Where a command finds the priests, and how it talks to them as a citizen.
 

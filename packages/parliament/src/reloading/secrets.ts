@@ -1,20 +1,11 @@
 import { dirname, resolve } from 'node:path'
 import { ACCEPTED_SECRETS_MAX, checkSecrets, ENTRY_SECRETS_MAX, entriesIn, type Secrets } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
-import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from './flags.js'
-import { inputJson } from './json-input.js'
-import { secretPath } from './readers.js'
+import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from '../settings/flags.js'
+import { inputJson } from '../settings/json-input.js'
 import { type Files, Reread } from './reread.js'
-import { value } from './settings.js'
 
 // The secrets of a process that listens: its own, those that it accepts too, and those of the rights.
-
-/** `--accept-secrets` of `god`, `priest` and `up`. */
-export const acceptSecrets = value<string | null>(
-  'a folder with more secrets that are accepted, one in each file, while the secret is being changed',
-  secretPath,
-  { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null, isSecret: true },
-)
 
 /** A larger file is not the one that the user meant. */
 const RIGHTS_BYTES_MAX = 256 * 1024
@@ -76,7 +67,7 @@ const secretAt = (files: Files, what: string, file: string): Promise<string> =>
 const ownSecretAt = (files: Files, file: string): Promise<string> =>
   secretAt(files, '', file).catch((error: Error) => Promise.reject(unusableSecretFile(file, error.cause ?? error)))
 
-/** An editor empties a file before it writes it. That must neither open the door nor shut it for all. */
+/** Keeps the last value while a file cannot be used: an editor empties a file for a moment when it saves it. */
 async function orAsBefore<T>(files: Files, before: T | undefined, reading: Promise<T>): Promise<T> {
   try {
     return await reading
@@ -101,9 +92,7 @@ async function folderAt(files: Files, folder: string, before: SecretFiles | null
   return texts
 }
 
-/**
- * It does not show the path, since somebody may have given the secret itself, as the option of the library takes it.
- */
+/** The error does not show the path: `acceptSecrets` of the library takes secrets, so a user may give one here too. */
 function unusableFolder(error: Error): ParliamentError {
   const { code = 'no path' } = (error.cause ?? error) as NodeJS.ErrnoException
   return usage(`the folder of accepted secrets cannot be read (${code}): give --accept-secrets a readable folder`)

@@ -2,7 +2,7 @@ import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:cry
 import { ParliamentError } from '@paxon/wire'
 import { Authority, DAY_MS } from '../../../../testing/messenger/authority.js'
 import { PEM_BYTES_MAX, type TlsOptions, tryCertificates } from '../../src/index.js'
-import { credentialsFrom } from '../../src/tls/credentials.js'
+import { credentialsFrom } from '../../src/tls/certificate-checks.js'
 
 const root = new Authority()
 const other = new Authority()
