@@ -27,37 +27,25 @@ import {
   GOD_FRAME_BYTES_MAX,
   type GodHello,
   type GodMessage,
-  HANDSHAKE_ROUND_TRIPS,
   isAddress,
   neededNames,
   ParliamentError,
   PEER_VERSIONS,
   type RollState,
   roundTripFrom,
-  stretch,
   VERSIONS,
 } from '@paxon/wire'
 import { type GodAddress, type GodSecrets, godNetwork, listenAsGod, replaceSecrets } from './listen.js'
+import { timesFor } from './times.js'
 import { waitUntil } from './wait.js'
 
-/** A connection that has not sent a hello or a command by then is closed (LATE). */
-export const HELLO_MS = 3_000
-/** How often god repeats or continues a founding ballot, times 1 to 2 at random. */
-export const FOUNDING_BEAT_MS = 100
 /** The pause after another god's higher ballot doubles each time; from the sixth time on it stays at 32 beats. */
 const REFUSALS_MAX = 6
-/** After waiting this long for the same missing priests, the log says what may be wrong. */
-const MISSING_MS = 10_000
-/** A cautious god founds nothing for this long after its start. Priests dial their gods at least once a second. */
-export const CAUTION_MS = 2_000
 /** How often a cautious god warns that its names are not those of the roll. */
 const WARN_MS = 60_000
 /** Beyond this many addresses, those of no use are forgotten. As many reasons for turning priests away are kept. */
 const REMEMBERED_MAX = 64
-const DISMISS_MS = 3_000
 const DISMISS_POLL_MS = 10
-/** How long a priest may take to become absent or present. */
-export const PRESENCE_MS = 2_000
 /** God sends little. A connection that has this much unsent data is not being read, and is terminated. */
 const BUFFERED_BYTES_MAX = 4 * GOD_FRAME_BYTES_MAX
 
@@ -114,7 +102,7 @@ interface Link {
  */
 export class God {
   private readonly options: GodOptions
-  private readonly roundTripMs: number
+  private readonly times: ReturnType<typeof timesFor>
   /** Random for each start, so that priests can tell two gods apart. */
   private readonly id: string
   private readonly tls: TlsNetwork
@@ -146,7 +134,7 @@ export class God {
   constructor(options: GodOptions) {
     const { names, randomHex, alpha = ALPHA_DEFAULT } = options
     this.options = options
-    this.roundTripMs = roundTripFrom(options.roundTripMs)
+    this.times = timesFor(roundTripFrom(options.roundTripMs))
     const { network, tls, clock, urls = [], logger } = options
     this.tls = new TlsNetwork(network, tls, { clock, urls, warn: (fields, text) => logger.warn(fields, text) })
     this.id = randomHex(8)
@@ -158,16 +146,14 @@ export class God {
       latestLevel: PEER_VERSIONS[1],
       mayFound: () => options.clock.now() >= this.foundsFromMs,
     })
-    const presenceMs = stretch(PRESENCE_MS, this.roundTripMs)
+    const { presenceMs } = this.times
     this.presence = new PresenceRequests(options.clock, presenceMs, (name) => this.links.get(name)?.connection)
   }
 
   /** Begins to listen, and to found a parliament. @throws ParliamentError USAGE when the port is not available */
   async enter(port = this.options.port): Promise<void> {
     this.listening = await listenAsGod({ ...this.options, network: this.network, port }, this.greet)
-    // A priest may have dialled just before god listened. It hears of the refusal, pauses, and dials again.
-    const cautionMs = stretch(CAUTION_MS, this.roundTripMs, HANDSHAKE_ROUND_TRIPS + 3)
-    if (this.options.isCautious === true) this.foundsFromMs = this.options.clock.now() + cautionMs
+    if (this.options.isCautious === true) this.foundsFromMs = this.options.clock.now() + this.times.cautionMs
     this.scheduleBeat()
     this.reportStatus()
   }
@@ -252,7 +238,7 @@ export class God {
   async dismissAll(): Promise<void> {
     this.tellAllToLeave()
     const { clock } = this.options
-    const dismissMs = stretch(DISMISS_MS, this.roundTripMs)
+    const { dismissMs } = this.times
     if (await waitUntil(clock, dismissMs, DISMISS_POLL_MS, () => this.links.size === 0)) return
     const left = this.connected.join(', ')
     throw new ParliamentError('OUTCOME_UNKNOWN', `${left} did not leave within ${dismissMs} ms: see parliament status`)
@@ -268,7 +254,7 @@ export class God {
 
   /** A new connection: its first frame says whether it is a priest or a command line. */
   private readonly greet = (connection: Connection): void => {
-    const helloMs = stretch(HELLO_MS, this.roundTripMs)
+    const { helloMs } = this.times
     const cancel = this.options.clock.after(helloMs, () => connection.close(CLOSE.LATE, 'no hello came'))
     connection.onClose = cancel
     connection.onFrame = (frame) => {
@@ -455,7 +441,7 @@ export class God {
     if (text === this.loggedStatus) return this.remind(status)
     this.loggedStatus = text
     const { logger, listener, clock } = this.options
-    this.remindAtMs = clock.now() + stretch(MISSING_MS, this.roundTripMs)
+    this.remindAtMs = clock.now() + this.times.missingMs
     if (status.state === 'stopped') logger.error({ event: 'founding stopped' }, text)
     else if (status.state === 'lost') logger.error({ event: 'parliament lost' }, text)
     else logger.info({ event: 'founding', state: status.state }, text)
@@ -506,7 +492,7 @@ export class God {
 
   private scheduleBeat(beats = 1): void {
     const { clock, chance } = this.options
-    this.cancelBeat = clock.after(stretch(FOUNDING_BEAT_MS, this.roundTripMs) * (1 + chance()) * beats, () => {
+    this.cancelBeat = clock.after(this.times.foundingBeatMs * (1 + chance()) * beats, () => {
       this.sendAll(this.founder.beat())
       this.reportStatus()
       this.scheduleBeat()

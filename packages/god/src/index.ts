@@ -1,4 +1,5 @@
 export { ISLAND_NAMES } from '@paxon/synod'
+export { KILL_AFTER_MS as LEAVE_MS } from '@paxon/wire'
 export { type Access, askPriest, type PriestAnswer } from './ask-priest.js'
 export { type Refounded, type RefoundOptions, refound } from './backup/refound.js'
 export { type Restored, type RestoreOptions, restore } from './backup/restore.js'
@@ -17,3 +18,4 @@ export {
 } from './island/island-file.js'
 export type { Pages } from './listen.js'
 export { nodeRandomHex } from './random-hex.js'
+export { CAUTION_MS, FOUNDING_BEAT_MS, HELLO_MS, PRESENCE_MS } from './times.js'

@@ -1,7 +1,8 @@
+import { TIMING } from '@paxon/synod'
 import { checkMs } from './options.js'
 
-// All times that wait for the network are written for one round trip, and grow with a longer one. That is a setting and
-// no measurement, because one frozen priest that answers late would slow down the next election.
+// All times that wait for the network are written for ROUND_TRIP_MS, and grow with a longer round trip. The user sets
+// it. If it were measured, one frozen priest that answers late would lengthen the next election.
 
 /** The longest round trip that the usual times are made for, and the longest that can be set, ms. */
 export const ROUND_TRIP_MS = 300
@@ -12,6 +13,16 @@ export const ROUND_TRIP_MS_MAX = 2_000
  * for TLS.
  */
 export const HANDSHAKE_ROUND_TRIPS = 6
+
+// A priest that was told to leave is ended in three stages. Each gives the one before it the time to work.
+
+const LAST_SYNC_MS = 300
+/** The priest gives up what is still under way, and closes. */
+export const GIVE_UP_AFTER_MS = TIMING.leaveMs + LAST_SYNC_MS
+/** The process of `parliament priest` exits, even if the priest has not closed. */
+export const EXIT_AFTER_MS = GIVE_UP_AFTER_MS + 200
+/** The god of an island kills the process. So `up` has ended within 3 s. */
+export const KILL_AFTER_MS = EXIT_AFTER_MS + 500
 
 /** Checks the option `roundTripMs`, or gives the default. @throws ParliamentError BAD_REQUEST */
 export const roundTripFrom = (given: unknown = ROUND_TRIP_MS): number =>

@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path'
 import type { Disk } from '@paxon/ledger'
 import type { Clock, Network } from '@paxon/messenger'
 import type { Founding, Name } from '@paxon/synod'
-import { ParliamentError, shellWord, stretch } from '@paxon/wire'
+import { KILL_AFTER_MS, ParliamentError, shellWord, stretch } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { chamberPages, PRIEST_CHANGES, type PriestChange } from '../chamber.js'
 import { God } from '../god.js'
@@ -40,8 +40,6 @@ import {
   USAGE_EXIT,
 } from './priest-process.js'
 
-/** Priests may take this long to leave before they are killed, so that all has ended within 3 s. */
-export const LEAVE_MS = 2_500
 /** How long a killed process may take to end. */
 const KILL_MS = 2_000
 /** How long a priest may take to tell its address. One that hangs must not keep the others from being used. */
@@ -461,7 +459,7 @@ export class Island {
     const pids = priests.flatMap((priest) => priest.pid ?? [])
     // `filter`, not `every`: each priest must be checked.
     const haveEnded = () => priests.filter((priest) => !priest.checkEnded()).length === 0
-    if (!(await waitUntil(clock, stretch(LEAVE_MS, this.options.roundTripMs), POLL_MS, haveEnded))) {
+    if (!(await waitUntil(clock, stretch(KILL_AFTER_MS, this.options.roundTripMs), POLL_MS, haveEnded))) {
       for (const priest of priests) priest.signal('SIGKILL')
       await waitUntil(clock, KILL_MS, POLL_MS, haveEnded)
     }

@@ -8,7 +8,8 @@ import { at, dir, type PriestAddresses, priestAddresses, sayGuessed } from '../s
 import { duration } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
 import { tlsCa } from '../settings/tls.js'
-import { accessWith, askStatus, isOver, persist, STATUS_ROUND_TRIPS, statusIn, surveyPriests } from './survey.js'
+import { STATUS_ROUND_TRIPS } from '../times.js'
+import { accessWith, askStatus, isOver, persist, statusIn, surveyPriests } from './survey.js'
 
 /** After this part of the deadline without a result, another priest is asked for the decree too. */
 const TURN_SHARE = 1 / 5

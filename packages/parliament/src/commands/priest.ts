@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import { httpDoor } from '@paxon/http'
 import { isTemporaryError } from '@paxon/ledger'
 import { EXIT_INVARIANT, EXIT_LEDGER, Priest, stoppedFile } from '@paxon/priest'
-import { ParliamentError, stretch } from '@paxon/wire'
+import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../command.js'
 import { forCommandLine } from '../output/advice.js'
 import { openLog } from '../output/logger.js'
@@ -14,6 +14,7 @@ import { optionsOf, priestSettings as settings } from '../settings/priest-settin
 import { isWildcard, shownPath } from '../settings/readers.js'
 import { type Setting, textsFor, type Values } from '../settings/settings.js'
 import { onSignals } from '../signals.js'
+import { timesOf } from '../times.js'
 
 export const priest = command({
   usage: 'priest',
@@ -29,9 +30,6 @@ export const priest = command({
   ],
   run: (call) => (call.values['print-config'] ? printConfig(call) : runPriest(call.values)),
 })
-
-/** A priest that has not ended so long after it was told to leave is ended without leaving. */
-const LEAVE_MS = 2_000
 
 /** Runs a priest until it has left. @returns the exit code. @throws ParliamentError USAGE when it could not enter */
 async function runPriest(values: Values<typeof settings>): Promise<number> {
@@ -67,7 +65,7 @@ async function runPriest(values: Values<typeof settings>): Promise<number> {
   })
   const ignoreSignals = onSignals((count) => {
     if (count > 1) stop(EXIT.DONE)
-    setTimeout(stop, stretch(LEAVE_MS, values['round-trip']), EXIT.DONE)
+    setTimeout(stop, timesOf(values).exitAfterMs, EXIT.DONE)
     void priest.leave() // `priest.done` settles then.
   })
   const stopReadingSecrets = secrets?.follow(log, (files) => priest.setSecrets(files.secrets))

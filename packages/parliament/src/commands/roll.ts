@@ -1,11 +1,12 @@
 import type { RollStatus, RollWish } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { DOUBLED_TEXT, ParliamentError, stretch } from '@paxon/wire'
+import { DOUBLED_TEXT, ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
 import { EXIT, print } from '../output/print.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { duration, priestArgument } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
+import { timesOf } from '../times.js'
 
 const changeSettings = {
   ...citizenSettings,
@@ -85,7 +86,7 @@ export const preside = command({
 
 async function change({ values, json }: Call<typeof changeSettings>, wish: RollWish): Promise<number> {
   const tell = waitingTeller()
-  const reaching = { ...values, deadline: Math.min(values.deadline, stretch(REACH_MS, values['round-trip'])) }
+  const reaching = { ...values, deadline: Math.min(values.deadline, timesOf(values).reachMs) }
   const roll = await asCitizen(reaching, (citizen, signal) =>
     citizen.changeRoll(wish, { signal, deadlineMs: values.deadline, onWait: tell }),
   ).catch(withAdvice)
@@ -100,9 +101,6 @@ async function change({ values, json }: Call<typeof changeSettings>, wish: RollW
   print(json, roll, notes.join('\n'))
   return EXIT.DONE
 }
-
-/** How long a change looks for a priest that answers, ms. */
-const REACH_MS = 10_000
 
 /** After a lost disk and with the network cut, a god that knows only the old names would found a second parliament. */
 const DROP_FOUND = 'if you run "parliament god" yourself, start it without --found from now on'

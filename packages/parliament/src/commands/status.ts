@@ -1,4 +1,3 @@
-import { stretch } from '@paxon/wire'
 import { command } from '../command.js'
 import { EXIT, print, printText, wantsColours } from '../output/print.js'
 import { standingOf } from '../output/roll-standing.js'
@@ -22,9 +21,9 @@ import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { duration } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { tlsCa } from '../settings/tls.js'
-import { accessWith, askStatus, STATUS_ROUND_TRIPS, type StatusLine, surveyPriests } from './survey.js'
+import { timesOf } from '../times.js'
+import { accessWith, askStatus, type StatusLine, surveyPriests } from './survey.js'
 
-const DEADLINE_MS = 5_000
 const WATCH_MS = 1_000
 /** Clears the terminal. */
 const CLEAR = '\u001b[2J'
@@ -56,7 +55,8 @@ export const status = command({
     const tlsFiles = await tlsFilesFrom(values)
     const access = accessWith(values['secret-file'], tlsFiles.tls)
     if (values.watch) tlsFiles.follow(warningsOnStderr, (tls) => access.network.set(tls))
-    const answerMs = stretch(values.watch ? WATCH_MS : DEADLINE_MS, values['round-trip'], STATUS_ROUND_TRIPS)
+    const times = timesOf(values)
+    const answerMs = values.watch ? times.watchedStatusMs : times.statusMs
     const asTable = !json && process.stdout.isTTY
     const redraws = asTable && values.watch
     if (redraws) printText(CLEAR)

@@ -1,13 +1,10 @@
 import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
 import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
-import { HANDSHAKE_ROUND_TRIPS, ParliamentError, type PriestStatus } from '@paxon/wire'
+import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import { warningsOnStderr } from '../reloading/certificates.js'
 import { secretFrom } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
-
-/** From the dial to a priest's status, with one to spare. */
-export const STATUS_ROUND_TRIPS = HANDSHAKE_ROUND_TRIPS + 2
 
 // Finds all priests of a parliament, starting from a few addresses, and asks each for its status.
 

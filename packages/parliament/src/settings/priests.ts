@@ -3,9 +3,10 @@ import { join } from 'node:path'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { isOfTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
-import { ParliamentError, shellWord, stretch } from '@paxon/wire'
+import { ParliamentError, shellWord } from '@paxon/wire'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { onSignals } from '../signals.js'
+import { type Times, timesOf } from '../times.js'
 import { deadline, roundTrip, secretFile, secretFrom } from './flags.js'
 import { names, path, urls } from './readers.js'
 import { flag, list, type Setting, type Settings, type Values, value } from './settings.js'
@@ -154,7 +155,7 @@ export async function asCitizen<T>(
   }
   const citizen = new Citizen(options)
   const stopRereading = tlsFiles.follow(warningsOnStderr, (tls) => citizen.setTls(tls))
-  const noMoreWaiting = explainWaiting(options, guessed ? 'the default ports' : urls.join(', '))
+  const noMoreWaiting = explainWaiting(options, timesOf(values), guessed ? 'the default ports' : urls.join(', '))
   const interrupt = new AbortController()
   const ignoreSignals = onSignals(() => interrupt.abort(), ['SIGINT', 'SIGTERM'])
   try {
@@ -176,34 +177,30 @@ export async function asCitizen<T>(
   }
 }
 
-/** After this time without a result, somebody at a terminal wonders. A change of president takes about a second. */
-const WONDER_MS = 2_000
-/** A priest that is there says so within this time, also if a few frozen ones are asked first, each for 400 ms. */
-const SIGN_OF_LIFE_MS = 2_000
-
 /**
  * Tells a person at a terminal why there is no result yet, if that is because no priest answers or none presides. The
  * command goes on until its deadline. In scripts stderr is no terminal, and gets only the final error.
  * @param where what the message calls the addresses
  * @returns to be called when there is a result
  */
-function explainWaiting(options: CitizenOptions & { readonly deadlineMs: number }, where: string): () => void {
+function explainWaiting(
+  options: CitizenOptions & { readonly deadlineMs: number },
+  times: Times,
+  where: string,
+): () => void {
   if (!process.stderr.isTTY) return () => {}
   const ended = new AbortController()
-  const timer = setTimeout(
-    async () => {
-      // Not the citizen of the command: a watch does not need the connection that this opens.
-      const asking = new Citizen({ ...options, deadlineMs: stretch(SIGN_OF_LIFE_MS, options.roundTripMs) })
-      const why = await asking.status({ signal: ended.signal }).then(
-        ({ name, president }) => (president === null ? `${name} answers, but hears no president yet` : null),
-        () => `no priest answers yet at ${where}`,
-      )
-      asking.close()
-      if (why !== null && !ended.signal.aborted)
-        process.stderr.write(`parliament: ${why}, trying again (--deadline ${options.deadlineMs / 1_000} s)\n`)
-    },
-    stretch(WONDER_MS, options.roundTripMs),
-  )
+  const timer = setTimeout(async () => {
+    // This asks with a citizen of its own. That of a watch would keep a connection open which it does not need.
+    const asking = new Citizen({ ...options, deadlineMs: times.signOfLifeMs })
+    const why = await asking.status({ signal: ended.signal }).then(
+      ({ name, president }) => (president === null ? `${name} answers, but hears no president yet` : null),
+      () => `no priest answers yet at ${where}`,
+    )
+    asking.close()
+    if (why !== null && !ended.signal.aborted)
+      process.stderr.write(`parliament: ${why}, trying again (--deadline ${options.deadlineMs / 1_000} s)\n`)
+  }, times.wonderMs)
   return () => {
     clearTimeout(timer)
     ended.abort()
