@@ -31,7 +31,7 @@ export interface HttpExchange {
   readonly target: string
   /** False for a web page whose origin is not among the allowed ones. */
   readonly isOriginAllowed: boolean
-  /** @param name in small letters */
+  /** A host in the target replaces the header `host`. @param name in small letters */
   header(name: string): string | undefined
   /** Reads the body. `onEnd` is not called if the connection ends first. */
   read(onPart: (part: Uint8Array) => void, onEnd: () => void): void

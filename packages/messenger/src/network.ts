@@ -118,7 +118,7 @@ export interface ListenOptions {
   readonly onGet: (path: string) => HttpAnswer | null
   /** Asked before `onGet`, for answers that are not there at once. Only a real network serves them. */
   readonly onGetLater?: (path: string) => Promise<HttpAnswer> | null
-  /** Answers POST requests with up to {@link POST_BYTES_MAX}. Without it, only GET is served. */
+  /** Answers POST requests with up to {@link POST_BYTES_MAX}. Without it, only GET and HEAD are served. */
   readonly onPost?: (path: string, request: HttpPost) => Promise<HttpAnswer>
   /** Gets its requests before all of these. */
   readonly http?: HttpService | undefined

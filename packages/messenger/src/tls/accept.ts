@@ -1,6 +1,7 @@
 import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
+import { pathOf } from '../websocket/http-exchange.js'
 import type { ListenTls } from './options.js'
 
 /** The first byte of a handshake. That of an HTTP request is a letter. */
@@ -90,9 +91,10 @@ export function acceptTls(
     })
   }
 
-  function refuses({ socket, method, url = '' }: IncomingMessage, isUpgrade: boolean): boolean {
+  function refuses(request: IncomingMessage, isUpgrade: boolean): boolean {
+    const { socket, method } = request
     if (tls.allowsPlain || 'encrypted' in socket) return false
-    if (!isUpgrade && method === 'GET' && ALSO_PLAIN.test(url)) return false
+    if (!isUpgrade && (method === 'GET' || method === 'HEAD') && ALSO_PLAIN.test(pathOf(request))) return false
     tls.onFailure(remoteOf(socket), 'it came without TLS, and was told to use wss:// or https://')
     return true
   }

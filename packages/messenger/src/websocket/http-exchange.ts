@@ -8,23 +8,51 @@ import type { HttpConnection, HttpExchange, HttpService } from '../http-service.
  */
 const HTTP_IDLE_MS = 75_000
 
+/** Requests on one connection whose answers wait behind another one. With one more, the connection is closed. */
+const PIPELINED_MAX = 16
+
+/** What stands before the path of a target in absolute form, as clients send it to proxies. */
+const AUTHORITY = /^(?:http|ws)s?:\/\/([^/?]*)\/?/i
+
+/** The path and the query. */
+const targetOf = ({ url = '' }: IncomingMessage): string => url.replace(AUTHORITY, '/')
+
+export const pathOf = (request: IncomingMessage): string => targetOf(request).split('?', 1)[0] ?? ''
+
 /**
- * The class for the requests of a server. Java's client offers an upgrade to HTTP/2 with each request, and Node would
- * treat those like the requests for a WebSocket. Version 20 has no option to decline.
+ * The class for the requests of a server. Java's client and `curl --http2` offer an upgrade to HTTP/2 with each
+ * request, and Node would treat those like the requests for a WebSocket. Version 20 has no option to decline.
+ * @param paths only these take an upgrade
  */
-export function requestClassFor(service: HttpService | undefined): typeof IncomingMessage {
-  if (service === undefined) return IncomingMessage
+export function requestClassFor(paths: readonly string[]): typeof IncomingMessage {
   return class extends IncomingMessage {
     declare private offersUpgrade: boolean
 
     get upgrade(): boolean {
-      return this.offersUpgrade && this.url?.startsWith(service.prefix) !== true
+      return this.offersUpgrade && (this.method === 'CONNECT' || paths.includes(pathOf(this)))
     }
 
     set upgrade(offers: boolean) {
       this.offersUpgrade = offers
     }
   }
+}
+
+/** The answers of each connection that Node has not given to its socket, since one before them is unfinished. */
+const pipelined = new WeakMap<Socket, ServerResponse[]>()
+
+const waitingAt = (socket: Socket): ServerResponse[] =>
+  pipelined.get(socket)?.filter((response) => response.socket === null && !response.writableFinished) ?? []
+
+/** One packet can hold thousands of requests, and Node would keep them all. @returns false if the connection is closed */
+export function hasRoomFor({ socket }: IncomingMessage, response: ServerResponse): boolean {
+  if (response.socket !== null) pipelined.delete(socket)
+  else if (!socket.destroyed) {
+    const waiting = [...waitingAt(socket), response]
+    pipelined.set(socket, waiting)
+    if (waiting.length > PIPELINED_MAX) socket.destroy()
+  }
+  return !socket.destroyed
 }
 
 /**
@@ -43,7 +71,7 @@ export function serveHttp(
   server.keepAliveTimeout = HTTP_IDLE_MS
   const connections = new WeakMap<Socket, HttpConnection>()
   return (request, response) => {
-    if (request.url?.startsWith(service.prefix) !== true) return false
+    if (!targetOf(request).startsWith(service.prefix)) return false
     const { socket, headers } = request
     let connection = connections.get(socket)
     if (connection === undefined) {
@@ -60,7 +88,8 @@ function connectionOver(socket: Socket, onKept: (socket: Socket) => void): HttpC
   const connection: HttpConnection = {
     remote: `${socket.remoteAddress}:${socket.remotePort}`,
     get bufferedBytes() {
-      return socket.destroyed ? 0 : socket.writableLength
+      if (socket.destroyed) return 0
+      return waitingAt(socket).reduce((bytes, response) => bytes + response.writableLength, socket.writableLength)
     },
     keep() {
       // Nothing is sent to a request that waits, so only the kernel can notice that its machine has gone.
@@ -85,14 +114,15 @@ class NodeExchange implements HttpExchange {
   constructor(connection: HttpConnection, request: IncomingMessage, response: ServerResponse, isAllowed: boolean) {
     this.connection = connection
     this.method = request.method ?? ''
-    this.target = request.url ?? ''
+    this.target = targetOf(request)
     this.isOriginAllowed = isAllowed
     this.request = request
     this.response = response
   }
 
   header(name: string): string | undefined {
-    const value = this.request.headers[name]
+    const { url = '', headers } = this.request
+    const value = (name === 'host' ? AUTHORITY.exec(url)?.[1] : undefined) ?? headers[name]
     return typeof value === 'string' ? value : undefined
   }
 

@@ -19,7 +19,7 @@ import {
 import { acceptTls } from '../tls/accept.js'
 import { REQUIRES_TLS } from '../tls/options.js'
 import { WebSocketConnection } from './connection.js'
-import { requestClassFor, serveHttp } from './http-exchange.js'
+import { hasRoomFor, pathOf, requestClassFor, serveHttp } from './http-exchange.js'
 import type { WebSocketSettings } from './options.js'
 
 /**
@@ -33,6 +33,7 @@ const HEADER_BYTES_MAX = 64 * 1024
  */
 export const SPARE_SOCKETS = 1_024
 
+const DOOR_NAMES = ['peer', 'citizen', 'god'] as const satisfies DoorName[]
 const PLAIN_TEXT = { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }
 
 /** A door with its open connections. */
@@ -53,7 +54,7 @@ export function listenForWebSockets(
   const spareSockets = new Set<Duplex>()
   // Twice as many, because a socket that was closed may still count for a moment.
   let maxConnections = 2 * SPARE_SOCKETS
-  for (const name of ['peer', 'citizen', 'god'] as const satisfies DoorName[]) {
+  for (const name of DOOR_NAMES) {
     const door = options.doors[name]
     if (door === undefined) continue
     doors.set(`/${name}`, { name, door, server: webSocketServer(door), connections: new Set() })
@@ -61,7 +62,7 @@ export function listenForWebSockets(
   }
 
   const server = createServer({
-    IncomingMessage: requestClassFor(options.http),
+    IncomingMessage: requestClassFor(DOOR_NAMES.map((name) => `/${name}`)),
     maxHeaderSize: HEADER_BYTES_MAX,
     headersTimeout: settings.requestTimeoutMs,
     requestTimeout: settings.requestTimeoutMs,
@@ -125,17 +126,20 @@ export function listenForWebSockets(
   }
 
   function onRequest(request: IncomingMessage, response: ServerResponse): void {
+    if (!hasRoomFor(request, response)) return
     if (tls?.refuses(request, false)) return void response.writeHead(400, PLAIN_TEXT).end(`${REQUIRES_TLS}\n`)
     if (serve?.(request, response)) return
-    const allow = options.onPost === undefined ? 'GET' : 'GET, POST'
+    const allow = options.onPost === undefined ? 'GET, HEAD' : 'GET, HEAD, POST'
     const answer = (given: HttpAnswer | null) => {
       const { status, body, headers = {} } = given ?? { status: 404, body: 'not found\n' }
       response.writeHead(status, { ...PLAIN_TEXT, allow, ...headers })
       response.end(body)
     }
-    const later = request.method === 'GET' ? options.onGetLater?.(pathOf(request)) : null
+    // For HEAD, Node leaves out the body.
+    const isGet = request.method === 'GET' || request.method === 'HEAD'
+    const later = isGet ? options.onGetLater?.(pathOf(request)) : null
     if (later) later.then(answer, () => response.destroy())
-    else if (request.method === 'GET') answer(options.onGet(pathOf(request)))
+    else if (isGet) answer(options.onGet(pathOf(request)))
     else if (request.method === 'POST' && options.onPost !== undefined)
       answerPost(request, options.onPost).then(answer, () => response.destroy())
     else answer({ status: 405, body: `only ${allow}\n` })
@@ -213,10 +217,6 @@ async function answerPost(request: IncomingMessage, onPost: NonNullable<ListenOp
     origin: request.headers.origin ?? null,
     body: Buffer.concat(parts).toString('utf8'),
   })
-}
-
-function pathOf(request: IncomingMessage): string {
-  return (request.url ?? '').split('?', 1)[0] ?? ''
 }
 
 function nonceOf(request: IncomingMessage): string | null {

@@ -1,4 +1,4 @@
-import { Server } from 'node:net'
+import { connect, Server } from 'node:net'
 import { openPort, type Port, type PortOptions, reach } from '../../../../testing/messenger/port.js'
 import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
 import { type DoorName, POST_BYTES_MAX, WebSocketNetwork } from '../../src/index.js'
@@ -139,10 +139,38 @@ describe('a GET', () => {
     expect(asked).toEqual(['/live', '/peer'])
   })
 
-  test('is the only method', async () => {
+  const send = async (text: string) => {
+    const socket = connect(port.listener.port, '127.0.0.1').on('error', () => {})
+    let received = ''
+    socket.on('data', (part) => {
+      received += part
+    })
+    socket.write(text)
+    await new Promise((resolve) => socket.once('close', resolve))
+    return received
+  }
+
+  test.each([
+    ['HEAD', 'HEAD /live HTTP/1.1', false],
+    ['an offer of HTTP/2', 'GET /live HTTP/1.1\r\nconnection: Upgrade\r\nupgrade: h2c', true],
+    ['a target in absolute form', 'GET HTTP://localhost:1/live?x HTTP/1.1', true],
+  ])('is answered also as %s', async (_, start, hasBody) => {
+    await open({ onGet: (path) => (path === '/live' ? { status: 200, body: 'lives' } : null) })
+    const answer = await send(`${start}\r\nhost: localhost\r\n\r\n`)
+    expect([answer.split('\r', 1)[0], answer.includes('lives')]).toEqual(['HTTP/1.1 200 OK', hasBody])
+  })
+
+  test('is not answered a thousand times for one packet', async () => {
     const onGet = jest.fn(() => ({ status: 200, body: '' }))
     await open({ onGet })
-    for (const method of ['POST', 'PUT', 'DELETE', 'HEAD']) expect((await get('/live', { method })).status).toBe(405)
+    await send('GET /live HTTP/1.1\r\nhost: localhost\r\n\r\n'.repeat(1_000))
+    expect(onGet).toHaveBeenCalledTimes(17)
+  })
+
+  test('is the only method beside HEAD', async () => {
+    const onGet = jest.fn(() => ({ status: 200, body: '' }))
+    await open({ onGet })
+    for (const method of ['POST', 'PUT', 'DELETE']) expect((await get('/live', { method })).status).toBe(405)
     expect(onGet).not.toHaveBeenCalled()
   })
 })
