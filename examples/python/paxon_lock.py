@@ -30,13 +30,15 @@ class Lock:
     Call lock.check() before each step of the work, and send lock.token along with what you write elsewhere.
     """
 
+    # Proxies give up a silent request after a minute. A longer wait asks again, and so goes to the end of the queue.
+    wait_per_request = 40.0
+
     def __init__(self, urls, name, ttl=10.0, wait=60.0, bearer=None):
         self.urls, self.name, self.ttl, self.wait = list(urls), name, ttl, wait
         self.headers = {"Authorization": f"Bearer {bearer}"} if bearer else {}
 
     def __enter__(self):
-        wish = {"name": self.name, "ttlMs": int(self.ttl * 1000), "waitMs": int(self.wait * 1000)}
-        sent_at, held = self._call("lock", wish, timeout=self.wait + 15)
+        sent_at, held = self._acquire()
         self.token, self._lease = held["token"], held["lease"]
         self._valid_until = sent_at + held["validMs"] / 1000
         # After a long wait little of that time may be left.
@@ -61,6 +63,17 @@ class Lock:
         if time.monotonic() >= self._valid_until:
             self._done.set()
             raise LockLost(self.name)
+
+    def _acquire(self):
+        end = time.monotonic() + self.wait
+        while True:
+            wait = max(0, min(end - time.monotonic(), self.wait_per_request))
+            wish = {"name": self.name, "ttlMs": int(self.ttl * 1000), "waitMs": int(wait * 1000)}
+            try:
+                return self._call("lock", wish, timeout=wait + 15)
+            except Refused as refusal:
+                if refusal.code != "LOCKED" or wait < self.wait_per_request:
+                    raise
 
     def _keep(self):
         while not self._done.wait(self.ttl / 4):

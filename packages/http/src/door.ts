@@ -7,7 +7,8 @@ import { Callers } from './callers.js'
 import { HTTP_LIMITS, type HttpLimits } from './limits.js'
 import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
 import { OPENAPI_PATH, openApiText } from './openapi.js'
-import { bodyBytesMax } from './route.js'
+import { preconditionOf } from './preconditions.js'
+import { bodyBytesMax, KEY_PATH } from './route.js'
 import { routeOf, wrongMethod } from './routes.js'
 import { ERROR_STATUSES, HttpError } from './statuses.js'
 import { Streams } from './streams.js'
@@ -21,8 +22,8 @@ export const httpDoor = (host: HttpHost): HttpDoor => new Door(host, HTTP_LIMITS
 
 /** What a browser asks before it lets a page of another origin send a token. */
 const PREFLIGHT_HEADERS = Object.entries({
-  'access-control-allow-methods': 'GET, PUT, DELETE, POST',
-  'access-control-allow-headers': 'authorization, content-type',
+  'access-control-allow-methods': 'GET, HEAD, PUT, DELETE, POST',
+  'access-control-allow-headers': 'authorization, content-type, if-match, if-none-match',
   'access-control-max-age': '600',
 }).flat()
 
@@ -50,7 +51,7 @@ export class Door implements HttpDoor {
     this.maxConnections = limits.connectionsMax
     // The headers may have taken as long as the body may.
     this.requestTimeoutMs = 3 * limits.bodyMs
-    const answers = Object.fromEntries([200, ...Object.keys(ERROR_STATUSES)].map((status) => [status, 0]))
+    const answers = Object.fromEntries([200, 304, ...Object.keys(ERROR_STATUSES)].map((status) => [status, 0]))
     this.context = { clock: host.clock, callers: new Callers(limits), bodyMs: limits.bodyMs, answers }
     this.streams = new Streams(host, limits)
   }
@@ -93,7 +94,9 @@ export class Door implements HttpDoor {
 
   private async serve(request: OpenRequest): Promise<void> {
     const { exchange } = request
-    const { method, target } = exchange
+    const { target } = exchange
+    // Node leaves out the body.
+    const method = request.isHead ? 'GET' : exchange.method
     // It would be carried out beside the one before, and so perhaps earlier.
     if (request.isEarly)
       throw new ParliamentError('OVERLOADED', 'Send a request only when the one before on its connection is answered.')
@@ -103,18 +106,21 @@ export class Door implements HttpDoor {
     const mark = target.indexOf('?')
     const path = mark < 0 ? target : target.slice(0, mark)
     if (path === OPENAPI_PATH) {
-      if (method !== 'GET') throw wrongMethod(method, path, 'GET')
+      if (method !== 'GET') throw wrongMethod(method, path, ['GET'])
+      preconditionOf(exchange, false)
       return request.answer(200, JSON_TYPE, openApiText())
     }
     const bearer = bearerOf(exchange, this.host)
     if (this.onFinished !== null) throw this.leavingError()
     this.context.callers.admit(request.caller, bearer)
     const { route, key } = routeOf(method, path)
+    const condition = preconditionOf(exchange, route.path === KEY_PATH)
     const body = await request.body(bodyBytesMax(route))
     await this.endOfTurn()
     if (this.onFinished !== null) throw this.leavingError()
     const query = mark < 0 ? '' : target.slice(mark + 1)
-    await route.serve({ citizen: this.citizenOf(bearer.entry), request, streams: this.streams, key, query, body })
+    const citizen = this.citizenOf(bearer.entry)
+    await route.serve({ citizen, request, streams: this.streams, condition, key, query, body })
   }
 
   /** The requests that arrive together are called together, so that they share a frame, a batch and a sync. */

@@ -17,7 +17,7 @@ export function unescaped(what: string, text: string): string {
 /** The arguments in a query. Its texts become numbers where the schema has numbers. */
 export function queryFields(query: string, { shape }: z.ZodObject): Record<string, unknown> {
   const fields = new Map<string, unknown>()
-  for (const pair of query.split('&', JSON_VALUES_MAX)) {
+  for (const pair of query.split('&')) {
     if (pair === '') continue
     const [name = '', text = ''] = pair
       .split(/=(.*)/s, 2)
@@ -41,7 +41,19 @@ export function bodyText(body: Buffer): string {
 export function bodyJson(body: Buffer): unknown {
   const text = bodyText(body).replace(/^\uFEFF/, '')
   if (text === '') return {}
-  refuseExcess(text)
+  const written = countFields(text)
+  const json = parsed(text)
+  // The parser keeps the last of two fields with one name, and the first may be a condition.
+  if (fieldsIn(json) < written) throw badRequest('The body has a field twice in one object.')
+  return json
+}
+
+function fieldsIn(json: unknown): number {
+  const parts = typeof json === 'object' && json !== null ? Object.values(json) : []
+  return parts.reduce<number>((sum, part) => sum + fieldsIn(part), Array.isArray(json) ? 0 : parts.length)
+}
+
+function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
@@ -49,21 +61,24 @@ export function bodyJson(body: Buffer): unknown {
   }
 }
 
-/** Looks at the text before it is parsed, since a million brackets would take the parser a hundred MB. */
-function refuseExcess(json: string): void {
+/** Also refuses excess before the text is parsed, since a million brackets would take the parser a hundred MB. */
+function countFields(json: string): number {
+  let fields = 0
   let depth = 0
   let values = 0
   for (let at = 0; at < json.length; at++) {
     const char = json[at]
     if (char === '"') {
       for (at++; at < json.length && json[at] !== '"'; at++) if (json[at] === '\\') at++
-    } else if (char === ']' || char === '}') depth -= 1
+    } else if (char === ':') fields += 1
+    else if (char === ']' || char === '}') depth -= 1
     else if (char === ',' || char === '[' || char === '{') {
       if (char !== ',' && ++depth > JSON_DEPTH_MAX)
         throw badRequest(`The body is nested more than ${JSON_DEPTH_MAX} deep.`)
       if (++values > JSON_VALUES_MAX) throw badRequest(`The body has more than ${JSON_VALUES_MAX} values.`)
     }
   }
+  return fields
 }
 
 /** @param what names all arguments together: `The body` */

@@ -54,6 +54,10 @@ export class OpenRequest {
     this.isBodyUnread = this.announcedBytes > 0 || exchange.header('transfer-encoding') !== undefined
   }
 
+  get isHead(): boolean {
+    return this.exchange.method === 'HEAD'
+  }
+
   /** Aborts when the caller has gone or the priest leaves. It is made on demand, since few requests wait for long. */
   get signal(): AbortSignal {
     this.stopping ??= new AbortController()
@@ -119,8 +123,8 @@ export class OpenRequest {
     if (this.held.length > 0) this.takeHeld()
   }
 
-  json(value: unknown): void {
-    this.answer(200, JSON_TYPE, lineOf(value))
+  json(value: unknown, headers: readonly string[] = []): void {
+    this.answer(200, JSON_TYPE, lineOf(value), headers)
   }
 
   /** A call that was aborted is answered with the reason. A stream that has begun gets the error as its last line. */
@@ -136,7 +140,8 @@ export class OpenRequest {
     const { exchange, caller } = this
     const body = bytesIfLong(text)
     const closes = this.isBodyUnread || this.isEarly || caller.admitted === null
-    this.begin(status, type, ['content-length', String(Buffer.byteLength(body)), ...headers], closes)
+    const length = status === 304 ? [] : ['content-length', String(Buffer.byteLength(body))]
+    this.begin(status, type, [...length, ...headers], closes)
     if (this.isBodyUnread && !this.isEarly) return this.linger(body)
     exchange.end(body)
     if (!closes) caller.request = null

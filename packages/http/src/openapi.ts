@@ -7,6 +7,13 @@ import { ERROR_STATUSES } from './statuses.js'
 
 export const OPENAPI_PATH = '/v1/openapi.json'
 
+const CONDITIONS = ['If-Match', 'If-None-Match'].map((name) => ({
+  name,
+  in: 'header',
+  description: '*, or versions in quotation marks, as in ETag.',
+  schema: { type: 'string' },
+}))
+
 let text: string | null = null
 
 /** The description of all routes in OpenAPI 3.1, made from the schemas that check their requests. */
@@ -34,20 +41,22 @@ function description(): object {
 }
 
 function callOf({ method, path, id, summary, takes, bodyType, gives, answerType }: Route): object {
-  const inPath = path === KEY_PATH ? [{ name: 'key', in: 'path', required: true, schema: jsonSchemaOf(s.key) }] : []
+  const key = { name: 'key', in: 'path', required: true, schema: jsonSchemaOf(s.key) }
   const fields: Record<string, z.ZodType> = method === 'POST' ? {} : takes.shape
   const inQuery = Object.entries(fields).map(([name, field]) => ({ name, in: 'query', schema: jsonSchemaOf(field) }))
   const body = bodyType && { required: true, content: contentOf(bodyType, bodyType === JSON_TYPE ? takes : s.value) }
   const done = { description: 'Done.', content: contentOf(answerType, gives) }
-  const headers = Object.fromEntries(Object.values(GET_HEADERS).map((name) => [name, { schema: { type: 'integer' } }]))
+  const numbers = Object.values(GET_HEADERS).map((name) => [name, { schema: jsonSchemaOf(s.count) }])
+  const headers = { ...Object.fromEntries(numbers), etag: { schema: { type: 'string' } } }
+  const unchanged = { description: 'The key has a version that If-None-Match names.', headers }
   const missing = { description: 'The key does not exist.', headers }
   return {
     operationId: id,
     summary,
-    parameters: [...inPath, ...inQuery],
+    parameters: path === KEY_PATH ? [key, ...inQuery, ...CONDITIONS] : inQuery,
     ...(body === null ? {} : { requestBody: body }),
     responses: {
-      ...(answerType === TEXT_TYPE ? { 200: { ...done, headers }, 404: missing } : { 200: done }),
+      ...(answerType === TEXT_TYPE ? { 200: { ...done, headers }, 304: unchanged, 404: missing } : { 200: done }),
       default: { $ref: '#/components/responses/Failure' },
     },
   }
@@ -57,6 +66,12 @@ const contentOf = (type: string, schema: z.ZodType) => ({ [type.replace(/;.*/, '
 
 /** As for input, so that a result may have more fields than it names: later releases add some. */
 function jsonSchemaOf(schema: z.ZodType): object {
-  const { $schema: _, ...json } = z.toJSONSchema(schema, { io: 'input' })
+  const { $schema: _, ...json } = z.toJSONSchema(schema, {
+    io: 'input',
+    // Generators take 32 bits otherwise, and after a restore versions and tokens have more than 50.
+    override: ({ jsonSchema }) => {
+      if (jsonSchema.type === 'integer') jsonSchema.format = 'int64'
+    },
+  })
   return json
 }

@@ -5,6 +5,7 @@ import type * as z from 'zod'
 import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
 import { JSON_BYTES_MAX } from './limits.js'
 import { JSON_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
+import type { Precondition } from './preconditions.js'
 import type { Streams } from './streams.js'
 
 export const KEY_PATH = '/v1/keys/{key}'
@@ -31,6 +32,7 @@ export interface RouteCall {
   readonly citizen: Citizen
   readonly request: OpenRequest
   readonly streams: Streams
+  readonly condition: Precondition | null
   /** As they were sent. */
   readonly key: string
   readonly query: string

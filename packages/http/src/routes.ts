@@ -2,6 +2,7 @@ import { type CasChange, Citizen, type Watched } from '@paxon/citizen'
 import { badRequest, definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
+import { etagOf, isUnmodified, writeIf } from './preconditions.js'
 import { byUrl, KEY_PATH, post, type Route } from './route.js'
 import * as s from './schemas.js'
 import { HttpError } from './statuses.js'
@@ -45,14 +46,16 @@ const OF_KEYS: readonly Route[] = [
       gives: value,
       answerType: TEXT_TYPE,
     },
-    async ({ citizen, request }, options, { key }) => {
+    async ({ citizen, request, condition }, options, { key }) => {
       const got = await citizen.get(key, whileOpen(request, options))
-      const headers: string[] = []
+      const headers = etagOf(got.version)
       for (const [field, header] of GET_FIELDS) {
         const number: unknown = Reflect.get(got, field)
         if (typeof number === 'number') headers.push(header, String(number))
       }
-      request.answer(got.value === null ? 404 : 200, TEXT_TYPE, got.value ?? '', headers)
+      if (got.version === null) request.answer(404, TEXT_TYPE, '', headers)
+      else if (condition !== null && isUnmodified(condition, got.version)) request.answer(304, TEXT_TYPE, '', headers)
+      else request.answer(200, TEXT_TYPE, got.value ?? '', headers)
     },
   ),
   byUrl(
@@ -65,8 +68,13 @@ const OF_KEYS: readonly Route[] = [
       gives: written,
       answerType: JSON_TYPE,
     },
-    async ({ citizen, request }, options, { key, value }) =>
-      request.json(await citizen.put(key, value, options && withOneEnd(options))),
+    async ({ citizen, request, condition }, options, { key, value }) => {
+      const { deadlineMs, ...end } = withOneEnd(options ?? {})
+      const put = await (condition === null
+        ? citizen.put(key, value, options)
+        : writeIf(citizen, condition, key, { put: key, value, ...end }, { deadlineMs }))
+      request.json(put, etagOf(put.version))
+    },
   ),
   byUrl(
     {
@@ -78,7 +86,12 @@ const OF_KEYS: readonly Route[] = [
       gives: deleted,
       answerType: JSON_TYPE,
     },
-    async ({ citizen, request }, options, { key }) => request.json(await citizen.delete(key, options)),
+    async ({ citizen, request, condition }, options, { key }) =>
+      request.json(
+        await (condition === null
+          ? citizen.delete(key, options)
+          : writeIf(citizen, condition, key, { delete: key }, options ?? {})),
+      ),
   ),
   post(
     'get',
@@ -299,9 +312,16 @@ export function routeOf(method: string, path: string): { readonly route: Route; 
   if (routes === undefined)
     throw new HttpError(404, 'BAD_REQUEST', `There is no route ${quoted(path)}: /v1/openapi.json lists all.`)
   const route = routes.find((each) => each.method === method)
-  if (route === undefined) throw wrongMethod(method, path, routes.map((each) => each.method).join(', '))
+  if (route === undefined)
+    throw wrongMethod(
+      method,
+      path,
+      routes.map((each) => each.method),
+    )
   return { route, key: hasKey ? path.slice(KEYS.length) : '' }
 }
 
-export const wrongMethod = (method: string, path: string, allowed: string): HttpError =>
-  new HttpError(405, 'BAD_REQUEST', `${quoted(path)} has no ${method}: use ${allowed}.`, ['allow', allowed])
+export function wrongMethod(method: string, path: string, methods: readonly string[]): HttpError {
+  const allowed = [...methods, ...(methods.includes('GET') ? ['HEAD'] : [])].join(', ')
+  return new HttpError(405, 'BAD_REQUEST', `${quoted(path)} has no ${method}: use ${allowed}.`, ['allow', allowed])
+}

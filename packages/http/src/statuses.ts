@@ -10,6 +10,7 @@ export const ERROR_STATUSES = {
   408: 'The body did not arrive in time.',
   409: 'Others have held the lock for waitMs.',
   410: 'The lease has ended, or the state of a list is not kept any more.',
+  412: 'If-Match or If-None-Match does not hold, and nothing has changed.',
   413: 'The body, a key or a value is too large.',
   415: 'The body is compressed.',
   422: 'The law has refused it, and nothing has changed.',

@@ -38,6 +38,7 @@ export class Streams {
     await tryOut(citizen, what, options)
     signal.throwIfAborted()
     request.beginStream(true)
+    if (request.isHead) return request.endStream()
     if (this.open.size === 0) this.look(this.host.clock.now())
     this.open.add(request)
     try {
@@ -131,7 +132,9 @@ export async function writeLocks(request: OpenRequest, pages: LockPages): Promis
     }
     return request.writeText(pages.hasMore ? text : text + endOfLine())
   }
-  while (pages.hasMore) if (!(await pages.next().then(write))) await request.drained()
+  do {
+    if (!(await pages.next().then(write))) await request.drained()
+  } while (pages.hasMore && !request.isHead)
   request.endStream()
 }
 

@@ -61,6 +61,39 @@ test('a client that offers HTTP/2, as that of Java does, is answered in HTTP/1.1
   await raw.gets('coffee')
 })
 
+test('HEAD is answered like GET without the body, also for streams, and the connection goes on', async () => {
+  const { version } = await island.call('put', { key: 'head', value: 'a body' })
+  await island.call('lock', { name: 'a body' })
+  const raw = await island.raw()
+  for (const [path, header] of [
+    ['/v1/keys/head', `content-length: 6\r\netag: "${version}"`],
+    ['/v1/openapi.json', 'application/json'],
+    ['/v1/locks', 'ndjson'],
+    ['/v1/watch?key=head', 'ndjson'],
+  ]) {
+    raw.received = ''
+    raw.socket.write(head(`HEAD ${path}`))
+    expect(await raw.gets('\r\n\r\n')).toMatch(new RegExp(`^HTTP/1.1 200 .*${header}.*\r\n\r\n$`, 's'))
+  }
+  expect(await raw.closed()).not.toContain('a body')
+  expect(await island.ask('/metrics', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' })
+})
+
+test('a target in absolute form names the key and the host', async () => {
+  await island.call('put', { key: 'a//whole', value: 'found' })
+  await (await island.raw(head('GET http://localhost:1/v1/keys/a//whole', 'host: other.example'))).gets('found')
+  await (await island.raw(head('GET http://other.example/v1/keys/a//whole'))).gets('FORBIDDEN')
+})
+
+test('each whole number in the OpenAPI description has 64 bits', async () => {
+  const formats = new Set<unknown>()
+  JSON.parse((await island.ask('/v1/openapi.json')).text, (_, part) => {
+    if ([part?.type].flat().includes('integer')) formats.add(part.format)
+    return part
+  })
+  expect([...formats]).toEqual(['int64'])
+})
+
 test('calls have the arguments and results of the library', async () => {
   const { version } = await island.call('put', { key: 'a', value: 'one' })
   expect(await island.call('get', { key: 'a', atLeast: version })).toEqual(await island.citizen().get('a'))

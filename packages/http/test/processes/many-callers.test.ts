@@ -78,6 +78,19 @@ test('a lock that fills several pages is one line, its beginning counts as unrea
   await expect(island.ask('/v1/locks')).rejects.toThrow()
 })
 
+test('an answer that waits behind an unread one counts too', async () => {
+  island = await HttpIsland.start({ limits: { unreadBytesMax: 1.5 * MB } })
+  await island.citizen().put('k', 'x'.repeat(MB))
+  const socket = call('GET /v1/keys/k')
+  // The kernel takes the first few answers.
+  for (let answers = 1; ; answers++) {
+    await island.metricBecomes('paxon_http_answers_total{status="200"}', answers)
+    if ((await island.metric('paxon_http_connections')) === 0) break
+    expect(answers).toBeLessThan(50)
+    socket.write(head('GET /v1/keys/k'))
+  }
+})
+
 describe('no turn comes near the election time', () => {
   /** The processor time of the longest turn of the event loop, as a part of the time of all. */
   async function longestTurn(work: Promise<unknown>): Promise<number> {

@@ -127,7 +127,8 @@ export function listenForWebSockets(
 
   function onRequest(request: IncomingMessage, response: ServerResponse): void {
     if (!hasRoomFor(request, response)) return
-    if (tls?.refuses(request, false)) return void response.writeHead(400, PLAIN_TEXT).end(`${REQUIRES_TLS}\n`)
+    const wantsWebSocket = request.headers.upgrade?.toLowerCase() === 'websocket'
+    if (tls?.refuses(request, wantsWebSocket)) return void response.writeHead(400, PLAIN_TEXT).end(`${REQUIRES_TLS}\n`)
     if (serve?.(request, response)) return
     const allow = options.onPost === undefined ? 'GET, HEAD' : 'GET, HEAD, POST'
     const answer = (given: HttpAnswer | null) => {

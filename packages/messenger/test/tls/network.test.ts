@@ -74,6 +74,7 @@ describe('a port with a certificate', () => {
     const answerTo = async (path: string, method = 'GET') => (await fetch(http + path, { method })).text()
     for (const path of ['/live', '/ready', '/metrics']) expect(await answerTo(`${path}?a`)).toBe(path)
     for (const path of ['/', '/live.html', '/metrics/a']) expect(await answerTo(path)).toBe(`${REQUIRES_TLS}\n`)
+    expect(await fetch(`${http}/live`, { method: 'HEAD' })).toMatchObject({ status: 200 })
     expect(await answerTo('/live', 'POST')).toBe(`${REQUIRES_TLS}\n`)
     expect(String(await new RawClient(number).send(upgradeRequest('/live')).untilEnd())).toContain(REQUIRES_TLS)
   })

@@ -1,9 +1,10 @@
 import { execFile, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { DEADLINE_MS, soon } from '../../../../testing/eventually.js'
+import { DEADLINE_MS, eventually, soon } from '../../../../testing/eventually.js'
 import { PROGRAM, run } from '../../../../testing/processes/command.js'
 import { ownEnvironment } from '../../../../testing/processes/command-server.js'
 import { Island } from '../../../../testing/processes/island.js'
@@ -15,7 +16,7 @@ const needsSecret = (example: string) => example.includes('--secret-file')
 
 /** Tests that need a program. Without it they are left out, with a warning. */
 function testWith(program: string, name: string, check: () => Promise<void>): void {
-  if (spawnSync(program, ['--version']).status === 0) test(name, check)
+  if (spawnSync(program, [program === 'nginx' ? '-v' : '--version']).status === 0) test(name, check)
   else console.warn(`Left out for want of ${program}: ${name}`)
 }
 
@@ -103,3 +104,74 @@ testWith(
     expect((await python('-c', LOSING)).stdout).toBe('renewed\nlost\n')
   },
 )
+
+/** Runs the block of the manual, with 2 s for an answer instead of 60. */
+async function behindNginx(check: (url: string) => Promise<void>): Promise<void> {
+  const free = createServer().listen(0, '127.0.0.1')
+  await once(free, 'listening')
+  const host = `127.0.0.1:${(free.address() as AddressInfo).port}`
+  await once(free.close(), 'close')
+  const block = (/^```nginx\n(.*?)^```$/ms.exec(PAGE)?.[1] ?? '')
+    .replace(/127\.0\.0\.1:(?:470(\d)|8080)/g, (_, n) => (n ? new URL(urls()[n - 1] ?? '').host : host))
+    .replace('proxy_read_timeout 60s', 'proxy_read_timeout 2s')
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`)
+  const file = join(folder(), 'nginx.conf')
+  const main = 'daemon off; master_process off; pid nginx.pid; error_log stderr; events {}'
+  writeFileSync(file, `${main} http { access_log off; ${paths.join(' ')}\n${block}}`)
+  const words = ['-p', folder(), '-e', 'stderr', '-c', file]
+  await promisify(execFile)('nginx', ['-t', ...words])
+  const nginx = spawn('nginx', words, { stdio: 'ignore' })
+  const ended = once(nginx, 'close')
+  try {
+    await eventually('nginx', () => fetch(`http://${host}/v1/openapi.json`, { method: 'HEAD' }).catch(() => null))
+    await check(`http://${host}`)
+  } finally {
+    nginx.kill()
+    await ended
+  }
+}
+
+/** Waits for longer than the proxy would, in requests that are shorter. */
+const WAITING = `
+import sys, time
+from paxon_lock import Lock, Refused
+assert Lock.wait_per_request + 15 < 60
+Lock.wait_per_request = 0.5
+began = time.monotonic()
+try:
+    Lock(sys.argv[1:], "held", wait=2.5).__enter__()
+except Refused as refusal:
+    print(refusal.code, time.monotonic() - began > 2.4)
+`
+
+testWith('nginx', 'behind nginx as in the manual, waits harm nobody, keys stay, and no write is repeated', async () => {
+  await island.raise('--no-restart')
+  await behindNginx(async (url) => {
+    const ask = (method: string, path: string, body: string) => fetch(`${url}/v1/${path}`, { method, body })
+    const post = (call: string, given: object) => ask('POST', call, JSON.stringify(given))
+    /** nginx takes its priests in turn. */
+    const atEach = async (send: () => Promise<Response>) =>
+      (await Promise.all(urls().map(send))).map(({ status }) => status).sort()
+    const { lease, token } = JSON.parse(await (await post('lock', { name: 'held', ttlMs: 600_000 })).text())
+    expect(await atEach(() => post('lock', { name: 'held' }))).toEqual([504, 504, 504])
+    expect(await atEach(() => post('renew', { lease, token }))).toEqual([200, 200, 200])
+
+    const options = { cwd: join(ROOT, 'examples/python'), env: { ...process.env, no_proxy: '*' }, timeout: DEADLINE_MS }
+    expect((await promisify(execFile)('python3', ['-B', '-c', WAITING, url], options)).stdout).toBe('LOCKED True\n')
+
+    expect(await ask('PUT', 'keys/a//b%2F', 'whole')).toMatchObject({ status: 200 })
+    expect(await (await fetch(`${urls()[0]}/v1/keys/a//b/`)).text()).toBe('whole')
+    expect(await (await fetch(`${url}/v1/keys/a//b/`)).text()).toBe('whole')
+    expect(await post('put', { key: 'large', value: 'x'.repeat(1024 * 1024) })).toMatchObject({ status: 200 })
+
+    process.kill(island.ready.priests[0]?.pid ?? Number.NaN, 'SIGKILL')
+    await eventually('the end of a priest', () =>
+      fetch(`${urls()[0]}/live`).then(
+        () => null,
+        () => true,
+      ),
+    )
+    expect(await atEach(() => ask('PUT', 'keys/k', ''))).toContain(502)
+    expect(await atEach(() => post('get', { key: 'k', level: 'local' }))).toEqual([200, 200, 200])
+  })
+})

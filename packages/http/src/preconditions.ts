@@ -1,0 +1,115 @@
+import type { CallOptions, Citizen, TransactStep } from '@paxon/citizen'
+import type { HttpExchange } from '@paxon/messenger'
+import { badRequest, ParliamentError, quoted } from '@paxon/wire'
+import { HttpError } from './statuses.js'
+
+// `If-Match` and `If-None-Match` of RFC 9110. The entity tag of a key is its version in quotation marks.
+
+/** Null stands for a key that does not exist. */
+type Version = number | null
+/** The versions that a header names; null if it was not sent. */
+type Tags = '*' | readonly number[] | null
+
+export interface Precondition {
+  readonly match: Tags
+  readonly noneMatch: Tags
+}
+
+/** A write is tried again when its key had another version than was expected, which the condition allows too. */
+const ATTEMPTS_MAX = 8
+const TAG = /(?:W\/)?"[^"]*"/g
+
+const NEVER_HONOURED = ['content-range', 'if', 'if-unmodified-since']
+/** These only spare a reader some bytes, so the whole answer is right too. */
+const ONLY_FOR_READS = ['if-modified-since', 'if-range', 'range']
+
+export const etagOf = (version: Version): string[] => (version === null ? [] : ['etag', `"${version}"`])
+
+/**
+ * @param hasKey only the routes with a key in their path can honour a condition
+ * @returns null for a request without one
+ * @throws ParliamentError BAD_REQUEST for a header that would otherwise be dropped
+ */
+export function preconditionOf(exchange: HttpExchange, hasKey: boolean): Precondition | null {
+  const isSent = (name: string) => exchange.header(name) !== undefined
+  const isRead = exchange.method === 'GET' || exchange.method === 'HEAD'
+  const isConditional = isSent('if-match') || isSent('if-none-match')
+  const dropped = NEVER_HONOURED.find(isSent) ?? (isRead ? undefined : ONLY_FOR_READS.find(isSent))
+  if (dropped?.endsWith('range'))
+    throw badRequest(`The header ${dropped} cannot be honoured: a value is written as a whole.`)
+  // The standard lets If-Match replace a date.
+  if (dropped !== undefined && !(dropped === 'if-unmodified-since' && isSent('if-match')))
+    throw badRequest(`The header ${dropped} cannot be honoured: use If-Match with the ETag of a key.`)
+  if (!isConditional) return null
+  if (!hasKey)
+    throw badRequest('If-Match and If-None-Match work only for /v1/keys/KEY: use that, /v1/cas or /v1/transact.')
+  return { match: tagsIn(exchange, 'if-match'), noneMatch: tagsIn(exchange, 'if-none-match') }
+}
+
+/** A tag that is no version matches nothing. Neither does a weak one in `If-Match`. */
+function tagsIn(exchange: HttpExchange, name: 'if-match' | 'if-none-match'): Tags {
+  const text = exchange.header(name) ?? null
+  if (text === null || text === '*') return text
+  const tags = text.match(TAG)
+  if (tags === null || /[^\s,]/.test(text.replace(TAG, '')))
+    throw badRequest(`The header ${name} is ${quoted(text)}: it must be *, or versions in quotation marks, as in ETag.`)
+  return tags
+    .map((tag) => (name === 'if-match' ? tag : tag.replace(/^W\//, '')))
+    .map((tag) => (/^"[1-9]\d*"$/.test(tag) ? Number(tag.slice(1, -1)) : Number.NaN))
+    .filter(Number.isSafeInteger)
+}
+
+const names = (tags: Tags, version: Version): boolean =>
+  version !== null && tags !== null && (tags === '*' || tags.includes(version))
+
+const holds = ({ match, noneMatch }: Precondition, version: Version): boolean =>
+  (match === null || names(match, version)) && !names(noneMatch, version)
+
+/** For a read of a key that exists. @returns whether the reader has this version already @throws HttpError 412 */
+export function isUnmodified({ match, noneMatch }: Precondition, version: number): boolean {
+  if (match !== null && !names(match, version)) throw failed(version)
+  return names(noneMatch, version)
+}
+
+/**
+ * Carries out a step in a decree that also checks the condition.
+ * @throws HttpError 412
+ */
+export async function writeIf<const Step extends TransactStep>(
+  citizen: Citizen,
+  condition: Precondition,
+  key: string,
+  step: Step,
+  options: CallOptions,
+) {
+  const is = (version: Version) => [version === null ? { key, is: null } : { key, version }]
+  const get = [{ get: key }] as const
+  // Where all versions but one will do, no other writer can make this one try again.
+  const excluded = onlyExcluded(condition)
+  if (excluded !== undefined) {
+    const done = await citizen.transact({ if: is(excluded), then: [], else: [step] }, options)
+    if (done.ok) throw failed(excluded)
+    return { decree: done.decree, ...done.results[0] }
+  }
+  const likely = [...(condition.match === '*' ? [] : (condition.match ?? [])), null].find((v) => holds(condition, v))
+  let version: Version = likely === undefined ? (await citizen.get(key, options)).version : likely
+  for (let attempts = 0; holds(condition, version); attempts++) {
+    if (attempts === ATTEMPTS_MAX)
+      throw new ParliamentError('OVERLOADED', 'Others keep changing the key, and nothing was written: try again.')
+    const tried = { if: is(version), then: [step] as const, else: get }
+    const done = await citizen.transact<readonly [Step], typeof get>(tried, options)
+    if (done.ok) return { decree: done.decree, ...done.results[0] }
+    version = done.results[0].version
+  }
+  throw failed(version)
+}
+
+function onlyExcluded({ match, noneMatch }: Precondition): Version | undefined {
+  if (match === '*' && noneMatch === null) return null
+  return match === null && noneMatch !== '*' && noneMatch?.length === 1 ? noneMatch[0] : undefined
+}
+
+function failed(version: Version): HttpError {
+  const state = version === null ? 'does not exist' : `has the version ${version}`
+  return new HttpError(412, 'REFUSED_BY_LAW', `The condition does not hold: the key ${state}.`, etagOf(version))
+}
