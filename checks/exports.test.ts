@@ -24,7 +24,7 @@ const OFFERED = `
   putBody readGetAnswer readIsland refound restore setPresence systemClock
   TlsCertificates TlsOptions TlsTrust
 `
-const INTERNAL = `
+const DEPRECATED = `
   ANSWERS_BYTES_MAX Answer Answered BROKEN BallotNumber BodyJson BookFile BrokenLawError CLOSE_TIMEOUT_MS
   CONNECTION_RATE CONNECTION_RATE_OF_HOST CasAnswer ChamberFacts ChamberOptions Change CloseReason Connection
   ConnectionRateLimit DELETED_MAX DecreeEnvelope DecreeJson DecreeOutcome DeleteAnswer DialFailure DialOptions
@@ -56,16 +56,18 @@ const INTERNAL = `
 const root = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
 const namesIn = (list: string): readonly string[] => list.match(/\b(?!type\b)\w+/g) ?? []
-const source = ['library', 'library-browser'].map((name) => read(`packages/parliament/src/${name}.ts`)).join('')
-const lists = [...source.matchAll(/^(\/\*\* @internal \*\/\n)?export (?:type )?\{([^}]*)\}/gm)]
-const exported = (isInternal: boolean) =>
-  lists.flatMap(([, mark, list = '']) => ((mark !== undefined) === isInternal ? namesIn(list) : [])).sort()
+const sourceOf = (name: string) =>
+  ['', '-browser'].map((end) => read(`packages/parliament/src/${name}${end}.ts`)).join('')
+const [offered, deprecated] = [sourceOf('library'), sourceOf('library-deprecated')]
+const exportedBy = (source: string) =>
+  [...source.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(([, list = '']) => namesIn(list)).sort()
 
 test('paxon exports these names, and passes on no package as a whole', () => {
-  expect(exported(false)).toEqual(namesIn(OFFERED).toSorted())
-  expect(exported(true)).toEqual(namesIn(INTERNAL).toSorted())
-  expect(source.match(/^export (?:type )?\*.*/gm)).toEqual(["export * from './library-browser.js'"])
-  expect(namesIn(OFFERED + INTERNAL)).toEqual(expect.arrayContaining(Object.keys(paxon)))
+  expect(exportedBy(offered)).toEqual(namesIn(OFFERED).toSorted())
+  expect(exportedBy(deprecated.replace(/^ {2}\/\*\* @deprecated \*\/ (?:type )?\w+,$/gm, ''))).toEqual([])
+  expect(exportedBy(deprecated.replaceAll('@deprecated', ''))).toEqual(namesIn(DEPRECATED).toSorted())
+  expect((offered + deprecated).match(/^export (?:type )?\* from '(?!\.\/library-).*/gm)).toBeNull()
+  expect(namesIn(OFFERED + DEPRECATED)).toEqual(expect.arrayContaining(Object.keys(paxon)))
 })
 
 test('paxon offers the whole client library', () => {

@@ -3,10 +3,6 @@
  * never be taken back: the packages also export what only their neighbours need. `checks/exports.test.ts` pins them.
  */
 
-export * from './library-browser.js'
-
-// What the manual offers, and the types that go with it.
-
 export {
   commandGod,
   type EndIslandOptions,
@@ -41,49 +37,5 @@ export {
   type Secrets,
 } from '@paxon/priest'
 export { TestParliament, type TestParliamentOptions } from '@paxon/simulator'
-
-// What the manual does not offer. These stay because a release has exported them; add no name here.
-
-/** @internal */
-export {
-  type ChamberFacts,
-  type ChamberOptions,
-  chamberPages,
-  FOUNDING_BEAT_MS,
-  HELLO_MS,
-  hasGod,
-  ISLAND_PORT,
-  ISLAND_SIZE,
-  LEAVE_MS,
-  type Pages,
-  PRESENCE_MS,
-  PRIEST_CHANGES,
-  type PriestChange,
-} from '@paxon/god'
-/** @internal */
-export { nodeMac } from '@paxon/messenger'
-/** @internal */
-export {
-  type BookFile,
-  type Environment,
-  EXIT_INVARIANT,
-  EXIT_LEDGER,
-  FORWARDED_HEAD_BYTES,
-  FORWARDED_REPLIES,
-  GodLink,
-  type GodLinkOptions,
-  type LoopListener,
-  type LoopOptions,
-  lawObjection,
-  MemoryNote,
-  nodeEnvironment,
-  type PeerSender,
-  PriestLoop,
-  REQUEST_LIMITS,
-  type RequestLimits,
-  type Stopped,
-  type StoppedNote,
-  silentLog,
-  stoppedFile,
-  TICK_MS,
-} from '@paxon/priest'
+export * from './library-browser.js'
+export * from './library-deprecated.js'
