@@ -12,7 +12,7 @@ import {
   trusting,
   WebSocketNetwork,
 } from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError, type PriestStatus, roundTripFrom } from '@paxon/wire'
+import { badRequest, checkOptionsOf, nameValue, ParliamentError, type PriestStatus, roundTripFrom } from '@paxon/wire'
 import { readBackup } from './backup.js'
 import type { Answer, Operation, RollReply, RollRequest } from './calls/call.js'
 import { decode, encode, type LawCalls, storedIn } from './calls/law-calls.js'
@@ -68,12 +68,13 @@ import { WebLockManager, type WebLocks } from './locks/web-locks.js'
 import {
   type CallOptions,
   type CitizenOptions,
-  checkCallOptions,
+  checkCall,
   checkCitizenOptions,
-  checkOptionsOf,
+  checkSignal,
   deadlineFrom,
   type InquiryOptions,
   levelFrom,
+  OF_CITIZEN,
   OF_INQUIRY,
   parliamentFrom,
   withPriestHere,
@@ -178,8 +179,10 @@ export class Citizen {
    * @example const citizen = await Citizen.connect({ at: 'ws://127.0.0.1:4701' })
    */
   static async connect(options: CitizenOptions & CallOptions): Promise<Citizen> {
-    // Only `connect` has a signal, so the constructor would warn of it.
-    const citizen = new Citizen(options?.signal === undefined ? options : withoutSignal(options))
+    checkOptionsOf('a Citizen', options, { ...OF_CITIZEN, signal: true })
+    const { signal, ...ofCitizen } = options
+    checkSignal(signal)
+    const citizen = new Citizen(ofCitizen)
     try {
       const limits = citizen.#limits(options)
       await new Promise<void>((done, fail) => citizen.#calls.add({ kind: 'connect', done }, limits, fail))
@@ -216,7 +219,7 @@ export class Citizen {
    */
   delete(key: string, options?: CallOptions): Promise<Deleted> {
     const body = () => {
-      checkOptionsOf('delete', options)
+      checkCall('delete', options)
       return encode(() => deleteBody(key), { key })
     }
     return this.#petition(body, options, ({ decree, body: answer }) => {
@@ -282,7 +285,7 @@ export class Citizen {
    */
   get(key: string, options?: InquiryOptions): Promise<Got> {
     const question = () => {
-      checkOptionsOf('get', options, OF_INQUIRY)
+      checkCall('get', options, OF_INQUIRY)
       return encode(() => getQuestion(key), { key })
     }
     return this.#inquiry(question, options, ({ decree, by, body: answer }) => {
@@ -527,7 +530,7 @@ export class Citizen {
     // The answer is copied: it is a view of the whole frame, which would stay in memory with it.
     const read = ({ decree, body: answer }: Answer) => ({ decree, answer: answer.slice() })
     const copy = () => {
-      checkOptionsOf('propose', options)
+      checkCall('propose', options)
       return copyOf(body)
     }
     return this.#petition(copy, options, read)
@@ -543,7 +546,7 @@ export class Citizen {
   inquire(question: Uint8Array, options?: InquiryOptions): Promise<Inquired> {
     const read = ({ decree, by, body: answer }: Answer) => ({ decree, by, answer: answer.slice() })
     const copy = () => {
-      checkOptionsOf('inquire', options, OF_INQUIRY)
+      checkCall('inquire', options, OF_INQUIRY)
       return copyOf(question)
     }
     return this.#inquiry(copy, options, read)
@@ -556,7 +559,7 @@ export class Citizen {
    * @example const { name, president, applied } = await citizen.status()
    */
   async status(options?: CallOptions): Promise<PriestStatus> {
-    checkOptionsOf('status', options)
+    checkCall('status', options)
     const limits = this.#limits(options)
     return new Promise((done, fail) => this.#calls.add({ kind: 'status', done }, limits, fail))
   }
@@ -584,7 +587,7 @@ export class Citizen {
    * @example const { seats, waitsFor } = await citizen.roll()
    */
   async roll(options?: CallOptions): Promise<RollStatus> {
-    checkOptionsOf('roll', options)
+    checkCall('roll', options)
     return await this.#rollCall(options).read()
   }
 
@@ -598,7 +601,7 @@ export class Citizen {
    * @example await citizen.changeRoll({ add: ['delta'], remove: ['beta'] })
    */
   async changeRoll(wish: RollWish, options?: ChangeRollOptions): Promise<RollStatus> {
-    checkOptionsOf('changeRoll', options, OF_ROLL_CHANGE)
+    checkCall('changeRoll', options, OF_ROLL_CHANGE)
     return await this.#rollCall(options, ROLL_CHANGE_MS).change(wish, this.#defaultLimits.deadlineMs, options?.onWait)
   }
 
@@ -608,7 +611,7 @@ export class Citizen {
    * @example const { cancelled } = await citizen.cancelRollChange()
    */
   async cancelRollChange(options?: CallOptions): Promise<RollStatus & { readonly cancelled: boolean }> {
-    checkOptionsOf('cancelRollChange', options)
+    checkCall('cancelRollChange', options)
     return await this.#rollCall(options).cancel()
   }
 
@@ -618,7 +621,7 @@ export class Citizen {
    * @example await citizen.preside('gamma')
    */
   async preside(name: string, options?: CallOptions): Promise<RollStatus> {
-    checkOptionsOf('preside', options)
+    checkCall('preside', options)
     return await this.#rollCall(options).preside(name)
   }
 
@@ -644,7 +647,7 @@ export class Citizen {
   backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
     return readBackup({
       status: () => {
-        checkOptionsOf('backup', options)
+        checkCall('backup', options)
         return this.status({ signal: options?.signal, deadlineMs: options?.deadlineMs })
       },
       call: (build, leastMs = 0) =>
@@ -706,8 +709,8 @@ export class Citizen {
     pages?: Extract<Operation, { kind: 'inquiry' }>['pages'],
   ): Promise<T> {
     return new Promise((resolve, fail) => {
-      const limits = this.#limits(options)
       const question = checkedBytes(build())
+      const limits = this.#limits(options)
       let level = levelFrom(options)
       const { decree: lastSeen } = this.#lastSeen
       let seen = Math.max(lastSeen, options?.atLeast ?? 0)
@@ -721,14 +724,11 @@ export class Citizen {
 
   #limits(options?: CallOptions): CallLimits {
     if (options === undefined) return this.#defaultLimits
-    checkCallOptions(options)
     const { signal, deadlineMs } = options
     const ms = deadlineMs === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(deadlineMs)
     return { signal, deadlineMs: ms, wholeMs: wholeMsOf(options) }
   }
 }
-
-const withoutSignal = ({ signal: _, ...options }: CitizenOptions & CallOptions): CitizenOptions => options
 
 /** One timer serves many calls, so it must not keep the async context of the call that has set it. */
 const withTimersInBackground = (clock: Clock): Clock => ({

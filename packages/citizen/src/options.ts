@@ -1,14 +1,15 @@
-import { type Clock, type Network, type OptionNames, type Secret, type TlsTrust, warnOfIgnored } from '@paxon/messenger'
+import type { Clock, Network, Secret, TlsTrust } from '@paxon/messenger'
 import {
   badRequest,
   checkMs,
-  checkOptions,
+  checkOptionsOf,
   LEVELS,
   type Level,
   nameValue,
+  type OptionNames,
+  type OptionRules,
   ParliamentError,
   parliamentSchema,
-  refuseCondition,
 } from '@paxon/wire'
 import { DEADLINE_MS_MAX } from './limits.js'
 
@@ -106,32 +107,27 @@ export interface InquiryOptions extends CallOptions {
 
 export const OF_EVERY_CALL: OptionNames<CallOptions> = { deadlineMs: true, signal: true }
 export const OF_INQUIRY: OptionNames<InquiryOptions> = { ...OF_EVERY_CALL, level: true, atLeast: true }
-const OF_CITIZEN: OptionNames<CitizenOptions> = {
+export const OF_CITIZEN: OptionNames<CitizenOptions> = {
   at: true,
   deadlineMs: true,
-  roundTripMs: true,
+  roundTripMs: 'rare',
   learn: true,
   parliament: true,
   followRestore: true,
   secret: true,
-  tls: true,
-  network: true,
-  clock: true,
-  chance: true,
-  randomHex: true,
+  tls: 'rare',
+  network: 'rare',
+  clock: 'rare',
+  chance: 'rare',
+  randomHex: 'rare',
 }
-
-/** The options of which a misspelling is refused. Other fields cause a warning. */
-export const CALL_OPTIONS = Object.keys(OF_INQUIRY)
-const CITIZEN_OPTIONS = ['at', 'deadlineMs', 'learn', 'parliament', 'followRestore', 'secret', 'signal']
 
 /**
  * Checks the options of a citizen, as far as their values are not checked where they are used.
  * @throws ParliamentError BAD_REQUEST
  */
 export function checkCitizenOptions(options: CitizenOptions): void {
-  checkOptions('the options of a citizen', options, CITIZEN_OPTIONS)
-  warnOfIgnored('a Citizen', options, OF_CITIZEN)
+  checkOptionsOf('a Citizen', options, OF_CITIZEN)
   // The text "false", as from an environment variable, would count as true.
   for (const name of ['learn', 'followRestore'] as const) {
     const given: unknown = options[name]
@@ -151,32 +147,22 @@ export function withPriestHere(options: CitizenOptions): CitizenOptions & { read
   return { ...options, at }
 }
 
-/**
- * Checks the options of a call, as far as every call has them.
- * @throws ParliamentError BAD_REQUEST
- */
-export function checkCallOptions(options: CallOptions): void {
-  checkOptions('the options of a call', options, CALL_OPTIONS)
-  const { signal } = options
+/** Checks the options of a call against its table. @throws ParliamentError BAD_REQUEST */
+export function checkCall(
+  call: string,
+  options: CallOptions | undefined,
+  names: OptionNames = OF_EVERY_CALL,
+  rules?: OptionRules,
+): void {
+  if (options === undefined) return
+  checkOptionsOf(call, options, names, { ...rules, refusesConditions: true })
+  checkSignal(options.signal)
+}
+
+/** @throws ParliamentError BAD_REQUEST */
+export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal !== undefined && typeof signal?.addEventListener !== 'function')
     throw badRequest(`signal is ${nameValue(signal)}: give the signal of an AbortController, or leave it out.`)
-}
-
-/**
- * Checks what a program has given to a call, and warns of what that call ignores.
- * @throws ParliamentError BAD_REQUEST
- */
-export function checkOptionsOf(call: string, options: CallOptions | undefined, names = OF_EVERY_CALL): void {
-  if (options === undefined) return
-  checkCallOptions(options)
-  checkOtherFields(call, options, names)
-}
-
-/** Refuses conditions among the fields that are no options of a call, and warns of the rest. */
-export const checkOtherFields: typeof warnOfIgnored = (call, given = {}, names, advice) => {
-  for (const name of Object.keys(given))
-    if (!Object.hasOwn(names, name)) refuseCondition(call, name, Reflect.get(given, name))
-  warnOfIgnored(call, given, names, advice)
 }
 
 /** Checks a deadline. @throws ParliamentError BAD_REQUEST */

@@ -1,6 +1,14 @@
-import type { Clock, OptionNames } from '@paxon/messenger'
+import type { Clock } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
-import { badRequest, decodeRollAnswer, nameValue, ParliamentError, type RollAnswer, type RollState } from '@paxon/wire'
+import {
+  badRequest,
+  decodeRollAnswer,
+  nameValue,
+  type OptionNames,
+  ParliamentError,
+  type RollAnswer,
+  type RollState,
+} from '@paxon/wire'
 import type { RollReply, RollRequest } from './calls/call.js'
 import { type CallOptions, OF_EVERY_CALL } from './options.js'
 
@@ -37,7 +45,7 @@ export interface ChangeRollOptions extends CallOptions {
   readonly onWait?: ((roll: RollStatus) => void) | undefined
 }
 
-export const OF_ROLL_CHANGE: OptionNames<ChangeRollOptions> = { ...OF_EVERY_CALL, onWait: true }
+export const OF_ROLL_CHANGE: OptionNames<ChangeRollOptions> = { ...OF_EVERY_CALL, onWait: 'rare' }
 export const ROLL_CHANGE_MS = 600_000
 /** How often a call that waits asks again, ms. */
 const POLL_MS = 100

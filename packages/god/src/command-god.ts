@@ -4,13 +4,11 @@ import {
   type Connection,
   type Network,
   nodeMac,
-  type OptionNames,
   type Secret,
   systemClock,
   type TlsTrust,
   trusting,
   WebSocketNetwork,
-  warnOfIgnored,
 } from '@paxon/messenger'
 import { isName, type Name, nameOf } from '@paxon/synod'
 import {
@@ -18,7 +16,7 @@ import {
   badRequest,
   CLOSE,
   checkMs,
-  checkOptions,
+  checkOptionsOf,
   cleanText,
   decodeGodMessage,
   encodeGodMessage,
@@ -26,6 +24,7 @@ import {
   type GodMessage,
   isAddress,
   nameValue,
+  type OptionNames,
   ParliamentError,
 } from '@paxon/wire'
 import { nodeRandomHex } from './random-hex.js'
@@ -164,8 +163,7 @@ const PRESENCE_OPTIONS: OptionNames<PresenceOptions> = {
  * {@link commandGod}
  */
 export async function setPresence(options: PresenceOptions): Promise<void> {
-  checkOptions('the options of setPresence', options, Object.keys(PRESENCE_OPTIONS))
-  warnOfIgnored('setPresence', options, PRESENCE_OPTIONS)
+  checkOptionsOf('setPresence', options, PRESENCE_OPTIONS)
   const { god, name, present, deadlineMs = DEADLINE_MS, ...known } = options
   const url = typeof god === 'string' ? cleanText(god) : ''
   if (!isAddress({ peer: url, citizens: url }))

@@ -3,15 +3,14 @@
  * Node's.
  */
 import type { Clock } from './clocks.js'
-import type { WarnOfIgnored } from './ignored-options.js'
 import type { Network } from './network.js'
 import type { TlsTrust } from './tls/options.js'
 
+export { type OptionNames, warnOfIgnored } from '@paxon/wire'
 export { BrowserNetwork as WebSocketNetwork } from './browser/network.js'
 export * from './clocks.js'
 export * from './connection-rate-limit.js'
 export type * from './http-service.js'
-export type { OptionNames } from './ignored-options.js'
 export * from './memory/hub.js'
 export { MemoryNetwork } from './memory/network.js'
 export * from './network.js'
@@ -26,15 +25,6 @@ export * from './secret/proofs.js'
 export { missingWebMacReason as missingMacReason, webMac as platformMac } from './secret/proofs.js'
 export * from './tls/options.js'
 export type { WebSocketSettings } from './websocket/options.js'
-
-/**
- * A page has nothing like the warnings of Node, and this package does not write to the console.
- * @internal
- */
-export const warn = (_code: string, _message: string): void => {}
-
-/** @internal */
-export const warnOfIgnored: WarnOfIgnored = () => {}
 
 /**
  * Starts work outside of the caller's async context, which timers, sockets and promises would inherit. Otherwise a trace

@@ -5,6 +5,88 @@ import { nearestName } from './user-text.js'
 
 export const badRequest = (message: string): ParliamentError => new ParliamentError('BAD_REQUEST', message)
 
+/**
+ * The table of a call's options. The type sees to it that none is left out. A misspelling of an option is refused,
+ * unless the option is `rare`: a program's own `lock` is no misspelt `clock`.
+ */
+export type OptionNames<Options = Record<string, unknown>> = Readonly<Record<keyof Options, true | 'rare'>>
+
+export interface OptionRules {
+  /** Names the argument in errors. Default: `the options of CALL`. */
+  readonly what?: string
+  /** What the warning advises, by the name of the ignored field. */
+  readonly advice?: ReadonlyMap<string, string>
+  /** Set it for calls on the store. Elsewhere a field such as `version` is harmless. */
+  readonly refusesConditions?: boolean
+}
+
+/**
+ * The one check of a call's options. It refuses what is no object, and misspelt options. Other fields only cause a
+ * warning, since a program may hand over an object of its own that has more in it.
+ * @param call names the call in messages: `cas`, `a Priest`
+ * @throws ParliamentError BAD_REQUEST
+ */
+export function checkOptionsOf(call: string, given: unknown, names: OptionNames, rules: OptionRules = {}): void {
+  if (isObject(given) && Object.keys(given).every((name) => Object.hasOwn(names, name))) return
+  const common = Object.keys(names).filter((name) => names[name] === true)
+  checkOptions(rules.what ?? `the options of ${call}`, given, common)
+  if (rules.refusesConditions)
+    for (const [name, value] of Object.entries(given))
+      if (!Object.hasOwn(names, name)) refuseCondition(call, name, value)
+  warnOfIgnored(call, given, names, rules.advice)
+}
+
+const isObject = (given: unknown): given is object =>
+  typeof given === 'object' && given !== null && !Array.isArray(given)
+
+/** The most fields that are remembered, since their names may come from data. */
+const REMEMBERED_MAX = 1_000
+/** Fields that resemble no option. To find that out again would cost more than the rest of a call. */
+const harmless = new Set<string>()
+const warned = new Set<string>()
+
+/**
+ * Refuses what is no object, and misspelt names. Use it alone where the caller refuses other fields by itself.
+ * @param what names the argument in messages: `the range of keys`
+ * @throws ParliamentError BAD_REQUEST
+ */
+export function checkOptions(what: string, given: unknown, names: readonly string[]): asserts given is object {
+  if (!isObject(given)) throw badRequest(`The argument with ${what} must be an object, and not ${nameValue(given)}.`)
+  for (const name of Object.keys(given)) {
+    if (names.includes(name) || (name.length < MISSPELT_LETTERS && !(name.toLowerCase() in OTHER_NAMES))) continue
+    const field = `${names} ${name}`
+    if (harmless.has(field)) continue
+    const meant = optionMeant(name, names)
+    if (meant === null && harmless.size < REMEMBERED_MAX) harmless.add(field)
+    if (meant !== null && !(meant in given)) throw badRequest(`"${name}" is not among ${what}: write ${meant}.`)
+  }
+}
+
+/** Warns once for each call and unknown field, and never throws. It shows no values, since one may be a secret. */
+export function warnOfIgnored(call: string, given: unknown, names: OptionNames, advice?: OptionRules['advice']): void {
+  const ignored: string[] = []
+  for (const name of isObject(given) ? Object.keys(given) : []) {
+    const field = `${call} ${name}`
+    if (Object.hasOwn(names, name) || Reflect.get(Object(given), name) === undefined) continue
+    if (warned.has(field) || warned.size >= REMEMBERED_MAX) continue
+    warned.add(field)
+    ignored.push(name)
+  }
+  if (ignored.length === 0) return
+  const options = `Its options are ${Object.keys(names).join(', ') || 'none'}.`
+  const what = new Set(ignored.map((name) => advice?.get(name) ?? options))
+  warn(
+    'PAXON_IGNORED_OPTION',
+    `${call} ignores ${ignored.map((name) => quoted(name)).join(', ')}. ${[...what].join(' ')}`,
+  )
+}
+
+/** Emits a warning in Node. A page has nothing like that, and this library does not write to the console. */
+export function warn(code: string, message: string): void {
+  const platform = globalThis as { process?: { emitWarning?(message: string, options: { code: string }): void } }
+  platform.process?.emitWarning?.(`paxon: ${message}`, { code })
+}
+
 /** Names that other libraries have for an option, in small letters. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   timeout: 'deadlineMs',
@@ -18,35 +100,6 @@ const OTHER_NAMES: Readonly<Record<string, string>> = {
 
 /** A shorter name resembles too many others, unless it is one of those above. */
 const MISSPELT_LETTERS = 4
-
-/**
- * Refuses a list, what is no object, and an object with a misspelt option, which would be ignored. Fields that resemble
- * no option are let through: a program may hand over an object of its own that has more in it.
- * @param what names the options in the message: `the options of a call`
- * @param names the options that users are likely to write; others need not be in the list
- * @throws ParliamentError BAD_REQUEST
- */
-export function checkOptions(what: string, given: unknown, names: readonly string[]): void {
-  if (typeof given !== 'object' || given === null || Array.isArray(given))
-    throw badRequest(`The argument with ${what} must be an object, and not ${nameValue(given)}.`)
-  for (const name of Object.keys(given)) {
-    if (names.includes(name) || (name.length < MISSPELT_LETTERS && !(name.toLowerCase() in OTHER_NAMES))) continue
-    if (harmless.get(names)?.has(name)) continue
-    const meant = optionMeant(name, names)
-    if (meant === null) noteHarmless(name, names)
-    if (meant !== null && !(meant in given)) throw badRequest(`"${name}" is not among ${what}: write ${meant}.`)
-  }
-}
-
-/** Fields that resemble none of these options. To find that out again would cost more than the rest of a call. */
-const harmless = new WeakMap<readonly string[], Set<string>>()
-/** The names of fields may come from data. */
-const HARMLESS_MAX = 64
-
-function noteHarmless(name: string, names: readonly string[]): void {
-  const noted = harmless.get(names) ?? new Set()
-  if (noted.size < HARMLESS_MAX) harmless.set(names, noted.add(name))
-}
 
 /** The option that a name is a misspelling of: `deadlineMS`, `deadline`, `levl`. */
 function optionMeant(name: string, names: readonly string[]): string | null {

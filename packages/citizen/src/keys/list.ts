@@ -1,16 +1,8 @@
 import { type ListRange, listQuestion, readListAnswer } from '@paxon/law'
-import type { OptionNames } from '@paxon/messenger'
-import { badRequest, checkOptions, nameSchema, nameValue } from '@paxon/wire'
+import { badRequest, nameSchema, nameValue, type OptionNames } from '@paxon/wire'
 import type { Answer, StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode } from '../calls/law-calls.js'
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  checkCallOptions,
-  checkOtherFields,
-  type InquiryOptions,
-  OF_INQUIRY,
-} from '../options.js'
+import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 
 /** A key with its value. */
 export interface Entry {
@@ -66,9 +58,9 @@ export type ListInquiry = <T>(
   read: (answer: Answer) => T,
 ) => Promise<T>
 
-const LIST_OPTIONS = [...CALL_OPTIONS, 'values', 'limit']
-/** A list hands `after` on to its first page. */
 const OF_PAGE: OptionNames<PageOptions> = { ...OF_INQUIRY, values: true, limit: true, after: true }
+/** A list hands `after` on to its first page. */
+const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: 'rare' }
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function checkRange(what: KeyRange): void {
@@ -77,8 +69,8 @@ function checkRange(what: KeyRange): void {
 }
 
 /** @throws ParliamentError BAD_REQUEST */
-function checkListOptions(options: PageOptions, names: readonly string[]): void {
-  checkOptions('the options of a list', options, names)
+function checkListOptions(call: string, options: PageOptions, names: OptionNames): void {
+  checkCall(call, options, names)
   const { values, limit, level } = options
   if (values !== undefined && typeof values !== 'boolean')
     throw badRequest(`values is ${nameValue(values)}: it must be true or false.`)
@@ -86,15 +78,12 @@ function checkListOptions(options: PageOptions, names: readonly string[]): void 
     throw badRequest(`limit is ${nameValue(limit)}: it must be a whole number from 1.`)
   if ((level as string | undefined) === 'decree')
     throw badRequest('A list has no level "decree": leave it out, and the list includes all that has passed.')
-  const { signal, deadlineMs, atLeast } = options
-  checkCallOptions({ signal, deadlineMs, ...(atLeast === undefined ? {} : { atLeast }) } as CallOptions)
 }
 
 /** One page of a list, for a program. @throws ParliamentError in its promise */
 export async function page(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
   checkRange(what)
-  checkListOptions(options, [...LIST_OPTIONS, 'after'])
-  checkOtherFields('page', options, OF_PAGE)
+  checkListOptions('page', options, OF_PAGE)
   return await readPage(ask, what, options)
 }
 
@@ -164,7 +153,6 @@ export async function* listEntries(
 /** Checks the arguments at the call, since a generator would only do so when it is read. */
 export function list(ask: ListInquiry, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
-  checkListOptions(options, LIST_OPTIONS)
-  checkOtherFields('list', options, OF_PAGE)
+  checkListOptions('list', options, OF_LIST)
   return listEntries(ask, what, options)
 }

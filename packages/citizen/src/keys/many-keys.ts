@@ -1,9 +1,8 @@
 import { putBody, UNACKED_ANSWERS_MAX } from '@paxon/law'
-import type { OptionNames } from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, checkOptionsOf, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
 import { checkKeys, checkText, encode, type LawCalls } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
-import { type CallOptions, checkOptionsOf, checkOtherFields, OF_EVERY_CALL } from '../options.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import { transact } from './transactions.js'
 
 // The calls that change more keys than one decree can. Each of their decrees has the whole deadline, since no time fits
@@ -31,7 +30,7 @@ export interface PrefixDeleted {
   readonly deleted: number
 }
 
-const OF_PUT_ALL: OptionNames<PutAllOptions> = { ...OF_EVERY_CALL, onProgress: true }
+const OF_PUT_ALL: OptionNames<PutAllOptions> = { ...OF_EVERY_CALL, onProgress: 'rare' }
 
 /** `putAll` begins no further write while this much is under way, so that the citizen has room for other calls. */
 const WRITES_AT_ONCE = UNACKED_ANSWERS_MAX / 2
@@ -47,7 +46,7 @@ export async function putAll(
   entries: Iterable<readonly [key: string, value: string]>,
   options?: PutAllOptions,
 ): Promise<PutAll> {
-  checkOptionsOf('putAll', options, OF_PUT_ALL)
+  checkCall('putAll', options, OF_PUT_ALL)
   const { onProgress = () => {} } = options ?? {}
   if (typeof onProgress !== 'function')
     throw badRequest(`onProgress is ${nameValue(onProgress)}: it must be a function.`)
@@ -99,7 +98,8 @@ function checkedEntries(entries: Iterable<readonly [string, string]>): ReadonlyM
   for (const entry of entries) {
     if (!Array.isArray(entry)) throw badRequest(`Entry ${all.size} is ${nameValue(entry)}: it must be [key, value].`)
     const [key, value, more]: readonly [string, string, ...unknown[]] = entry
-    if (typeof more === 'object' && more !== null) checkOtherFields('an entry of putAll', more, {})
+    if (typeof more === 'object' && more !== null && !Array.isArray(more))
+      checkOptionsOf('an entry of putAll', more, {}, { refusesConditions: true })
     checkText(`The key of entry ${all.size}`, key, true)
     if (all.has(key)) throw badRequest(`The entries have the key ${quoted(key)} twice: give each key once.`)
     try {
@@ -115,7 +115,7 @@ function checkedEntries(entries: Iterable<readonly [string, string]>): ReadonlyM
 
 /** Deletes keys with a prefix until a decree leaves none. */
 export async function deletePrefix(calls: LawCalls, prefix: string, options?: CallOptions): Promise<PrefixDeleted> {
-  checkOptionsOf('deletePrefix', options)
+  checkCall('deletePrefix', options)
   checkText('prefix', prefix)
   checkKeys('the prefix', { prefix }, ['prefix'])
   if (prefix === '')

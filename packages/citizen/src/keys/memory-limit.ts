@@ -1,11 +1,10 @@
 import { limitBody, readLimitAnswer } from '@paxon/law'
-import { warn } from '@paxon/messenger'
-import type { PriestStatus } from '@paxon/wire'
+import { type PriestStatus, warn } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { type CallLimits, PendingCalls } from '../calls/pending-calls.js'
 import { AddressBook } from '../connection/addresses.js'
 import type { SearchOptions } from '../connection/priest-search.js'
-import { type CallOptions, checkOptionsOf } from '../options.js'
+import { type CallOptions, checkCall } from '../options.js'
 
 /** The result of `limitMemory`. */
 export interface MemoryLimited {
@@ -26,7 +25,7 @@ export async function limitMemory(
   bytes: number,
   options?: CallOptions,
 ): Promise<MemoryLimited> {
-  checkOptionsOf('limitMemory', options)
+  checkCall('limitMemory', options)
   const { book, clock, times } = search
   const endsAt = clock.now() + calls.deadlineMs(options?.deadlineMs)
   const limited = await calls.petition(
@@ -42,7 +41,7 @@ export async function limitMemory(
   if (smallest === undefined || limited.limit <= smallest.heap / 2) return limited
   const heapMiB = Math.floor(smallest.heap / 2 ** 20)
   const warning = `The memory limit is more than half of the heap of ${smallest.name}, ${heapMiB} MiB, and a priest with a full heap ends. Set at most ${Math.floor(heapMiB / 2)} MiB, or start it with NODE_OPTIONS=--max-old-space-size=MIB.`
-  warn('PAXON_MEMORY_LIMIT', `paxon: ${warning}`)
+  warn('PAXON_MEMORY_LIMIT', warning)
   return { ...limited, warning }
 }
 

@@ -11,7 +11,7 @@ import {
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
 import { type Lease, leaseId } from '../locks/leases.js'
-import { type CallOptions, checkOptionsOf } from '../options.js'
+import { type CallOptions, checkCall } from '../options.js'
 
 /** One operation of a transaction. It sees what those before it have changed. */
 export type TransactStep =
@@ -122,7 +122,7 @@ export function transact<const Then extends readonly TransactStep[], const Else 
 ): Promise<Transacted<Then, Else>> {
   return petition(
     () => {
-      checkOptionsOf('transact', options)
+      checkCall('transact', options)
       return bodyOf(given)
     },
     options,

@@ -10,19 +10,11 @@ import {
   type TransactOperation,
   transactBody,
 } from '@paxon/law'
-import type { OptionNames } from '@paxon/messenger'
-import { badRequest, checkOptions } from '@paxon/wire'
+import { badRequest, checkOptionsOf, type OptionNames } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom, storedIn } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/leases.js'
-import {
-  CALL_OPTIONS,
-  type CallOptions,
-  checkCallOptions,
-  checkOptionsOf,
-  checkOtherFields,
-  OF_EVERY_CALL,
-} from '../options.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import { transact } from './transactions.js'
 
 // The calls that write one key, with a lease, a time to live, or neither.
@@ -77,13 +69,10 @@ export type Swapped = {
 )
 
 const OF_WRITE: OptionNames<PutOptions> = { lease: true, ...OF_EVERY_CALL }
-const OF_EXPIRING_PUT: OptionNames<PutOptions & KeyTtl> = { ...OF_WRITE, ttlMs: true }
+const OF_EXPIRING_PUT: OptionNames<PutOptions & KeyTtl> = { ...OF_WRITE, ttlMs: 'rare' }
 const OF_INCREMENT: OptionNames<IncrementOptions> = { by: true, ttlMs: true, ...OF_EVERY_CALL }
-const PUT_OPTIONS = [...CALL_OPTIONS, 'lease']
-const INCREMENT_OPTIONS = Object.keys(OF_INCREMENT)
-const CHANGE_FIELDS = ['to', 'if', 'ifVersion', 'ifAbsent']
-const OF_CHANGE = { to: true, if: true, ifVersion: true, ifAbsent: true, lease: true } as const
-const OF_EXPIRING_CHANGE = { ...OF_CHANGE, ttlMs: true } as const
+const OF_CHANGE = { to: true, if: true, ifVersion: true, ifAbsent: true, lease: 'rare' } as const
+const OF_EXPIRING_CHANGE = { ...OF_CHANGE, ttlMs: 'rare' } as const
 
 /** What this store and others call the time after which a key ends. */
 const TTL_NAMES = ['ttl', 'ttlMs', 'EX', 'expiresIn']
@@ -98,12 +87,11 @@ const expires = (options: (PutOptions & KeyTtl) | undefined): boolean =>
 /** The body of a `put`. @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 export function putWith(key: string, value: string, options?: PutOptions & KeyTtl): Uint8Array {
   if (options === undefined) return encode(() => putBody(key, value), { key, value })
-  checkOptions('the options of a put', options, PUT_OPTIONS)
   if (expires(options)) {
-    checkOptionsOf('put', options, OF_EXPIRING_PUT)
+    checkCall('put', options, OF_EXPIRING_PUT)
     return bodyOf({ put: key, value, ttlMs: keyTtlFrom('ttlMs', options.ttlMs) }, { key, value })
   }
-  const ttl = TTL_NAMES.find((name) => Reflect.get(options, name) !== undefined)
+  const ttl = TTL_NAMES.find((name) => Reflect.get(Object(options), name) !== undefined)
   if (ttl !== undefined && options.lease === undefined)
     throw badRequest(`A put has no "${ttl}": write ttlMs, with a time in ms.`)
   const lease = leaseFor('put', options)
@@ -117,8 +105,7 @@ export const versionIn = (answer: Uint8Array, options: (PutOptions & KeyTtl) | u
 /** Adds to a counter. @throws ParliamentError in its promise */
 export function increment(calls: LawCalls, key: string, options?: IncrementOptions): Promise<Incremented> {
   const body = () => {
-    if (options !== undefined) checkOptions('the options of an increment', options, INCREMENT_OPTIONS)
-    checkOptionsOf('increment', options, OF_INCREMENT)
+    checkCall('increment', options, OF_INCREMENT)
     const { by = 1, ttlMs } = options ?? {}
     const step = { increment: key, by: stepFrom('by', by) }
     return bodyOf(ttlMs === undefined ? step : { ...step, ttlMs: keyTtlFrom('ttlMs', ttlMs) }, { key })
@@ -139,16 +126,15 @@ const resultIn = (answer: Uint8Array) => decode(readTransactAnswer, answer, 'unk
  * @throws ParliamentError BAD_REQUEST
  */
 export function leaseFor(call: string, options: PutOptions | undefined): number | undefined {
-  if (options === undefined) return undefined
-  checkCallOptions(options)
-  const lease = options.lease === undefined ? undefined : leaseId('lease', options.lease)
-  checkOtherFields(call, options, OF_WRITE, ADVICE)
-  return lease
+  checkCall(call, options, OF_WRITE, { advice: ADVICE })
+  return options?.lease === undefined ? undefined : leaseId('lease', options.lease)
 }
 
 /** Compares and sets. @throws ParliamentError in its promise */
 export async function cas(calls: LawCalls, key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
-  checkOptions('the new value and condition of cas', change, CHANGE_FIELDS)
+  const names = (change?.lease ?? options?.lease) === undefined ? OF_EXPIRING_CHANGE : OF_CHANGE
+  const rules = { what: 'the new value and condition of cas', advice: ADVICE, refusesConditions: true }
+  checkOptionsOf('the second argument of cas', change, names, rules)
   const {
     to,
     if: value,
@@ -160,7 +146,6 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
   const condition = (isAbsent ? { to, if: value, ifAbsent: true } : change) as { readonly to: string } & CasCondition
   const body = encode(() => casBody(key, condition), value === undefined ? { key, to } : { key, to, if: value })
   const lease = leaseOfCas(change, options)
-  checkOtherFields('the second argument of cas', change, lease === undefined ? OF_EXPIRING_CHANGE : OF_CHANGE, ADVICE)
   const ttlMs = lease === undefined && change.ttlMs !== undefined ? keyTtlFrom('ttlMs', change.ttlMs) : undefined
   if (lease === undefined && ttlMs === undefined)
     return await calls.petition(

@@ -12,14 +12,14 @@ import {
   readRenewAnswer,
   renewQuestion,
 } from '@paxon/law'
-import { type Clock, inBackground, type OptionNames, SharedTimer } from '@paxon/messenger'
-import { badRequest, checkOptions, nameValue, type ParliamentError } from '@paxon/wire'
+import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
+import { badRequest, nameValue, type OptionNames, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf } from '../deadline.js'
 import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
 import { DEADLINE_MS_MAX } from '../limits.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
-import { CALL_OPTIONS, type CallOptions, checkOptionsOf, checkOtherFields, OF_EVERY_CALL } from '../options.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../times.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
@@ -326,7 +326,7 @@ export class KeptLease implements Lease {
   }
 
   async end(options?: CallOptions): Promise<boolean> {
-    checkOptionsOf('the end of a lease', options)
+    checkCall('the end of a lease', options)
     return await this.#leases.end(this, options)
   }
 
@@ -342,8 +342,7 @@ export function leaseWishFrom(
   times: Times,
   options: LeaseOptions = {},
 ): { readonly ttlMs: number; readonly limits: CallOptions } {
-  checkOptions('the options of a lease', options, [...CALL_OPTIONS, 'ttlMs'])
-  checkOtherFields('lease', options, OF_LEASE)
+  checkCall('lease', options, OF_LEASE)
   const { ttlMs, signal, deadlineMs } = options
   return { ttlMs: ttlFrom(times, ttlMs), limits: { signal, deadlineMs } }
 }

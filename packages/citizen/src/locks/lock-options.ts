@@ -1,8 +1,7 @@
 import { LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '@paxon/law'
-import type { OptionNames } from '@paxon/messenger'
-import { badRequest, checkOptions, nameValue, ParliamentError, utf8 } from '@paxon/wire'
+import { badRequest, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
 import { checkText } from '../calls/law-calls.js'
-import { CALL_OPTIONS, type CallOptions, checkCallOptions, checkOtherFields, OF_EVERY_CALL } from '../options.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../times.js'
 import { ttlFrom } from './leases.js'
 
@@ -42,7 +41,6 @@ export interface Wish {
   readonly limits: CallOptions
 }
 
-const LOCK_OPTIONS = [...CALL_OPTIONS, 'ttlMs', 'waitMs', 'mode', 'permits', 'value']
 const OF_LOCK: OptionNames<LockOptions> = {
   ttlMs: true,
   waitMs: true,
@@ -55,8 +53,7 @@ const OF_LOCK: OptionNames<LockOptions> = {
 /** @throws ParliamentError BAD_REQUEST */
 export function wishFrom(times: Times, name: string, options: LockOptions = {}): Wish {
   checkLockName(name)
-  checkOptions('the options of a lock', options, LOCK_OPTIONS)
-  checkOtherFields('a lock', options, OF_LOCK)
+  checkCall('a lock', options, OF_LOCK)
   const {
     ttlMs,
     waitMs = Number.POSITIVE_INFINITY,
@@ -66,8 +63,6 @@ export function wishFrom(times: Times, name: string, options: LockOptions = {}):
     signal,
     deadlineMs,
   } = options
-  const limits = { signal, deadlineMs }
-  checkCallOptions(limits)
   if (!(typeof waitMs === 'number' && waitMs >= 0))
     throw badRequest(
       `waitMs is ${nameValue(waitMs)}, and must be a number from 0 on: make it one, as with Number(text).`,
@@ -86,7 +81,7 @@ export function wishFrom(times: Times, name: string, options: LockOptions = {}):
     op: mode === 'shared' ? 'share' : 'lock',
     permits,
     value,
-    limits,
+    limits: { signal, deadlineMs },
   }
 }
 

@@ -8,11 +8,11 @@ import {
   readLocksAnswer,
   WAITING_SHOWN_MAX,
 } from '@paxon/law'
-import { badRequest, checkOptions, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, checkOptionsOf, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
 import type { ListInquiry } from '../keys/list.js'
-import { type CallOptions, checkOptionsOf, checkOtherFields, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { checkLockName, type LockMode } from './lock-options.js'
 
 // Looking at locks, and freeing those of others.
@@ -81,7 +81,7 @@ const modeOf = (shared: boolean | undefined): LockMode => (shared ? 'shared' : '
 export function lockStatus(calls: LawCalls, name: string, options?: InquiryOptions): Promise<LockStatus> {
   const question = () => {
     checkLockName(name)
-    checkOptionsOf('lockStatus', options, OF_INQUIRY)
+    checkCall('lockStatus', options, OF_INQUIRY)
     return encode(() => lockQuestion(name), {})
   }
   return calls.inquiry(question, options, ({ decree, by, body }) => {
@@ -109,7 +109,7 @@ export function listLocks(
 ): AsyncGenerator<ListedLock, undefined> {
   if (typeof what === 'string') throw badRequest(`The range of locks is ${nameValue(what)}: write { prefix: … }.`)
   checkKeys('the range of locks', what, ['prefix'])
-  checkOptionsOf('listLocks', options)
+  checkCall('listLocks', options)
   return locksIn(new LockPages(ask, what.prefix, { signal: options.signal, deadlineMs: options.deadlineMs }))
 }
 
@@ -163,7 +163,7 @@ async function* locksIn(pages: LockPages): AsyncGenerator<ListedLock, undefined>
 export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, options?: CallOptions): Promise<Freed> {
   checkLockName(name)
   const { token, lease, all } = whoseFrom(whose)
-  checkOptionsOf('freeLock', options)
+  checkCall('freeLock', options)
   const limits = { signal: options?.signal, deadlineMs: options?.deadlineMs }
   const free = (of: number) =>
     calls.petition(
@@ -195,8 +195,8 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
 
 /** @throws ParliamentError BAD_REQUEST */
 function whoseFrom(whose: WhoseLock): WhoseLock {
-  checkOptions('the holder of a lock', whose, ['token', 'lease', 'all'])
-  checkOtherFields('freeLock', whose, { token: true, lease: true, all: true })
+  const rules = { what: 'the holder of a lock', refusesConditions: true }
+  checkOptionsOf('freeLock', whose, { token: true, lease: true, all: true }, rules)
   const { token, lease, all } = whose
   for (const [what, given] of Object.entries(lease === undefined ? { token } : { token, lease }))
     if (!(Number.isSafeInteger(given) && given >= 1))

@@ -7,7 +7,7 @@ import { onAbort } from '../calls/pending-calls.js'
 import { limitsIn, stepOf } from '../deadline.js'
 import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from '../errors.js'
 import { DEADLINE_MS_MAX } from '../limits.js'
-import { type CallOptions, checkOptionsOf } from '../options.js'
+import { type CallOptions, checkCall } from '../options.js'
 import type { LockEvent, PlaceEvent, Watches } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
 import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases } from './leases.js'
@@ -126,7 +126,7 @@ export class Locks {
     let watched: LockEvents | null = null
     const leaders = leadersAmong(() => {
       checkLockName(name)
-      checkOptionsOf('leaders', options)
+      checkCall('leaders', options)
       watched = this.#watches.watchLock(name, limitsIn(options))
       return watched
     })

@@ -1,9 +1,9 @@
 import { EMPTY_QUESTION, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { badRequest, checkOptions, nameValue, type Topic, textOf } from '@paxon/wire'
+import { badRequest, nameValue, type Topic, textOf } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import { type ListInquiry, pageOf, readPage } from '../keys/list.js'
-import { type CallOptions, checkCallOptions, checkOtherFields } from '../options.js'
+import { type CallOptions, checkCall } from '../options.js'
 import type { Times } from '../times.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
 import { KeyMirror, type Mirror, type MirrorEvent } from './mirror.js'
@@ -62,8 +62,7 @@ export class Watches {
 
   watch(what: Watched, options: WatchOptions = {}): AsyncIterableIterator<WatchEvent, undefined> {
     const topic = topicFrom(what)
-    checkOptions('the options of a watch', options, ['after', 'signal', 'deadlineMs'])
-    checkOtherFields('watch', options, { after: true, signal: true, deadlineMs: true })
+    checkCall('watch', options, { after: true, signal: true, deadlineMs: true })
     const { after } = options
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
       throw badRequest(`after is ${nameValue(after)}: it must be the number of a decree.`)
@@ -72,8 +71,7 @@ export class Watches {
 
   mirror(what: Watched, options: CallOptions = {}): Mirror {
     const topic = topicFrom(what)
-    checkOptions('the options of a mirror', options, ['signal', 'deadlineMs'])
-    checkOtherFields('mirror', options, { signal: true, deadlineMs: true })
+    checkCall('mirror', options, { signal: true, deadlineMs: true })
     const { clock, feed, times } = this.#options
     const { signal } = options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
@@ -125,7 +123,6 @@ export class Watches {
 
   #follow<E>(topic: Topic, options: WatchOptions, reader: EventReader<E>) {
     const { after = null, signal, deadlineMs } = options
-    checkCallOptions({ signal, deadlineMs } satisfies CallOptions)
     const following = new Following<E>({
       topic,
       after,

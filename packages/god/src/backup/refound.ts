@@ -20,16 +20,9 @@ import {
   type SnapshotInfo,
   snapshotsIn,
 } from '@paxon/ledger'
-import {
-  type OptionNames,
-  systemClock,
-  type TlsTrust,
-  trusting,
-  WebSocketNetwork,
-  warnOfIgnored,
-} from '@paxon/messenger'
+import { systemClock, type TlsTrust, trusting, WebSocketNetwork } from '@paxon/messenger'
 import { birthOf, type Founding, type Name, nameOf, OLIVE_DAY, Roll, type SeatSet } from '@paxon/synod'
-import { badRequest, definedOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
+import { badRequest, definedOf, nameValue, type Optional, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { Access } from '../ask-priest.js'
 import { hasPriestOrCopy, pidOfPriest } from '../island/folders.js'
 import { priestAt } from '../island/priest-checks.js'
@@ -57,9 +50,9 @@ const OPTIONS: OptionNames<RefoundOptions> = {
   folders: true,
   law: true,
   secret: true,
-  tls: true,
-  network: true,
-  clock: true,
+  tls: 'rare',
+  network: 'rare',
+  clock: 'rare',
   ...ISLAND_OPTIONS,
 }
 
@@ -96,8 +89,7 @@ export interface Refounded extends WrittenIsland {
  * wrong option
  */
 export async function refound(wanted: RefoundOptions): Promise<Refounded> {
-  checkIslandOptions('the options of refound', wanted, ['folders', 'law', 'secret'])
-  warnOfIgnored('refound', wanted, OPTIONS)
+  checkIslandOptions('refound', wanted, OPTIONS)
   const { folders, dir, priests, endLeases = false, ...given } = wanted
   if (!Array.isArray(folders) || folders.some((folder) => typeof folder !== 'string'))
     throw badRequest(`folders is ${nameValue(folders)}: give a list with the paths of priests' folders.`)

@@ -1,7 +1,14 @@
 import { resolve } from 'node:path'
-import { type OptionNames, warnOfIgnored } from '@paxon/messenger'
 import { isName, type Name, SEATS_MAX } from '@paxon/synod'
-import { badRequest, checkOptions, definedOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
+import {
+  badRequest,
+  checkOptionsOf,
+  definedOf,
+  nameValue,
+  type Optional,
+  type OptionNames,
+  ParliamentError,
+} from '@paxon/wire'
 import { type BackupFile, BackupSource } from './backup-source.js'
 import {
   ISLAND_OPTIONS,
@@ -31,8 +38,7 @@ export interface Restored extends WrittenIsland {
  * for a wrong option
  */
 export async function restore(options: RestoreOptions): Promise<Restored> {
-  checkIslandOptions('the options of restore', options, ['file'])
-  warnOfIgnored('restore', options, OPTIONS)
+  checkIslandOptions('restore', options, OPTIONS)
   const { file, dir, priests, endLeases = false, ...given } = options
   if (typeof file !== 'string' && !(file instanceof Uint8Array) && !(Symbol.asyncIterator in Object(file)))
     throw badRequest(`file is ${nameValue(file)}: give the path of a backup as text, all of its bytes, or a stream.`)
@@ -56,11 +62,10 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
 
 /**
  * Checks what a program without types may get wrong in the options of `restore` and `refound`.
- * @param names the options that only one of the two has
  * @throws ParliamentError BAD_REQUEST
  */
-export function checkIslandOptions(what: string, options: NewIslandOptions, names: readonly string[]): void {
-  checkOptions(what, options, ['dir', 'priests', 'endLeases', ...names])
+export function checkIslandOptions(call: string, options: NewIslandOptions, names: OptionNames): void {
+  checkOptionsOf(call, options, names)
   const { dir, priests, endLeases = false } = options
   if (typeof dir !== 'string' || dir === '') throw badRequest(`dir is ${nameValue(dir)}: give the path of a folder.`)
   if (priests !== undefined && !Array.isArray(priests))

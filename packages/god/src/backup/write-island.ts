@@ -2,9 +2,8 @@ import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { firstStateInPieces, type OldLeases, type Pieces } from '@paxon/law'
 import { asErrno, DISK_RESERVE_BYTES, type Disk, isDiskFullError, NodeDisk, writeAll } from '@paxon/ledger'
-import type { OptionNames } from '@paxon/messenger'
 import { birthOf, type Founding, type Name } from '@paxon/synod'
-import { ParliamentError } from '@paxon/wire'
+import { type OptionNames, ParliamentError } from '@paxon/wire'
 import { GOD_LOCK } from '../island/folders.js'
 import { ISLAND_FILE, islandText, UNFINISHED, unstartedIsland } from '../island/island-file.js'
 import { nodeRandomHex } from '../random-hex.js'
@@ -53,11 +52,11 @@ export const ISLAND_OPTIONS: OptionNames<NewIslandOptions & IslandWriterOptions>
   dir: true,
   priests: true,
   endLeases: true,
-  disk: true,
-  removeFolder: true,
-  later: true,
-  randomHex: true,
-  unixMs: true,
+  disk: 'rare',
+  removeFolder: 'rare',
+  later: 'rare',
+  randomHex: 'rare',
+  unixMs: 'rare',
 }
 
 /** Writes on this machine. */

@@ -1,10 +1,17 @@
 import { Citizen, type CitizenOptions, type RollWish } from '@paxon/citizen'
 import { God, ISLAND_NAMES, nodeRandomHex } from '@paxon/god'
 import type { Law } from '@paxon/law'
-import { type OptionNames, systemClock, WebSocketNetwork, warnOfIgnored } from '@paxon/messenger'
+import { systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { type Log, silentLog } from '@paxon/priest'
 import { isName, type Name } from '@paxon/synod'
-import { badRequest, checkOptions, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
+import {
+  badRequest,
+  checkOptionsOf,
+  nameValue,
+  type OptionNames,
+  ParliamentError,
+  type PriestStatus,
+} from '@paxon/wire'
 import { Cuts } from './cuts.js'
 import { TestPriest, type TestPriestOptions } from './test-priest.js'
 
@@ -50,8 +57,7 @@ export class TestParliament {
    * @throws ParliamentError BAD_REQUEST for an invalid option
    */
   static async start(options: TestParliamentOptions = {}): Promise<TestParliament> {
-    checkOptions('the options of a TestParliament', options, Object.keys(OPTIONS))
-    warnOfIgnored('a TestParliament', options, OPTIONS)
+    checkOptionsOf('a TestParliament', options, OPTIONS)
     const { priests: wanted = PRIESTS, law, log = silentLog } = options
     const names = namesFrom(wanted)
     if (law !== undefined && typeof law !== 'function')
