@@ -94,13 +94,13 @@ import type { WatchEvent } from './watches/watch-event.js'
 import { WatchFeed } from './watches/watch-feed.js'
 
 /**
- * A client of a parliament, for Node and browsers. It needs to reach one priest, and goes to another when that one
- * fails. Calls are sent again until they are answered or their deadline is over; a decree that is sent more than once
- * is executed once. No answer shows an earlier state than the answers before.
+ * A client of a parliament, for Node and browsers. Share one among all parts of a program. It needs to reach one
+ * priest, and goes to another when that one fails. It repeats a call until the deadline, and a repeated write is still
+ * carried out once. No answer shows an earlier state than the answers before it.
  *
- * Every call rejects with a `ParliamentError`. Its `code` says what went wrong. Its `outcome` says what is known of the
- * decree: `none` means that it has not passed and will not; `unknown` means that it may have passed, or may still pass.
- *
+ * A call rejects with a `ParliamentError`, whose `code` says what went wrong. Its `outcome` is `none` if the call has
+ * changed nothing and never will, and `unknown` if its decree may have passed or may still pass. A wrong argument, a
+ * misspelt option, and a condition outside of `cas` and `transact` are `BAD_REQUEST`.
  * @example const citizen = await Citizen.connect({ at: ['ws://127.0.0.1:4701', 'ws://127.0.0.1:4702'] })
  * await citizen.put('colour', 'green')
  * console.log((await citizen.get('colour')).value) // → green
@@ -194,14 +194,13 @@ export class Citizen {
   }
 
   /**
-   * Writes a value. It replaces the one that the key has.
+   * Writes a value in place of the one that the key has. It resolves when a majority of the priests has it on disk.
    * @param key 1 to 1,024 bytes of UTF-8
    * @param value at most 1 MiB of UTF-8
-   * @param options with `ttlMs` the key is deleted after that time; with `lease` when that lease ends
-   * @returns the key's new version
-   * @throws ParliamentError `OUTCOME_UNKNOWN` when no answer came in time: the value may be written, or may be still;
-   * `NO_PRESIDENT`, `NO_MAJORITY` or `UNREACHABLE` when certainly nothing was written; `TOO_LARGE`; others as in
-   * docs/CLIENT.md
+   * @param options `ttlMs` or `lease` make the key expire. Without them it stays, even if it had one of them before.
+   * @throws ParliamentError `OUTCOME_UNKNOWN` if no answer came in time, so that the value may be written, now or
+   * later; `NO_PRESIDENT`, `NO_MAJORITY` or `UNREACHABLE` if nothing was written; `TOO_LARGE`; `LEASE_ENDED`;
+   * `REFUSED_BY_LAW` if the store is full; `FORBIDDEN`; others as in docs/ERRORS.md
    * @example const { version } = await citizen.put('colour', 'green')
    */
   put(key: string, value: string, options?: PutOptions & KeyTtl): Promise<Put> {
@@ -212,8 +211,7 @@ export class Citizen {
   }
 
   /**
-   * Deletes a key. It is no error if the key does not exist.
-   * @returns whether the key existed
+   * Deletes a key. It is no error if the key does not exist. To delete on a condition, use {@link transact}.
    * @throws ParliamentError as {@link put}
    * @example const { deleted } = await citizen.delete('colour')
    */
@@ -228,8 +226,8 @@ export class Citizen {
   }
 
   /**
-   * Writes any number of keys, each by a decree of its own, in no certain order. All are checked before the first is
-   * written, and a key may stand only once. Use {@link transact} where others must see all of them or none.
+   * Writes a `Map` or a list of `[key, value]`, in which each key stands once. All entries are checked first. Each is a
+   * decree of its own, in no certain order, so use {@link transact} if others must see all of them or none.
    * @param options `deadlineMs` is the time for each write
    * @throws ParliamentError as {@link put}. If some keys are written by then, the outcome is `unknown`: call it again.
    * @example const { written } = await citizen.putAll(Object.entries({ 'flags/dark': 'on', 'flags/beta': 'off' }))
@@ -239,8 +237,8 @@ export class Citizen {
   }
 
   /**
-   * Deletes all keys that begin with a text. Each decree deletes up to 1,000. An empty text is refused, since it mostly
-   * comes from a variable that is not set.
+   * Deletes all keys that begin with a text. Each decree deletes up to 1,000, so others may see a part of the change.
+   * An empty text is refused, since it mostly comes from a variable that is not set.
    * @param options `deadlineMs` is the time for each decree
    * @throws ParliamentError as {@link put}. If some keys are deleted by then, the outcome is `unknown`: call it again.
    * @example const { deleted } = await citizen.deletePrefix('flags/')
@@ -250,10 +248,9 @@ export class Citizen {
   }
 
   /**
-   * Compare and set: writes `to` if a condition holds, in one step that no other call can interrupt. The condition is
-   * one of `if` (the key has this value), `ifVersion` (it has this version, or with null does not exist) and
-   * `ifAbsent: true` (it does not exist).
-   * @param change with `ttlMs` the key is deleted after that time
+   * Compare and set: writes `to` if a condition holds, in one step that no other call can interrupt.
+   * @param change `to`, perhaps `ttlMs`, and one condition: `if` (the key has this value), `ifVersion` (it has this
+   * version, or with null does not exist) or `ifAbsent: true` (it does not exist)
    * @param options with `lease` the key is deleted when that lease ends
    * @returns whether it held, and the value and version after the call. A condition that does not hold is no error.
    * @throws ParliamentError as {@link put}
@@ -265,10 +262,9 @@ export class Citizen {
 
   /**
    * Adds to a whole number in one step that no other call can interrupt. A key that does not exist counts as 0. The key
-   * keeps its lease and its time to live.
-   * @returns the sum, as a number, and what is left of the time to live
-   * @throws ParliamentError `REFUSED_BY_LAW` if the value is no whole number as JavaScript writes it, or the sum would
-   * be beyond 2^53 - 1, and then nothing has changed; others as {@link put}
+   * keeps its lease and its time to live. If you call it again after an unknown outcome, it may count twice.
+   * @throws ParliamentError `REFUSED_BY_LAW` if the value is more than digits and a minus sign, as with a line end, or
+   * if the sum would be beyond 2^53 - 1; others as {@link put}
    * @example const { value } = await citizen.increment('rate/ada', { ttlMs: 1_000 })
    */
   increment(key: string, options?: IncrementOptions): Promise<Incremented> {
@@ -276,11 +272,10 @@ export class Citizen {
   }
 
   /**
-   * Reads a value. By default the answer includes everything that had passed when the call was made; `level` allows an
-   * older one that costs less.
-   * @returns the value and its version, both null if the key does not exist; `ttlMs` and `lease` if it has them
-   * @throws ParliamentError `NO_PRESIDENT`, `NO_MAJORITY`, `UNREACHABLE` or `BEHIND` when no priest could answer before
-   * the deadline; others as in docs/CLIENT.md. The outcome is always `none`.
+   * Reads a value. By default the answer includes everything that had passed when the call was made.
+   * @returns the value and its version, both null if the key does not exist
+   * @throws ParliamentError `NO_PRESIDENT`, `NO_MAJORITY`, `UNREACHABLE` or `BEHIND` if no priest could answer before
+   * the deadline; `FORBIDDEN`; others as in docs/ERRORS.md. The outcome is always `none`.
    * @example const { value } = await citizen.get('colour', { level: 'local' })
    */
   get(key: string, options?: InquiryOptions): Promise<Got> {
@@ -295,14 +290,12 @@ export class Citizen {
   }
 
   /**
-   * Reads, changes and writes a key in one step that no other call can interrupt. The updates of one key by this
-   * citizen take turns in the order of the calls, unless a `change` takes over a second. The key keeps what is left of
-   * its time to live.
-   * @param change gets the value, null if the key does not exist. It returns the new one, or null to delete the key. It
-   * is called again if somebody else has changed the key meanwhile, so it should do nothing else.
-   * @param options with `lease` the key is deleted when that lease ends, and is written even if its value stays the
-   * same; without one it stays
-   * @returns the value and version that the key has now
+   * Reads, changes and writes a key, and begins again if somebody else has written it in between. This citizen's
+   * updates of one key take turns, unless a `change` takes over a second. The key keeps its time to live.
+   * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. It may
+   * be asynchronous. It may be called several times, so it should have no other effect.
+   * @param options with `lease` the key is deleted when that lease ends, and is written even if its value is the same.
+   * A write without it takes the key's lease away.
    * @throws ParliamentError as {@link put}; `OVERLOADED` if other updates of the key left no room for this one in time
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
    */
@@ -311,9 +304,8 @@ export class Citizen {
   }
 
   /**
-   * Changes and reads several keys in one decree: all of it happens, or nothing. If all conditions in `if` hold, the
-   * steps in `then` are carried out, otherwise those in `else`. All three together may have 128 entries.
-   * @returns whether the conditions held, and a result for each step
+   * Changes and reads several keys in one decree, so nobody sees a part of it. If all conditions in `if` hold, the
+   * steps in `then` are carried out, otherwise those in `else`. The three lists may have 128 entries together.
    * @throws ParliamentError `LEASE_ENDED` if a key was to get a lease that has ended, and then nothing has changed;
    * others as {@link put}
    * @example const { ok } = await citizen.transact({
@@ -330,7 +322,8 @@ export class Citizen {
 
   /**
    * Begins a lease, and renews it until it is ended or this citizen is closed. Keys that are written with it are
-   * deleted when it ends, and so also when this program dies.
+   * deleted when it ends, and so also when this program dies. If its `signal` aborts, begin another and write them
+   * again.
    * @throws ParliamentError as {@link put}
    * @example const lease = await citizen.lease({ ttlMs: 5_000 })
    * await citizen.put('nodes/a', 'http://10.0.0.1', { lease })
@@ -341,12 +334,10 @@ export class Citizen {
   }
 
   /**
-   * Runs a function while this program holds a lock that nobody else holds, and gives the lock back in every case.
-   * Unless `waitMs` is given, it waits for the lock as long as it takes.
-   *
-   * A program that stands still may lose the lock without knowing it. So send `token` along with what you write
-   * elsewhere, and pass `signal` on to what takes long. docs/LOCKS.md says more.
-   * @param work gets the lock, with `token` and `signal`
+   * Waits for a lock, runs `work`, and gives the lock back in every case. A program cannot take a lock twice: the
+   * second call waits for the first. A program that stands still may lose the lock without knowing it. So send `token`
+   * along with what you write elsewhere, and pass `signal` on to what takes long. docs/LOCKS.md says more.
+   * @param options `deadlineMs` limits each request, and neither the waiting nor the work; `signal` ends the waiting
    * @returns what `work` returned
    * @throws ParliamentError `LOCKED` if others held the lock for `waitMs`; `LEASE_ENDED` if the lock was lost before
    * `work` had ended, or if the parliament is so slow that three leases in a row were lost before `work` began; others
@@ -373,8 +364,8 @@ export class Citizen {
   }
 
   /**
-   * The same locks through the Web Locks API: code that was written for `navigator.locks` runs unchanged, and its locks
-   * hold for all machines. Requests and queries reach the parliament in the order of the calls.
+   * The same locks through the Web Locks API, so code for `navigator.locks` runs unchanged and locks for all machines.
+   * Requests and queries reach the parliament in the order of the calls.
    * @example await citizen.locks.request('printer', { ifAvailable: true }, (lock) => console.log(lock?.token))
    */
   get locks(): WebLocks {
@@ -401,7 +392,7 @@ export class Citizen {
   }
 
   /**
-   * Who holds a lock and who waits for it.
+   * Tells who holds a lock and who waits for it.
    * @throws ParliamentError as {@link get}
    * @example const { holders } = await citizen.lockStatus('jobs/nightly')
    */
@@ -436,9 +427,8 @@ export class Citizen {
 
   /**
    * Goes through keys in the order of their bytes in UTF-8. All entries show the state as of one decree.
-   * @param options with `values: false` there are only the keys and their versions
-   * @throws ParliamentError `STATE_GONE` in the iteration if the priest that keeps this state has failed, or if more
-   * than 60 s went by between two pages of up to 1 MiB; others as {@link get}
+   * @throws ParliamentError `STATE_GONE` in the loop if the priest that keeps this state fails or has no room for it,
+   * or if the program takes over 60 s for a page of up to 1 MiB: begin again then; others as {@link get}
    * @example for await (const { key, value } of citizen.list({ prefix: 'nodes/' })) console.log(key, value)
    */
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
@@ -448,10 +438,10 @@ export class Citizen {
   }
 
   /**
-   * One page of {@link list}. It may have fewer entries than `limit`: only `next` says whether there are more.
-   * @param options `after` is the `next` of the page before. All pages show the state as of the first one's decree.
-   * @throws ParliamentError `STATE_GONE` if that state is not kept any more: begin with the first page again; others as
-   * {@link get}
+   * Reads one page of {@link list}. It may have fewer entries than `limit`: only `next` says whether more follow.
+   * @param options `after` is the `next` of the page before, also of another citizen. All pages show the same state.
+   * @throws ParliamentError `STATE_GONE` if that state is not kept any more: begin again, or go on in the present state
+   * with your last key and `'\0'` as `from`; others as {@link get}
    * @example const { entries, next } = await citizen.page({ prefix: 'nodes/' }, { limit: 100 })
    */
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
@@ -461,12 +451,11 @@ export class Citizen {
   }
 
   /**
-   * Follows a key, or all keys with a prefix. First comes the state, then each change once, in the order of the
-   * decrees, whatever fails meanwhile. Where changes had to be left out, as for a program that reads too slowly, the
-   * state comes again. `break`, an abort of `signal` and {@link close} end the loop without an error.
-   * @param options `after` goes on where an earlier watch has stopped
-   * @throws ParliamentError `UNREACHABLE` in the iteration if no priest serves the watch before the deadline;
-   * `BAD_REQUEST` if `after` has not passed yet
+   * Follows a key, or all keys with a prefix. First comes the state, then each change once and in order, also when
+   * priests fail. The state comes again where changes were left out, as for a program that is 4 MiB behind. Without a
+   * majority a watch is only silent, while a {@link mirror} notices. `break`, `signal` and {@link close} end the loop.
+   * @throws ParliamentError `UNREACHABLE` in the loop if no priest serves the watch before the deadline; `BAD_REQUEST`
+   * if `after` has not passed yet; later `WRONG_PARLIAMENT` or `WRONG_SECRET` if all priests refuse this citizen
    * @example for await (const event of citizen.watch({ key: 'colour' })) {
    *   if (event.kind === 'change') console.log(event.changes)
    * }
@@ -476,8 +465,9 @@ export class Citizen {
   }
 
   /**
-   * A read-only map that follows all keys with a prefix, or one key. Reading it costs nothing, and `inTouch` says
-   * whether it may be stale.
+   * Returns a read-only map that follows all keys with a prefix, or one key. It always shows the state as of one
+   * decree, and `inTouch` says whether that may be stale. A write of your own may arrive there after its call has
+   * resolved.
    * @param options `deadlineMs` is the time until it must be ready; `signal` closes it
    * @throws ParliamentError `BAD_REQUEST` for a wrong argument; all other errors come from `ready` and `done`
    * @example const config = citizen.mirror({ prefix: 'config/' })
@@ -506,13 +496,10 @@ export class Citizen {
   }
 
   /**
-   * Sets how much memory the keys and values of the whole parliament may take. What would exceed it is refused with
-   * `REFUSED_BY_LAW`; deletes always work. docs/LIMITS.md has a table of how much a priest needs.
+   * Sets how much memory all keys and values may take on each priest, as docs/LIMITS.md explains. Writes beyond that
+   * are `REFUSED_BY_LAW`, and deletes always work. Above half of a priest's heap, Node warns with `PAXON_MEMORY_LIMIT`.
    * @param bytes at least 1 MiB
-   * @returns the limit and what is used. If it is more than half of a priest's heap, the result has a `warning`, which
-   * Node also prints.
-   * @throws ParliamentError `BAD_REQUEST` while priests of an older release are in the parliament; others as
-   * {@link put}
+   * @throws ParliamentError `BAD_REQUEST` while priests of an older release take part; others as {@link put}
    * @example await citizen.limitMemory(512 * 1024 * 1024)
    */
   limitMemory(bytes: number, options?: CallOptions): Promise<MemoryLimited> {
@@ -520,9 +507,8 @@ export class Citizen {
   }
 
   /**
-   * Passes a decree for a law of your own (`parliament up --law FILE`). The bytes mean what that law makes of them.
+   * Passes a decree for a law of your own (`parliament up --law FILE`), and resolves with what its `apply` returned.
    * @param body at most `BODY_BYTES_MAX` bytes; they are copied, so the array may be changed afterwards
-   * @returns the decree's number and the law's answer
    * @throws ParliamentError as {@link put}
    * @example const { answer } = await citizen.propose(new TextEncoder().encode('{"to":"bob","amount":30}'))
    */
@@ -537,9 +523,8 @@ export class Citizen {
   }
 
   /**
-   * Asks a law of your own. Nothing is changed or written.
+   * Asks a law of your own, and resolves with what its `query` returned. Nothing is changed or written.
    * @param question at most `BODY_BYTES_MAX` bytes; they are copied
-   * @returns the law's answer, and the state that it is from
    * @throws ParliamentError `REFUSED_BY_LAW` when the law throws at the question; others as {@link get}
    * @example const { answer } = await citizen.inquire(new TextEncoder().encode('{"account":"ada"}'))
    */
@@ -553,8 +538,8 @@ export class Citizen {
   }
 
   /**
-   * The status of the priest that this citizen is connected to: its name, which president it hears, how far its law is.
-   * It needs no majority, so it also works when other calls fail.
+   * Tells the status of the priest that this citizen is connected to: its name, which president it hears, and how far
+   * its law is. It needs no majority, so it also works when other calls fail.
    * @throws ParliamentError `UNREACHABLE` when no priest answers before the deadline
    * @example const { name, president, applied } = await citizen.status()
    */
@@ -565,7 +550,7 @@ export class Citizen {
   }
 
   /**
-   * The status together with the last decrees of that priest, if it tells them. This is for the chamber page.
+   * Tells the chamber page the status and the last decrees of a priest.
    * @internal
    */
   static glance(
@@ -592,9 +577,8 @@ export class Citizen {
   }
 
   /**
-   * Gives seats to some priests and takes them from others, in one change. Newcomers are started like any other priest,
-   * before or after this call. It resolves when the removed priests may be stopped and their disks destroyed. To repeat
-   * it does no harm.
+   * Gives seats to some priests and takes them from others, in one change. Start the newcomers before or after this
+   * call. It resolves when the removed priests may be stopped and their disks destroyed. You can safely repeat it.
    * @throws ParliamentError `OUTCOME_UNKNOWN` at the deadline: the message says what the change waits for, and it stays
    * wanted; also if an answer was lost while somebody else asked for another change; `ABORTED` if somebody cancels it;
    * `BAD_REQUEST` for a wrong name, or a roll of no priests or over 31
@@ -635,12 +619,11 @@ export class Citizen {
   }
 
   /**
-   * Saves the state of the whole parliament as of this moment, and gives it in pieces. Written one after another they
-   * are a file for `parliament restore`. Decrees go on meanwhile. If a piece fails, the file is not complete.
-   * @param options `deadlineMs` is the time for each piece; by default the first one may take at least 10 minutes,
-   * since a majority has to write the state to its disks
-   * @throws ParliamentError `BAD_REQUEST` while priests of an older release are in the parliament; others as {@link
-   * get}
+   * Saves the state as of this moment while decrees go on, and yields the pieces of a file for `parliament restore`. If
+   * the loop throws, the file is not complete.
+   * @param options `deadlineMs` is the time for each piece. By default the first one gets at least 10 minutes, since a
+   * majority has to write the state to its disks.
+   * @throws ParliamentError `BAD_REQUEST` while priests of an older release take part; others as {@link get}
    * @example const { writeFile } = await import('node:fs/promises')
    * await writeFile('island.backup', citizen.backup())
    */
@@ -659,14 +642,14 @@ export class Citizen {
     })
   }
 
-  /** Exchanges the authorities that new connections trust. @throws ParliamentError `USAGE`, and changes nothing then */
+  /** Replaces the authorities that new connections trust. @throws ParliamentError `USAGE` if `ca` is invalid */
   setTls(tls: TlsTrust): void {
     this.#tls.set(tls)
   }
 
   /**
-   * Closes the connection. Calls in progress reject with `CLOSED`, with the outcome `none` if they were not sent yet;
-   * so do all later calls. Locks and leases that were not given back end after their time.
+   * Closes the connections, which otherwise keep a Node process alive, and ends watches and mirrors. Calls in progress
+   * and later ones reject with `CLOSED`. Locks and leases stay for their `ttlMs`, so give them back first.
    */
   close(): void {
     this.#leases.close(closedError('none'))
@@ -675,8 +658,8 @@ export class Citizen {
   }
 
   /**
-   * Where the block of `await using` ends: gives all locks back, ends all leases, and closes. Their signals abort first.
-   * It never rejects, and waits for the parliament no longer than `deadlineMs` or 10 s.
+   * Gives all locks back, ends all leases, and closes, at the end of a block with `await using`. The signals of locks
+   * and leases abort first. It never rejects, and waits no longer than `deadlineMs` or 10 s.
    * @example await using client = await Citizen.connect({ at: 'ws://127.0.0.1:4701' })
    * await client.acquire('jobs/nightly')
    */
@@ -686,9 +669,7 @@ export class Citizen {
     return this.#disposed
   }
 
-  /**
-   * One promise for each call, without an async function around it: that would cost as much as the rest of the call.
-   */
+  /** This is no async function, since a second promise would cost as much as the rest of the call. */
   #petition<T>(build: () => Uint8Array, options: CallOptions | undefined, read: (answer: Answer) => T): Promise<T> {
     return new Promise((resolve, fail) => {
       const body = checkedBytes(build())
@@ -715,7 +696,7 @@ export class Citizen {
       const { decree: lastSeen } = this.#lastSeen
       let seen = Math.max(lastSeen, options?.atLeast ?? 0)
       const hasSeen = seen > 0 && seen === lastSeen
-      // A later page shows a state from before what the citizen has seen since, and only one priest has it.
+      // Only one priest keeps the state of a later page, and that state may be older than what the citizen has seen.
       if (pages !== undefined && 'copy' in pages) [level, seen] = ['local', 0]
       const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
       this.#calls.add({ kind: 'inquiry', question, level, seen, hasSeen, pages, done }, limits, fail)
@@ -737,7 +718,6 @@ const withTimersInBackground = (clock: Clock): Clock => ({
   after: (ms, call) => inBackground(() => clock.after(ms, call)),
 })
 
-/** For Node and browsers alike. */
 const platformRandomHex = (bytes: number): string => hexOf(globalThis.crypto.getRandomValues(new Uint8Array(bytes)))
 
 /** Resolves with what `read` finds in the answer, or fails with what it throws. */
@@ -759,10 +739,7 @@ function settleWith<T>(
 /** The bytes are sent later, and again at each retry. The caller may have changed its array by then. */
 const copyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(checkedBytes(bytes))
 
-/**
- * Checked here, since a priest would close the connection, and with it end other calls too.
- * @throws ParliamentError BAD_REQUEST, TOO_LARGE
- */
+/** A priest that got wrong bytes would close the connection, and so end other calls too. */
 function checkedBytes(bytes: Uint8Array): Uint8Array {
   // Not `instanceof`: under jsdom, TextEncoder makes arrays of another realm.
   if (!ArrayBuffer.isView(bytes) || bytes[Symbol.toStringTag] !== 'Uint8Array')

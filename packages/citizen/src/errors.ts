@@ -14,9 +14,7 @@ const FINAL: ReadonlySet<ErrorCode> = new Set([
   'USAGE',
 ])
 
-/**
- * Whether another attempt would end in the same way. After any other error the call is sent again until its deadline.
- */
+/** Whether another attempt would end in the same way. Any other error is retried until the deadline. */
 export const isFinal = (code: ErrorCode): boolean => FINAL.has(code)
 
 /** Whether each priest would say the same: the queue that is full is the president's, or the session's. */
@@ -68,11 +66,11 @@ export const wrongParliamentError = (url: string, theirs: string | null, ours: s
       : `${url} belongs to parliament ${theirs}, not to ${ours}`,
   )
 
-/** The reason of an aborted signal. */
+/** Why the signal of a lease aborts, and those of its locks. */
 export const leaseLostError = (why: string): ParliamentError =>
   new ParliamentError('LEASE_ENDED', `The lease is lost, and all that was held by it: ${why}.`)
 
-/** The reason of an aborted signal, where the lease goes on. */
+/** Why the signal of a lock aborts while its lease goes on. */
 export const lockTakenError = (): ParliamentError =>
   new ParliamentError('LEASE_ENDED', 'Somebody else has freed the lock, or stolen it.')
 

@@ -13,23 +13,16 @@ export const DEADLINE_MS_MAX = 3_600_000
 /** The time of a lease, and of a lock, that names none. */
 export const LEASE_TTL_MS = 10_000
 
-/**
- * The most inquiries in progress that need a majority, and the most calls in progress that need none. For petitions the
- * limit is what the law keeps for a session (UNACKED_ANSWERS_MAX).
- */
+/** The most open reads that need a majority, and likewise of the others. Writes have UNACKED_ANSWERS_MAX. */
 export const INQUIRIES_MAX = 1_024
 /**
- * The most bytes of petitions that are sent and not answered; the last one may exceed it. Further ones wait here, where
- * they cost the parliament nothing and certainly come to nothing if their deadline passes. It is as much as a president
- * has under way at once.
+ * The most bytes of unanswered petitions, which is what a president has under way. The last one may exceed it. Further
+ * ones wait in the client, where a missed deadline has the outcome `none`.
  */
 export const PETITION_BYTES_MAX = 4 * 1024 * 1024
 /** Calls without an answer, whether they wait or are at a priest. Further ones are OVERLOADED. */
 export const CALLS_MAX = 11_024
-/**
- * A frame is sent once it has this size: with one more body of the largest size it is still below
- * CITIZEN_FRAME_BYTES_MAX.
- */
+/** A frame is sent at this size, so that one more body of any size keeps it below CITIZEN_FRAME_BYTES_MAX. */
 export const FRAME_FILL_BYTES = 512 * 1024
 /** A generous estimate for the JSON of one request. */
 export const REQUEST_HEAD_BYTES = 200
@@ -42,50 +35,29 @@ export const LEARNT_MAX = SEATS_MAX
  */
 export const CONNECT_MS_MIN = 400
 export const CONNECT_MS_MAX = 1_000
-/**
- * The most time for the welcome alone. It doubles after each round in which every address failed, so that a citizen
- * also gets in where priests need seconds to answer.
- */
+/** The wait for a welcome doubles up to this after each failed round, so that slow priests are reached too. */
 export const WELCOME_MS_MAX = 5_000
-/**
- * The first pause after all addresses have failed, and before a call is sent again. It doubles up to the second value.
- */
+/** The pause after all addresses have failed, and before a call is repeated. It doubles up to the second value. */
 export const PAUSE_MS_MIN = 20
 export const PAUSE_MS_MAX = 500
-/**
- * Calls fail if all priests are full in so many rounds, which takes 150 to 300 ms. A program that closes one client and
- * opens another may come before its old connection has ended.
- */
+/** Calls fail after so many rounds of full priests (150 to 300 ms), in which a closed client frees its place. */
 export const FULL_ROUNDS = 5
-/**
- * A watch ends when for this time some priests have refused the citizen and nobody has answered at the other addresses.
- * It is long enough for a priest to start again.
- */
+/** A watch ends if some priests refuse it and the others are silent for this long, which allows for a restart. */
 export const REFUSED_MS = 5_000
 /** A citizen switches from a priest that cannot help to another one at most once in this time. */
 export const SWITCH_EVERY_MS = 500
-/**
- * When the president's address could not be reached, the citizen stays with its priest, which forwards the calls, and
- * tries the address again after this time.
- */
+/** A citizen that cannot reach the president uses a priest that forwards, and tries again after this time. */
 export const PRESIDENT_RETRY_MS = 10_000
 /**
- * How long a priest gets for the first attempt. Each further attempt that was too slow doubles it. A priest that is cut
- * off from the majority must not use up the whole deadline while another could help; and a slow parliament must not get
- * ever more repeated requests.
+ * The time for the first attempt, which is short so that a priest without a majority cannot use up the deadline. It
+ * doubles after each attempt that was too slow, so that a slow parliament does not get ever more repeats.
  */
 export const FIRST_TIMEOUT_MS = 1_000
-/**
- * The first attempt of a write gets at least so many times what the last write took. Each attempt that is given up
- * still becomes a decree, so on slow disks short attempts would only wait for each other.
- */
+/** A first attempt gets this many times the last write's time, since on slow disks each repeat adds a decree. */
 export const DECREE_TIMEOUTS = 3
 /** A priest that answers later than this after its timeout has lost the request, or is gone. */
 export const GRACE_MS = 500
-/**
- * After this much silence a citizen that waits for an answer asks its priest for the status. After as much again it
- * sends its calls to another priest.
- */
+/** After this much silence a waiting citizen probes its priest, and after as much again it goes to another. */
 export const PROBE_MS = 200
 /** The same for the connection of watches, on which silence is usual. */
 export const WATCH_PROBE_MS = 1_000
@@ -96,15 +68,9 @@ export const CALM_MS = 60_000
 export const LARGE_FRAME_BYTES = 64 * 1024
 /** How fast such a frame travels at least: 1 Mbit/s. */
 export const SLOW_BYTES_PER_MS = 125
-/**
- * The most time that other calls get for the sake of one that is sent again because nothing was heard after it. A large
- * answer may be on its way: 1 MiB takes that long at 1 Mbit/s.
- */
+/** While a large answer may be arriving, other calls wait up to this long. 1 MiB takes 8 s at 1 Mbit/s. */
 export const SILENCE_MS_MAX = 8_000
-/**
- * Priests are asked to answer this long before the deadline (at most a tenth of it), so that the answer arrives in
- * time.
- */
+/** Priests are to answer this long before the deadline (a tenth of it at most), so that the answer is in time. */
 export const MARGIN_MS = 100
 
 /**
@@ -115,25 +81,16 @@ export const MARGIN_MS = 100
 export const retryPauseMs = (failures: number, chance: number): number =>
   Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** failures) * (0.5 + chance / 2)
 
-/**
- * A priest tells its watchers every 5 s that they have seen everything, as long as it hears a president. After this
- * time without a word they ask another one, ms.
- */
+/** A priest that hears a president tells its watchers so every 5 s. After this silence they ask another one. */
 export const WATCH_SILENCE_MS = 12_000
 /** The connection for watches is kept for this time after the last of them has ended, ms. */
 export const WATCH_IDLE_MS = 10_000
-/**
- * The most bytes of changes that wait for a program that reads them slowly. Then they are dropped, and it gets a fresh
- * state when it reads on.
- */
+/** The most bytes of changes that wait for a slow reader. Beyond that it gets a fresh state instead. */
 export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 
 /** A mirror is in touch while a majority has confirmed that it has everything that had passed this long ago, ms. */
 export const IN_TOUCH_MS = 5_000
 /** How often a citizen with mirrors asks for that, ms. */
 export const CONFIRM_EVERY_MS = 1_000
-/**
- * How long a priest gets for it at first, ms. A change of president fits into this time, and afterwards there is time
- * to ask another priest before the mirror is out of touch.
- */
+/** The first timeout of a confirmation. It outlasts an election, and leaves time to ask another priest. */
 export const CONFIRM_TIMEOUT_MS = 1_500

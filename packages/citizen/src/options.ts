@@ -78,14 +78,9 @@ export interface CitizenOptions {
 
 /** Options of every call. */
 export interface CallOptions {
-  /**
-   * Ends the call when it aborts: the call rejects with `ABORTED`. The outcome is `unknown` if the decree may have
-   * passed, or may still pass.
-   */
+  /** Rejects the call with `ABORTED` when it aborts. That does not take back a decree that is on its way. */
   readonly signal?: AbortSignal | undefined
-  /**
-   * How long this call may take in ms, instead of the citizen's `deadlineMs`. Above 0 and at most 3,600,000 (an hour).
-   */
+  /** How long this call may take in ms, up to 3,600,000 (an hour). Default: the citizen's `deadlineMs`. */
   readonly deadlineMs?: number | undefined
 }
 
@@ -122,10 +117,7 @@ export const OF_CITIZEN: OptionNames<CitizenOptions> = {
   randomHex: 'rare',
 }
 
-/**
- * Checks the options of a citizen, as far as their values are not checked where they are used.
- * @throws ParliamentError BAD_REQUEST
- */
+/** Checks the options whose values are not checked where they are used. @throws ParliamentError BAD_REQUEST */
 export function checkCitizenOptions(options: CitizenOptions): void {
   checkOptionsOf('a Citizen', options, OF_CITIZEN)
   // The text "false", as from an environment variable, would count as true.
@@ -159,7 +151,6 @@ export function checkCall(
   checkSignal(options.signal)
 }
 
-/** @throws ParliamentError BAD_REQUEST */
 export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal !== undefined && typeof signal?.addEventListener !== 'function')
     throw badRequest(`signal is ${nameValue(signal)}: give the signal of an AbortController, or leave it out.`)

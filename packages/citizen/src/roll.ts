@@ -16,8 +16,9 @@ import { type CallOptions, OF_EVERY_CALL } from './options.js'
 export interface RollStatus {
   /** The last decree that this includes. */
   readonly decree: number
+  /** The name of the president, which has answered. */
   readonly president: string
-  /** `since`: the first decree on which the name decided. */
+  /** The priests that vote. `since` is the first decree on which one decided. */
   readonly seats: readonly { readonly name: string; readonly since: number }[]
   /** The names that shall have seats. They differ from those of `seats` while a change waits. */
   readonly wanted: readonly string[]
@@ -35,7 +36,9 @@ export interface RollStatus {
 
 /** The names that shall get seats and those that shall lose them, in one change. */
 export interface RollWish {
+  /** The names that shall get seats. */
   readonly add?: readonly string[] | undefined
+  /** The names that shall lose their seats. */
   readonly remove?: readonly string[] | undefined
 }
 
@@ -83,7 +86,7 @@ export class RollCall {
     const [wantedAt, namesBefore] = [roll.decree, namesOf(roll)]
     for (;;) {
       const { seats, former, wanted, isSettled } = roll
-      // Another change may follow this one between two questions, and undo it.
+      // Between two polls another change may have undone this one, so a seat that was held meanwhile counts too.
       const toAdd = add.filter(
         (name) => !hasSeat(roll, name) && !former.some((one) => one.name === name && one.until > wantedAt),
       )
@@ -102,7 +105,7 @@ export class RollCall {
     }
   }
 
-  /** It decrees the present names also if no change waits, so that none passes later whose outcome was unknown. */
+  /** Decrees the present names even if no change waits, so that an earlier wish with unknown outcome cannot pass. */
   async cancel(): Promise<RollStatus & { readonly cancelled: boolean }> {
     let waitingRoll: string | null = null
     const choose = (now: Answered) => {

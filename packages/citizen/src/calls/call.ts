@@ -32,10 +32,7 @@ export type RollRequest =
 /** The state that a later page is from: its decree, and the priest that keeps it. */
 export type StateCopy = NonNullable<Extract<CitizenRequest, { type: 'inquiry' }>['copy']>
 
-/**
- * What a call asks for, and whom to give the result. `done` returns the error that its caller gets instead, as when
- * the answer is a refusal of the law.
- */
+/** What a call asks for. `done` takes the answer, and returns the error if the caller gets one instead. */
 export type Operation =
   /** Resolves when a priest has welcomed this citizen; nothing is sent. */
   | { readonly kind: 'connect'; readonly done: () => void }
@@ -111,18 +108,11 @@ export class Call {
   lastConnection: PriestConnection | null = null
   /** How often it was sent; for a petition, in its present session. */
   attempts = 0
-  /**
-   * How many of the attempts failed for another reason than a slow parliament: the priest heard no president, a queue
-   * was full, or the answer came early, as where a president resigns. The next attempt gets no more time because of
-   * these.
-   */
+  /** Attempts that failed although the parliament was not slow, as without a president. They double no timeout. */
   attemptsNotSlow = 0
   /** Null for anything but a petition, and for a petition that was not sent yet. */
   petitionId: PetitionId | null = null
-  /**
-   * Its first session had ended before the petition arrived, so it was moved to another. This is done once: if sessions
-   * always ended at once, it would go on for ever.
-   */
+  /** It was moved to a new session. That happens only once, or sessions that end at once would make it loop. */
   hasChangedSession = false
   /** A priest may have handed an attempt on, and nobody will report what became of it. */
   isDoubtful = false
@@ -148,10 +138,7 @@ export class Call {
     this.fail = fail
   }
 
-  /**
-   * The outcome if the call ends now. It is `none` only if nothing can come of the call: it asks for no decree, it was
-   * never sent, or each attempt was refused with the outcome `none`.
-   */
+  /** The outcome if the call ends now: `none` if it is no write, was never sent, or was refused each time. */
   get outcome(): Outcome {
     return this.isWrite && (this.isDoubtful || this.state.at === 'priest') ? 'unknown' : 'none'
   }
@@ -220,7 +207,7 @@ export class Call {
     }
     const code = codeWithoutDoubt(last)
     const effect = this.isWrite ? ' Nothing was decreed.' : ''
-    // What may still pass then is only the session for it. To quote that would contradict the outcome.
+    // The last error is about opening the session, and its "may still pass" would contradict the outcome `none`.
     const reason = last?.code === 'OUTCOME_UNKNOWN' ? '' : why
     return new ParliamentError(code, `${after}${reason}.${effect}${ADVICE[code] ?? ''}`, 'none', options)
   }
@@ -272,10 +259,7 @@ function codeWithoutDoubt(last: ParliamentError | null): ErrorCode {
   return ERROR_CODES[last.code] === 'none' ? last.code : 'UNREACHABLE'
 }
 
-/**
- * Numbers the petitions of a citizen, so that the law executes each once, however often it is sent. `acked` tells the
- * law which answers it need not keep any more.
- */
+/** Numbers petitions, so that the law executes each once. `acked` tells the law which answers it may forget. */
 export class OwnSession {
   /** Its id, or the number of the decree that opened it. */
   readonly number: number

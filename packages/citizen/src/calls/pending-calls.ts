@@ -41,8 +41,8 @@ export class PendingCalls implements ConnectionManagerOwner {
   readonly #connections: ConnectionManager
   readonly #alarm: SharedTimer
   /**
-   * Set to the time at which `#alarm` rings. Calls are judged by that time when everything has been read that had
-   * arrived by then. The present time would be wrong: if the program was busy again meanwhile, nothing was read since.
+   * `#alarm` sets this second timer to the present time, and the sockets are read before it fires. Deadlines are judged
+   * by that time, since a busy program may not have read what has arrived after it.
    */
   readonly #checkAlarm: SharedTimer
   readonly #queue: SendQueue
@@ -108,7 +108,7 @@ export class PendingCalls implements ConnectionManagerOwner {
     for (const call of this.#byId.values()) this.#fail(call, new ParliamentError(code, message, call.outcome))
   }
 
-  /** In the other parliament a petition that was sent would be executed a second time, if it is in the backup. */
+  /** Sent petitions fail, since a restored parliament may have them from the backup, and would execute them again. */
   replaced({ code, message }: ParliamentError): void {
     this.#queue.session = null
     for (const call of this.#byId.values())
@@ -208,7 +208,7 @@ export class PendingCalls implements ConnectionManagerOwner {
       // After any other error the petitions that have time left open a session again.
       if (isFinal(error.code)) for (const petition of this.#queue.petitions) this.#fail(petition, error)
     })
-    // As a retry it comes before inquiries, which may have to wait for room.
+    // It is queued as a retry, so that it overtakes inquiries that wait for room.
     this.#queue.retry(this.#sessionCall, now)
   }
 
@@ -231,8 +231,7 @@ export class PendingCalls implements ConnectionManagerOwner {
         this.#settle(call)
         return callEnded(call, answer, operation.done({ decree, by, body, isRepeated: call.isDoubtful }))
       case 'inquiry':
-        // Compared with what had been seen when the call was made: calls in progress at the same time may see newer
-        // states.
+        // `seen` is from when the call was made, since concurrent calls may be answered in any order.
         if (decree >= operation.seen) {
           this.#settle(call)
           return callEnded(call, answer, operation.done(answer))
@@ -306,16 +305,12 @@ export class PendingCalls implements ConnectionManagerOwner {
   }
 
   #failFinally(call: Call, { code, message }: ParliamentError): void {
-    // What the law itself says holds for all attempts, since it answers them alike. Any other error is about the last
-    // one.
+    // The law refuses all attempts alike. Any other error says nothing about the earlier ones.
     const isDoubtful = call.isWrite && call.isDoubtful && code !== 'REFUSED_BY_LAW'
     this.#fail(call, new ParliamentError(code, message, isDoubtful ? 'unknown' : 'none'))
   }
 
-  /**
-   * An answer came from another parliament than those before, or than what this citizen was told by a watch. So nothing
-   * on this connection can be trusted.
-   */
+  /** The answer is from another parliament than earlier ones, so nothing on this connection can be trusted. */
   #dropWrongParliament(connection: PriestConnection, { id, parliament }: Reply<'answer'>): void {
     const ours = this.#options.lastSeen.parliament ?? connection.parliament
     const why = wrongParliamentError(connection.url, parliament, ours)
@@ -359,7 +354,7 @@ export class PendingCalls implements ConnectionManagerOwner {
   #aborted(call: Call, signal: AbortSignal): void {
     const fail = () => this.#fail(call, abortedError(signal, call.outcome))
     if (!isTimeout(signal)) return fail()
-    // A timeout is judged by the clock, so that an answer which has arrived by then is read first.
+    // A timer of the clock fires after the sockets were read, so an answer that has arrived wins over the timeout.
     call.stopListening?.()
     call.stopListening = this.#options.clock.after(0, fail)
   }

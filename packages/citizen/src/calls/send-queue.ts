@@ -5,7 +5,7 @@ import { DECREE_TIMEOUTS, FRAME_FILL_BYTES, INQUIRIES_MAX, PETITION_BYTES_MAX, R
 import type { Times } from '../times.js'
 import type { Call, OwnSession } from './call.js'
 
-/** Calls that were not sent yet, in the order of their ids. A `Set` would make garbage with each few that pass. */
+/** Unsent calls in the order of their ids. A `Set` would allocate a new table after every few calls. */
 class Line {
   readonly calls = new NumberMap<Call>()
   /** No call here has an id below this one. */
@@ -30,10 +30,7 @@ interface Queue {
   sent: number
 }
 
-/**
- * Decides what is sent next, and how much at once: first what is sent again, then inquiries, then petitions. The state
- * of a call is changed only here.
- */
+/** Decides what is sent next: retries, then inquiries, then petitions. Only this class changes the state of a call. */
 export class SendQueue {
   /** New petitions are numbered in this session; null until it is open. */
   session: OwnSession | null = null
@@ -50,7 +47,7 @@ export class SendQueue {
   readonly #retries = new Set<Call>()
   /** Bytes of the petitions that are at a priest. */
   #petitionBytes = 0
-  /** New petitions with ids up to this one had to wait for room among those. */
+  /** New petitions up to this id had to wait because PETITION_BYTES_MAX was reached. */
   #waitedForRoom = 0
   /** How long the last decree took from its last attempt to its answer, ms. */
   #lastDecreeMs = 0
@@ -198,7 +195,7 @@ export class SendQueue {
     else if (wasUnheard) connection.extendTimeouts(extendedUntil)
     call.lastConnection = connection
     call.state = { at: 'priest', connection, sentAt: now, overdueAt: now + left + this.#times.graceMs, extendsTimeouts }
-    // What this priest answers by itself, another one would answer as fast.
+    // Only a call that needs a majority is worth waiting for here when the citizen changes its priest.
     if (call.needsMajority) connection.majorityCallSent(now + left + this.#times.graceMs)
     // At least the first timeout: calls with short deadlines are no reason to leave a priest that hangs for a moment.
     connection.callSent(now + Math.max(left, this.#times.firstTimeoutMs) + this.#times.graceMs)

@@ -33,13 +33,13 @@ export class ConnectionManager implements PriestConnectionOwner {
   readonly #search: PriestSearch
   readonly #patience: Patience
   #current: PriestConnection | null = null
-  /** The one that is being made. */
+  /** The connection that is being made. */
   #next: PriestConnection | null = null
   /** `#next` leads to the president, only to save the forwarding: if it fails, the citizen stays where it is. */
   #isToPresident = false
   /** The addresses that had their turn in this switch, first that of the priest that could not help. */
   #triedInSwitch: string[] = []
-  /** The one before the current one, until its calls are answered. */
+  /** The connection that is being left, until its calls are answered. */
   #previous: PriestConnection | null = null
   /** Until then another switch does not give up the calls on `#previous`. */
   #keepPreviousUntil = Number.NEGATIVE_INFINITY
@@ -62,10 +62,7 @@ export class ConnectionManager implements PriestConnectionOwner {
     options.lastSeen.onForgotten((why) => this.#replaced(why))
   }
 
-  /**
-   * Where to send; null while no priest is reached. After the first answer it is always a priest of the parliament that
-   * gave that answer.
-   */
+  /** Where to send, or null. After the first answer it leads to the parliament that gave that answer. */
   get current(): PriestConnection | null {
     return this.#current
   }
@@ -249,7 +246,7 @@ export class ConnectionManager implements PriestConnectionOwner {
       else this.#connectNext()
     } else if (connection === this.#current) {
       this.#current = null
-      // It may have been chosen as the president, out of turn: now others come first.
+      // It may have been dialled out of turn as the president. That counts as its turn, so others come first.
       this.#search.markTried(connection.url)
       this.#search.failed(connection, why)
     } else if (connection === this.#previous) {

@@ -1,8 +1,8 @@
 import type { ParliamentError } from '@paxon/wire'
 
 /**
- * The parliament and the newest decree that this citizen has seen in any answer. With these it never shows its caller
- * an earlier state of the law than before (section 3.3.4 of the paper).
+ * Remembers the parliament and the newest decree of all answers, so that the citizen never shows an earlier state than
+ * before (section 3.3.4 of the paper).
  */
 export class LastSeen {
   #parliament: string | null
@@ -24,10 +24,7 @@ export class LastSeen {
     return this.#decree
   }
 
-  /**
-   * Whether a priest of this parliament may be asked. Before the first answer that is any priest, even one that has
-   * named no parliament (null).
-   */
+  /** Before the first answer every priest may be asked, even one that names no parliament (null). */
   admits(parliament: string | null): boolean {
     return this.#parliament === null || parliament === this.#parliament
   }

@@ -116,10 +116,7 @@ export class PriestConnection implements Probed {
     return this.#parliament
   }
 
-  /**
-   * Whether the priest is still of the same parliament.
-   * @param parliament what the priest says; null says nothing
-   */
+  /** Whether the priest still names the same parliament. Null names none, and always matches. */
   isOf(parliament: string | null): boolean {
     this.#parliament ??= parliament
     return parliament === null || parliament === this.#parliament
@@ -146,10 +143,7 @@ export class PriestConnection implements Probed {
     this.#owner.idle(this)
   }
 
-  /**
-   * Until then a slow parliament may still answer a call here that needs a majority. At another priest that call would
-   * have to wait from the beginning.
-   */
+  /** Until then a slow parliament may still answer a call here. At another priest its wait would begin again. */
   get majorityCallsUntil(): number {
     return this.#majorityCallsUntil
   }

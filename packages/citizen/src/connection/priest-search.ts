@@ -180,7 +180,7 @@ export class PriestSearch {
     this.#errors = new Map()
   }
 
-  /** A learnt address does not count: from where the citizen is, it may lead to a parliament that nobody meant. */
+  /** Only given addresses count, since a learnt one may lead to an unrelated parliament from this network. */
   #followsRestore(errors: ReadonlyMap<string, ParliamentError>): boolean {
     const { followRestore, book, lastSeen } = this.#options
     if (!followRestore) return false
@@ -208,7 +208,7 @@ export class PriestSearch {
       const { why, since } = this.#refusal
       return !this.#wasWelcome || saidByAll(why.code) !== null || now - since >= times.refusedMs ? why : null
     }
-    // Later on it waits, since somebody may be exchanging the certificates.
+    // A citizen that was let in before goes on trying, since somebody may be replacing the certificates.
     if (!this.#wasWelcome && errors.length > 0 && errors.every(isOfTls)) return this.lastError
     const full = this.#failedRounds < FULL_ROUNDS ? null : saidByAll('OVERLOADED')
     return full === null ? saidByAll('BAD_REQUEST') : fullError(full)

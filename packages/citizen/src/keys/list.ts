@@ -6,7 +6,9 @@ import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 
 /** A key with its value. */
 export interface Entry {
+  /** The key. */
   readonly key: string
+  /** Its value. */
   readonly value: string
   /** The number of the decree that wrote the value. */
   readonly version: number
@@ -50,7 +52,7 @@ export interface Page<E = Entry> {
   readonly next: string | null
 }
 
-/** How a list is asked: `copy` for a later page, else the state that answers is kept for the next ones. */
+/** Asks for a page. `copy` names the state of a later page; with null the priest keeps the state that answers. */
 export type ListInquiry = <T>(
   build: () => Uint8Array,
   options: InquiryOptions,
@@ -62,13 +64,11 @@ const OF_PAGE: OptionNames<PageOptions> = { ...OF_INQUIRY, values: true, limit: 
 /** A list hands `after` on to its first page. */
 const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: 'rare' }
 
-/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function checkRange(what: KeyRange): void {
   if (typeof what === 'string') throw badRequest(`The range of keys is ${nameValue(what)}: write it as { prefix: … }.`)
   checkKeys('the range of keys', what, ['prefix', 'from', 'to'])
 }
 
-/** @throws ParliamentError BAD_REQUEST */
 function checkListOptions(call: string, options: PageOptions, names: OptionNames): void {
   checkCall(call, options, names)
   const { values, limit, level } = options

@@ -18,7 +18,7 @@ export interface PutAllOptions extends CallOptions {
 export interface PutAll {
   /** The number of the last decree; 0 if there were no keys. */
   readonly decree: number
-  /** How many keys. */
+  /** How many keys were written. */
   readonly written: number
 }
 
@@ -26,7 +26,7 @@ export interface PutAll {
 export interface PrefixDeleted {
   /** The number of the last decree. As of this one, no key has the prefix. */
   readonly decree: number
-  /** How many keys. */
+  /** How many keys were deleted. */
   readonly deleted: number
 }
 
@@ -38,9 +38,7 @@ const CHARS_AT_ONCE = 1024 * 1024
 
 type Put = (key: string, value: string, options: CallOptions | undefined) => Promise<{ readonly decree: number }>
 
-/**
- * Checks all entries, and then writes them, many at a time. After a failure it waits for the writes that have begun.
- */
+/** Checks all entries, and writes many at a time. After a failure it waits for the writes that have begun. */
 export async function putAll(
   put: Put,
   entries: Iterable<readonly [key: string, value: string]>,
@@ -133,7 +131,7 @@ export async function deletePrefix(calls: LawCalls, prefix: string, options?: Ca
   }
 }
 
-/** The outcome `none` would say that nothing has changed. */
+/** Gives the error the outcome `unknown`, since `none` would say that no key has changed. */
 const halfway = (error: unknown, done: string): unknown =>
   error instanceof ParliamentError
     ? new ParliamentError(

@@ -57,6 +57,7 @@ export type StepResults<Steps extends readonly TransactStep[]> = {
 export interface TransactRequest<Then extends readonly TransactStep[], Else extends readonly TransactStep[]> {
   /** All of them must hold. Without any, `then` is carried out. The version null means that the key does not exist. */
   readonly if?: readonly (Condition | { readonly key: string; readonly version: number | null })[] | undefined
+  /** Carried out if all conditions hold. A step sees what those before it have changed. */
   readonly then: Then
   /** Carried out if a condition does not hold. */
   readonly else?: Else | undefined
@@ -166,7 +167,7 @@ function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Re
   const checked: Record<string, unknown> = {}
   for (const [name, value] of Object.entries(item)) {
     if (value === undefined) continue
-    // What is left out here changes what the transaction means, so nothing is let through.
+    // Ignoring an unknown field would change what the transaction means.
     if (!fields.has(name)) {
       if (fields === FIELDS.then) refuseCondition(place, name, value)
       throw badRequest(`${place} has "${name}", and may only have ${[...fields.keys()].join(', ')}.`)
@@ -175,7 +176,7 @@ function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Re
     if (read === undefined && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
     checked[name] = read === undefined ? value : read(`${place}.${name}`, value)
   }
-  // The law ignores what belongs to another kind. Where no kind is given, or several, it refuses the transaction.
+  // The law would ignore a field of another kind, so it is refused here. An item without a kind it refuses itself.
   const names = Object.keys(checked)
   for (const name of names.some((each) => fields.get(each)?.length === 0) ? names : []) {
     const owners = fields.get(name) ?? []

@@ -19,20 +19,11 @@ export type Updated = Stored & {
   readonly decree: number
 }
 
-/**
- * An update gives up waiting when this part of its deadline is over. If it wrote at the last moment, its outcome would
- * be unknown, and in a queue that is too long this would happen to all.
- */
+/** An update stops waiting at this part of its deadline, since a later write would have an unknown outcome. */
 const WAITS_UNTIL = 19 / 20
-/**
- * An update whose function takes longer than this loses its turn, and goes on beside the others, ms. The function may
- * hang, or wait for another update of the same key.
- */
+/** A `change` that takes longer loses its turn, since it may hang, or wait for another update of the key. */
 const TURN_MS = 1_000
-/**
- * In one of so many turns the key is read anew. Otherwise a citizen with a long queue would write without a gap, and
- * other citizens could never read and write in between.
- */
+/** Every so many turns the key is read anew. The gap lets other citizens write during a long queue. */
 const TURNS_PER_READ = 5
 
 /** One call of `update`, checked. */
@@ -95,7 +86,6 @@ export class Updates {
     }
   }
 
-  /** @throws ParliamentError BAD_REQUEST */
   #wishFrom(key: string, change: Change, options: PutOptions | undefined): Wish {
     const lease = leaseFor('update', options)
     const deadlineMs = this.#calls.deadlineMs(options?.deadlineMs)
@@ -117,7 +107,7 @@ export class Updates {
       const { ok, now } = await this.#write(wish, to, old)
       if (ok) return now
       failures += 1
-      // The answer says what the key has, so an attempt at once has the best chance. After that, many are competing.
+      // A failed write tells the present value, so the first retry needs no read. After a second failure, back off.
       old = failures % 2 === 1 ? now : await this.#backOff(wish, failures)
     }
   }

@@ -28,9 +28,8 @@ export interface PutOptions extends CallOptions {
 /** The time to live of a key: among the options of `put`, and beside the `to` of `cas`. */
 export interface KeyTtl {
   /**
-   * The key is deleted after this time, and never before: from 1 ms to a year. A write without it takes the time to
-   * live away. It has no effect beside a `lease`. The time counts from when the write was sent at the earliest, and no
-   * wall clock is read.
+   * The key is deleted after this time, from 1 ms to a year, and never before. The time stands still without a
+   * president, so put a deadline that must hold into the value too. It has no effect beside a `lease`.
    */
   readonly ttlMs?: number | undefined
 }
@@ -120,10 +119,8 @@ const bodyOf = (step: TransactOperation, texts: Readonly<Record<string, string>>
 const resultIn = (answer: Uint8Array) => decode(readTransactAnswer, answer, 'unknown').results[0] as IncrementResult
 
 /**
- * Checks the options of a write. A time to live among them must stay without effect: programs hand over the options of
- * their locks, and would lose keys.
- * @returns the id of its lease, if it has one
- * @throws ParliamentError BAD_REQUEST
+ * Checks the options of a write, and returns the id of its lease. A `ttlMs` among them has no effect, since programs
+ * hand over the options of their locks, and would lose keys.
  */
 export function leaseFor(call: string, options: PutOptions | undefined): number | undefined {
   checkCall(call, options, OF_WRITE, { advice: ADVICE })

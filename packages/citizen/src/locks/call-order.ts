@@ -16,10 +16,7 @@ interface Waiting {
   readonly fail: (error: ParliamentError) => void
 }
 
-/**
- * Lets calls reach the law in the order in which they were made. Each is sent when the one before it is answered: of
- * two that are under way together the first may be lost, and pass later when it is sent again.
- */
+/** Sends calls one after the other. Otherwise a call that is repeated could pass after a later one. */
 export class CallOrder {
   readonly #clock: Clock
   readonly #line = new Set<Waiting>()
@@ -32,7 +29,7 @@ export class CallOrder {
   enter(deadlineMs: number): Turn {
     const waiting = { deadlineAt: this.#clock.now() + deadlineMs, begin: () => {}, fail: (_: ParliamentError) => {} }
     const begun = new Promise<void>((begin, fail) => Object.assign(waiting, { begin, fail }))
-    // Its call may still be waiting for something else.
+    // The call may not await `begun` yet, and an unhandled rejection would end the program.
     begun.catch(() => {})
     this.#line.add(waiting)
     if (this.#line.size === 1) waiting.begin()

@@ -101,7 +101,7 @@ export class HandedLeases {
   }
 }
 
-/** The parliament counts from the last renewal, which was sent no earlier than the wait after the caller's request. */
+/** The TTL runs from the last renewal, so the time that the caller waited until then is added to `validMs`. */
 const handed = ({ id, ttlMs, renewedAt }: KeptLease, askedAt: number): HandedLease => ({
   lease: id,
   validMs: Math.floor(LOST_AFTER * ttlMs + WAIT_COUNTED * (renewedAt.now - askedAt)),

@@ -76,12 +76,9 @@ const RENEWED_ALONG_AFTER = 1 / 6
 export const LOST_AFTER = 4 / 5
 /** An idle lease is given up when this part is over. */
 const IDLE_UNTIL = 1 / 2
-/**
- * How often in a row a call begins a lease that is lost before it is of use. Once or twice that may be due to the
- * election of another president.
- */
+/** How many leases a call begins before it gives up. An election may explain the loss of one or two. */
 export const BEGINNINGS_MAX = 3
-/** After the machine has slept, timers only go on. So the clocks are compared so often in the time of a lease. */
+/** Timers stand still while the machine sleeps, so the wall clock is read this often within one TTL. */
 const CHECKS = 10
 const CHECK_MS_MAX = 1_000
 const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
@@ -126,7 +123,7 @@ export class Leases {
       )
       if (this.#isClosed) throw closedError('unknown')
       const lease = new KeptLease(id, ttlMs, sentAt, this)
-      // The answer may have taken longer than the lease. Nobody has relied on it yet, so another one does no harm.
+      // The lease may have run out before its answer arrived. Nobody relies on it yet, so another one is begun.
       if (this.#ageOf(lease) >= LOST_AFTER * ttlMs) continue
       this.#kept.add(lease)
       this.check(lease)
@@ -171,9 +168,8 @@ export class Leases {
   }
 
   /**
-   * Finds out whether a lease is lost by now. Call it before you rely on a lease: if the process stood still, its timer
-   * is late. It goes through the other leases only now and then, so that a grant costs the same however many wait. If
-   * this one is due, the alarm renews it together with all others that are due by then.
+   * Call this before you rely on a lease, since its timer is late if the process stood still. It checks the other
+   * leases only now and then, so that a grant costs the same however many wait. The alarm renews those that are due.
    */
   check(lease: KeptLease): void {
     const moment = momentOf(this.#clock)
@@ -217,10 +213,7 @@ export class Leases {
     for (const lease of this.#kept) this.#lose(lease, why)
   }
 
-  /**
-   * Closes, and ends the leases in the parliament too, so that nobody has to wait for their time. The program hears of
-   * the loss first, before anybody else can get one of its locks. It never rejects.
-   */
+  /** Closes, and ends the leases so that nobody waits for their TTL. The signals abort first. It never rejects. */
   async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
     const inUse = [...this.#kept, ...this.#ending].filter(({ isIdle, isInDoubt }) => !isIdle || isInDoubt)
     this.close(why)
@@ -232,7 +225,7 @@ export class Leases {
   async #renew(leases: readonly KeptLease[]): Promise<void> {
     const sentAt = momentOf(this.#clock)
     for (const lease of leases) lease.askedAt = sentAt.now
-    // An answer names all locks. If they are too many for one, it is only about the first leases.
+    // An answer lists the locks of each lease, and leaves out the last leases if it gets too long.
     for (let rest = leases; rest.length > 0; ) {
       const answered = await this.#renewFirst(rest.slice(0, RENEWED_MAX), sentAt)
       if (answered === 0) break
@@ -287,7 +280,6 @@ export class Leases {
   }
 }
 
-/** A lease with all that the library has to know of it. */
 export class KeptLease implements Lease {
   readonly id: number
   readonly ttlMs: number
@@ -295,7 +287,7 @@ export class KeptLease implements Lease {
   readonly claims = new Map<string, Claim>()
   /** Nobody uses the lease at present. It is not renewed then. */
   isIdle = false
-  /** It takes no other lock, and ends with its last one: as when a decree about one of its locks may still pass. */
+  /** A request of this lease may still pass. So it takes no other lock, and is ended with its last one. */
   isInDoubt = false
   /** When the last renewal was sent that was answered. */
   renewedAt: Moment
@@ -316,10 +308,7 @@ export class KeptLease implements Lease {
     return this.#loss.signal
   }
 
-  /**
-   * Only {@link Leases} calls this, once. The program hears of its locks last: it may ask for another one at once, and
-   * that must not get this lease.
-   */
+  /** Aborts the lease before its locks, so that a listener which asks for another lock does not get this lease. */
   lose(why: ParliamentError): void {
     this.#loss.abort(why)
     for (const claim of this.claims.values()) claim.lost(why)
@@ -356,11 +345,7 @@ export function ttlFrom({ leaseTtlMs, leaseTtlMsMin, roundTripMs }: Times, ttlMs
   throw badRequest(`ttlMs is ${nameValue(ttlMs)}, and must be ${range}${why}.`)
 }
 
-/**
- * The number of a lease that a call names.
- * @param name that of the argument
- * @throws ParliamentError BAD_REQUEST
- */
+/** Takes a lease or its id, given as the argument `name`. @throws ParliamentError BAD_REQUEST */
 export function leaseId(name: string, given: unknown): number {
   const id: unknown = typeof given === 'object' && given !== null && 'id' in given ? given.id : given
   if (Number.isSafeInteger(id) && Number(id) >= 1) return Number(id)

@@ -50,7 +50,6 @@ const OF_LOCK: OptionNames<LockOptions> = {
   ...OF_EVERY_CALL,
 }
 
-/** @throws ParliamentError BAD_REQUEST */
 export function wishFrom(times: Times, name: string, options: LockOptions = {}): Wish {
   checkLockName(name)
   checkCall('a lock', options, OF_LOCK)
@@ -85,13 +84,11 @@ export function wishFrom(times: Times, name: string, options: LockOptions = {}):
   }
 }
 
-/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 export function checkLockName(name: unknown): void {
   checkLockText('name', name)
   if (name === '') throw badRequest('name is empty: a lock has a name of at least one character.')
 }
 
-/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function checkLockText(what: 'name' | 'value', text: unknown): void {
   checkText(what, text)
   // JSON has at most six bytes for a code unit.

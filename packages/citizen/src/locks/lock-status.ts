@@ -17,19 +17,21 @@ import { checkLockName, type LockMode } from './lock-options.js'
 
 // Looking at locks, and freeing those of others.
 
-/** One who waits for a lock. */
+/** A program that waits for a lock. */
 export interface LockWaiter {
   /** The lease by which it waits for the lock or holds it. */
   readonly lease: number
   /** What it gave as `value`. */
   readonly value: string
+  /** `shared` for a reader, otherwise `exclusive`. */
   readonly mode: LockMode
 }
 
-/** One who holds a lock. */
+/** A program that holds a lock. */
 export interface LockHolder extends LockWaiter {
+  /** Its fencing token. */
   readonly token: number
-  /** For how long, in ms. */
+  /** How long it has held the lock, in ms. */
   readonly heldMs: number
 }
 
@@ -41,18 +43,21 @@ export interface LockStatus {
   readonly by: string
   /** How many may hold the lock. Null while nobody does. */
   readonly permits: number | null
+  /** Those who hold the lock, in the order of their tokens. */
   readonly holders: readonly LockHolder[]
   /** What the first 500 of those who wait gave as `value`, in the order in which they will get the lock. */
   readonly waiting: readonly string[]
   /** How many wait. Null if they are 500 or more and the parliament is below feature level 4. */
   readonly waitingCount: number | null
-  /** More may wait than `waiting` names. */
+  /** True if more may wait than `waiting` names. */
   readonly moreMayWait: boolean
 }
 
 /** A lock in the list of locks. */
 export interface ListedLock {
+  /** The name of the lock. */
   readonly name: string
+  /** Those who hold the lock. */
   readonly holders: readonly LockHolder[]
   /** All who wait, in the order in which they will get the lock. */
   readonly waiting: readonly LockWaiter[]
@@ -172,7 +177,7 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
       ({ decree, body }) => ({ decree, freed: Number(decode(readFreeAnswer, body, 'unknown').freed) }),
     )
   if (lease !== undefined) return await free(lease)
-  // Nobody gets a token after its decree, so those who are found here are all that can have it.
+  // Only the decree with this number grants this token, so no further holder of it can appear after this read.
   const { decree, holders } = await lockStatus(calls, name, limits)
   const leases = holders.filter((holder) => holder.token === token).map((holder) => holder.lease)
   if (leases.length > 1 && !all)
@@ -193,7 +198,6 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
   }
 }
 
-/** @throws ParliamentError BAD_REQUEST */
 function whoseFrom(whose: WhoseLock): WhoseLock {
   const rules = { what: 'the holder of a lock', refusesConditions: true }
   checkOptionsOf('freeLock', whose, { token: true, lease: true, all: true }, rules)

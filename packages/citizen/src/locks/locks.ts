@@ -15,6 +15,7 @@ import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-opt
 
 /** A lock that this program holds. */
 export interface HeldLock {
+  /** The name of the lock. */
   readonly name: string
   /**
    * The fencing token: the number of the decree that granted the lock. Each holder has a higher one than those before.
@@ -22,9 +23,9 @@ export interface HeldLock {
    */
   readonly token: number
   /**
-   * Aborts when the lock is lost or may soon be, a fifth of `ttlMs` before somebody else can get it. Stop working then.
-   * If somebody frees or steals the lock, it only aborts afterwards, with the next renewal at the latest.
-   * This is final. `signal.reason` is a `ParliamentError` that says why.
+   * Aborts for good when the lock is lost, or a fifth of `ttlMs` before somebody else can get it. Stop working then. If
+   * somebody frees or steals the lock, it aborts only afterwards, with the next renewal at the latest. `signal.reason`
+   * is a `ParliamentError` that says why.
    */
   readonly signal: AbortSignal
   /**
@@ -50,17 +51,12 @@ export interface Leader {
 type LockWatches = Pick<Watches, 'watchLock' | 'watchPlace'>
 type LockEvents = AsyncIterableIterator<LockEvent, undefined>
 
-/**
- * How an attempt has failed that is made again. Only in the second case is it known that others held the lock. In the
- * third the lock was granted and taken away again before the caller had it.
- */
+/** Why to try again. `behind others`: it waited in the queue. `taken away`: stolen before the caller had it. */
 type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
 
 /**
- * The locks of a citizen.
- *
- * Locks share leases: a lease for each would cost one more decree. But a lease has one place only in each lock. So
- * those who want the same lock at the same time get different leases.
+ * The locks of a citizen. They share leases, since a lease for each would cost one more decree. A lease can hold or
+ * wait for a lock only once, so callers that want the same lock at the same time get different leases.
  */
 export class Locks {
   readonly #calls: LawCalls
@@ -88,8 +84,8 @@ export class Locks {
    */
   async take(wish: Wish, turn?: Turn): Promise<HeldLock | null> {
     const giveUpAt = this.#clock.now() + wish.waitMs
-    // With its lease the place in the queue is lost too, so this begins anew. A lease that was idle may have ended
-    // without notice, so there is another attempt also if nobody wants to wait.
+    // A lost lease also loses its place in the queue, so the request begins again. Even with `waitMs: 0` there is a
+    // second attempt, since the first may have used an idle lease that had ended unnoticed.
     for (let attempts = 1, shortLived = 0; ; attempts++) {
       const begunAt = this.#clock.now()
       const outcome = await this.#try(wish, giveUpAt, turn)
@@ -103,7 +99,6 @@ export class Locks {
     }
   }
 
-  /** Holds the lock while `work` runs. */
   async lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T> {
     if (typeof work !== 'function')
       throw badRequest(`work is ${nameValue(work)}: it must be the function that runs while the lock is held.`)
@@ -121,7 +116,6 @@ export class Locks {
     return end.result
   }
 
-  /** Gives each holder of the lock as soon as it is known, and null while there is none. */
   leaders(name: string, options: CallOptions = {}): AsyncIterableIterator<Leader | null, undefined> {
     let watched: LockEvents | null = null
     const leaders = leadersAmong(() => {
@@ -130,7 +124,7 @@ export class Locks {
       watched = this.#watches.watchLock(name, limitsIn(options))
       return watched
     })
-    // A generator only ends when it gets something, which may never happen while the same program leads.
+    // A generator that waits for an event ignores `return` until one comes, so the watch is ended first.
     const end = leaders.return.bind(leaders)
     leaders.return = async (value) => {
       await watched?.return?.()
@@ -141,7 +135,7 @@ export class Locks {
 
   /** A lease holds a lock that nobody wants any more: it was granted after its caller had given up. */
   unclaimed(lease: KeptLease, name: string): void {
-    // Of a lease that is not in doubt, the answer was merely older than the release.
+    // A renewal's answer may predate our unlock. Unlock again only if that may have failed.
     if (lease.isInDoubt) this.#unlock(lease, name).catch(() => {})
   }
 
@@ -157,13 +151,13 @@ export class Locks {
     let waits: boolean
     try {
       if (turn !== undefined) await abortable(turn.begun, signal)
-      // Nobody renews a lost lease, or tells its locks of the loss. It may have been lost since it was chosen.
+      // The lease may have been lost while this call waited for its turn, and a new claim would never hear of that.
       if (lease.signal.aborted) {
         this.#leave(shared, name)
         return 'lease lost'
       }
       waits = this.#clock.now() < giveUpAt
-      // A request that was given up might pass after those that follow it.
+      // In a turn the request is not aborted, since it might then pass after the requests of later turns.
       await this.#ask(turn === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
     } catch (error) {
       const { code, outcome } = error as ParliamentError
@@ -185,7 +179,7 @@ export class Locks {
       this.#leave(shared, name)
       return null
     }
-    // A lease that has lost a lock so counts as ended in renewals over HTTP, so the next attempt gets another one.
+    // After a steal, renewals over HTTP report this lease as ended, so it is not used again.
     if (place.isTaken) lease.isInDoubt = true
     // One decree leaves the queue, or gives the lock back if it was granted meanwhile.
     const released = release()
@@ -250,7 +244,7 @@ export class Locks {
     } catch (error) {
       this.#freeLater(shared, lease, name)
       const { code } = error as ParliamentError
-      // The lock was held until the release began.
+      // Without an answer, all we know is whether the lock was held when the release began.
       if (code !== 'FORBIDDEN' && code !== 'WRONG_SECRET') return wasHeld
       // We have lost the right to unlock. The lock becomes free only if its lease is no longer renewed.
       this.#leases.ended(lease)
@@ -260,13 +254,10 @@ export class Locks {
     }
   }
 
-  /**
-   * Frees a lock that the lease may still have, as soon as the parliament answers again. Otherwise others could wait for
-   * hours after an outage of seconds, since a lease may live that long.
-   */
+  /** Repeats an unlock that got no answer. Otherwise a short outage could block others for a TTL of hours. */
   #freeLater({ names }: SharedLease, lease: KeptLease, name: string): void {
     lease.isInDoubt = true
-    // If it has no other lock, and is about to get none, it ends right away.
+    // With no other lock, `#leave` ends the whole lease, which frees this one too.
     if (names.size > 1) inBackground(() => this.#unlock(lease, name)).catch(() => {})
   }
 
@@ -298,10 +289,7 @@ export class Locks {
     }
   }
 
-  /**
-   * The name is entered at once, so that nobody else takes the same lease for it.
-   * @returns `isOwn`: the lease was begun for this call
-   */
+  /** Reserves the lease for this lock before it has begun, so that a second caller gets another one. */
   #leaseFor({ name, ttlMs, limits }: Wish, until: number): { readonly shared: SharedLease; readonly isOwn: boolean } {
     for (const shared of this.#shared) {
       if (shared.lease?.signal.aborted) this.#shared.delete(shared)
@@ -319,7 +307,7 @@ export class Locks {
     return { shared, isOwn: true }
   }
 
-  /** Each who waits for the same lock has a lease of its own, and a request must not look at thousands of them. */
+  /** Keeps only the newest leases, since each waiter has its own, and a request must not search thousands. */
   #offer(shared: SharedLease): void {
     this.#shared.add(shared)
     if (this.#shared.size <= OFFERED_MAX) return
@@ -327,7 +315,7 @@ export class Locks {
     if (oldest !== undefined) this.#shared.delete(oldest)
   }
 
-  /** The lease has no place in the lock any more, as far as it is known. */
+  /** Forgets that the lease holds or waits for this lock, and ends a lease in doubt once it has no other lock. */
   #leave(shared: SharedLease, name: string): void {
     const { names, lease } = shared
     names.delete(name)
@@ -336,7 +324,7 @@ export class Locks {
     if (names.size > 0 || lease === null) return
     lease.isIdle = true
     if (!lease.isInDoubt) return
-    // Whatever it may still hold or wait for ends with it.
+    // Ending the lease also frees a lock that an unanswered request may have got.
     this.#shared.delete(shared)
     const deadlineMs = Math.min(this.#leases.leftMs(lease), DEADLINE_MS_MAX)
     inBackground(() => lease.end({ deadlineMs })).catch(() => {})
@@ -354,10 +342,7 @@ async function* leadersAmong(watch: () => LockEvents): AsyncGenerator<Leader | n
   }
 }
 
-/**
- * A lease that is lost within so many times its `ttlMs` is short-lived. If that happens again and again, the parliament
- * is too slow for this `ttlMs`, and further attempts would only pass decrees for ever.
- */
+/** If leases keep being lost within so many TTLs, the parliament is too slow for them, and the call gives up. */
 const SHORT_LIVED_TTLS = 10
 
 /** With less time than this, another attempt to begin a lease would only hide why the first one has failed. */
@@ -408,13 +393,13 @@ class Place implements Claim {
   onSettled: (() => void) | null = null
   /** Called when the lock is lost since somebody has freed or stolen it. */
   onTaken: (() => void) | null = null
-  /** The decree that entered it into the queue. What was granted before was an earlier place. */
+  /** The decree that queued this request. A lower token belongs to an earlier request of the same lease. */
   queuedIn = Number.POSITIVE_INFINITY
   token: number | null = null
   isLeaving = false
   /** Somebody has freed or stolen the lock, so the lease has no place in it any more. */
   isTaken = false
-  /** What was granted before this decree is known to be stolen. */
+  /** The last steal of this lock. A grant with a lower token is void, even if it arrives later. */
   #stolenIn = 0
   #whyLost: ParliamentError | null = null
   #loss: AbortController | null = null
@@ -469,10 +454,9 @@ class Place implements Claim {
   }
 }
 
-/** No private field, since a getter could not read that through a Proxy. */
+/** The getter uses a symbol, since it could not read a private field through a Proxy. */
 const SIGNAL_OF = Symbol('signal')
 
-/** What the user gets. */
 class OwnLock implements HeldLock {
   readonly name: string
   readonly token: number
@@ -495,7 +479,7 @@ class OwnLock implements HeldLock {
     this.#release = release
     Object.defineProperty(this, SIGNAL_OF, { value: () => place.signal })
     Object.defineProperty(this, 'signal', OwnLock.#SIGNAL)
-    // Work that was stolen from may never end, and its lease would be renewed for ever.
+    // After a steal the work may never call `release`, and the lease would be renewed for ever.
     place.onTaken = () => void this.release()
   }
 

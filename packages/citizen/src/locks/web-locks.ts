@@ -71,7 +71,6 @@ export interface WebLockManagerOptions {
   readonly clientId: string
 }
 
-/** The arguments of a request, checked and with the defaults. */
 interface Request extends WebLockOptions {
   readonly name: string
   readonly mode: LockMode

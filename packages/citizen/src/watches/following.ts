@@ -9,7 +9,7 @@ import type { Follower, WatchFeed } from './watch-feed.js'
 /** An event, and how to get the rest if it is a part of something longer. */
 export interface Piece<E> {
   readonly event: E
-  /** How much there is in it, about. */
+  /** Its approximate size in bytes. */
   readonly size: number
   readonly more: (() => Promise<Piece<E>>) | null
 }
@@ -33,10 +33,7 @@ export interface FollowingOptions<E> {
   readonly deadlineMs: number
   readonly clock: Clock
   readonly feed: WatchFeed
-  /**
-   * Asks a majority for the last decree that has passed. Rejects with `WRONG_PARLIAMENT` if the citizen has seen a
-   * later one.
-   */
+  /** Asks a majority for the last decree. Rejects with `WRONG_PARLIAMENT` if the citizen has seen a later one. */
   readonly latest: () => Promise<number>
   /** Whether the citizen itself has seen this decree. */
   readonly hasSeen: (decree: number) => boolean
@@ -172,7 +169,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#after = null
   }
 
-  /** An event that only says that nothing is missing makes such an event before it needless. */
+  /** Only the latest of consecutive `seen` events is kept, so that an unread watch does not grow. */
   #addSeen(event: E | null): void {
     if (event === null) return
     if (this.#queue.at(-1)?.isSeen) this.#queue.pop()
@@ -190,10 +187,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     inBackground(() => feed.follow(this))
   }
 
-  /**
-   * A priest whose law has not come to the decree waits for it. It cannot tell whether the decree will ever pass: the
-   * caller may have given a wrong one, or all ledgers were restored from older copies.
-   */
+  /** A priest would wait for ever for an `after` that never passes, as after a restore. So a majority is asked. */
   delayed(): void {
     const { after } = this
     this.#options.latest().then(

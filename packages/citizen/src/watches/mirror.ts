@@ -12,8 +12,8 @@ export interface Mirror extends ReadonlyMap<string, string> {
    */
   readonly ready: Promise<void>
   /**
-   * Resolves when the mirror is closed. Rejects when it cannot go on, as with `WRONG_PARLIAMENT` after a restore, and
-   * with what a listener has thrown. The map keeps its last values.
+   * Resolves when the mirror is closed. Rejects with what a listener has thrown, or when the mirror cannot go on, as
+   * with `WRONG_PARLIAMENT` after a restore. Unless you handle that, it ends a Node program.
    */
   readonly done: Promise<void>
   /**
@@ -42,6 +42,7 @@ export interface Mirror extends ReadonlyMap<string, string> {
 
 /** How a key of a mirror has changed. */
 export interface MirrorChange {
+  /** The key that has changed. */
   readonly key: string
   /** Null if the key was deleted. */
   readonly value: string | null

@@ -1,7 +1,7 @@
 import type { KeyChange } from '@paxon/law'
 import type { Entry } from '../keys/list.js'
 
-/** What a watch tells. */
+/** What a watch yields. Each event shows the keys as of its `decree`. */
 export type WatchEvent =
   /** What there is as of a decree. A long state comes in several events. */
   | {
@@ -13,7 +13,7 @@ export type WatchEvent =
       /** More of this state follows. */
       readonly more: boolean
     }
-  /** All that one decree has changed. */
+  /** All that one decree has changed. The `value` of a deleted key is null. */
   | { readonly kind: 'change'; readonly decree: number; readonly changes: readonly KeyChange[] }
-  /** Nothing else has changed up to this decree. */
+  /** Nothing else has changed up to this decree. It comes every 5 s. */
   | { readonly kind: 'seen'; readonly decree: number }

@@ -176,12 +176,12 @@ export class WatchFeed implements PriestConnectionOwner {
     this.ended(connection, lateError(connection.url))
   }
 
-  /** A status never moves the place of a watch: the priest's law may be ahead of the events that it has sent. */
+  /** A status does not advance `after`, since the priest's law may be ahead of the events that it has sent. */
   #told({ url }: PriestConnection, { president }: PriestStatus): void {
     this.#patience.reset()
     this.#withoutPresident = president === null ? this.#withoutPresident + 1 : 0
     if (this.#withoutPresident < 2 || this.#scout !== null || this.#followed.size === 0) return
-    // Each of the others is asked once. After that the whole parliament seems to be without one.
+    // Each other priest is asked once. If none of them hears a president, changing priests cannot help.
     const other = this.#options.book.all().filter((each) => each !== url)[this.#withoutPresident - 2]
     if (other !== undefined) this.#scout = this.#search.dial(other)
   }
@@ -197,10 +197,7 @@ export class WatchFeed implements PriestConnectionOwner {
     else this.#next(connection, mismatch)
   }
 
-  /**
-   * The address of the president, if a lock is watched. Who waits for a lock hears there of its grant earlier
-   * than at any other priest. If it cannot be reached, any other one does.
-   */
+  /** The address of the president while a lock is watched, since a waiter hears of its grant there first. */
   #nearerForLocks(connection: PriestConnection, welcome: Welcome): string | null {
     const url = this.#search.presidentUrl(connection, welcome, welcome.president)
     const isLock = ({ follower }: Followed) => 'lock' in follower.topic

@@ -18,8 +18,8 @@ export type Watched =
 /** Options of `watch`. */
 export interface WatchOptions {
   /**
-   * Go on after this decree: the `decree` of the last event that was handled. Unless given, the state comes first; it
-   * also does where the changes since then are not kept any more.
+   * Go on after this decree: the `decree` of the last handled event, unless that was a state with `more`. Without it
+   * the state comes first, as it also does if the changes since then are not kept any more.
    */
   readonly after?: number | undefined
   /** Ends the iteration when it aborts, without an error. */
@@ -180,7 +180,6 @@ export class Watches {
   }
 }
 
-/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function topicFrom(what: Watched): { readonly key: string } | { readonly prefix: string } {
   if (typeof what === 'string')
     throw badRequest(`What to watch is ${nameValue(what)}: write it as { key: … } or { prefix: … }.`)
