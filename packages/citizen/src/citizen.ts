@@ -3,6 +3,7 @@ import { deleteBody, getQuestion, readDeleteAnswer, readGetAnswer } from '@paxon
 import {
   AuthenticatedNetwork,
   type Clock,
+  checkOptionsOf,
   hexOf,
   inBackground,
   missingMacReason,
@@ -12,7 +13,7 @@ import {
   trusting,
   WebSocketNetwork,
 } from '@paxon/messenger'
-import { badRequest, checkOptionsOf, nameValue, ParliamentError, type PriestStatus, roundTripFrom } from '@paxon/wire'
+import { badRequest, nameValue, ParliamentError, type PriestStatus, roundTripFrom } from '@paxon/wire'
 import { readBackup } from './backup.js'
 import type { Answer, Operation, RollReply, RollRequest } from './calls/call.js'
 import { decode, encode, type LawCalls, storedIn } from './calls/law-calls.js'

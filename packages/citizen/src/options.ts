@@ -1,8 +1,7 @@
-import type { Clock, Network, Secret, TlsTrust } from '@paxon/messenger'
+import { type Clock, checkOptionsOf, type Network, type Secret, type TlsTrust } from '@paxon/messenger'
 import {
   badRequest,
   checkMs,
-  checkOptionsOf,
   LEVELS,
   type Level,
   nameValue,

@@ -2,11 +2,12 @@
  * The package in browsers, which the condition `browser` of package.json names. Nothing here may import anything of
  * Node's.
  */
+import { optionChecks } from '@paxon/wire'
 import type { Clock } from './clocks.js'
 import type { Network } from './network.js'
 import type { TlsTrust } from './tls/options.js'
 
-export { type OptionNames, warnOfIgnored } from '@paxon/wire'
+export type { OptionNames } from '@paxon/wire'
 export { BrowserNetwork as WebSocketNetwork } from './browser/network.js'
 export * from './clocks.js'
 export * from './connection-rate-limit.js'
@@ -25,6 +26,15 @@ export * from './secret/proofs.js'
 export { missingWebMacReason as missingMacReason, webMac as platformMac } from './secret/proofs.js'
 export * from './tls/options.js'
 export type { WebSocketSettings } from './websocket/options.js'
+
+/**
+ * A page has nothing like the warnings of Node, and this package does not write to the console.
+ * @internal
+ */
+export const warn = (_code: string, _message: string): void => {}
+
+/** @internal */
+export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
 /**
  * Starts work outside of the caller's async context, which timers, sockets and promises would inherit. Otherwise a trace

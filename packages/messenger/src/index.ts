@@ -1,8 +1,8 @@
-/** The package in Node: all that browsers have, with Node's own sockets, HMAC, contexts and channels in their place. */
+/** The package in Node: all that browsers have, with Node's own sockets, HMAC, warnings and channels in their place. */
 import { AsyncResource } from 'node:async_hooks'
 import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
-import { doorKeyText } from '@paxon/wire'
+import { doorKeyText, optionChecks } from '@paxon/wire'
 import type { DiagnosticsChannel, Trusting } from './browser.js'
 import { type Mac, type Secret, secretText } from './secret/proofs.js'
 import { onlyTrust, TlsNetwork } from './tls/network.js'
@@ -34,6 +34,12 @@ export const diagnosticsChannel = (name: string): DiagnosticsChannel => channel(
 
 /** Why this platform cannot make proofs, as a sentence. Node always can. */
 export const missingMacReason = (): string | null => null
+
+/** @internal */
+export const warn = (code: string, message: string): void => process.emitWarning(`paxon: ${message}`, { code })
+
+/** @internal */
+export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
 /** Node has no way to leave all async contexts, so this keeps the one in which the program was loaded. */
 const background = new AsyncResource('paxon')

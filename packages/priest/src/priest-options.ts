@@ -1,7 +1,7 @@
 import { KeyValueLaw, type Law } from '@paxon/law'
-import { type Secret, type TlsOptions, warnOfIgnored } from '@paxon/messenger'
+import { checkOptionsOf, type OptionNames, type Secret, type TlsOptions } from '@paxon/messenger'
 import type { Bounds, Timing } from '@paxon/synod'
-import { badRequest, checkOptions, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
+import { badRequest, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import type { Environment } from './environment.js'
 import type { HttpDoor, HttpHost } from './http-host.js'
 import type { Log } from './logging/log.js'
@@ -91,52 +91,45 @@ interface PriestTuning {
   readonly openBookFile?: ((path: string) => BookFile) | undefined
 }
 
-/**
- * What happens to a field that is spelt nearly like this option. It is refused where a priest without the option would
- * go wrong in silence. Otherwise it gets a warning, like any field that is no option.
- */
-const IF_MISSPELT: Readonly<Record<Exclude<keyof PriestOptions, 'http'>, 'refuse' | 'warn'>> = {
-  name: 'warn',
-  dir: 'warn',
-  god: 'refuse',
-  secret: 'refuse',
-  acceptSecrets: 'refuse',
-  rights: 'refuse',
-  tls: 'warn',
-  insecure: 'refuse',
-  listen: 'refuse',
-  advertise: 'refuse',
-  advertiseCitizens: 'refuse',
-  roundTripMs: 'warn',
-  law: 'warn',
-  log: 'warn',
-  resume: 'refuse',
-  environment: 'warn',
-  pageBytes: 'warn',
-  stoppedNote: 'warn',
-  messagebook: 'refuse',
-  openBookFile: 'warn',
-  history: 'refuse',
-  snapshotIntervals: 'warn',
-  timing: 'warn',
-  bounds: 'warn',
-  requestLimits: 'warn',
-  latestLevel: 'warn',
+/** A misspelling is refused where a priest without the option would go wrong in silence. */
+const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
+  name: 'rare',
+  dir: 'rare',
+  god: true,
+  secret: true,
+  acceptSecrets: true,
+  rights: true,
+  tls: 'rare',
+  insecure: true,
+  listen: true,
+  advertise: true,
+  advertiseCitizens: true,
+  roundTripMs: 'rare',
+  law: 'rare',
+  log: 'rare',
+  resume: true,
+  environment: 'rare',
+  pageBytes: 'rare',
+  stoppedNote: 'rare',
+  messagebook: true,
+  openBookFile: 'rare',
+  history: true,
+  snapshotIntervals: 'rare',
+  timing: 'rare',
+  bounds: 'rare',
+  requestLimits: 'rare',
+  latestLevel: 'rare',
 }
-
-const ALL_OPTIONS = Object.fromEntries(Object.keys(IF_MISSPELT).map((name) => [name, true as const]))
-const OPTIONS = Object.entries(IF_MISSPELT).flatMap(([name, answer]) => (answer === 'refuse' ? [name] : []))
 
 /**
  * Checks what a program without types may get wrong. The addresses of gods may be one text, as in a variable.
  * @throws ParliamentError BAD_REQUEST
  */
 export function priestOptionsFrom(options: PriestOptions): PriestOptions {
-  checkOptions('the options of a priest', options, OPTIONS)
-  const { http, ...others } = options
   // A program may pass its own settings object, in which `http` means something else. Only a function is a door.
+  checkOptionsOf('a Priest', options, typeof options?.http === 'function' ? { ...OPTIONS, http: 'rare' } : OPTIONS)
+  const { http, ...others } = options
   const usable = typeof http === 'function' ? options : others
-  warnOfIgnored('a Priest', options, typeof http === 'function' ? { ...ALL_OPTIONS, http: true } : ALL_OPTIONS)
   const { name, dir, listen, messagebook, history } = options
   const god: unknown = options.god ?? []
   if (typeof name !== 'string') throw badRequest(`name is ${nameValue(name)}: give this priest's name, such as alpha.`)

@@ -20,20 +20,46 @@ export interface OptionRules {
   readonly refusesConditions?: boolean
 }
 
-/**
- * The one check of a call's options. It refuses what is no object, and misspelt options. Other fields only cause a
- * warning, since a program may hand over an object of its own that has more in it.
- * @param call names the call in messages: `cas`, `a Priest`
- * @throws ParliamentError BAD_REQUEST
- */
-export function checkOptionsOf(call: string, given: unknown, names: OptionNames, rules: OptionRules = {}): void {
-  if (isObject(given) && Object.keys(given).every((name) => Object.hasOwn(names, name))) return
-  const common = Object.keys(names).filter((name) => names[name] === true)
-  checkOptions(rules.what ?? `the options of ${call}`, given, common)
-  if (rules.refusesConditions)
-    for (const [name, value] of Object.entries(given))
-      if (!Object.hasOwn(names, name)) refuseCondition(call, name, value)
-  warnOfIgnored(call, given, names, rules.advice)
+/** Makes the checks that warn. This package does no I/O, so `messenger` gives it the platform's way to do that. */
+export function optionChecks(warn: (code: string, message: string) => void) {
+  const warned = new Set<string>()
+
+  /**
+   * The one check of a call's options. It refuses what is no object, and misspelt options. Other fields only cause a
+   * warning, since a program may hand over an object of its own that has more in it.
+   * @param call names the call in messages: `cas`, `a Priest`
+   * @throws ParliamentError BAD_REQUEST
+   */
+  function checkOptionsOf(call: string, given: unknown, names: OptionNames, rules: OptionRules = {}): void {
+    if (isObject(given) && Object.keys(given).every((name) => Object.hasOwn(names, name))) return
+    const common = Object.keys(names).filter((name) => names[name] === true)
+    checkOptions(rules.what ?? `the options of ${call}`, given, common)
+    if (rules.refusesConditions)
+      for (const [name, value] of Object.entries(given))
+        if (!Object.hasOwn(names, name)) refuseCondition(call, name, value)
+    warnOfIgnored(call, given, names, rules.advice)
+  }
+
+  /** Warns once for each call and unknown field, and never throws. It shows no values, since one may be a secret. */
+  function warnOfIgnored(call: string, given: unknown, names: OptionNames, advice?: OptionRules['advice']): void {
+    const ignored: string[] = []
+    for (const name of isObject(given) ? Object.keys(given) : []) {
+      const field = `${call} ${name}`
+      if (Object.hasOwn(names, name) || Reflect.get(Object(given), name) === undefined) continue
+      if (warned.has(field) || warned.size >= REMEMBERED_MAX) continue
+      warned.add(field)
+      ignored.push(name)
+    }
+    if (ignored.length === 0) return
+    const options = `Its options are ${Object.keys(names).join(', ') || 'none'}.`
+    const what = new Set(ignored.map((name) => advice?.get(name) ?? options))
+    warn(
+      'PAXON_IGNORED_OPTION',
+      `${call} ignores ${ignored.map((name) => quoted(name)).join(', ')}. ${[...what].join(' ')}`,
+    )
+  }
+
+  return { checkOptionsOf, warnOfIgnored }
 }
 
 const isObject = (given: unknown): given is object =>
@@ -43,7 +69,6 @@ const isObject = (given: unknown): given is object =>
 const REMEMBERED_MAX = 1_000
 /** Fields that resemble no option. To find that out again would cost more than the rest of a call. */
 const harmless = new Set<string>()
-const warned = new Set<string>()
 
 /**
  * Refuses what is no object, and misspelt names. Use it alone where the caller refuses other fields by itself.
@@ -60,31 +85,6 @@ export function checkOptions(what: string, given: unknown, names: readonly strin
     if (meant === null && harmless.size < REMEMBERED_MAX) harmless.add(field)
     if (meant !== null && !(meant in given)) throw badRequest(`"${name}" is not among ${what}: write ${meant}.`)
   }
-}
-
-/** Warns once for each call and unknown field, and never throws. It shows no values, since one may be a secret. */
-export function warnOfIgnored(call: string, given: unknown, names: OptionNames, advice?: OptionRules['advice']): void {
-  const ignored: string[] = []
-  for (const name of isObject(given) ? Object.keys(given) : []) {
-    const field = `${call} ${name}`
-    if (Object.hasOwn(names, name) || Reflect.get(Object(given), name) === undefined) continue
-    if (warned.has(field) || warned.size >= REMEMBERED_MAX) continue
-    warned.add(field)
-    ignored.push(name)
-  }
-  if (ignored.length === 0) return
-  const options = `Its options are ${Object.keys(names).join(', ') || 'none'}.`
-  const what = new Set(ignored.map((name) => advice?.get(name) ?? options))
-  warn(
-    'PAXON_IGNORED_OPTION',
-    `${call} ignores ${ignored.map((name) => quoted(name)).join(', ')}. ${[...what].join(' ')}`,
-  )
-}
-
-/** Emits a warning in Node. A page has nothing like that, and this library does not write to the console. */
-export function warn(code: string, message: string): void {
-  const platform = globalThis as { process?: { emitWarning?(message: string, options: { code: string }): void } }
-  platform.process?.emitWarning?.(`paxon: ${message}`, { code })
 }
 
 /** Names that other libraries have for an option, in small letters. */

@@ -1,5 +1,6 @@
 import { putBody, UNACKED_ANSWERS_MAX } from '@paxon/law'
-import { badRequest, checkOptionsOf, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
+import { checkOptionsOf } from '@paxon/messenger'
+import { badRequest, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
 import { checkKeys, checkText, encode, type LawCalls } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'

@@ -1,5 +1,6 @@
 import { limitBody, readLimitAnswer } from '@paxon/law'
-import { type PriestStatus, warn } from '@paxon/wire'
+import { warn } from '@paxon/messenger'
+import type { PriestStatus } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { type CallLimits, PendingCalls } from '../calls/pending-calls.js'
 import { AddressBook } from '../connection/addresses.js'

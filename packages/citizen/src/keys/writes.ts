@@ -10,7 +10,8 @@ import {
   type TransactOperation,
   transactBody,
 } from '@paxon/law'
-import { badRequest, checkOptionsOf, type OptionNames } from '@paxon/wire'
+import { checkOptionsOf } from '@paxon/messenger'
+import { badRequest, type OptionNames } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom, storedIn } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/leases.js'

@@ -8,7 +8,8 @@ import {
   readLocksAnswer,
   WAITING_SHOWN_MAX,
 } from '@paxon/law'
-import { badRequest, checkOptionsOf, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { checkOptionsOf } from '@paxon/messenger'
+import { badRequest, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
 import type { ListInquiry } from '../keys/list.js'

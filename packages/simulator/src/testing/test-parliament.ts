@@ -1,17 +1,10 @@
 import { Citizen, type CitizenOptions, type RollWish } from '@paxon/citizen'
 import { God, ISLAND_NAMES, nodeRandomHex } from '@paxon/god'
 import type { Law } from '@paxon/law'
-import { systemClock, WebSocketNetwork } from '@paxon/messenger'
+import { checkOptionsOf, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { type Log, silentLog } from '@paxon/priest'
 import { isName, type Name } from '@paxon/synod'
-import {
-  badRequest,
-  checkOptionsOf,
-  nameValue,
-  type OptionNames,
-  ParliamentError,
-  type PriestStatus,
-} from '@paxon/wire'
+import { badRequest, nameValue, type OptionNames, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { Cuts } from './cuts.js'
 import { TestPriest, type TestPriestOptions } from './test-priest.js'
 
