@@ -36,7 +36,8 @@ test.each([[[]], [['--all']]])('with the flags %j it runs each suite and each sc
   const { status, stdout } = runCi({ flags })
   const suites = (config.projects as { displayName: string }[]).map(({ displayName }) => displayName).slice(1)
   for (const suite of suites) expect(stdout).toMatch(new RegExp(`^\\$ ./scripts/test-suite [a-z ]*\\b${suite} `, 'm'))
-  const listed = readFileSync(join(ROOT, 'docs/HACKING.md'), 'utf8').match(/(?<=^\| `)\.\/scripts\/[^`]+/gm) ?? []
+  const listed =
+    readFileSync(join(ROOT, 'docs/internals/HACKING.md'), 'utf8').match(/(?<=^\| `)\.\/scripts\/[^`]+/gm) ?? []
   expect(listed.length).toBeGreaterThan(5)
   for (const command of listed) if (!command.includes('test-suite')) expect(stdout).toContain(`$ ${command} `)
   expect([status, stdout]).toEqual([0, expect.stringMatching(/\n\d+ passed, 0 failed\n$/)])

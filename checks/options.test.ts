@@ -27,7 +27,7 @@ function optionRows(page: string): string[] {
 const namesIn = (text = '') => [...text.matchAll(/`(\w+)`/g)].map(([, name]) => name)
 
 test.each([
-  ['PRIEST.md', 'priest', 'PriestOptions'],
+  ['EMBEDDING.md', 'priest', 'PriestOptions'],
   ['CLIENT.md', 'citizen', 'CitizenOptions'],
 ])('docs/%s has a row for each option of a %s, and for no other', (page, owner, type) => {
   const listed = optionRows(page).flatMap((row) => namesIn(row.split('|')[1]))

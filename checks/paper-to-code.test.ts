@@ -3,14 +3,14 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /**
- * docs/PAPER-TO-CODE.md says where each part of the paper is in the code:
+ * docs/internals/PAPER-TO-CODE.md says where each part of the paper is in the code:
  *
  *   | what the paper says | `file.ts`: `name`, `name` | `test/file.test.ts` |
  *
  * These tests find files and names on the page that do not exist, and sections of the paper that the page leaves out.
  */
 const root = join(__dirname, '..')
-const page = readFileSync(join(root, 'docs', 'PAPER-TO-CODE.md'), 'utf8')
+const page = readFileSync(join(root, 'docs', 'internals', 'PAPER-TO-CODE.md'), 'utf8')
 
 const SECTIONS = [
   ...['1', '1.1', '1.2', '1.3'],
@@ -75,12 +75,12 @@ function missingSections(text: string, sections: readonly string[]): string[] {
   return sections.filter((section) => ![...covered].some((each) => each === section || each.startsWith(`${section}.`)))
 }
 
-test('every file and name in docs/PAPER-TO-CODE.md exists', () => {
+test('every file and name in docs/internals/PAPER-TO-CODE.md exists', () => {
   expect(page.match(REFERENCE)?.length).toBeGreaterThan(10)
   expect(brokenReferences(page, sourceFiles())).toEqual([])
 })
 
-test('docs/PAPER-TO-CODE.md has a row for every section of the paper', () => {
+test('docs/internals/PAPER-TO-CODE.md has a row for every section of the paper', () => {
   expect(missingSections(page, SECTIONS)).toEqual([])
 })
 

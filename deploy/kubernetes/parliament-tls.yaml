@@ -52,7 +52,7 @@ kind: StatefulSet
 metadata: { name: parliament }
 spec:
   serviceName: parliament
-  # Raise it before `parliament roll add`, and lower it after `parliament roll remove`: see docs/DEPLOYMENT.md.
+  # Raise it before `parliament roll add`, and lower it after `parliament roll remove`: see docs/ROLL.md.
   replicas: 3
   # The founding needs all priests, so they start together. Nor does a newcomer have to wait until another is ready.
   podManagementPolicy: Parallel

@@ -1,7 +1,7 @@
 /**
  * What the decrees, frames and records of a parliament may look like. A priest must not use a form that another priest
  * cannot read: the two would answer the same decree differently. So the level is a part of the replicated state, and a
- * decree raises it once every priest supports the next one. docs/PROTOCOL.md has the rules.
+ * decree raises it once every priest supports the next one. docs/internals/PROTOCOL.md has the rules.
  *
  * - 1: the first release.
  * - 2: sessions have ids that cannot repeat, and the key-value law limits the memory of its keys and values.

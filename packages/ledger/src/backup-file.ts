@@ -18,7 +18,7 @@ import {
 /**
  * The file that `parliament backup` writes: `PAXONBAK`, a frame with the head in JSON, and the snapshot as the priests
  * have it. The head says how many bytes the snapshot has and what their digest is, so a file that was cut short or
- * changed is always found. Priests of all releases can begin with it: docs/LEDGER.md has the layout.
+ * changed is always found. Priests of all releases can begin with it: docs/internals/LEDGER.md has the layout.
  */
 
 /** What a backup is of. */

@@ -2,7 +2,7 @@ import type { DurableState, Identity, LedgerRecord, Run } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import type { SnapshotInfo, SnapshotStore } from './snapshots/snapshot-store.js'
 
-/** What an opening found the ledger to be. docs/LEDGER.md has the table of these cases. */
+/** What an opening found the ledger to be. docs/internals/LEDGER.md has the table of these cases. */
 export type OpeningCase = 'new' | 'whole' | 'torn' | 'damaged, restated' | 'in doubt'
 
 /** What an opening found, and what the ledger goes on with. */

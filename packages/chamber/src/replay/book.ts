@@ -8,7 +8,9 @@ export const LINES_MAX = 20_000
 /** Of a message about more decrees than this, only the last ones are drawn. A ledger shows fewer. */
 const NUMBERS_MAX = 64
 
-/** Plays the messagebook of one priest (docs/MESSAGEBOOK.md). @returns null if no line of the text can be read */
+/**
+ * Plays the messagebook of one priest (docs/internals/MESSAGEBOOK.md). @returns null if no line of the text can be read
+ */
 export function replayBook(book: string): Recording | null {
   const lines: BookLine[] = []
   for (let start = 0; start < book.length && lines.length < LINES_MAX; ) {

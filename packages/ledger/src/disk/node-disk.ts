@@ -294,7 +294,7 @@ const notOnWindows = () =>
 
 /**
  * Linux and macOS have a boot id. Where there is none, a sealed batch whose sync never ended counts as damage
- * (docs/LEDGER.md, case "torn").
+ * (docs/internals/LEDGER.md, case "torn").
  */
 function readBootId(): string | null {
   if (process.platform === 'darwin') {

@@ -35,9 +35,9 @@ import {
 } from './record.js'
 
 /**
- * The checkpoint at the beginning of each page (called `restatement` in the page's header and in docs/LEDGER.md): the
- * state of the ledger before the page's first batch. With it a page can be understood although the pages before it are
- * damaged.
+ * The checkpoint at the beginning of each page (called `restatement` in the page's header and in
+ * docs/internals/LEDGER.md): the state of the ledger before the page's first batch. With it a page can be understood
+ * although the pages before it are damaged.
  *
  * The first frame holds all but the votes. These follow as `Voted` and `Learnt` records, so that they are read back
  * like any other record. Padding fills the last sector, as in a batch.

@@ -14,8 +14,8 @@ import {
 import { readBirth, readName } from './record.js'
 
 /**
- * The layout of a page (docs/LEDGER.md has it as a table): a header, two seals, a checkpoint, and then batches. The
- * header and each seal have a block of their own, so that writing one never touches another.
+ * The layout of a page (docs/internals/LEDGER.md has it as a table): a header, two seals, a checkpoint, and then
+ * batches. The header and each seal have a block of their own, so that writing one never touches another.
  */
 export const BLOCK_BYTES = 4096
 export const BODY_FROM = 3 * BLOCK_BYTES

@@ -31,8 +31,8 @@ import {
 import type { PendingBatch } from './torn-write.js'
 
 /**
- * Decides in which state a ledger is when it is opened; docs/LEDGER.md has the table of cases. Nothing is written here:
- * open-ledger.ts does what was decided.
+ * Decides in which state a ledger is when it is opened; docs/internals/LEDGER.md has the table of cases. Nothing is
+ * written here: open-ledger.ts does what was decided.
  */
 
 /** What an opening found, and what the page with which it ends begins with. */

@@ -46,8 +46,8 @@ export interface LedgerReading {
   readonly snapshots: readonly SnapshotInfo[]
   readonly durableState: DurableState
   /**
-   * Why the next start of the priest would find this ledger in doubt (docs/LEDGER.md); null where it would not. A
-   * record `Doubted` is not looked at here: `durableState` has it.
+   * Why the next start of the priest would find this ledger in doubt (docs/internals/LEDGER.md); null where it would
+   * not. A record `Doubted` is not looked at here: `durableState` has it.
    */
   readonly doubt: string | null
   /** The last batch that counts; 0 where there is none. */

@@ -3,7 +3,7 @@ import { Machine, PAGES, passedTo, promised, voted } from '../kit.js'
 
 /**
  * After a sync that failed the system may let go of what the disk did not take, and no boot lies between
- * (docs/LEDGER.md).
+ * (docs/internals/LEDGER.md).
  */
 
 const NOTE = `${PAGES}/unsynced`

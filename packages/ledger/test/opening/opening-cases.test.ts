@@ -16,7 +16,7 @@ import {
   voted,
 } from '../kit.js'
 
-/** The table of cases of docs/LEDGER.md, one test a row at least. */
+/** The table of cases of docs/internals/LEDGER.md, one test a row at least. */
 
 const CAUSE = { type: 'Founded', founding: FOUNDING } as const
 const ADDRESSES = {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { RunToFollow } from './run-to-follow.js'
 import { Terminal } from './terminal.js'
 
-const PAGE = readFileSync(join(__dirname, '../../../../docs/MESSAGEBOOK.md'), 'utf8')
+const PAGE = readFileSync(join(__dirname, '../../../../docs/internals/MESSAGEBOOK.md'), 'utf8')
 const [, SECTION = ''] = PAGE.split('## A run to follow by hand\n')
 
 /** The indented blocks, each with the command that prints it. */

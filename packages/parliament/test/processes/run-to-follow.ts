@@ -10,8 +10,8 @@ import { Island } from '../../../../testing/priest/island.js'
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 
 /**
- * The run of docs/MESSAGEBOOK.md: five priests with messagebooks, of which two are killed while they preside, each when
- * its own ledger holds a decree as passed and it has told nobody. The same in every run.
+ * The run of docs/internals/MESSAGEBOOK.md: five priests with messagebooks, of which two are killed while they preside,
+ * each when its own ledger holds a decree as passed and it has told nobody. The same in every run.
  */
 export class RunToFollow {
   private readonly books = new Map<string, string[]>()

@@ -42,7 +42,7 @@ interface UnderWay {
 
 /**
  * The president's part of leases. It notes when each lease was renewed, and proposes to end those whose TTL is over.
- * docs/PROTOCOL.md says why each of these rules is there:
+ * docs/internals/PROTOCOL.md says why each of these rules is there:
  *
  * - Each ballot gives all leases their whole TTL once more, from when the law has named it.
  * - While there are leases, the first decree of a ballot names it. From there on the law ignores what lower ballots

@@ -117,7 +117,7 @@ interface PendingLine {
 
 /**
  * Writes the messagebook of one priest. A received message is written before anything that follows from it is sent, and
- * a sent message before the socket gets it. `docs/MESSAGEBOOK.md` describes the lines.
+ * a sent message before the socket gets it. `docs/internals/MESSAGEBOOK.md` describes the lines.
  *
  * Every request waits for the book, so a line is only put into a queue at first. It is turned into text when it is
  * written: mostly while the ledger's sync is under way, and at the latest at the next tick of the loop.

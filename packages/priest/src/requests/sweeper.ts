@@ -28,7 +28,7 @@ export const SWEEP_IDLE_MS = 1_000
 /** So many sweeps may be under way, so that deleting keeps up with writing. */
 export const SWEEPS_MAX = 4
 
-/** The president's part of keys that expire: it proposes the sweeps. docs/PROTOCOL.md has the rules. */
+/** The president's part of keys that expire: it proposes the sweeps. docs/internals/PROTOCOL.md has the rules. */
 export class Sweeper {
   private readonly options: SweeperOptions
   /** All that follows is of this ballot. */

@@ -4,7 +4,7 @@ import type { Message } from '@paxon/synod'
 import { logged, RollIsland, seatsOf, watched } from '../../../../testing/priest/roll-island.js'
 import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 
-/** Each test plays the schedule that one rule of "Changing the roll" in docs/PROTOCOL.md is there for. */
+/** Each test plays the schedule that one rule of "Changing the roll" in docs/internals/PROTOCOL.md is there for. */
 
 const THREE = ['alpha', 'beta', 'gamma']
 

@@ -166,7 +166,8 @@ export interface BrokenInvariant {
 
 /**
  * I1: an outcome that a priest has written is the decree of a ballot that succeeded. The paper asks for the votes of
- * the ballot's own quorum. Here the votes of any majority are enough (see docs/PROTOCOL.md, "Ballots and votes").
+ * the ballot's own quorum. Here the votes of any majority are enough (see docs/internals/PROTOCOL.md, "Ballots and
+ * votes").
  */
 export const breachesOfI1 = ({ ballots, priests, isMajority }: SynodOnRecord): BrokenInvariant[] =>
   priests.flatMap(({ name, outcome }) => {
@@ -190,8 +191,8 @@ export const breachesOfI2 = ({ ballots, priests, owner }: SynodOnRecord): Broken
 
 /**
  * I3: prevVote is the priest's latest vote in any ballot, and nextBal is not below it. A ledger that has the outcome
- * may have dropped the vote for it, or may have kept an older vote for the same decree (see docs/PROTOCOL.md, "Ballots
- * and votes").
+ * may have dropped the vote for it, or may have kept an older vote for the same decree (see docs/internals/PROTOCOL.md,
+ * "Ballots and votes").
  */
 export const breachesOfI3 = ({ ballots, priests }: SynodOnRecord): BrokenInvariant[] =>
   priests.flatMap(({ name, nextBal, prevVote, outcome }) => {
@@ -206,7 +207,7 @@ export const breachesOfI3 = ({ ballots, priests }: SynodOnRecord): BrokenInvaria
 /**
  * I4: each LastVote that a priest has collected is still true, and its author has kept the promise in it. If the author
  * had already voted in the ballot when it sent the LastVote again, it may leave out earlier votes, because the decree
- * of the ballot has been chosen by then (see docs/PROTOCOL.md, "Ballots and votes").
+ * of the ballot has been chosen by then (see docs/internals/PROTOCOL.md, "Ballots and votes").
  */
 export const breachesOfI4 = (synod: SynodOnRecord): BrokenInvariant[] =>
   withBallotsInHand(synod).flatMap(({ name, lastTried, slip }) => {
