@@ -3,10 +3,9 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CLOSE, ERROR_CODES } from '@paxon/wire'
 
-const page = readFileSync(join(__dirname, '..', 'docs', 'ERRORS.md'), 'utf8')
-
 /** The first two cells of each row in the table below a heading, without backticks. */
-function rows(heading: string): [string, string][] {
+function rows(name: string, heading: string): [string, string][] {
+  const page = readFileSync(join(__dirname, '..', 'docs', name), 'utf8')
   const [, after = ''] = page.split(`\n## ${heading}\n`)
   const [section = ''] = after.split('\n## ')
   return [...section.matchAll(/^\| `?(\w+)`? \| `?(\w+)`? \|/gm)]
@@ -15,11 +14,13 @@ function rows(heading: string): [string, string][] {
 }
 
 test('docs/ERRORS.md lists exactly the error codes that exist, with their outcomes', () => {
-  expect(rows('Codes')).toEqual(Object.entries(ERROR_CODES))
+  expect(rows('ERRORS.md', 'Codes')).toEqual(Object.entries(ERROR_CODES))
 })
 
-test('docs/ERRORS.md lists exactly the close codes that exist, with their names', () => {
-  expect(rows('Close codes')).toEqual(Object.entries(CLOSE).map(([name, code]) => [String(code), name]))
+test('docs/internals/PROTOCOL.md lists exactly the close codes that exist, with their names', () => {
+  expect(rows('internals/PROTOCOL.md', 'Close codes')).toEqual(
+    Object.entries(CLOSE).map(([name, code]) => [String(code), name]),
+  )
 })
 
 test('every error code and close code appears in a test', () => {

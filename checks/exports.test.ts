@@ -19,7 +19,7 @@ const OFFERED = `
   PriestStatus Proposed Put PutOptions RefoundOptions Refounded Refusal RestoreOptions Restored Secret StepResult
   StepResults Stored Swapped TestParliament TestParliamentOptions TransactRequest TransactStep Transacted Updated
   WatchEvent WatchOptions Watched WebSocketNetwork WebSocketSettings addressesFrom commandGod endIsland getQuestion
-  httpDoor
+  httpDoor nodeEnvironment
   PrefixDeleted PutAll PutAllOptions
   putBody readGetAnswer readIsland refound restore setPresence systemClock
   TlsCertificates TlsOptions TlsTrust
@@ -46,7 +46,7 @@ const DEPRECATED = `
   casBody chamberPages closeReason decodeEnvelope decreeJson decreeJsonString decreeJsonText decreeText deleteBody
   encodeEnvelope encodeEnvelopes endBody firstStateOf hasGod hexOf isCostlyJson isLoopback isRefusal isRenewal
   isSameText lawObjection leaseBody leaseEnded levelOfOperation levelOfQuestion limitBody limitExchange listQuestion
-  lockBody lockQuestion messengerLimits missingMacReason missingWebMacReason nodeEnvironment nodeMac ownBytesJson
+  lockBody lockQuestion messengerLimits missingMacReason missingWebMacReason nodeMac ownBytesJson
   ownBytesText platformMac readCasAnswer readDeleteAnswer readEndAnswer readLeaseAnswer readLimitAnswer readListAnswer
   readLockAnswer readLockState readPutAnswer readQuestion readRenewAnswer readTime readTransactAnswer readUnlockAnswer
   renewQuestion secretWeakness shortPutBody silentLog stoppedFile transactBody unlockBody webMac withoutControls

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const root = join(__dirname, '..')
-const page = readFileSync(join(root, 'docs', 'LIMITS.md'), 'utf8')
+const page = ['LIMITS.md', 'internals/BOUNDS.md'].map((name) => readFileSync(join(root, 'docs', name), 'utf8')).join('')
 
 /** The constants that the page names as `package:NAME`, with their rows. */
 const constants = page
@@ -48,7 +48,7 @@ const evaluate = (source: string, text: string): number =>
     return (product * value) / Number(divisor)
   }, 1)
 
-test.each(constants)('docs/LIMITS.md has the value of $owner:$name', ({ owner, name, row }) => {
+test.each(constants)('the manual has the value of $owner:$name', ({ owner, name, row }) => {
   const [constant = '', divisor = '1'] = name.split('/')
   const values = new Set(valuesOf(sourcesOf(owner), constant).map((value) => value / Number(divisor)))
   expect([...values]).toHaveLength(1)

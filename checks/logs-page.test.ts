@@ -2,7 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const root = join(__dirname, '..')
-const page = readFileSync(join(root, 'docs', 'LOGS.md'), 'utf8')
+const read = (name: string) => readFileSync(join(root, 'docs', name), 'utf8')
+const page = `${read('LOGS.md')}${/^## The steps in the log$.*?^## /ms.exec(read('internals/MESSAGEBOOK.md'))}`
 
 /** Events that commands print with `--json` and that are not logged. */
 const PRINTED = ['down', 'ready', 'simulated']

@@ -73,7 +73,7 @@ test('each page that a source points to is in the manual, which is packed', () =
       .map((path) => read(join(folder, 'src', path))),
   )
   const pages = [...new Set(texts.flatMap((text) => text.match(/\bdocs\/[\w/-]+\.md/g) ?? []))]
-  expect(pages).toContain('docs/CLIENT.md')
+  expect(pages).toContain('docs/ERRORS.md')
   expect(pages.filter((page) => !existsSync(join(root, page)))).toEqual([])
   expect(files).toContain('docs')
 })

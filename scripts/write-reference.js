@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { COMMON_FLAGS } from '../packages/parliament/dist/command-line.js'
 import { COMMANDS } from '../packages/parliament/dist/commands.js'
+import { libraryPage } from './library-page.js'
 
 // Writes the pages in docs/reference from the declarations in the built packages, so build first.
 // With --check it writes nothing, and fails if a page is not current.
@@ -10,7 +11,7 @@ const RUN = 'npm run reference'
 /** A flag that at least so many commands declare alike is described only once. */
 const SHARED_FROM = 3
 
-const PAGES = { 'FLAGS.md': await flagsPage() }
+const PAGES = { 'FLAGS.md': await flagsPage(), 'LIBRARY.md': libraryPage() }
 
 for (const [name, body] of Object.entries(PAGES)) {
   const file = new URL(name, FOLDER)

@@ -108,8 +108,9 @@ export class Shell {
   }
 
   #read(line) {
-    const [, code] = /^#end (\d+)$/.exec(line) ?? []
-    if (code === undefined) this.output.push(line)
-    else this.#onEnd(Number(code))
+    // `parliament get` prints no line end, so the mark may follow its value on the same line.
+    const [, text = line, code] = /^(.*)#end (\d+)$/.exec(line) ?? []
+    this.output.push(text)
+    if (code !== undefined) this.#onEnd(Number(code))
   }
 }

@@ -65,6 +65,7 @@ export interface GodListener {
   onDown(): Promise<void>
 }
 
+/** Options of a `God`. `examples/own-law/main.js` gives all that are required. */
 export interface GodOptions extends GodAddress {
   /** The priests to found a parliament of. Without any, god founds nothing and only passes addresses on. */
   readonly names: readonly Name[]
@@ -79,13 +80,14 @@ export interface GodOptions extends GodAddress {
   readonly urls?: readonly string[] | undefined
   /** The most decrees that may be in progress at once. It is fixed at the founding. */
   readonly alpha?: number | undefined
-  /** A random number in [0, 1). */
+  /** Gives random numbers from [0, 1), as `Math.random` does. */
   readonly chance: () => number
   /**
    * Decides on each priest that connects, before anything that it says counts: why it is turned away, or null to let it
    * in.
    */
   readonly objection?: ((hello: GodHello) => string | null) | undefined
+  /** It is told who comes and goes, and when the parliament is founded. */
   readonly listener: GodListener
 }
 
@@ -213,7 +215,7 @@ export class God {
   }
 
   /**
-   * Makes a priest absent, or present again, as {@link setPresence} does from elsewhere.
+   * Makes a priest absent, or present again, as `parliament absent` and `present` do.
    * @throws ParliamentError BAD_REQUEST when it is not connected, OUTCOME_UNKNOWN when it does not confirm
    */
   setPresence(name: Name, present: boolean): Promise<void> {

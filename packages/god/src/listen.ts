@@ -19,9 +19,11 @@ export const CONNECTIONS_MAX = 128
 
 /** Where god listens, and whom it lets in. */
 export interface GodAddress {
+  /** `new WebSocketNetwork()`, unless a test has another. */
   readonly network: Network
+  /** The address to listen on, such as 127.0.0.1. */
   readonly host: string
-  /** 0 draws a free one. */
+  /** The port to listen on; 0 stands for a free one. */
   readonly port: number
   /** The secret that priests and command lines must prove; none unless given. */
   readonly secret?: Secret | undefined
@@ -29,9 +31,11 @@ export interface GodAddress {
   readonly acceptSecrets?: readonly Secret[] | undefined
   /** The longest round trip to expect to priests and command lines, in ms; default 300, at most 2,000. */
   readonly roundTripMs?: number | undefined
+  /** `systemClock`, unless a test has another. */
   readonly clock: Clock
-  /** That many random bytes, as hex digits. */
+  /** Gives that many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
+  /** A logger of pino, which gets the events of docs/LOGS.md. */
   readonly logger: Logger
   /** What god's port answers to browsers besides `/live`; nothing unless given. */
   readonly pages?: Pages | undefined

@@ -4,7 +4,7 @@ import type { ListenTls } from './tls/options.js'
 /** One frame, in parts that need not be joined before it is sent. */
 export type FrameParts = readonly Uint8Array[]
 
-/** Why a connection ended. Codes are those of RFC 6455, and our own from 4000 to 4999 (docs/ERRORS.md). */
+/** Why a connection ended. Codes are those of RFC 6455, and ours from 4000 to 4999 (docs/internals/PROTOCOL.md). */
 export interface CloseReason {
   readonly code: number
   readonly reason: string

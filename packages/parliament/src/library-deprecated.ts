@@ -31,7 +31,6 @@ export {
   /** @deprecated */ type LoopOptions,
   /** @deprecated */ lawObjection,
   /** @deprecated */ MemoryNote,
-  /** @deprecated */ nodeEnvironment,
   /** @deprecated */ type PeerSender,
   /** @deprecated */ PriestLoop,
   /** @deprecated */ REQUEST_LIMITS,

@@ -31,6 +31,7 @@ export {
   type BookForm,
   type Here,
   type Log,
+  nodeEnvironment,
   Priest,
   type PriestOptions,
   type RightsEntry,

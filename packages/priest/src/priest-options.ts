@@ -12,8 +12,9 @@ import type { Secrets } from './rights/secrets.js'
 import type { SnapshotIntervals } from './snapshots/snapshots.js'
 import type { StoppedNote } from './stopping.js'
 
+/** Options of a `Priest`. Only `name` and `dir` are required. */
 export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
-  /** `[a-z][a-z0-9-]{0,30}` */
+  /** A lower-case letter, and up to 30 more of `a-z`, `0-9` and `-`. */
   readonly name: string
   /**
    * The data directory. This priest's ledger is in `DIR/NAME/ledger`. A relative path counts from the working folder
@@ -37,13 +38,14 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   readonly tls?: TlsOptions | undefined
   /** Allow other machines to connect although there is no secret. */
   readonly insecure?: boolean | undefined
-  /** Default: a free port of 127.0.0.1. Port 0: a free one. */
+  /** Where it listens for priests and citizens; default: a free port of 127.0.0.1. Port 0 stands for a free one. */
   readonly listen?: { readonly host: string; readonly port: number } | undefined
   /**
-   * Where peers, and where citizens, find this priest; default `ws://HOST:PORT` as in `listen`. Behind a reverse proxy
-   * that chooses by the path, the address has that path.
+   * Where other priests find this one; default `ws://HOST:PORT` as in `listen`. Behind a reverse proxy that chooses by
+   * the path, the address has that path.
    */
   readonly advertise?: string | undefined
+  /** Where citizens find it. Unlike the flag it does not follow `advertise`: the default is the address of `listen`. */
   readonly advertiseCitizens?: string | undefined
   /**
    * The longest round trip to expect to other priests, god and citizens, in ms; default 300, at most 2,000. The times
@@ -54,6 +56,7 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   readonly http?: ((host: HttpHost) => HttpDoor) | undefined
   /** Default: the built-in key-value law. Each `Priest` needs a new one, also when it follows one of the same name. */
   readonly law?: Law | undefined
+  /** A logger such as pino, which gets the events of docs/LOGS.md. By default nothing is logged. */
   readonly log?: Log | undefined
   /** Start although a STOPPED.json says that this priest has stopped by itself. */
   readonly resume?: boolean | undefined
@@ -64,7 +67,7 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
    * every decree. The ledger always keeps what priests need that were away for a short time.
    */
   readonly history?: number | 'all' | undefined
-  /** After how much the parliament saves a snapshot of its law, when this priest presides. */
+  /** How much passes between two snapshots while this priest presides; default 100,000 decrees or 32 MiB. */
   readonly snapshotIntervals?: Optional<SnapshotIntervals> | undefined
 }
 
@@ -83,7 +86,7 @@ interface PriestTuning {
    * lower one to get an older release.
    */
   readonly latestLevel?: number | undefined
-  /** Clock, network, disk and random numbers; default: those of this machine. */
+  /** Clock, network, disk and random numbers; default `nodeEnvironment()`. docs/EMBEDDING.md has an example. */
   readonly environment?: Environment | undefined
   /** Default: `STOPPED.json` in the priest's folder. */
   readonly stoppedNote?: StoppedNote | undefined

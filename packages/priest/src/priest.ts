@@ -81,7 +81,7 @@ interface Parts {
 
 /**
  * One replica of a parliament, to embed in a program. `enter` opens its ledger and port; when a god has founded a
- * parliament with it, or its ledger says that one has, it takes part as a {@link Member}. It never ends the process:
+ * parliament with it, or its ledger says that one has, it takes part. It never ends the process:
  * {@link Priest.done} tells how it has ended.
  */
 export class Priest {
@@ -339,7 +339,7 @@ export class Priest {
   /**
    * Leaves in order: finishes what is under way (1.5 s at most, or more with `roundTripMs`), names a successor if it
    * presides, and syncs the last batch. Resolves when everything is closed.
-   * @param all everybody leaves, so no successor is named
+   * @param options with `all: true` no successor is named, because all priests leave
    */
   leave(options: { readonly all?: boolean | undefined } = {}): Promise<void> {
     warnOfIgnored('leave', options, { all: true })
@@ -361,7 +361,7 @@ export class Priest {
     return this.done
   }
 
-  /** Absent: no peer and no citizen can reach this priest, only god can. */
+  /** With false it cuts this priest off from priests and citizens, to try out a failure. God still reaches it. */
   setPresent(present: boolean): void {
     if (present === this.present) return
     this.present = present
@@ -382,6 +382,7 @@ export class Priest {
     this.tls.set(certificates)
   }
 
+  /** What `parliament status` shows of this priest; docs/COMMANDS.md explains the fields. */
   status(): PriestStatus {
     return statusOf({
       name: this.name,

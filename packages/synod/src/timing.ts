@@ -41,7 +41,7 @@ const SLOWEST_BYTES_PER_MS = 20
 export const underWayMs = (bytes: number, { electionMs }: Timing): number =>
   Math.min(electionMs / 2, Math.floor(bytes / SLOWEST_BYTES_PER_MS))
 
-/** Limits of what the core keeps, and of what it sends at once. They are explained in docs/LIMITS.md. */
+/** Limits of what the core keeps, and of what it sends at once. docs/internals/BOUNDS.md has the defaults. */
 export interface Bounds {
   /** Bytes of decrees in one LastVote page or one repeated BeginBallot. */
   readonly pageBytes: number

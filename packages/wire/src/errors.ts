@@ -75,9 +75,12 @@ export const ERROR_CODES = {
 
 export type ErrorCode = keyof typeof ERROR_CODES
 
+/** What the calls of the library reject with. Its `message` is for people; `cause` is the last attempt's error. */
 export class ParliamentError extends Error {
   override readonly name = 'ParliamentError'
+  /** What went wrong. Codes are stable, and docs/ERRORS.md says what to do about each. */
   readonly code: ErrorCode
+  /** `none` if the call has changed nothing and never will; `unknown` if its decree may have passed, or may yet. */
   readonly outcome: Outcome
 
   /** @param outcome the code's usual one, unless the caller knows more */
@@ -88,7 +91,7 @@ export class ParliamentError extends Error {
   }
 }
 
-/** Why one side closed a connection: the WebSocket close codes that are our own. docs/ERRORS.md explains each. */
+/** Why one side closed a connection: our own WebSocket close codes. docs/internals/PROTOCOL.md explains each. */
 export const CLOSE = {
   /** The side that closes is leaving, or it reconnects because what its hello says has changed. */
   GOING: 4000,

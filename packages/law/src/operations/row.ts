@@ -1,7 +1,7 @@
 /**
  * What the tables of this folder have in common: `OPERATIONS`, `STEPS` and `QUESTIONS`. Other packages read their rows
  * and name no operation themselves. Nothing in this folder needs the state of the law, so clients load it alone.
- * docs/HACKING.md says how to add a row.
+ * docs/internals/HACKING.md says how to add a row.
  */
 
 export interface Row<T> {

@@ -1,6 +1,6 @@
 import { PEER_FRAME_BYTES_MAX } from '@paxon/wire'
 
-/** Times and sizes that the messenger keeps to. docs/LIMITS.md explains each. */
+/** Times and sizes that the messenger keeps to. docs/internals/BOUNDS.md explains each. */
 export interface MessengerLimits {
   /** A dial that is not answered within this time has failed. */
   readonly dialMs: number
