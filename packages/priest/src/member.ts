@@ -38,7 +38,7 @@ import { replayLedger } from './law/replay.js'
 import { restoreLaw } from './law/restore-law.js'
 import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll.js'
 import { LeaseKeeper, OWN_TAG } from './leases/lease-keeper.js'
-import { LawErrorLog, UnreadableLog } from './logging/fault-log.js'
+import { FaultLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
 import { logExtendedStore, logNotice, PresidentLog, StallLog, StoreLog } from './logging/member-log.js'
 import { logRoll } from './logging/roll-log.js'
@@ -137,8 +137,7 @@ export class Member implements LoopListener, MemberFacts {
   private readonly stallLog: StallLog
   private readonly storeLog: StoreLog | null
   private readonly presidentLog: PresidentLog
-  private readonly unreadableLog: UnreadableLog
-  private readonly lawErrorLog: LawErrorLog
+  private readonly faultLog: FaultLog
   readonly diskSpace: DiskSpace
   private expiredAt = 0
   /** The roll at the end of the last turn, and whether this priest was removed from it. */
@@ -281,7 +280,7 @@ export class Member implements LoopListener, MemberFacts {
       isBuiltIn: executor.builtIn !== null,
       copies: this.watches.copies,
       roll: () => rollAnswerOf(this.lawKeeper.roll, this.core, messenger),
-      onLawThrew: (error) => this.lawErrorLog.add(error),
+      onLawThrew: (error) => this.faultLog.unanswered(options.law.name, error),
       clock,
       time: this.time,
       carrier: messenger,
@@ -323,8 +322,7 @@ export class Member implements LoopListener, MemberFacts {
       onBroken: options.onBroken,
     })
     this.requestTable.connect(this.loop)
-    this.unreadableLog = new UnreadableLog(options.log)
-    this.lawErrorLog = new LawErrorLog(options.log, clock, options.law.name)
+    this.faultLog = new FaultLog(options.log, clock)
     this.presidentLog = new PresidentLog(options.log, this.core)
     this.stallLog = new StallLog(options.log, ledger, clock.now(), timing.electionMs)
     this.storeLog = this.store && new StoreLog(options.log, this.store)
@@ -521,7 +519,7 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onUnreadable(error: Error): void {
-    this.unreadableLog.add(error)
+    this.faultLog.unreadable(error)
   }
 
   onPageWanted(from: Name, after: number, isCut: boolean): void {

@@ -33,7 +33,6 @@ import { FaultLog } from './logging/fault-log.js'
 import { httpLog } from './logging/http-log.js'
 import { type Log, silentLog } from './logging/log.js'
 import { logMember, logPresence } from './logging/member-log.js'
-import { RefusalLog } from './logging/refusal-log.js'
 import { Member } from './member.js'
 import { openMessagebook } from './messagebook/messagebook.js'
 import { Counts } from './metrics/counts.js'
@@ -105,7 +104,6 @@ export class Priest {
   /** The same for requests that it forwards. A new one is drawn whenever their numbers start from 1 again. */
   private forwardingLife: Life
   private readonly faultLog: FaultLog
-  private readonly refusalLog: RefusalLog
   private readonly access: Access
   private readonly note: StoppedNote
   private readonly knownBatches = new KnownBatches(
@@ -162,7 +160,6 @@ export class Priest {
     this.life = this.environment.randomHex(8)
     this.forwardingLife = lifeOf(this.life)
     this.faultLog = new FaultLog(this.log, this.environment.clock)
-    this.refusalLog = new RefusalLog(this.log, this.environment.clock)
     this.note = options.stoppedNote ?? stoppedFile(this.environment.disk.absolute(join(options.dir, this.name)))
     this.door = new CitizensDoor({
       me: this.name,
@@ -182,7 +179,7 @@ export class Priest {
       openingText: this.openingText,
       counts: this.counts,
       access: this.access,
-      onForbidden: (refusal) => this.refusalLog.add(refusal),
+      onForbidden: (refusal) => this.faultLog.forbidden(refusal),
       onReply: () => this.scheduleFlush(),
       onFault: (remote, reason) => this.faultLog.add({ peer: null, remote, by: 'us', ...reason }),
     })
@@ -683,7 +680,6 @@ export class Priest {
     this.http?.close()
     this.parts?.messenger.close()
     this.faultLog.close()
-    this.refusalLog.close()
     this.parts?.godClient.end()
     this.listener.close(done)
   }

@@ -1,6 +1,7 @@
 import { CLOSE, stretch } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import { ConnectionRateLimit } from '../connection-rate-limit.js'
+import { LogLimit } from '../log-limit.js'
 import type {
   CloseReason,
   Connection,
@@ -62,9 +63,7 @@ export class AuthenticatedNetwork implements Network {
   readonly keyring: Keyring | null
   private readonly inner: Network
   private readonly options: AuthenticationOptions
-  /** What `onRejected` was called for. */
-  private readonly reported = new Set<string>()
-  private forgetAt = Number.NEGATIVE_INFINITY
+  private readonly rejections = new LogLimit({ keysMax: REPORTED_MAX, keyMs: REPORTING_MS })
 
   /** @throws ParliamentError USAGE for a secret that is empty or too short */
   constructor(inner: Network, options: AuthenticationOptions) {
@@ -110,12 +109,6 @@ export class AuthenticatedNetwork implements Network {
 
   private report(who: RejectedConnection): void {
     const key = `${who.door} ${who.remote.replace(/:\d+$/, '')} ${who.code}`
-    if (this.reported.has(key)) return
-    const now = this.options.clock.now()
-    if (now >= this.forgetAt && this.reported.size >= REPORTED_MAX) this.reported.clear()
-    if (this.reported.size >= REPORTED_MAX) return
-    if (this.reported.size === 0) this.forgetAt = now + REPORTING_MS
-    this.reported.add(key)
-    this.options.onRejected?.(who)
+    if (this.rejections.take(this.options.clock.now(), key) > 0) this.options.onRejected?.(who)
   }
 }

@@ -1,5 +1,6 @@
 import { checkOptions, definedOf, ParliamentError } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
+import { LogLimit } from '../log-limit.js'
 import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.js'
 import { type Credentials, credentialsFrom } from './certificate-checks.js'
 import { handshakeFailure } from './handshake.js'
@@ -30,8 +31,8 @@ export class TlsNetwork implements Network {
   readonly #owner: TlsOwner
   #options: TlsOptions
   #credentials: Credentials
-  readonly #failedDials: Failures
-  readonly #failedArrivals: Failures
+  readonly #failedDials = new LogLimit({ pauseMs: FAILURES_MS, keysMax: FAILURES_LOGGED_MAX })
+  readonly #failedArrivals = new LogLimit({ pauseMs: FAILURES_MS, keysMax: FAILURES_LOGGED_MAX })
   #warnedOfEndAt = Number.NEGATIVE_INFINITY
 
   /** @throws ParliamentError USAGE for certificates that cannot be used; BAD_REQUEST for a misspelt option */
@@ -40,8 +41,6 @@ export class TlsNetwork implements Network {
     this.#owner = owner
     this.#options = checked(options || {})
     this.#credentials = credentialsFrom(this.#options, owner.urls ?? [], this.#wallNow())
-    this.#failedDials = new Failures(owner.clock)
-    this.#failedArrivals = new Failures(owner.clock)
   }
 
   /** Whether plain connections are neither accepted nor made. */
@@ -74,7 +73,7 @@ export class TlsNetwork implements Network {
     const url = this.isRequired ? withTls(options.url) : options.url
     const { authorities } = this.#credentials
     return this.#inner.dial({ ...options, url, authorities }, (connection, failure) => {
-      if (failure?.kind === 'tls' && this.#failedDials.isNew(failure.message))
+      if (failure?.kind === 'tls' && this.#failedDials.take(this.#owner.clock.now(), failure.message) > 0)
         this.#owner.warn?.({ event: 'tls failed', url, why: failure.message }, `cannot connect to ${failure.message}`)
       done(connection, failure)
     })
@@ -87,7 +86,7 @@ export class TlsNetwork implements Network {
       identity: (): TlsIdentity => this.#credentials.identity ?? first,
       allowsPlain: !this.isRequired,
       onFailure: (remote: string, why: string) => {
-        if (this.#failedArrivals.isNew(`${remote.replace(/:\d+$/, '')} ${why}`))
+        if (this.#failedArrivals.take(this.#owner.clock.now(), `${remote.replace(/:\d+$/, '')} ${why}`) > 0)
           this.#owner.warn?.({ event: 'tls failed', remote, why }, `a connection from ${remote} has failed: ${why}`)
       },
     }
@@ -150,26 +149,4 @@ function checked(options: TlsOptions): TlsOptions {
 export function onlyTrust(trust: TlsTrust | undefined): TlsOptions {
   const { ca, origins } = checked(trust || {})
   return { ca, origins }
-}
-
-/** Keeps a dial that is repeated, or a stranger with many addresses, from filling the log. */
-class Failures {
-  readonly #clock: Clock
-  readonly #known = new Set<string>()
-  #forgetAt = Number.NEGATIVE_INFINITY
-
-  constructor(clock: Clock) {
-    this.#clock = clock
-  }
-
-  isNew(failure: string): boolean {
-    const now = this.#clock.now()
-    if (now >= this.#forgetAt) {
-      this.#known.clear()
-      this.#forgetAt = now + FAILURES_MS
-    }
-    if (this.#known.has(failure) || this.#known.size >= FAILURES_LOGGED_MAX) return false
-    this.#known.add(failure)
-    return true
-  }
 }

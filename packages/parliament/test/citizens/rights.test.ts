@@ -6,7 +6,7 @@ import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
 import { CountingLaw } from '../../../../testing/law/helpers.js'
 import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
-import { REFUSALS_MS } from '../../../priest/src/logging/refusal-log.js'
+import { FAULT_PAUSE_MS } from '../../../priest/src/logging/fault-log.js'
 
 const PREFIXES = { billing: { read: ['cfg/'], write: ['billing/'] }, shop: { write: ['shop/'] } }
 const left = 5_000
@@ -128,7 +128,7 @@ describe('with three priests', () => {
       { entry: 'billing', request: 'petition', count: 1, level: 'warn' },
       { entry: 'shop', request: 'inquiry', count: 1 },
     ])
-    island.clock.advance(REFUSALS_MS)
+    island.clock.advance(FAULT_PAUSE_MS)
     expect(lines().slice(2)).toMatchObject([{ entry: 'billing', count: 999 }])
     const metrics = await island.follower.priest.metrics()
     expect(metrics).toMatch(/paxon_refused_total\{[^}]*"FORBIDDEN"[^}]*\} 1001/)

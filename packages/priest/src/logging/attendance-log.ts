@@ -1,7 +1,7 @@
+import { LogLimit } from '@paxon/messenger'
 import type { LegislatorCore, Name } from '@paxon/synod'
 import { stretch } from '@paxon/wire'
 import type { Absence, RollCall } from '../attendance.js'
-import { Allowance } from './allowance.js'
 import type { Log } from './log.js'
 
 /** After a start, and after a change of the roll, the others have this long to connect before they are missed, ms. */
@@ -19,7 +19,7 @@ interface Told {
   changedAt: number
   /** How often it has come or gone since the last line. */
   changes: number
-  readonly allowance: Allowance
+  readonly allowance: LogLimit
 }
 
 /** Logs who is in the chamber: once for each roll, and then whenever another priest becomes absent or present. */
@@ -97,7 +97,7 @@ export class AttendanceLog {
   private toldOf(name: Name, now: number): Told {
     const known = this.told.get(name)
     if (known !== undefined) return known
-    const allowance = new Allowance(LINES_AT_ONCE, PAUSE_MS)
+    const allowance = new LogLimit({ atOnce: LINES_AT_ONCE, pauseMs: PAUSE_MS })
     const told = { isLoggedAbsent: false, isAbsent: false, changedAt: now, changes: 0, allowance }
     this.told.set(name, told)
     return told

@@ -1,6 +1,5 @@
-import type { Clock } from '@paxon/messenger'
+import { type Clock, LogLimit } from '@paxon/messenger'
 import type { HttpHost } from '../http-host.js'
-import { Allowance } from './allowance.js'
 import type { Log } from './log.js'
 
 /** Anybody can cause these lines, so there are only so many at once, and then one after each pause. */
@@ -9,8 +8,8 @@ const PAUSE_MS = 10_000
 
 /** What a priest logs of its door for HTTP. */
 export function httpLog(log: Log, clock: Clock): Pick<HttpHost, 'onTurnedAway' | 'onBroken'> {
-  const refusals = new Allowance(AT_ONCE, PAUSE_MS)
-  const failures = new Allowance(AT_ONCE, PAUSE_MS)
+  const refusals = new LogLimit({ atOnce: AT_ONCE, pauseMs: PAUSE_MS })
+  const failures = new LogLimit({ atOnce: AT_ONCE, pauseMs: PAUSE_MS })
   return {
     onTurnedAway(remote, reason) {
       if (!refusals.take(clock.now())) return

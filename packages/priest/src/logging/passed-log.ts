@@ -1,4 +1,5 @@
 import { decodeEnvelope, nameOfOperation } from '@paxon/law'
+import { LogLimit } from '@paxon/messenger'
 import {
   type Ballot,
   ballotText,
@@ -17,7 +18,6 @@ import {
   type Voted,
 } from '@paxon/synod'
 import type { Attendance } from '../attendance.js'
-import { Allowance } from './allowance.js'
 import type { Log } from './log.js'
 
 /** So many decrees in a row have a line each, and after those one in each pause. More than that is load. */
@@ -52,7 +52,7 @@ export class PassedLog {
   private readonly core: Pick<LegislatorCore, 'passedTo' | 'rollOf'>
   private readonly attendance: Pick<Attendance, 'rollCall'>
   private readonly isKeyValue: boolean
-  private readonly allowance = new Allowance(LINES_AT_ONCE, PAUSE_MS)
+  private readonly allowance = new LogLimit({ atOnce: LINES_AT_ONCE, pauseMs: PAUSE_MS })
   /** The ballot in hand; null for none. */
   private ballot: Ballot | null = null
   /** As of the last step in that ballot. What passes later may be another president's decree. */

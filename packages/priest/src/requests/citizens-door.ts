@@ -13,7 +13,7 @@ import {
   stretch,
 } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
-import type { Refusal } from '../logging/refusal-log.js'
+import type { Refusal } from '../logging/fault-log.js'
 import type { Counts } from '../metrics/counts.js'
 import { ALL_REPLIES_BYTES_MAX, OPEN_REQUESTS_MAX, tooManyOpen } from '../overload.js'
 import { errorReply } from '../requester.js'

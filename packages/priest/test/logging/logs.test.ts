@@ -3,7 +3,7 @@ import { type Ballot, nameOf, noEffects } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
 import { Island } from '../../../../testing/priest/island.js'
 import { DecreeDebugLog } from '../../src/logging/decree-debug-log.js'
-import { FaultLog, LawErrorLog, UnreadableLog } from '../../src/logging/fault-log.js'
+import { FaultLog } from '../../src/logging/fault-log.js'
 import { type Log, silentLog } from '../../src/logging/log.js'
 import { PresidentLog, StallLog } from '../../src/logging/member-log.js'
 
@@ -121,9 +121,9 @@ test('each change of the president is logged once, except when this priest itsel
 
 test('inquiries at which the law throws are logged at once, then every 10 s with a count, and never with their content', () => {
   const clock = new ManualClock()
-  const unanswered = new LawErrorLog(log, clock, 'brittle')
+  const faultLog = new FaultLog(log, clock)
   for (let ms = 0; ms < 20_001; ms += 100) {
-    unanswered.add(new SyntaxError(CONTENT))
+    faultLog.unanswered('brittle', new SyntaxError(CONTENT))
     clock.advance(100)
   }
   const where = expect.stringMatching(/^SyntaxError at .*logs\.test\.ts/)
@@ -136,16 +136,16 @@ test('inquiries at which the law throws are logged at once, then every 10 s with
 })
 
 test('an inquiry is not logged either if it looks like a line of a stack', () => {
-  new LawErrorLog(log, new ManualClock(), 'brittle').add(new Error(`x\n    at ${CONTENT}`))
+  new FaultLog(log, new ManualClock()).unanswered('brittle', new Error(`x\n    at ${CONTENT}`))
   expect(lines[0]?.[0].where).toMatch(/^Error at .*logs\.test\.ts/)
   expect(JSON.stringify(lines)).not.toContain(CONTENT)
 })
 
 test('each unreadable decree is logged once, and at most a hundred are', () => {
-  const unreadable = new UnreadableLog(log)
+  const faultLog = new FaultLog(log, new ManualClock())
   const tellTwo = (i: number): void => {
-    unreadable.add(new Error(`decree ${i} cannot be read`))
-    unreadable.add(new Error('decree 1 cannot be read'))
+    faultLog.unreadable(new Error(`decree ${i} cannot be read`))
+    faultLog.unreadable(new Error('decree 1 cannot be read'))
   }
   for (let i = 1; i <= 3; i++) tellTwo(i)
   expect(lines.map(([{ why }]) => why)).toEqual([1, 2, 3].map((i) => `decree ${i} cannot be read`))
