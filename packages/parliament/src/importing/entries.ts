@@ -61,17 +61,3 @@ export const tooManyBytes = (where = ''): RangeError =>
 
 const fits = (key: string, value: string): boolean =>
   Buffer.byteLength(value) <= VALUE_BYTES_MAX && putBody(key, value).length <= BODY_BYTES_MAX
-
-/** Where a quotation ends; at or behind the end of the text if it does not. Only double marks have escapes. */
-export function closingAfter(text: string, opening: number, mark: string): number {
-  let at = opening + 1
-  while (at < text.length && text[at] !== mark) at += mark === '"' && text[at] === '\\' ? 2 : 1
-  return at
-}
-
-/** The end of what a sticky pattern matches from there on; 0 if it does not match. */
-export function after(pattern: RegExp, text: string, at: number): number {
-  pattern.lastIndex = at
-  pattern.test(text)
-  return pattern.lastIndex
-}

@@ -1,6 +1,7 @@
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { quoted } from '@paxon/wire'
-import { after, closingAfter, type ImportEntries } from './entries.js'
+import { after, closingAfter } from '../settings/json-input.js'
+import type { ImportEntries } from './entries.js'
 
 // Reads files of environment variables. The usual libraries skip a broken line in silence, take the last of two equal
 // keys, and tell no places, so a part of the file could be lost unnoticed.

@@ -1,14 +1,6 @@
 import { quoted } from '@paxon/wire'
-import { JSON_DEPTH_MAX, jsonMistake } from '../settings/json-input.js'
-import {
-  after,
-  closingAfter,
-  IMPORT_BYTES_MAX,
-  IMPORT_KEYS_MAX,
-  type ImportEntries,
-  tooManyBytes,
-  tooManyKeys,
-} from './entries.js'
+import { after, JSON_DEPTH_MAX, JsonReader } from '../settings/json-input.js'
+import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes, tooManyKeys } from './entries.js'
 
 export interface Field {
   readonly name: string
@@ -27,30 +19,22 @@ export interface FlatObject {
 }
 
 const BLANKS = /[\s\u200B]*/y
-const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|/y
 
 /** How a dump of etcd begins, also after `jq --sort-keys`. */
 const DUMP = /\{\s*(?:"count"\s*:\s*"?\d+"?\s*,\s*)?(?:"header"\s*:\s*\{\s*"cluster_id"|"kvs"\s*:\s*\[)/y
 
-/**
- * Reads JSON as objects without anything nested. It throws as {@link ImportEntries} does. `JSON.parse` tells no places and
- * hides a key that stands twice, and `jsonc-parser` takes some 40 bytes of memory for each escape in a text.
- */
-export class JsonObjects {
+/** Reads JSON as objects without anything nested. It throws as {@link ImportEntries} does. */
+export class JsonObjects extends JsonReader {
   private readonly entries: ImportEntries
-  private readonly text: string
   private readonly separator: string | null
-  /** Where the next token begins. */
-  private at: number
   /** The length of all joined names. A long name counts once for each value below it. */
   private nameChars = 0
 
   /** @param separator joins the names of what is nested; null refuses that */
   constructor(entries: ImportEntries, separator: string | null) {
+    super(entries.text, BLANKS)
     this.entries = entries
-    this.text = entries.text
     this.separator = separator
-    this.at = after(BLANKS, this.text, 0)
   }
 
   /** One object, several behind one another, lists of them, or those in dumps of etcd. */
@@ -117,14 +101,6 @@ export class JsonObjects {
     } while (this.goesOn(bracket))
   }
 
-  /** Reads a name and its colon. */
-  private name(): string {
-    if (this.text[this.at] !== '"') throw this.mistake('PropertyNameExpected')
-    const name = String(this.valueUpTo(closingAfter(this.text, this.at, '"') + 1))
-    if (!this.takes(':')) throw this.mistake('ColonExpected')
-    return name
-  }
-
   private field(name: string, at: number): Field {
     const { text, at: from } = this
     const first = text[from]
@@ -132,38 +108,8 @@ export class JsonObjects {
       const advice = 'write a text in quotation marks, or give --separator / to read what is nested as keys'
       throw this.entries.fault(from, `has ${first === '{' ? 'an object' : 'a list'} for ${quoted(name)}`, advice)
     }
-    const to = first === '"' ? closingAfter(text, from, '"') + 1 : after(LITERAL, text, from)
-    if (to === from) throw this.mistake(first === ',' || first === '}' ? 'ValueExpected' : 'InvalidSymbol')
-    return { name, value: this.valueUpTo(to), at, from, to }
-  }
-
-  private valueUpTo(end: number): unknown {
-    const json = this.text.slice(this.at, end)
-    try {
-      const value: unknown = JSON.parse(json)
-      this.at = after(BLANKS, this.text, end)
-      return value
-    } catch {
-      if (end > this.text.length || /[\r\n]/.test(json)) throw this.mistake('UnexpectedEndOfString')
-      throw this.mistake(/[^ -\uFFFF]/.test(json) ? 'InvalidCharacter' : 'InvalidEscapeCharacter')
-    }
-  }
-
-  /** Reads a comma, or the bracket that ends the object or list. */
-  private goesOn(bracket: string): boolean {
-    if (this.takes(',')) return true
-    if (this.takes(bracket)) return false
-    throw this.mistake('CommaExpected')
-  }
-
-  private takes(token: string): boolean {
-    if (this.text[this.at] !== token) return false
-    this.at = after(BLANKS, this.text, this.at + 1)
-    return true
-  }
-
-  private mistake(code: Parameters<typeof jsonMistake>[0]): RangeError {
-    return jsonMistake(this.text[this.at] === '/' ? 'InvalidCommentToken' : code, this.text, this.at)
+    const { value, to } = this.literal()
+    return { name, value, at, from, to }
   }
 }
 

@@ -1,10 +1,10 @@
 import { fileText, placeIn, quoted } from '@paxon/wire'
-import { printParseErrorCode, visit } from 'jsonc-parser'
 
-// Reads JSON that a person has written: config files and transactions. `JSON.parse` alone takes the last of two equal
-// keys in silence, and its messages quote the text, which may hold a token, often without saying where the mistake is.
+// Reads JSON that a person has written: config files, transactions and imports. `JSON.parse` alone takes the last of two
+// equal keys in silence, and its messages quote the text, which may hold a token, often without saying where the
+// mistake is. `jsonc-parser` takes some 40 bytes of memory for each escape in a text, which is too much for an import.
 
-/** The parser calls itself for each level. */
+/** The reader calls itself for each level. */
 export const JSON_DEPTH_MAX = 32
 
 /**
@@ -13,6 +13,10 @@ export const JSON_DEPTH_MAX = 32
  */
 const WINDOWS_PATH = /^"[A-Za-z]:\\[bfnrt]\w[^:]*$/
 
+const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|/y
+/** How a token begins. */
+const TOKEN = /["{}[\]:,]|-?\d|(?:true|false|null)\b/y
+
 /** The advice for a path with single backslashes. */
 export const BACKSLASHES = 'write each backslash twice, or write / in its place'
 
@@ -20,36 +24,106 @@ export const BACKSLASHES = 'write each backslash twice, or write / in its place'
 export function inputJson(bytes: Uint8Array): unknown {
   const text = fileText(bytes)
   if (text.trim() === '') throw new RangeError('is empty: write a JSON object')
-  const refuse = (offset: number, what: string, advice: string): never => {
-    throw new RangeError(`${what} in ${placeIn(text, offset)}: ${advice}`)
-  }
-  /** For each object and list that has begun and not ended: its keys so far, and where they stand. */
-  const open: Map<string, number>[] = []
-  const begin = (offset: number) => {
-    if (open.push(new Map()) > JSON_DEPTH_MAX) refuse(offset, `has more than ${JSON_DEPTH_MAX} levels`, 'nest less')
-  }
-  const end = () => void open.pop()
-  visit(
-    text,
-    {
-      onObjectBegin: begin,
-      onArrayBegin: begin,
-      onObjectEnd: end,
-      onArrayEnd: end,
-      onObjectProperty: (key, offset) => {
-        const first = open.at(-1)?.get(key)
-        if (first !== undefined)
-          refuse(offset, `has the key ${quoted(key)} twice, in ${placeIn(text, first)} and`, 'remove one of them')
-        open.at(-1)?.set(key, offset)
-      },
-      onLiteralValue: (_value, offset, length) => refuseWindowsPath(text, offset, offset + length),
-      onError: (code, offset) => {
-        throw jsonMistake(printParseErrorCode(code), text, offset)
-      },
-    },
-    { disallowComments: true },
-  )
+  new JsonChecker(text, /[ \t\r\n]*/y).check()
   return JSON.parse(text)
+}
+
+/** Reads the tokens of JSON, and throws as {@link inputJson} does. */
+export class JsonReader {
+  protected readonly text: string
+  /** Where the next token begins. */
+  protected at: number
+  private readonly blanks: RegExp
+
+  /** @param blanks a sticky pattern for what may stand between tokens */
+  constructor(text: string, blanks: RegExp) {
+    this.text = text
+    this.blanks = blanks
+    this.at = after(blanks, text, 0)
+  }
+
+  /** Reads a name and its colon. */
+  protected name(): string {
+    if (this.text[this.at] !== '"') throw this.mistake('InvalidSymbol')
+    const name = String(this.literal().value)
+    if (!this.takes(':')) throw this.mistake('ColonExpected')
+    return name
+  }
+
+  /** Reads a text, a number, `true`, `false` or `null`. */
+  protected literal(): { readonly value: unknown; readonly to: number } {
+    const { text, at } = this
+    const to = text[at] === '"' ? closingAfter(text, at, '"') + 1 : after(LITERAL, text, at)
+    if (to === at) throw this.mistake(/[,}]/.test(text.charAt(at)) ? 'ValueExpected' : 'InvalidSymbol')
+    return { value: this.valueUpTo(to), to }
+  }
+
+  private valueUpTo(end: number): unknown {
+    const json = this.text.slice(this.at, end)
+    try {
+      const value: unknown = JSON.parse(json)
+      this.at = after(this.blanks, this.text, end)
+      return value
+    } catch {
+      if (end > this.text.length || /[\r\n]/.test(json)) throw this.mistake('UnexpectedEndOfString')
+      throw this.mistake(/[^ -\uFFFF]/.test(json) ? 'InvalidCharacter' : 'InvalidEscapeCharacter')
+    }
+  }
+
+  /** Reads a comma, or the bracket that ends the object or list. */
+  protected goesOn(bracket: string): boolean {
+    if (this.takes(',')) return true
+    if (this.takes(bracket)) return false
+    throw this.mistake('CommaExpected')
+  }
+
+  protected takes(token: string): boolean {
+    if (this.text[this.at] !== token) return false
+    this.at = after(this.blanks, this.text, this.at + 1)
+    return true
+  }
+
+  protected mistake(expected: Mistake): RangeError {
+    const [at, what, advice] = explain(expected, this.text, this.at)
+    return new RangeError(`is not JSON, since ${what} in ${placeIn(this.text, at)}: ${advice}`)
+  }
+}
+
+class JsonChecker extends JsonReader {
+  check(): void {
+    this.value(1)
+    if (this.at < this.text.length) throw this.mistake('EndOfFileExpected')
+  }
+
+  private value(depth: number): void {
+    const { text, at } = this
+    const closing = this.takes('{') ? '}' : this.takes('[') ? ']' : null
+    if (closing === null && /[\]:]/.test(text.charAt(at))) throw this.mistake('ValueExpected')
+    if (closing === null) return refuseWindowsPath(text, at, this.literal().to)
+    if (depth > JSON_DEPTH_MAX)
+      throw new RangeError(`has more than ${JSON_DEPTH_MAX} levels in ${placeIn(text, at)}: nest less`)
+    if (this.takes(closing)) return
+    const places = new Map<string, number>()
+    do {
+      if (closing === '}') this.newKey(places)
+      this.value(depth + 1)
+    } while (this.goesOn(closing))
+  }
+
+  private newKey(places: Map<string, number>): void {
+    const { text, at } = this
+    const key = this.name()
+    const first = places.get(key)
+    places.set(key, at)
+    if (first === undefined) return
+    const both = `in ${placeIn(text, first)} and in ${placeIn(text, at)}`
+    throw new RangeError(`has the key ${quoted(key)} twice, ${both}: remove one of them`)
+  }
+
+  /** In `{"ttl":10s}` no comma is missing: the value needs quotation marks. */
+  protected override mistake(expected: Mistake): RangeError {
+    return super.mistake(after(TOKEN, this.text, this.at) > 0 ? expected : 'InvalidSymbol')
+  }
 }
 
 /** Checks the JSON value between two offsets. @throws RangeError as {@link inputJson} does */
@@ -59,40 +133,38 @@ export function refuseWindowsPath(text: string, from: number, to: number): void 
   throw new RangeError(`has a path with a control character in ${placeIn(text, from)}: ${advice}`)
 }
 
-/** The error of {@link inputJson} for what the parser has found at an offset. */
-export function jsonMistake(code: ReturnType<typeof printParseErrorCode>, text: string, offset: number): RangeError {
-  const [at, what, advice] = mistake(code, text, offset)
-  return new RangeError(`is not JSON, since ${what} in ${placeIn(text, at)}: ${advice}`)
+/** What a person has done, and the advice, by what the reader has expected or found. */
+const MISTAKES = {
+  ValueExpected: ['a value is missing', 'write one'],
+  CommaExpected: ['a comma or a closing bracket is missing', 'write it'],
+  ColonExpected: ['a colon is missing', 'write one behind the key'],
+  EndOfFileExpected: ['it goes on after its end', 'write one object only'],
+  InvalidEscapeCharacter: ['it has a single backslash in the text', BACKSLASHES],
+  UnexpectedEndOfString: ['a closing quotation mark is missing for the text', 'add it, and write a line end as \\n'],
+  InvalidCharacter: ['it has a control character in the text', 'write it as an escape, such as \\t'],
+  InvalidSymbol: ['it has something unexpected', 'put keys and texts in straight double quotation marks'],
+} as const
+type Mistake = keyof typeof MISTAKES
+
+function explain(mistake: Mistake, text: string, at: number): readonly [at: number, what: string, advice: string] {
+  const before = text.slice(0, at).trimEnd()
+  const found = text.charAt(at)
+  if (found === '') return [before.length, 'it ends too early', 'add the rest, and close each bracket']
+  if (found === '/' || found === '#') return [at, 'it has a comment', 'remove it']
+  if (before.endsWith(',') && '}]'.includes(found)) return [before.length - 1, 'it has a trailing comma', 'remove it']
+  return [at, ...MISTAKES[mistake]]
 }
 
-/** Says what a person has done, where the parser says what it has expected. */
-function mistake(
-  code: ReturnType<typeof printParseErrorCode>,
-  text: string,
-  offset: number,
-): readonly [offset: number, what: string, advice: string] {
-  const before = text.slice(0, offset).trimEnd()
-  const found = text.charAt(offset)
-  if (found === '') return [before.length, 'it ends too early', 'add the rest, and close each bracket']
-  if (code === 'InvalidCommentToken' || found === '#') return [offset, 'it has a comment', 'remove it']
-  if (before.endsWith(',') && '}]'.includes(found)) return [before.length - 1, 'it has a trailing comma', 'remove it']
-  switch (code) {
-    case 'ValueExpected':
-      return [offset, 'a value is missing', 'write one']
-    case 'CommaExpected':
-      return [offset, 'a comma or a closing bracket is missing', 'write it']
-    case 'ColonExpected':
-      return [offset, 'a colon is missing', 'write one behind the key']
-    case 'EndOfFileExpected':
-      return [offset, 'it goes on after its end', 'write one object only']
-    case 'InvalidEscapeCharacter':
-    case 'InvalidUnicode':
-      return [offset, 'it has a single backslash in the text', BACKSLASHES]
-    case 'UnexpectedEndOfString':
-      return [offset, 'a closing quotation mark is missing for the text', 'add it, and write a line end as \\n']
-    case 'InvalidCharacter':
-      return [offset, 'it has a control character in the text', 'write it as an escape, such as \\t']
-    default:
-      return [offset, 'it has something unexpected', 'put keys and texts in straight double quotation marks']
-  }
+/** Where a quotation ends; at or behind the end of the text if it does not. Only double marks have escapes. */
+export function closingAfter(text: string, opening: number, mark: string): number {
+  let at = opening + 1
+  while (at < text.length && text[at] !== mark) at += mark === '"' && text[at] === '\\' ? 2 : 1
+  return at
+}
+
+/** The end of what a sticky pattern matches from there on; 0 if it does not match. */
+export function after(pattern: RegExp, text: string, at: number): number {
+  pattern.lastIndex = at
+  pattern.test(text)
+  return pattern.lastIndex
 }
