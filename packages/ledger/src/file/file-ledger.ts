@@ -1,12 +1,12 @@
 import { SNAPSHOTS_LEVEL } from '@paxon/law'
-import { type DurableState, heldToOf, type LedgerRecord, type Run } from '@paxon/synod'
+import { type DurableState, heldToOf, invariant, type LedgerRecord, type Run } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { asBuffer, asErrno, type Disk, type DiskFile, writeAll } from '../disk/disk.js'
 import { CutError, type Ledger, type Opened, type ReadError } from '../ledger.js'
 import { noteFailedSync } from '../opening/torn-write.js'
 import { FileSnapshots } from '../snapshots/file-snapshots.js'
 import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
-import { type Batch, BatchBuilder, type ChainLink } from './batch.js'
+import { type Batch, BatchBuilder, type ChainLink, SECTOR_BYTES } from './batch.js'
 import { copyOfState } from './checkpoint.js'
 import { applyBatch, type DecreeIndex, type DecreeRange, readDecrees } from './decree-index.js'
 import {
@@ -281,6 +281,8 @@ export class FileLedger implements Ledger {
   private writeAndSync(batch: Batch, since: number, position: number): void {
     const { file } = this.page
     const seal = sealOf(this.link, batch, this.end, this.options.disk.bootId)
+    invariant(batch.bytes.length % SECTOR_BYTES === 0, 'a batch shares no sector with the next one')
+    invariant(seal.end <= this.page.size, 'a batch is written into room that the page already has')
     this.stage = { kind: 'writing', since, seal }
     try {
       writeAll(file, batch.bytes, seal.from)
@@ -304,6 +306,7 @@ export class FileLedger implements Ledger {
     this.mustTurnPage = false
     this.stage = { kind: 'awaiting page', since }
     this.preallocator.take((file) => {
+      invariant(this.stage.kind === 'awaiting page', 'a ledger that has failed or was abandoned makes no page')
       this.stage = { kind: 'making page', since }
       const contents = { page: this.page.page + 1, owner, state: this.state, before: this.link, batch }
       makePage(disk, folder, file, contents, (error, made) => {
@@ -338,7 +341,13 @@ export class FileLedger implements Ledger {
     if (format < SNAPSHOTS_LEVEL || before <= this.keptFrom) return kept
     const page = Math.min(index.firstPageOf(before) ?? Number.POSITIVE_INFINITY, this.firstPageOfHistory())
     const [first = page] = this.pageSizes.keys()
-    return page > first ? { page, from: index.unbrokenFrom(before, page) } : kept
+    if (page <= first) return kept
+    const from = index.unbrokenFrom(before, page)
+    invariant(
+      from <= before && page <= this.page.page + 1,
+      'a cut keeps the next page, and all decrees that are needed',
+    )
+    return { page, from }
   }
 
   /** The first of the newest pages that have the wished number of bytes together. */
@@ -373,6 +382,7 @@ export class FileLedger implements Ledger {
   }
 
   private advance(batch: Batch, from: number, link: ChainLink): void {
+    invariant(batch.number === this.link.batch + 1 && link.batch === batch.number, 'the chain of batches has no gap')
     applyBatch(this.state, this.options.index, batch, this.page.page, from)
     this.end = from + batch.bytes.length
     this.link = link
@@ -383,6 +393,7 @@ export class FileLedger implements Ledger {
   private synced(position: number): void {
     const since = this.syncingSince
     if (since === null) return
+    invariant(position <= this.acceptedTo, 'a record that was ignored is never reported as synced')
     this.stage = { kind: 'idle' }
     this.syncedHeldTo = heldToOf(this.state)
     this.onSynced(position, this.link.batch, this.options.now() - since)
@@ -438,6 +449,10 @@ export class FileLedger implements Ledger {
   }
 
   private release(kind: 'closed' | 'abandoned'): void {
+    invariant(
+      this.stage.kind === 'closing' || this.stage.kind === 'abandoning',
+      'the lock is released once, at the end',
+    )
     this.stage = { kind }
     this.options.unlock()
     for (const call of this.closers ?? []) this.options.later(call)
@@ -476,6 +491,7 @@ class PageFile {
 
   /** Calls nobody back once the file is to be closed. */
   sync(done: (error: NodeJS.ErrnoException | null) => void): void {
+    invariant(this.stage === 'idle', 'a page is synced only while it is open, for one batch at a time')
     this.stage = 'syncing'
     this.file.sync((error) => {
       const isToBeClosed = this.stage === 'to be closed'

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib'
-import type { DurableState, Identity } from '@paxon/synod'
+import { type DurableState, type Identity, invariant } from '@paxon/synod'
 import {
   asErrno,
   type Disk,
@@ -248,6 +248,7 @@ export class PagePreallocator {
    * been taken and renamed.
    */
   prepare(pageSize: number, pageEnd: number): void {
+    invariant(this.ready === null && this.filling === null, 'one file at a time is prepared as the next page')
     const size = Math.min(this.sizeMax, GROWTH * pageSize)
     this.bytesPerPageByte = size / (READY_PART * pageSize)
     this.dueBytes = pageEnd * this.bytesPerPageByte
@@ -263,6 +264,7 @@ export class PagePreallocator {
 
   /** Calls `taker` at once if the file is ready, and else as soon as it is. */
   take(taker: (file: PreallocatedFile) => void): void {
+    invariant(this.taker === null, 'one batch at a time waits for the next page')
     this.taker = taker
     this.handOver()
     this.proceed()

@@ -1,5 +1,6 @@
 import fs from 'node:fs'
 import os from 'node:os'
+import { BrokenInvariantError } from '@paxon/synod'
 import type { Disk, DiskFile } from '../../src/disk/disk.js'
 import { FileOperationQueue, PagePreallocator, type PreallocatedFile } from '../../src/file/next-page.js'
 import { type Ledger, NodeDisk } from '../../src/index.js'
@@ -55,6 +56,14 @@ test('the next file is filled in few steps, and is ready before the page is full
   const taken: PreallocatedFile[] = []
   supply.take((file) => taken.push(file))
   expect(taken.map(({ size }) => size)).toEqual([8 * STEP])
+})
+
+test('a second file, or a second batch that waits for the file, breaks an invariant', () => {
+  const { supply } = setUp(STEP)
+  supply.prepare(STEP, 0)
+  expect(() => supply.prepare(STEP, 0)).toThrow(BrokenInvariantError)
+  supply.take(() => {})
+  expect(() => supply.take(() => {})).toThrow(/one batch at a time/)
 })
 
 test('steps that are all due share a sync, but no more than eight', () => {
