@@ -36,7 +36,10 @@ export class Door implements HttpDoor {
   private readonly limits: HttpLimits
   private readonly context: RequestContext
   private readonly streams: Streams
-  /** By the entry of the rights. With one for each request, 10,000 of these would end all other clients' sessions. */
+  /**
+   * Requests with the same entry of the rights share a client. Otherwise each would open a session, and 10,000 would
+   * evict all others.
+   */
   private readonly citizens = new Map<string | null, Citizen>()
   /** Also those whose callers have gone, while their calls go on. */
   private readonly open = new Set<OpenRequest>()

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { countJsonFields } from '@paxon/law'
 import { badRequest, encodingOf, nameValue, quoted, showInvisible } from '@paxon/wire'
 import * as z from 'zod'
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from './limits.js'
@@ -41,7 +42,10 @@ export function bodyText(body: Buffer): string {
 export function bodyJson(body: Buffer): unknown {
   const text = bodyText(body).replace(/^\uFEFF/, '')
   if (text === '') return {}
-  const written = countFields(text)
+  // This comes before the text is parsed, since a million brackets would take the parser a hundred MB.
+  const written = countJsonFields(body, JSON_DEPTH_MAX, JSON_VALUES_MAX, text)
+  if (written === 'too deep') throw badRequest(`The body is nested more than ${JSON_DEPTH_MAX} deep.`)
+  if (written === 'too many values') throw badRequest(`The body has more than ${JSON_VALUES_MAX} values.`)
   const json = parsed(text)
   // The parser keeps the last of two fields with one name, and the first may be a condition.
   if (fieldsIn(json) < written) throw badRequest('The body has a field twice in one object.')
@@ -59,26 +63,6 @@ function parsed(text: string): unknown {
   } catch (error) {
     throw badRequest(`The body is no JSON: ${showInvisible((error as Error).message)}.`)
   }
-}
-
-/** Also refuses excess before the text is parsed, since a million brackets would take the parser a hundred MB. */
-function countFields(json: string): number {
-  let fields = 0
-  let depth = 0
-  let values = 0
-  for (let at = 0; at < json.length; at++) {
-    const char = json[at]
-    if (char === '"') {
-      for (at++; at < json.length && json[at] !== '"'; at++) if (json[at] === '\\') at++
-    } else if (char === ':') fields += 1
-    else if (char === ']' || char === '}') depth -= 1
-    else if (char === ',' || char === '[' || char === '{') {
-      if (char !== ',' && ++depth > JSON_DEPTH_MAX)
-        throw badRequest(`The body is nested more than ${JSON_DEPTH_MAX} deep.`)
-      if (++values > JSON_VALUES_MAX) throw badRequest(`The body has more than ${JSON_VALUES_MAX} values.`)
-    }
-  }
-  return fields
 }
 
 /** @param what names all arguments together: `The body` */

@@ -225,7 +225,7 @@ export const SHORT_JSON_BYTES = 4_096
 /** How deep lists and objects may be nested in longer JSON. */
 const DEPTH_MAX = 16
 
-const [QUOTE, BACKSLASH, COMMA] = [0x22, 0x5c, 0x2c]
+const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a]
 const [LIST, LIST_END, OBJECT, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d]
 
 /**
@@ -236,21 +236,26 @@ const [LIST, LIST_END, OBJECT, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d]
  * @param text the same JSON decoded, if that is at hand. The answer is the same, and comes sooner for long ASCII
  */
 export function isCostlyJson(json: Uint8Array, valuesMax = Number.POSITIVE_INFINITY, text = ''): boolean {
+  return json.length > SHORT_JSON_BYTES && typeof countJsonFields(json, DEPTH_MAX, valuesMax, text) !== 'number'
+}
+
+/** The number of fields in all objects of JSON, or the first limit that it exceeds. Nothing is parsed for this. */
+export function countJsonFields(json: Uint8Array, depthMax: number, valuesMax: number, text: string): number | 'too deep' | 'too many values' {
   const { length } = json
-  if (length <= SHORT_JSON_BYTES) return false
   let depth = 0
   let values = 0
+  let fields = 0
   for (let at = 0; at < length; at++) {
     const byte = json[at]
     if (byte === QUOTE) at = textEnd(json, at + 1, text)
+    else if (byte === COLON) fields += 1
     else if (byte === LIST_END || byte === OBJECT_END) depth -= 1
     else if (byte === COMMA || byte === LIST || byte === OBJECT) {
-      values += 1
-      if (byte !== COMMA) depth += 1
-      if (depth > DEPTH_MAX || values > valuesMax) return true
+      if (byte !== COMMA && ++depth > depthMax) return 'too deep'
+      if (++values > valuesMax) return 'too many values'
     }
   }
-  return false
+  return fields
 }
 
 /** The offset of the quote that ends a string. */

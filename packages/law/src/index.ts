@@ -1,5 +1,5 @@
 export * from './decree-json.js'
-export { isCostlyJson, writeDecimal } from './encoding.js'
+export { countJsonFields, isCostlyJson, writeDecimal } from './encoding.js'
 export {
   type BallotNumber,
   type DecreeEnvelope,

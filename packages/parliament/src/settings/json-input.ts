@@ -150,7 +150,7 @@ function explain(mistake: Mistake, text: string, at: number): readonly [at: numb
   const before = text.slice(0, at).trimEnd()
   const found = text.charAt(at)
   if (found === '') return [before.length, 'it ends too early', 'add the rest, and close each bracket']
-  if (found === '/' || found === '#') return [at, 'it has a comment', 'remove it']
+  if (/^(?:#|\/[/*])/.test(text.slice(at, at + 2))) return [at, 'it has a comment', 'remove it']
   if (before.endsWith(',') && '}]'.includes(found)) return [before.length - 1, 'it has a trailing comma', 'remove it']
   return [at, ...MISTAKES[mistake]]
 }
