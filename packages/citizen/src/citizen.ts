@@ -53,7 +53,7 @@ import {
 } from './keys/writes.js'
 import { BODY_BYTES_MAX } from './limits.js'
 import { HandedLeases } from './locks/handed-leases.js'
-import { type Lease, type LeaseOptions, Leases, leaseWishFrom } from './locks/leases.js'
+import { type Lease, type LeaseOptions, LeaseRenewer, leaseWishFrom } from './locks/leases.js'
 import type { LockOptions } from './locks/lock-options.js'
 import {
   type Freed,
@@ -64,7 +64,7 @@ import {
   lockStatus,
   type WhoseLock,
 } from './locks/lock-status.js'
-import { type HeldLock, type Leader, Locks } from './locks/locks.js'
+import { type HeldLock, type Leader, LockTaker } from './locks/locks.js'
 import { WebLockManager, type WebLocks } from './locks/web-locks.js'
 import {
   type CallOptions,
@@ -87,10 +87,10 @@ import {
   RollCall,
   type RollStatus,
   type RollWish,
-} from './roll.js'
+} from './roll-requests.js'
 import { type Times, timesFor } from './times.js'
 import type { Mirror } from './watches/mirror.js'
-import { type LockEvent, type Watched, Watches, type WatchOptions } from './watches/watch.js'
+import { type LockEvent, OpenWatches, type Watched, type WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
 import { WatchFeed } from './watches/watch-feed.js'
 
@@ -121,10 +121,10 @@ export class Citizen {
     deadlineMs: (given) => (given === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(given)),
     times: () => this.#times,
   }
-  readonly #leases: Leases
-  readonly #locks: Locks
+  readonly #leases: LeaseRenewer
+  readonly #locks: LockTaker
   readonly #updates: Updates
-  readonly #watches: Watches
+  readonly #watches: OpenWatches
   readonly #randomHex: (bytes: number) => string
   #webLocks: WebLocks | null = null
   #disposed: Promise<void> | null = null
@@ -154,7 +154,7 @@ export class Citizen {
     const environment = { network, clock, times, chance, learn, followRestore, book, lastSeen: this.#lastSeen }
     this.#search = environment
     this.#calls = new PendingCalls(environment)
-    this.#watches = new Watches({
+    this.#watches = new OpenWatches({
       feed: new WatchFeed(environment),
       clock,
       times,
@@ -166,8 +166,8 @@ export class Citizen {
     this.#clock = clock
     this.#randomHex = randomHex
     this.#updates = new Updates(this, this.#lawCalls, clock, chance)
-    this.#leases = new Leases(this.#lawCalls, clock, (lease, lock) => this.#locks.unclaimed(lease, lock))
-    this.#locks = new Locks(this.#lawCalls, clock, this.#leases, this.#watches)
+    this.#leases = new LeaseRenewer(this.#lawCalls, clock, (lease, lock) => this.#locks.unclaimed(lease, lock))
+    this.#locks = new LockTaker(this.#lawCalls, clock, this.#leases, this.#watches)
   }
 
   /**
@@ -492,7 +492,8 @@ export class Citizen {
    * @internal
    */
   static handed(citizen: Citizen): HandedLeases {
-    const locksOver = (leases: Leases) => new Locks(citizen.#lawCalls, citizen.#clock, leases, citizen.#watches)
+    const locksOver = (leases: LeaseRenewer) =>
+      new LockTaker(citizen.#lawCalls, citizen.#clock, leases, citizen.#watches)
     return new HandedLeases(citizen.#lawCalls, citizen.#clock, locksOver, citizen.#list)
   }
 

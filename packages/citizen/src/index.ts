@@ -18,7 +18,7 @@ export type { Freed, ListedLock, LockHolder, LockStatus, LockWaiter, WhoseLock }
 export type { HeldLock, Leader } from './locks/locks.js'
 export type { WebLock, WebLockInfo, WebLockOptions, WebLocks } from './locks/web-locks.js'
 export type { CallOptions, CitizenOptions, InquiryOptions, PriestHere } from './options.js'
-export type { ChangeRollOptions, RollStatus, RollWish } from './roll.js'
+export type { ChangeRollOptions, RollStatus, RollWish } from './roll-requests.js'
 export type { Mirror, MirrorChange } from './watches/mirror.js'
 export type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 export type { WatchEvent } from './watches/watch-event.js'

@@ -240,7 +240,12 @@ export function isCostlyJson(json: Uint8Array, valuesMax = Number.POSITIVE_INFIN
 }
 
 /** The number of fields in all objects of JSON, or the first limit that it exceeds. Nothing is parsed for this. */
-export function countJsonFields(json: Uint8Array, depthMax: number, valuesMax: number, text: string): number | 'too deep' | 'too many values' {
+export function countJsonFields(
+  json: Uint8Array,
+  depthMax: number,
+  valuesMax: number,
+  text: string,
+): number | 'too deep' | 'too many values' {
   const { length } = json
   let depth = 0
   let values = 0

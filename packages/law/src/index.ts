@@ -26,7 +26,7 @@ export {
 export * from './executor/first-state.js'
 export * from './executor/law-executor.js'
 export { isOwner, ownerBytesOf } from './executor/owner.js'
-export type { FirstRoll, Membership, ReadmissionRefusal, RollInForce, RollSeat } from './executor/roll.js'
+export type { FirstRoll, Membership, ReadmissionRefusal, RollInForce, RollSeat } from './executor/roll-history.js'
 export {
   ANSWERS_BYTES_MAX,
   type Answered,

@@ -1,6 +1,6 @@
 import type { Ballot } from './ballot.js'
 import type { Decree } from './decree.js'
-import type { RollChange, RollPlan } from './membership/rolls.js'
+import type { RollChange, RollPlan } from './membership/rolls-in-force.js'
 import type { Message } from './messages.js'
 import type { Identity, Name } from './names.js'
 

@@ -4,10 +4,10 @@ import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { closedError, leaseLostError, lockedError } from '../errors.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { CallOptions } from '../options.js'
-import { type KeptLease, type LeaseOptions, Leases, LOST_AFTER, leaseWishFrom } from './leases.js'
+import { type KeptLease, type LeaseOptions, LeaseRenewer, LOST_AFTER, leaseWishFrom } from './leases.js'
 import type { LockOptions } from './lock-options.js'
 import { LockPages } from './lock-status.js'
-import type { Locks } from './locks.js'
+import type { LockTaker } from './locks.js'
 
 /** A lease that its new owner has to renew. */
 export interface HandedLease {
@@ -23,10 +23,10 @@ const WAIT_COUNTED = 9 / 10
 export class HandedLeases {
   readonly #calls: LawCalls
   readonly #clock: Clock
-  readonly #locksOver: (leases: Leases) => Locks
+  readonly #locksOver: (leases: LeaseRenewer) => LockTaker
   readonly #list: ListInquiry
 
-  constructor(calls: LawCalls, clock: Clock, locksOver: (leases: Leases) => Locks, list: ListInquiry) {
+  constructor(calls: LawCalls, clock: Clock, locksOver: (leases: LeaseRenewer) => LockTaker, list: ListInquiry) {
     this.#calls = calls
     this.#clock = clock
     this.#locksOver = locksOver
@@ -41,7 +41,7 @@ export class HandedLeases {
   async lease(options: LeaseOptions): Promise<HandedLease> {
     const { ttlMs, limits } = leaseWishFrom(this.#calls.times(), options)
     const askedAt = this.#clock.now()
-    const leases = new Leases(this.#calls, this.#clock, () => {})
+    const leases = new LeaseRenewer(this.#calls, this.#clock, () => {})
     const lease = await leases.begin(ttlMs, limits).finally(() => leases.close(closedError('none')))
     return handed(lease, askedAt)
   }
@@ -108,7 +108,7 @@ const handed = ({ id, ttlMs, renewedAt }: KeptLease, askedAt: number): HandedLea
 })
 
 /** A lock begins another lease only when it has lost the one before. */
-class LeasesOfOneLock extends Leases {
+class LeasesOfOneLock extends LeaseRenewer {
   /** Null if it could not begin. */
   last: Promise<KeptLease | null> = Promise.resolve(null)
 

@@ -89,7 +89,7 @@ const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
  * The time of a lease runs from when its last answered renewal was sent. The parliament counts from a later time, so it
  * never gives anything to somebody else before this citizen knows that it has lost it.
  */
-export class Leases {
+export class LeaseRenewer {
   readonly #calls: LawCalls
   readonly #clock: Clock
   readonly #alarm: SharedTimer
@@ -293,10 +293,10 @@ export class KeptLease implements Lease {
   renewedAt: Moment
   /** When the last renewal was sent, by the monotonic clock. */
   askedAt: number
-  readonly #leases: Leases
+  readonly #leases: LeaseRenewer
   readonly #loss = new AbortController()
 
-  constructor(id: number, ttlMs: number, sentAt: Moment, leases: Leases) {
+  constructor(id: number, ttlMs: number, sentAt: Moment, leases: LeaseRenewer) {
     this.id = id
     this.ttlMs = ttlMs
     this.renewedAt = sentAt

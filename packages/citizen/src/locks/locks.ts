@@ -8,9 +8,9 @@ import { limitsIn, stepOf } from '../deadline.js'
 import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from '../errors.js'
 import { DEADLINE_MS_MAX } from '../limits.js'
 import { type CallOptions, checkCall } from '../options.js'
-import type { LockEvent, PlaceEvent, Watches } from '../watches/watch.js'
+import type { LockEvent, OpenWatches, PlaceEvent } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
-import { BEGINNINGS_MAX, type Claim, type KeptLease, type Leases } from './leases.js'
+import { BEGINNINGS_MAX, type Claim, type KeptLease, type LeaseRenewer } from './leases.js'
 import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-options.js'
 
 /** A lock that this program holds. */
@@ -48,7 +48,7 @@ export interface Leader {
   readonly token: number
 }
 
-type LockWatches = Pick<Watches, 'watchLock' | 'watchPlace'>
+type LockWatches = Pick<OpenWatches, 'watchLock' | 'watchPlace'>
 type LockEvents = AsyncIterableIterator<LockEvent, undefined>
 
 /** Why to try again. `behind others`: it waited in the queue. `taken away`: stolen before the caller had it. */
@@ -58,15 +58,15 @@ type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
  * The locks of a citizen. They share leases, since a lease for each would cost one more decree. A lease can hold or
  * wait for a lock only once, so callers that want the same lock at the same time get different leases.
  */
-export class Locks {
+export class LockTaker {
   readonly #calls: LawCalls
   readonly #clock: Clock
-  readonly #leases: Leases
+  readonly #leases: LeaseRenewer
   readonly #watches: LockWatches
   /** The leases that a request may join, the oldest first. */
   readonly #shared = new Set<SharedLease>()
 
-  constructor(calls: LawCalls, clock: Clock, leases: Leases, watches: LockWatches) {
+  constructor(calls: LawCalls, clock: Clock, leases: LeaseRenewer, watches: LockWatches) {
     this.#calls = calls
     this.#clock = clock
     this.#leases = leases

@@ -5,7 +5,7 @@ import type { Times } from '../times.js'
 import { CallOrder, type Turn } from './call-order.js'
 import { type LockMode, wishFrom } from './lock-options.js'
 import type { ListedLock, LockWaiter } from './lock-status.js'
-import type { HeldLock, Locks } from './locks.js'
+import type { HeldLock, LockTaker } from './locks.js'
 import { givenName, storedName } from './web-lock-names.js'
 
 /** The `LockManager` of the Web Locks API, as `navigator.locks` is one. Its locks hold for all machines. */
@@ -63,7 +63,7 @@ export interface WebLockInfo {
 }
 
 export interface WebLockManagerOptions {
-  readonly locks: Locks
+  readonly locks: LockTaker
   readonly list: (what?: { readonly prefix?: string | undefined }) => AsyncIterable<ListedLock>
   readonly clock: Clock
   readonly deadlineMs: number

@@ -52,7 +52,7 @@ export interface WatchesOptions {
 }
 
 /** All that a citizen watches. */
-export class Watches {
+export class OpenWatches {
   readonly #options: WatchesOptions
   readonly #followings = new Set<{ end(): void }>()
 

@@ -4,7 +4,7 @@ import { LeaseFilter, type OldLeases } from '../key-value/old-leases.js'
 import type { Law } from '../law.js'
 import { PieceReader, type Pieces } from '../piece-reader.js'
 import { LawExecutor } from './law-executor.js'
-import type { RollSeat } from './roll.js'
+import type { RollSeat } from './roll-history.js'
 import { OWNER_FOLLOWS, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from './sessions.js'
 
 /** How another parliament begins. */

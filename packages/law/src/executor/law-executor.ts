@@ -33,7 +33,7 @@ import {
   RollHistory,
   type RollInForce,
   type RollSeat,
-} from './roll.js'
+} from './roll-history.js'
 import { type Answered, Sessions } from './sessions.js'
 
 /** The law threw at a question, or returned no bytes. Nothing has changed. */

@@ -4,7 +4,7 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { Following } from '../../../citizen/src/watches/following.js'
-import { Watches } from '../../../citizen/src/watches/watch.js'
+import { OpenWatches } from '../../../citizen/src/watches/watch.js'
 
 /** Shared locks, freeing, and the Web Locks API, with real priests. */
 
@@ -83,10 +83,10 @@ test.each([
   ['the state that its watch gets', HOUR, null],
 ])('a waiter whose grant was freed before it heard of it learns that from %s', async (_, ttlMs, stop) => {
   const { island, ada, bob, soon } = await setUp()
-  const { watchPlace } = Watches.prototype
+  const { watchPlace } = OpenWatches.prototype
   let connect = () => {}
   const connected = stop?.() ?? new Promise<void>((done) => (connect = done))
-  jest.spyOn(Watches.prototype, 'watchPlace').mockImplementationOnce(async function* (this: Watches, ...given) {
+  jest.spyOn(OpenWatches.prototype, 'watchPlace').mockImplementationOnce(async function* (this: OpenWatches, ...given) {
     await connected
     return yield* watchPlace.apply(this, given)
   })

@@ -1,5 +1,5 @@
 import { OwnSeat } from '@paxon/synod'
-import { RollHistory } from '../../../law/src/executor/roll.js'
+import { RollHistory } from '../../../law/src/executor/roll-history.js'
 import { ReplicaProgress } from '../../../synod/src/president/replica-progress.js'
 import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
 

@@ -1,6 +1,6 @@
 import type { PeerMet } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
-import type { RollChange } from './rolls.js'
+import type { RollChange } from './rolls-in-force.js'
 
 /** `readmitted`: the law has given it a seat that counts from a later decree on; it votes already. */
 export type SeatState = 'legislator' | 'learner' | 'catching up' | 'readmitted'

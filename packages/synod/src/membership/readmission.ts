@@ -5,7 +5,7 @@ import type { SeatWanted } from '../messages.js'
 import type { Birth, Identity, Name } from '../names.js'
 import type { BallotInHand } from '../president/ballot-in-hand.js'
 import type { ReplicaProgress } from '../president/replica-progress.js'
-import { Roll } from './rolls.js'
+import { Roll } from './rolls-in-force.js'
 
 /** Encodes the decree that gives the seat of a name to the ledger of this birth. */
 export type EncodeReadmission = (name: Name, birth: Birth) => Decree

@@ -1,7 +1,7 @@
 import { compareBallots } from '../ballot.js'
 import { addDecree, type Decree, forEachDecree, lastOf, OLIVE_DAY, type Run, type Vote } from '../decree.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
-import type { Roll, Rolls, SeatSet } from '../membership/rolls.js'
+import type { Roll, Rolls, SeatSet } from '../membership/rolls-in-force.js'
 import type { LastVote } from '../messages.js'
 import type { Identity } from '../names.js'
 import { RangeMap } from '../range-map.js'

@@ -2,7 +2,7 @@ import { type Ballot, sameBallot } from '../ballot.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
 import type { Tag } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
-import type { Roll } from '../membership/rolls.js'
+import type { Roll } from '../membership/rolls-in-force.js'
 import type { President } from './president.js'
 
 /** Inquiries that are being confirmed together. */

@@ -1,5 +1,5 @@
 import type { LegislatorContext } from '../legislator-context.js'
-import type { Roll, SeatSet } from '../membership/rolls.js'
+import type { Roll, SeatSet } from '../membership/rolls-in-force.js'
 import type { BeatAnswer } from '../messages.js'
 import type { Identity, Name } from '../names.js'
 import { CatchUpThrottle, type LaggingReplica } from './flow-control.js'

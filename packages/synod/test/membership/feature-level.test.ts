@@ -1,7 +1,7 @@
 import { birthOf, messageText, nameOf, type Seat } from '../../src/index.js'
 import type { LegislatorContext } from '../../src/legislator-context.js'
 import { FeatureLevel } from '../../src/membership/feature-level.js'
-import { Rolls } from '../../src/membership/rolls.js'
+import { Rolls } from '../../src/membership/rolls-in-force.js'
 import type { ReplicaProgress } from '../../src/president/replica-progress.js'
 import { Chamber } from '../support/chamber.js'
 
