@@ -1,6 +1,6 @@
 import { nameOf } from '@paxon/synod'
+import { DISK_WARN_BYTES, judgeHealth, type Trial } from '../src/commands/health.js'
 import { type StatusLine, untoldLine } from '../src/commands/survey.js'
-import { DISK_WARN_BYTES, judgeHealth, type Trial } from '../src/output/health-report.js'
 
 const PARLIAMENT = 'a'.repeat(32)
 const NAMES = ['alpha', 'beta', 'gamma'].map(nameOf)

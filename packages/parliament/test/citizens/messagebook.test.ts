@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
-import { DISK_WARN_BYTES } from '../../src/output/health-report.js'
+import { DISK_WARN_BYTES } from '../../src/commands/health.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'paxon-book-'))
 afterAll(() => rmSync(folder, { recursive: true }))

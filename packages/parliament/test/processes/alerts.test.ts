@@ -9,7 +9,7 @@ import type { Host, HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 import { samplesOf } from '../../../../testing/scrape.js'
-import { DISK_WARN_BYTES } from '../../src/output/health-report.js'
+import { DISK_WARN_BYTES } from '../../src/commands/health.js'
 import { MONITORING, promtool, withPrometheus } from './prometheus.js'
 
 /**
