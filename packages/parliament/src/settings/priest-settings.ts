@@ -137,11 +137,11 @@ export const passedOnSettings = Object.fromEntries(upRows) as UpTable
 
 /** The flags with which `up` starts each priest. Paths are made absolute. */
 export const flagsToPassOn = (values: Values<UpTable>): string[] =>
-  upRows.flatMap(([name, setting]) =>
-    textsFor(setting, Reflect.get(values, name)).flatMap((text) =>
-      setting.kind === 'switch' ? `--${name}=${text}` : [`--${name}`, setting.isPath ? resolve(text) : text],
-    ),
-  )
+  upRows.flatMap(([name, setting]) => {
+    const given: unknown = Reflect.get(values, name)
+    if (setting.kind === 'switch') return given ? [`--${name}`] : []
+    return textsFor(setting, given).flatMap((text) => [`--${name}`, setting.isPath ? resolve(text) : text])
+  })
 
 /** The options of `Priest` that the rows give. A later row wins. @throws ParliamentError USAGE */
 export async function optionsOf(values: Values<Table>): Promise<Options> {
