@@ -12,7 +12,7 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
   sandboxInjectedGlobals: HOT_GLOBALS,
   setupFiles: ['<rootDir>/testing/property-tests.ts'],
   transform: {
-    '^.+\\.ts$|/examples/.+\\.js$': [
+    '^.+\\.ts$|/(?:examples|testing)/.+\\.js$': [
       '@swc/jest',
       { jsc: { parser: { syntax: 'typescript' }, target: 'es2022' }, module: { type: 'commonjs' } },
     ],

@@ -1,9 +1,10 @@
 // Measures how long many clients of one process need to get in at once, each with its first call.
 // node bench/connects.js [CLIENTS …]
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+
+import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen } from '../packages/citizen/dist/index.js'
+import { runBenchmark } from './measure.js'
 import { startProduct } from './product.js'
 
 const DEADLINE_MS = 30_000
@@ -32,14 +33,10 @@ async function connect(urls, count) {
 
 const counts = process.argv.slice(2).map(Number)
 const rows = {}
-for (const count of counts.length === 0 ? [1_000, 2_000] : counts) {
-  const folder = mkdtempSync(join(tmpdir(), 'parliament-connects-'))
-  const product = await startProduct(join(folder, 'island'))
-  try {
-    rows[`${count} clients`] = await connect([...product.urls.values()], count)
-  } finally {
-    await product.stop()
-    rmSync(folder, { recursive: true, force: true })
+await runBenchmark(async (folder, started) => {
+  for (const count of counts.length === 0 ? [1_000, 2_000] : counts) {
+    const { urls, stop } = await started(startProduct(mkdtempSync(join(folder, 'island-'))))
+    rows[`${count} clients`] = await connect([...urls.values()], count).finally(stop)
   }
-}
-console.table(rows)
+  console.table(rows)
+})

@@ -1,11 +1,8 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Citizen } from '@paxon/citizen'
 import { VALUE } from './measure.js'
-import { startProduct } from './product.js'
+import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
 /**
@@ -107,13 +104,5 @@ async function measure({ urls }) {
   return rows
 }
 
-if (isMainThread) {
-  const folder = mkdtempSync(join(fileURLToPath(new URL('.', import.meta.url)), 'island-'))
-  const product = await startProduct(join(folder, 'island'))
-  try {
-    console.table(await measure(product))
-  } finally {
-    await product.stop()
-    rmSync(folder, { recursive: true })
-  }
-} else await watch(workerData)
+if (isMainThread) await runOnProduct(async (product) => console.table(await measure(product)))
+else await watch(workerData)

@@ -1,11 +1,6 @@
-// Measures keys that expire, and counters: docs/PERFORMANCE.md has the results. It takes about three minutes.
-// node bench/expiry.js [KEYS ROUNDS]
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { Citizen } from '@paxon/citizen'
-import { load } from './measure.js'
+import { load, runBenchmark } from './measure.js'
 import { startProduct } from './product.js'
 import { quantile } from './report.js'
 
@@ -73,15 +68,12 @@ async function massExpiry(citizen) {
   console.log(`${latenciesMs.length} writes meanwhile took ${median} ms in the median, and ${longest} ms at most.`)
 }
 
-for (const measure of [rates, massExpiry]) {
-  const folder = mkdtempSync(join(tmpdir(), 'parliament-expiry-'))
-  const product = await startProduct(join(folder, 'island'))
-  const citizen = new Citizen({ at: [...product.urls.values()] })
-  try {
+await runBenchmark(async (folder, started) => {
+  for (const measure of [rates, massExpiry]) {
+    const { connect, stop } = await started(startProduct(join(folder, measure.name)))
+    const citizen = await connect()
     await measure(citizen)
-  } finally {
     citizen.close()
-    await product.stop()
-    rmSync(folder, { recursive: true, force: true })
+    await stop()
   }
-}
+})

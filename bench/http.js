@@ -1,11 +1,10 @@
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Citizen } from '../packages/citizen/dist/index.js'
-import { load, startCpuClock } from './measure.js'
+import { load, runBenchmark, startCpuClock } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
 import { startProduct } from './product.js'
 import { median } from './report.js'
@@ -104,13 +103,11 @@ async function presidentUrl({ urls }) {
   return urls.get(by)
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'paxon-bench-'))
-const sides = []
-try {
-  const product = await startProduct(join(folder, 'product'))
-  sides.push({ ...product, name: 'product' })
-  sides[0].url = await presidentUrl(product)
-  if (values.etcd !== undefined) sides.push({ ...(await startEtcd(values.etcd, join(folder, 'etcd'))), name: 'etcd' })
+await runBenchmark(async (folder, started) => {
+  const product = await started(startProduct(join(folder, 'product')))
+  const sides = [{ ...product, name: 'product', url: await presidentUrl(product) }]
+  if (values.etcd !== undefined)
+    sides.push({ ...(await started(startEtcd(values.etcd, join(folder, 'etcd')))), name: 'etcd' })
   for (const side of sides) {
     // The reads need all of the thousand keys.
     while ((await measure(side, 'PUT', warmUp)).count < 1_000) console.error(`${side.name} warms up once more`)
@@ -131,7 +128,4 @@ try {
     console.log(`${method} ratio   ${ratio.toFixed(2)}, and must be at least 1`)
     if (ratio < 1) process.exitCode = 1
   }
-} finally {
-  await Promise.all(sides.map((side) => side.stop()))
-  rmSync(folder, { recursive: true, force: true })
-}
+})

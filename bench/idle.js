@@ -1,8 +1,9 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
+import { cpuMs } from '../testing/processes/machine.js'
 import { isBuilt, startProduct } from './product.js'
 import { median } from './report.js'
 
@@ -26,13 +27,7 @@ if (positionals.length !== 1 || !isBuilt(clones.there) || !(rounds >= 1 && secon
 const SETTLE_SECONDS = 10
 
 /** The processor time of a priest, on average, ms. The scheduler counts nanoseconds, where `stat` counts 10 ms. */
-function cpuMs(pids) {
-  let ns = 0
-  for (const pid of pids)
-    for (const thread of readdirSync(`/proc/${pid}/task`))
-      ns += Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1').split(' ')[0])
-  return ns / 1e6 / pids.length
-}
+const averageMs = (pids) => pids.reduce((ms, pid) => ms + cpuMs(pid), 0) / pids.length
 
 /** @param {string[]} order in which the builds are started */
 async function round(order) {
@@ -41,13 +36,13 @@ async function round(order) {
   try {
     for (const name of order) {
       const { pids, stop } = await startProduct(join(folder, name), [], clones[name])
-      sides.push({ name, pids, stop, start: cpuMs(pids) })
+      sides.push({ name, pids, stop, start: averageMs(pids) })
     }
     await pause(SETTLE_SECONDS * 1000)
-    const before = sides.map(({ pids }) => cpuMs(pids))
+    const before = sides.map(({ pids }) => averageMs(pids))
     await pause(seconds * 1000)
     return Object.fromEntries(
-      sides.map(({ name, pids, start }, i) => [name, { start, idle: (cpuMs(pids) - before[i]) / seconds }]),
+      sides.map(({ name, pids, start }, i) => [name, { start, idle: (averageMs(pids) - before[i]) / seconds }]),
     )
   } finally {
     await Promise.all(sides.map(({ stop }) => stop()))

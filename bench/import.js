@@ -3,14 +3,12 @@
 //
 // The time of an import is that of its whole process: starting, reading, checking and writing.
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { Citizen } from '../packages/citizen/dist/index.js'
 import { VALUE } from './measure.js'
-import { startProduct } from './product.js'
+import { runOnProduct } from './product.js'
 import { median } from './report.js'
 
 const PROGRAM = fileURLToPath(new URL('../packages/parliament/bin/parliament.js', import.meta.url))
@@ -31,23 +29,17 @@ const FILES = {
   ),
 }
 
-const dir = mkdtempSync(join(tmpdir(), 'parliament-import-'))
-const island = join(dir, 'island')
-const product = await startProduct(island)
-const citizen = new Citizen({ at: [...product.urls.values()] })
-try {
+let citizen
+await runOnProduct(async (product, island) => {
+  citizen = await product.connect()
   // V8 takes some seconds to optimize the code of the priests.
   await rateOf(puts)
   console.log(`${count} keys of ${VALUE.length} bytes, puts with ${IN_FLIGHT} in flight, medians of ${rounds} rounds`)
-  for (const [format, text] of Object.entries(FILES)) await compare(format, text)
-} finally {
-  citizen.close()
-  await product.stop()
-  rmSync(dir, { recursive: true, force: true })
-}
+  for (const [format, text] of Object.entries(FILES)) await compare(island, format, text)
+})
 
-async function compare(format, text) {
-  const file = join(dir, format)
+async function compare(island, format, text) {
+  const file = join(island, '..', format)
   writeFileSync(file, text)
   const importing = () =>
     promisify(execFile)(process.execPath, [PROGRAM, 'import', file, '--prefix', PREFIX, '--dir', island])

@@ -1,12 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Citizen } from '@paxon/citizen'
 import { putBody } from '@paxon/law'
-import { isBuilt, startProduct } from './product.js'
+import { isBuilt, runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
 /**
@@ -98,16 +95,7 @@ async function main() {
     return
   }
   const { large, seconds } = options
-  // On the disk of the clone: a sync in the system's temporary folder may cost nothing.
-  const folder = mkdtempSync(join(fileURLToPath(new URL('..', import.meta.url)), '.bench-'))
-  const starting = startProduct(join(folder, 'island'))
-  const stop = async () => {
-    await starting.then((side) => side.stop()).catch(() => {})
-    rmSync(folder, { recursive: true, force: true })
-  }
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stop().then(() => process.exit(130)))
-  try {
-    const side = await starting
+  await runOnProduct(async (side) => {
     const president = await presidentOf(side.urls)
     const toPresident = side.urls.get(president)
     const [throughAnother] = [...side.urls.values()].filter((url) => url !== toPresident)
@@ -126,9 +114,7 @@ async function main() {
       console.log(row('small, to the president', direct))
       console.log(row('small, through another priest', forwarded))
     }
-  } finally {
-    await stop()
-  }
+  })
 }
 
 if (isMainThread) await main()

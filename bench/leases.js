@@ -1,21 +1,13 @@
-// Measures what it costs each priest that many clients renew their leases. Nothing else is written meanwhile.
-// node bench/leases.js [CLIENTS LEASES SECONDS]
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { Citizen } from '../packages/citizen/dist/index.js'
 import { leaseBody, readLeaseAnswer, readRenewAnswer, renewQuestion } from '../packages/law/dist/index.js'
 import { startCpuClock } from './measure.js'
-import { startProduct } from './product.js'
+import { runOnProduct } from './product.js'
 
 const TTL_MS = 10_000
 /** Each lease is renewed so many times in its TTL. */
 const RENEWALS = 4
 
 const [clients = 100, all = 10_000, seconds = 20] = process.argv.slice(2).map(Number)
-const folder = mkdtempSync(join(tmpdir(), 'parliament-leases-'))
-const product = await startProduct(join(folder, 'island'))
 let isOver = false
 let renewed = 0
 let lost = 0
@@ -38,9 +30,8 @@ async function keepLeases(citizen) {
   }
 }
 
-try {
-  const at = [...product.urls.values()]
-  const citizens = await Promise.all(Array.from({ length: clients }, () => Citizen.connect({ at })))
+await runOnProduct(async (product) => {
+  const citizens = await Promise.all(Array.from({ length: clients }, () => product.connect()))
   const loops = (await Promise.all(citizens.map(keepLeases))).map((loop) => loop())
   await setTimeout(TTL_MS / RENEWALS)
   renewed = 0
@@ -55,8 +46,4 @@ try {
   console.log(`${perSecond} renewals a second, ${lost} leases lost; of a core, each priest takes ${shares.join(', ')}`)
   isOver = true
   await Promise.all(loops)
-  for (const citizen of citizens) citizen.close()
-} finally {
-  await product.stop()
-  rmSync(folder, { recursive: true, force: true })
-}
+})

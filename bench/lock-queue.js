@@ -1,10 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { Citizen } from '@paxon/citizen'
-import { startProduct } from './product.js'
+import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
 /**
@@ -57,9 +54,7 @@ async function grantsPerSecond(at, name, waiters) {
   }
 }
 
-const folder = mkdtempSync(join(fileURLToPath(new URL('.', import.meta.url)), 'island-'))
-const product = await startProduct(join(folder, 'island'))
-try {
+await runOnProduct(async (product) => {
   const at = [...product.urls.values()]
   const rounds = []
   for (let round = 0; round < ROUNDS; round++) {
@@ -71,7 +66,4 @@ try {
   const share = quantile(rounds, 0.5)
   console.log(`the long queue reaches ${share.toFixed(2)} of the short one in the median; the goal is ${GOAL}`)
   process.exitCode = share >= GOAL ? 0 : 1
-} finally {
-  await product.stop()
-  rmSync(folder, { recursive: true })
-}
+})

@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { IN_FLIGHT, median, whole } from './report.js'
 
 /**
  * @typedef {{ perSecond: number, decrees: number, latenciesMs: number[] }} Measured `perSecond`: operations a second;
@@ -58,6 +59,32 @@ export async function load(clients, inFlight, seconds, operationOf = putsOf) {
   return { perSecond: (sent / (performance.now() - begin)) * 1000, decrees: sent, latenciesMs }
 }
 
+/**
+ * Loads two parliaments in turn, and prints what the second reaches of the first. Under `ratioMin` the exit code is 1.
+ * @param {{ citizen: object, pids: number[] }[]} sides
+ */
+export async function compareTwo(sides, { rounds, seconds, ratioMin }) {
+  for (const inFlight of IN_FLIGHT) {
+    const all = Array.from({ length: rounds }, () => [])
+    // Each goes first as often as the other, so a machine that gets slower or faster favours neither.
+    for (const [round, turns] of all.entries())
+      for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
+        const cpuUs = startCpuClock(sides[side].pids)
+        const { perSecond, decrees } = await load([sides[side].citizen], inFlight, seconds)
+        turns[side] = { perSecond, cpuUs: (cpuUs() ?? Number.NaN) / decrees }
+      }
+    const perSecond = (side) => whole(median(all.map((turns) => turns[side].perSecond)))
+    const ratio = (figure) => median(all.map(([first, second]) => second[figure] / first[figure]))
+    const isMissed = ratio('perSecond') < ratioMin
+    if (isMissed) process.exitCode = 1
+    console.log(
+      `${String(inFlight).padStart(5)} in flight: ${perSecond(1)} against ${perSecond(0)} writes a second, ` +
+        `ratio ${ratio('perSecond').toFixed(2)}${isMissed ? `, under ${ratioMin}` : ''}; ` +
+        `CPU time a write ${ratio('cpuUs').toFixed(2)}`,
+    )
+  }
+}
+
 /** The unit in which /proc counts CPU time; 10 ms on every Linux. */
 const TICK_US = 10_000
 
@@ -100,7 +127,8 @@ export function cpuTimeOf(pids) {
 }
 
 /**
- * Runs a benchmark and ends the process. However it ends, its servers are stopped and its folder is removed.
+ * Runs a benchmark and ends the process. However it ends, its servers are stopped and its folder is removed. A
+ * benchmark that misses its goal sets `process.exitCode`.
  *
  * @param {(folder: string, started: (side: Promise<Side>) => Promise<Side>) => Promise<void>} benchmark passes each
  *   side that it starts through `started`
@@ -113,16 +141,18 @@ export async function runBenchmark(benchmark) {
     sides.push(side.catch(() => null))
     return side
   }
+  let isOver = false
   process.exitCode = await new Promise((end) => {
     process.on('SIGINT', () => end(130)).on('SIGTERM', () => end(130))
     const fail = (failure) => {
-      if (process.exitCode === undefined) console.error(failure.message)
+      if (!isOver) console.error(failure.message)
       end(1)
     }
     // A client of a peer may fail in the background.
     process.on('uncaughtException', fail)
-    benchmark(folder, started).then(() => end(0), fail)
+    benchmark(folder, started).then(() => end(process.exitCode ?? 0), fail)
   })
+  isOver = true
   while (sides.length > 0) await (await sides.pop())?.stop()
   rmSync(folder, { recursive: true, force: true })
   // Clients may have left open handles, which would keep this process alive.

@@ -1,9 +1,8 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { startUp } from '../testing/processes/up.js'
+import { runBenchmark } from './measure.js'
 
 const REPOSITORY = fileURLToPath(new URL('..', import.meta.url))
 const commandIn = (clone) => join(clone, 'packages/parliament/bin/parliament.js')
@@ -24,39 +23,26 @@ export const isBuilt = (clone = REPOSITORY) => existsSync(citizenIn(clone))
  */
 export async function startProduct(folder, flags = [], clone = REPOSITORY, secret = undefined) {
   const begin = performance.now()
-  const up = spawn(process.execPath, [commandIn(clone), 'up', '--json', '--dir', folder, '--port', '0', ...flags], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    env: { ...process.env, PARLIAMENT_LOG_LEVEL: 'error' },
-  })
-  const exited = once(up, 'exit')
-  try {
-    const { priests } = await ready(up)
-    const readyMs = performance.now() - begin
-    const { Citizen } = await import(pathToFileURL(citizenIn(clone)).href)
-    return {
-      readyMs,
-      urls: new Map(priests.map(({ name, url }) => [name, url])),
-      pids: priests.map((priest) => priest.pid),
-      connect: ({ at = priests.map((priest) => priest.url), learn } = {}) => Citizen.connect({ at, learn, secret }),
-      async stop() {
-        up.kill('SIGTERM')
-        await exited
-      },
-    }
-  } catch (failure) {
-    up.kill('SIGTERM')
-    throw failure
+  const up = startUp([process.execPath, commandIn(clone)], folder, ['--log-level', 'error', ...flags])
+  const priests = await up.ready()
+  const all = priests.map(({ url }) => url)
+  const library = () => import(pathToFileURL(citizenIn(clone)).href)
+  return {
+    readyMs: performance.now() - begin,
+    urls: new Map(priests.map(({ name, url }) => [name, url])),
+    pids: priests.map(({ pid }) => pid),
+    connect: async ({ at = all, learn, deadlineMs } = {}) =>
+      await (await library()).Citizen.connect({ at, secret, learn, deadlineMs }),
+    stop: up.end,
   }
 }
 
-/** Waits for the first line of `up --json`, which says that all priests are ready. */
-function ready(up) {
-  return new Promise((resolve, reject) => {
-    createInterface({ input: up.stdout }).once('line', (line) => {
-      const output = JSON.parse(line)
-      if (output.event === 'ready') resolve(output)
-      else reject(new Error(`\`parliament up\` did not start. It printed: ${line}`))
-    })
-    up.once('exit', (code) => reject(new Error(`\`parliament up\` ended with exit code ${code} before it was ready`)))
+/**
+ * Runs a benchmark of one parliament, as `runBenchmark` does.
+ * @param {(product: Awaited<ReturnType<typeof startProduct>>, island: string) => Promise<unknown>} benchmark
+ */
+export const runOnProduct = (benchmark, flags = []) =>
+  runBenchmark(async (folder, started) => {
+    const island = join(folder, 'island')
+    await benchmark(await started(startProduct(island, flags)), island)
   })
-}

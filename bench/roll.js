@@ -1,12 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { Citizen } from '@paxon/citizen'
 import { readIsland } from '@paxon/god'
 import { VALUE } from './measure.js'
-import { startProduct } from './product.js'
+import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
 /** Measures how long changes of the roll delay writes. docs/PERFORMANCE.md has the results. */
@@ -110,11 +107,11 @@ if (![keys, rounds].every((number) => Number.isInteger(number) && number > 0)) {
   console.error(USAGE)
   process.exit(2)
 }
-const folder = join(mkdtempSync(join(fileURLToPath(new URL('.', import.meta.url)), 'island-')), 'island')
 const cutting = ['--history', '0MiB', '--snapshot-every', `${Math.max(keys, 2_000)}`]
-const { urls, stop } = await startProduct(folder, values.cut === true ? cutting : [])
-const citizen = new Citizen({ at: [...urls.values()], deadlineMs: DEADLINE_MS })
-try {
+await runOnProduct(run, values.cut === true ? cutting : [])
+
+async function run({ urls, connect }, folder) {
+  const citizen = await connect({ deadlineMs: DEADLINE_MS })
   do await fill(citizen, keys)
   while (values.cut === true && !(await areCut([...urls.values()])))
   const rows = [...(await measure(citizen, folder, rounds))].map(([kind, runs]) => [kind, rowOf(runs)])
@@ -123,8 +120,4 @@ try {
   const missed = rows.filter(([, row]) => row['maximum (ms)'] > GOAL_MS).map(([kind]) => kind)
   if (missed.length > 0) console.error(`A write took more than ${GOAL_MS} ms with: ${missed.join(', ')}`)
   process.exitCode = missed.length === 0 ? 0 : 1
-} finally {
-  citizen.close()
-  await stop()
-  rmSync(join(folder, '..'), { recursive: true })
 }

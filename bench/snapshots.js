@@ -1,13 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { Worker, workerData } from 'node:worker_threads'
 import { Citizen } from '@paxon/citizen'
+import { residentBytes } from '../testing/processes/machine.js'
 import { keyOf, VALUE } from './measure.js'
-import { startProduct } from './product.js'
+import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
 /** Measures what saving and cutting do for ledgers, memory and starts. docs/PERFORMANCE.md has the results. */
@@ -68,7 +67,7 @@ async function write(citizen, key, inFlight, isOver) {
 
 const newKey = (n) => `item-${n}`
 const upTo = (count) => (sent) => sent >= count
-const rssOf = (pid) => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))[1]) / 1024
+const rssOf = (pid) => residentBytes(pid) / 2 ** 20
 const MB = (bytes) => `${(bytes / 1e6).toFixed(0)} MB`
 const folderBytes = (folder) => Number(execFileSync('du', ['-sb', folder], { encoding: 'latin1' }).split('\t')[0])
 const ms = (value) => `${value.toFixed(1)} ms`
@@ -179,20 +178,13 @@ const MEASUREMENTS = {
   },
 }
 
-async function measure(name, count) {
-  const folder = join(mkdtempSync(join(fileURLToPath(new URL('.', import.meta.url)), 'island-')), 'island')
-  const { urls, pids, stop } = await startProduct(folder)
-  const citizen = await Citizen.connect({ at: [...urls.values()] })
-  try {
+const measure = (name, count) =>
+  runOnProduct(async ({ urls, pids, connect }, folder) => {
+    const citizen = await connect()
     await citizen.limitMemory(MEMORY_LIMIT)
     console.log(`${name} ${count}`)
     console.table(await MEASUREMENTS[name](count, { citizen, urls, pids, folder }))
-  } finally {
-    citizen.close()
-    await stop()
-    rmSync(join(folder, '..'), { recursive: true })
-  }
-}
+  })
 
 if (workerData) await probe(workerData)
 else {

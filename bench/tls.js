@@ -11,13 +11,11 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { Citizen } from '../packages/citizen/dist/index.js'
-import { load, startCpuClock } from './measure.js'
-import { median } from './report.js'
+import { compareTwo, load } from './measure.js'
 
 const COMMAND = fileURLToPath(new URL('../packages/parliament/bin/parliament.js', import.meta.url))
 const MAKE_CERTIFICATES = fileURLToPath(new URL('../deploy/make-certificates.sh', import.meta.url))
 const NAMES = ['alpha', 'beta', 'gamma']
-const IN_FLIGHT = [1, 64, 256]
 const WARM_UP_SECONDS = 5
 const RATIO_MIN = 0.7
 
@@ -34,7 +32,7 @@ try {
   const tls = await found('tls', ['--tls-cert', cert, '--tls-key', key, '--tls-ca', ca], { ca: readFileSync(ca) })
   for (const { citizen } of [plain, tls]) await load([citizen], 64, WARM_UP_SECONDS)
   console.log(`medians of ${rounds} rounds of ${seconds} s; the ratios are TLS : plain`)
-  for (const inFlight of IN_FLIGHT) await compare(plain, tls, inFlight)
+  await compareTwo([plain, tls], { rounds, seconds, ratioMin: RATIO_MIN })
 } finally {
   for (const citizen of citizens) citizen.close()
   await Promise.all(children.map((child) => child.kill() && once(child, 'exit')))
@@ -64,29 +62,4 @@ async function found(folder, flags, tls) {
   citizens.push(citizen)
   await citizen.put('founded', 'yes')
   return { citizen, pids: priests.map(({ pid }) => pid) }
-}
-
-async function turn({ citizen, pids }, inFlight) {
-  const cpuUs = startCpuClock(pids)
-  const { perSecond, decrees } = await load([citizen], inFlight, seconds)
-  return { perSecond, cpuUs: (cpuUs() ?? Number.NaN) / decrees }
-}
-
-async function compare(plain, tls, inFlight) {
-  const all = []
-  for (let round = 0; round < rounds; round++) {
-    // Each goes first as often as the other, so a machine that gets slower or faster favours neither.
-    const turns = new Map()
-    for (const side of round % 2 === 0 ? [plain, tls] : [tls, plain]) turns.set(side, await turn(side, inFlight))
-    all.push(turns)
-  }
-  const perSecond = (side) => Math.round(median(all.map((turns) => turns.get(side).perSecond))).toLocaleString('en-US')
-  const ratio = (figure) => median(all.map((turns) => turns.get(tls)[figure] / turns.get(plain)[figure]))
-  const isMissed = ratio('perSecond') < RATIO_MIN
-  if (isMissed) process.exitCode = 1
-  console.log(
-    `${String(inFlight).padStart(3)} in flight: ${perSecond(tls)} against ${perSecond(plain)} writes a second, ` +
-      `ratio ${ratio('perSecond').toFixed(2)}${isMissed ? `, under ${RATIO_MIN}` : ''}; ` +
-      `CPU time a write ${ratio('cpuUs').toFixed(2)}`,
-  )
 }

@@ -63,7 +63,7 @@ const SCENARIOS = {
     await events.next()
     for (let n = 1; n <= count; n++) {
       await citizen.put('count', `${n}`)
-      await fetch(`/progress/${n}`, { method: 'POST' })
+      await fetch('/progress', { method: 'POST', body: `${n}` })
     }
     const { value } = await citizen.get('count')
     const seen = []

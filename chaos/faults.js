@@ -1,4 +1,5 @@
-import { eventually, pause, signal } from './parliament.js'
+import { signal } from '../testing/processes/machine.js'
+import { eventually, pause } from './parliament.js'
 
 /**
  * @typedef {import('./parliament.js').Parliament} Parliament

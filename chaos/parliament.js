@@ -1,10 +1,10 @@
-import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFile } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { Citizen, ParliamentError } from '../packages/citizen/dist/index.js'
+import { signal } from '../testing/processes/machine.js'
+import { startUp } from '../testing/processes/up.js'
 
 /**
  * @typedef {import('@paxon/citizen').PriestStatus} Status
@@ -22,8 +22,6 @@ export const OUTPUT_BYTES_MAX = 1024 ** 3
 const READY_MS = 60_000
 /** A priest that has not answered by then counts as not answering. */
 const STATUS_MS = 500
-/** The time that the priests have to leave before their processes are killed. */
-const LEAVE_MS = 10_000
 const POLL_MS = 20
 const run = promisify(execFile)
 
@@ -34,7 +32,6 @@ export class Parliament {
   #folder
   #options
   #up
-  #exited
   /** The ids of all processes of priests that were ever seen. @type {Set<number>} */
   #pids = new Set()
   /** One client for each priest. @type {Map<string, Citizen>} */
@@ -49,9 +46,8 @@ export class Parliament {
   constructor(folder, priests, flags = [], options = {}) {
     this.#folder = folder
     this.#options = options
-    const words = ['up', '--json', '--priests', `${priests}`, '--dir', folder, '--port', '0', '--log-level', 'error']
-    this.#up = spawn(process.execPath, [COMMAND, ...words, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] })
-    this.#exited = once(this.#up, 'exit')
+    const words = ['--priests', `${priests}`, '--log-level', 'error', ...flags]
+    this.#up = startUp([process.execPath, COMMAND], folder, words)
   }
 
   get urls() {
@@ -60,15 +56,7 @@ export class Parliament {
 
   /** Waits until `parliament up` says that it is ready. */
   async ready() {
-    const timeout = AbortSignal.timeout(READY_MS)
-    const lines = createInterface({ input: this.#up.stdout })
-    const first = once(lines, 'line', { signal: timeout }).catch(() => {
-      throw new Error(`\`parliament up\` was not ready within ${READY_MS / 1000} s.`)
-    })
-    const [line] = await Promise.race([first, this.#exited.then(() => [null])])
-    const output = line === null ? null : JSON.parse(line)
-    if (output?.event !== 'ready') throw new Error(`\`parliament up\` did not start. It printed: ${line ?? 'nothing'}`)
-    this.#follow(output.priests)
+    this.#follow(await this.#up.ready())
   }
 
   /** Waits until `parliament up` has processes for these names and for no others, after a change of the roll. */
@@ -134,10 +122,7 @@ export class Parliament {
   async end() {
     for (const client of this.#clients.values()) client.close()
     for (const pid of this.#pids) signal(pid, 'SIGCONT')
-    this.#up.kill('SIGTERM')
-    const timer = setTimeout(() => this.#up.kill('SIGKILL'), LEAVE_MS)
-    await this.#exited
-    clearTimeout(timer)
+    await this.#up.end()
     const left = [...this.#pids].filter((pid) => this.#isPriest(pid))
     for (const pid of left) signal(pid, 'SIGKILL')
     // A priest may have been restarted without ever being seen here. `down` finds it by its lock.
@@ -191,15 +176,6 @@ export function parseLedger(name, output) {
     .map((line) => JSON.parse(line))
   const { parliament, passedTo, keptFrom } = head
   return { name, parliament, passedTo, keptFrom, decrees }
-}
-
-/** @returns {boolean} whether the process exists */
-export function signal(pid, name) {
-  try {
-    return process.kill(pid, name)
-  } catch {
-    return false
-  }
 }
 
 /**

@@ -1,14 +1,13 @@
-import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 import { build } from 'esbuild'
-import { Parliament, pause, signal } from './parliament.js'
+import { Site } from '../testing/browser.js'
+import { signal } from '../testing/processes/machine.js'
+import { Parliament } from './parliament.js'
 
 /**
  * Runs the client library in a page of a real, headless browser, against real priests that have a secret. With a folder
@@ -19,8 +18,6 @@ const secret = randomBytes(32).toString('hex')
 const WRITES = 60
 /** The president is killed after this many writes. */
 const KILL_AFTER = 20
-const RESULT_MS_MAX = 60_000
-const BROWSERS = ['chromium', 'chromium-browser', 'google-chrome', 'chrome']
 /**
  * The browser finds this machine under this name too. It gives pages from there fewer rights than pages from localhost.
  */
@@ -49,102 +46,7 @@ const resolveFromLibraryFolder = (hooks) => async (request) => {
   return await hooks.resolve(request.path, { kind: request.kind, resolveDir: libraryFolder, pluginData: 'resolving' })
 }
 
-/** Serves a page with a script, opens it in a browser and receives the page's result. */
-class PageServer {
-  /** Called when the page reports how many writes it has done. @type {(writes: string) => Promise<void>} */
-  onProgress = async () => {}
-  #server
-  #script
-  #options = {}
-  #onResult = (_) => {}
-
-  /** @param {string} script defines `page.main` */
-  constructor(script) {
-    this.#script = script
-    this.#server = createServer((request, response) => {
-      this.#answer(request).then(
-        ({ type = 'text/plain', body = '' }) => response.writeHead(200, { 'content-type': type }).end(body),
-        (error) => response.writeHead(500).end(String(error)),
-      )
-    })
-  }
-
-  async open() {
-    this.#server.listen(0, '127.0.0.1')
-    await once(this.#server, 'listening')
-    this.port = this.#server.address().port
-  }
-
-  /**
-   * Opens the page in a browser and waits for its result.
-   * @param {string} host by which the browser finds this server
-   */
-  async show(host, options) {
-    this.#options = options
-    const result = new Promise((resolve) => {
-      this.#onResult = resolve
-    })
-    const folder = mkdtempSync(join(tmpdir(), 'parliament-browser-'))
-    const browser = await startBrowser([
-      '--headless=new',
-      '--no-sandbox',
-      '--disable-gpu',
-      '--disable-dev-shm-usage',
-      '--no-first-run',
-      '--disable-background-networking',
-      // It finds no other host, whatever it would like to fetch when it starts.
-      `--host-resolver-rules=MAP ${OTHER_HOST} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`,
-      `--user-data-dir=${folder}`,
-      `http://${host}:${this.port}/`,
-    ])
-    const timeout = pause(RESULT_MS_MAX).then(() => ({
-      threw: `no result from the page within ${RESULT_MS_MAX / 1000} s`,
-    }))
-    try {
-      return await Promise.race([result, timeout])
-    } finally {
-      process.kill(-browser.pid, 'SIGKILL')
-      await once(browser, 'close')
-      rmSync(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 })
-    }
-  }
-
-  close() {
-    this.#server.closeAllConnections()
-    this.#server.close()
-  }
-
-  async #answer(request) {
-    if (request.url === '/page.js') return { type: 'text/javascript', body: this.#script }
-    if (request.url === '/result') {
-      let body = ''
-      for await (const part of request) body += part
-      this.#onResult(JSON.parse(body))
-      return {}
-    }
-    if (request.url.startsWith('/progress/')) {
-      await this.onProgress(request.url.slice('/progress/'.length))
-      return {}
-    }
-    const body = `<!doctype html><script src="/page.js"></script><script>page.main(${JSON.stringify(this.#options)})</script>`
-    return { type: 'text/html', body }
-  }
-}
-
-/** Starts the program in CHROMIUM, or the first known browser that is installed, in a process group of its own. */
-async function startBrowser(flags) {
-  for (const program of process.env.CHROMIUM ? [process.env.CHROMIUM] : BROWSERS) {
-    const browser = spawn(program, flags, { detached: true, stdio: 'ignore' })
-    const hasStarted = await once(browser, 'spawn').then(
-      () => true,
-      () => false,
-    )
-    if (hasStarted) return browser
-  }
-  throw new Error(
-    `No browser was found (${BROWSERS.join(', ')}). Install Chromium, or set CHROMIUM to the path of the program.`,
-  )
-}
+const show = (site, options, host) => site.show(`${script}\npage.main(${JSON.stringify(options)})`, host)
 
 /** @param {string} what was tested @param {object} result of the page @param {object} expected fields of it */
 function expectResult(what, result, expected) {
@@ -156,20 +58,20 @@ function expectResult(what, result, expected) {
 
 /**
  * @param {Parliament} parliament
- * @param {PageServer} pages
- * @param {PageServer} foreignPages of an origin that is not allowed
+ * @param {Site} pages
+ * @param {Site} foreignPages of an origin that is not allowed
  */
 async function run(parliament, pages, foreignPages) {
   await parliament.ready()
   const options = { at: parliament.urls, secret }
-  expectResult('reads and writes', await pages.show('127.0.0.1', { scenario: 'readsAndWrites', ...options }), {
+  expectResult('reads and writes', await show(pages, { scenario: 'readsAndWrites', ...options }), {
     value: 'is here',
     swapped: true,
     lost: false,
     isLong: true,
     different: 200,
   })
-  expectResult('many keys', await pages.show('127.0.0.1', { scenario: 'manyKeys', ...options }), {
+  expectResult('many keys', await show(pages, { scenario: 'manyKeys', ...options }), {
     before: 0,
     ok: true,
     changed: 4,
@@ -177,7 +79,7 @@ async function run(parliament, pages, foreignPages) {
     paged: [1, 3],
     listed: 'a ö 漢 🏛',
   })
-  expectResult('a lock', await pages.show('127.0.0.1', { scenario: 'lock', ...options }), {
+  expectResult('a lock', await show(pages, { scenario: 'lock', ...options }), {
     isLater: true,
     refused: null,
     wasHeld: true,
@@ -188,17 +90,17 @@ async function run(parliament, pages, foreignPages) {
     const { pid } = (await parliament.status(status.president)) ?? {}
     console.log(`  killed ${status.president}, the president: ${signal(pid, 'SIGKILL')}`)
   }
-  const writes = await pages.show('127.0.0.1', { scenario: 'manyWrites', count: WRITES, ...options })
+  const writes = await show(pages, { scenario: 'manyWrites', count: WRITES, ...options })
   expectResult('writes while the president is killed', writes, { value: `${WRITES}`, isAllSeen: true })
   const refused = { scenario: 'refused', ...options }
-  const wrong = await pages.show('127.0.0.1', { ...refused, secret: 'x'.repeat(32) })
+  const wrong = await show(pages, { ...refused, secret: 'x'.repeat(32) })
   expectResult('a wrong secret', wrong, { code: 'WRONG_SECRET', outcome: 'none' })
-  const none = await pages.show('127.0.0.1', { ...refused, secret: null })
+  const none = await show(pages, { ...refused, secret: null })
   expectResult('no secret', none, { code: 'WRONG_SECRET', outcome: 'none' })
-  const foreign = await foreignPages.show('127.0.0.1', refused)
+  const foreign = await show(foreignPages, refused)
   expectResult('a page of another origin', foreign, { code: 'UNREACHABLE', outcome: 'none' })
   // Browsers give WebCrypto only to pages of https and of localhost.
-  const insecure = await pages.show(OTHER_HOST, refused)
+  const insecure = await show(pages, refused, OTHER_HOST)
   expectResult('a page without WebCrypto', insecure, { code: 'USAGE', outcome: 'none' })
 }
 
@@ -207,8 +109,8 @@ const secretFile = join(folder, 'secret')
 writeFileSync(secretFile, secret, { mode: 0o600 })
 const script = await buildPage()
 console.log(`the page's script has ${Math.round(script.length / 1024)} KiB, minified`)
-const pages = new PageServer(script)
-const foreignPages = new PageServer(script)
+const pages = new Site()
+const foreignPages = new Site()
 await pages.open()
 await foreignPages.open()
 const origins = ['127.0.0.1', OTHER_HOST].flatMap((host) => ['--allow-origin', `http://${host}:${pages.port}`])

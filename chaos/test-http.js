@@ -13,7 +13,7 @@ import { runTest } from './run-test.js'
 /**
  * Kills real priests while clients that have nothing but `fetch` read, write and compete for locks. The answers must be
  * linearizable and agree with the ledgers, no write that was answered with 503 may have happened, and no two clients
- * may rely on one lock at the same time.
+ * may rely on one lock at the same time. `--seed N` kills the same priests in the same order as an earlier run.
  */
 const MINIMUM = { rounds: 4, acknowledged: 1_000, holds: 40, abandoned: 2 }
 const SECONDS_MAX = 180

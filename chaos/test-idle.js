@@ -1,9 +1,10 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { cpuMs, residentBytes } from '../testing/processes/machine.js'
 import { Parliament } from './parliament.js'
 
 /**
@@ -17,19 +18,6 @@ const TIMES_BARE_MAX = 2
 const RESIDENT_MB_MAX = 120
 /** Starting up costs more, and is over after this time. */
 const SETTLE_SECONDS = 5
-
-/** The CPU time of all threads of a process, ms. */
-function cpuMs(pid) {
-  let ns = 0
-  for (const thread of readdirSync(`/proc/${pid}/task`))
-    ns += Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1').split(' ')[0])
-  return ns / 1e6
-}
-
-function residentMb(pid) {
-  const [, kib] = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8')) ?? []
-  return Number(kib) / 1024
-}
 
 /** @param {number[]} pids @returns {Promise<number[]>} how much of a core each takes in one period, % */
 async function percentsOf(pids) {
@@ -56,7 +44,7 @@ async function measure(parliament) {
   for (const [i, { name, pid }] of priests.entries()) {
     const percent = cheapest[i]
     const times = percent / cheapest.at(-1)
-    const mb = residentMb(pid)
+    const mb = residentBytes(pid) / 2 ** 20
     console.log(
       `${name}: ${percent.toFixed(2)} % of a core, ${times.toFixed(1)} times bare heartbeats; ${mb.toFixed(0)} MB`,
     )

@@ -15,7 +15,8 @@ import { runTest } from './run-test.js'
  * protocol allows.
  *
  * With `--cut` the priests save snapshots all the time and cut their ledgers, so that kills meet both. The ledgers then
- * lack most decrees, and what was acknowledged must be in the state of each priest.
+ * lack most decrees, and what was acknowledged must be in the state of each priest. `--short` takes half as long, and
+ * `--seed N` kills the same priests in the same order as an earlier run.
  */
 const TESTS = {
   kills: {

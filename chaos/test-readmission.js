@@ -1,16 +1,17 @@
 import { spawn } from 'node:child_process'
-import { closeSync, mkdirSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
+import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Citizen } from '../packages/citizen/dist/index.js'
-import { COMMAND, eventually, pause, signal } from './parliament.js'
+import { cpuMs, freePorts, signal } from '../testing/processes/machine.js'
+import { COMMAND, eventually, pause } from './parliament.js'
 
 /**
  * Measures how long a parliament of five with little processor time is without a president when its president dies in
  * the midst of a readmission, compared with a president that dies while nothing else happens. A readmission proposes
  * thousands of olive-day decrees at once, and the next ballot finds all of them in its LastVotes.
+ * `--share` is the part of a core that each priest gets, and `--runs` how often both are measured.
  */
 const EXTRA_MS_MAX = 2_000
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
@@ -29,9 +30,7 @@ const CHECK_MS = 10
 /** The processor time of all threads of a process so far, ms; 0 once it has ended. */
 function usedMs(/** @type {number} */ pid) {
   try {
-    const threads = readdirSync(`/proc/${pid}/task`)
-    const used = threads.map((id) => Number(readFileSync(`/proc/${pid}/task/${id}/schedstat`, 'utf8').split(' ')[0]))
-    return used.reduce((sum, ns) => sum + ns, 0) / 1e6
+    return cpuMs(pid)
   } catch {
     return 0
   }
@@ -59,15 +58,6 @@ function limit(/** @type {number} */ pid, /** @type {number} */ share) {
     clearInterval(timer)
     signal(pid, 'SIGCONT')
   }
-}
-
-/** @returns {Promise<number[]>} ports that nobody listens at */
-async function freePorts(/** @type {number} */ count) {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
-  await Promise.all(servers.map((server) => new Promise((done) => server.once('listening', done))))
-  const ports = servers.map((server) => /** @type {import('node:net').AddressInfo} */ (server.address()).port)
-  await Promise.all(servers.map((server) => new Promise((done) => server.close(done))))
-  return ports
 }
 
 /** A god and five priests as processes of their own, which nobody starts again. */
@@ -184,7 +174,7 @@ const { values } = parseArgs({
 const share = Number(values.share)
 const runs = Number(values.runs)
 if (!(share > 0 && share <= 1) || !Number.isInteger(runs) || runs < 1) {
-  console.error('Usage: test-readmission [--share 0.12] [--runs 5]')
+  console.error('Usage: test-system readmission [--share 0.12] [--runs 5]')
   console.error('--share is the part of a core that each priest gets, above 0 and at most 1.')
   process.exit(2)
 }

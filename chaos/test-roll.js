@@ -1,13 +1,20 @@
 import { parseArgs } from 'node:util'
 import { Citizen } from '../packages/citizen/dist/index.js'
+import { signal } from '../testing/processes/machine.js'
 import { errorsIn } from './checker.js'
 import { readHistory, replyOf } from './history.js'
 import { Load } from './load.js'
-import { eventually, pause, signal } from './parliament.js'
+import { eventually, pause } from './parliament.js'
 import { Random } from './random.js'
 import { runTest } from './run-test.js'
 
-/** Changes the roll of real priests under load and kills. `scripts/test-roll` says what must hold. */
+/**
+ * Changes the roll of real priests from 1 to 3 to 5 to 3, until none of the first is left. Meanwhile sixteen clients
+ * read and write, priests are killed, and a client that was given one address holds a lock and watches. No call may
+ * fail, the lock may not be lost, the watch may miss nothing, and the audit must find no violation.
+ *
+ * With `--cut` newcomers begin with a snapshot. `--seed N` draws the same victims and pauses as an earlier run.
+ */
 
 /** Each command, and the roll after it. */
 const CHANGES = [

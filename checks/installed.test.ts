@@ -1,8 +1,8 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { findBrowser, Page } from './packed/browser.js'
-import { Parliament } from './packed/parliament.js'
+import { BROWSER, Site } from '../testing/browser.js'
+import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
 /**
@@ -21,10 +21,8 @@ const JSDOM = `jest-environment-jsdom@${JSON.parse(read('package.json')).devDepe
 const VERSIONS = ['20.19', '22.12', '24'] as const
 /** Without this program, which installs them, all tests run with the Node that is there. */
 const hasVersions = isProgram('micromamba')
-/** Without a browser the test of a page is left out. */
-const browsers = [findBrowser() ?? []].flat()
 if (!hasVersions) console.warn(`Only Node ${process.version} is tested, because there is no micromamba.`)
-if (browsers.length === 0) console.warn('No page is tested, because there is no Chromium.')
+if (BROWSER === undefined) console.warn('No page is tested, because there is no Chromium.')
 
 jest.setTimeout(600_000)
 
@@ -32,7 +30,7 @@ const sandbox = new Sandbox()
 const fromGit = sandbox.folder('from git')
 const fromTarball = sandbox.folder('from a tarball')
 const tarball = join(sandbox.root, `paxon-${JSON.parse(read('package.json')).version}.tgz`)
-const site = new Page()
+const site = new Site()
 /** What `npm pack` has printed on stderr. */
 let packing: string
 let origin: string
@@ -47,12 +45,12 @@ beforeAll(async () => {
   await sandbox.install(fromTarball, tarball, TYPESCRIPT, JSDOM)
   origin = await site.open()
   const program = [node(), join(fromTarball, 'node_modules/.bin/paxon')] as const
-  parliament = await Parliament.start(sandbox, fromTarball, join(fromTarball, 'island'), program, origin)
+  parliament = await startParliament(sandbox, fromTarball, join(fromTarball, 'island'), program, origin)
 })
 
 afterAll(async () => {
-  expect(await parliament?.end()).toEqual([])
-  await site.close()
+  await parliament?.end()
+  site.close()
   sandbox.remove()
 })
 
@@ -210,8 +208,8 @@ test.each(['', 'module-sync'])(
   },
 )
 
-if (browsers.length > 0)
-  test.each(browsers)('a page in %s can use paxon, and reports no violation of its strict policy', async (browser) => {
+if (BROWSER !== undefined)
+  test('a page can use paxon, and reports no violation of its strict policy', async () => {
     const folder = join(fromTarball, 'page')
     const script = `${IMPORT.replace(', Priest', '')}
       const violations = []
@@ -221,9 +219,8 @@ if (browsers.length > 0)
     sandbox.write(folder, { 'page.js': script })
     const flags = ['--bundle', '--platform=browser', '--format=esm', '--outfile=bundle.js', '--log-level=warning']
     await sandbox.run(folder, tool('.bin/esbuild'), 'page.js', ...flags)
-    site.script = readFileSync(join(folder, 'bundle.js'), 'utf8')
-    const result = await site.show(browser, origin, sandbox.folder('profile'))
-    expect(JSON.parse(result)).toEqual({ value: 'blue', violations: [] })
+    const result = await site.show(readFileSync(join(folder, 'bundle.js'), 'utf8'))
+    expect(result).toEqual({ value: 'blue', violations: [] })
   })
 
 function isProgram(name: string): boolean {

@@ -13,7 +13,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { isAlive } from '../testing/processes/alive.js'
+import { isAlive } from '../testing/processes/machine.js'
 
 /** A clone in which the preparation and the program only print how they were called. */
 let clone: string

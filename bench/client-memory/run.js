@@ -1,14 +1,15 @@
 // Makes a priest with a heap of 256 MiB keep as much for clients as it will, and measures its memory. Ends with 1 if
 // the priest dies. All cases take some minutes.
 // node bench/client-memory/run.js [--clone FOLDER] [CASE …]
+
 import { fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
+import { freePort } from '../../testing/processes/machine.js'
 import { CASES } from './cases.js'
 import { Client } from './client.js'
 
@@ -18,14 +19,6 @@ const unknown = positionals.find((name) => !Object.hasOwn(CASES, name))
 if (unknown !== undefined) {
   console.error(`There is no case "${unknown}". These are there: ${Object.keys(CASES).join(', ')}.`)
   process.exit(2)
-}
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address()
-  await once(server.close(), 'close')
-  return port
 }
 
 function startPriest(folder, god) {

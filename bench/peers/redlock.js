@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { freePorts, libraryVersion, programVersion, startServers } from './servers.js'
+import { freePorts } from '../../testing/processes/machine.js'
+import { libraryVersion, programVersion, startServers } from './servers.js'
 
 const PROGRAM = 'redis-server'
 /** The default of the product. */

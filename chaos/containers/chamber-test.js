@@ -1,9 +1,7 @@
-import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { chromium } from 'playwright-core'
+import { BROWSER, launchBrowser } from '../../testing/browser.js'
 import { compose } from './docker.js'
 
-const BROWSERS = ['chromium', 'chromium-browser', 'google-chrome', 'chrome']
 const PAGE = 'http://127.0.0.1:4700'
 const SEEN_MS_MAX = 20_000
 
@@ -14,11 +12,11 @@ const SEEN_MS_MAX = 20_000
  * @param {string} secret of the parliament
  */
 export async function testChamber(secret) {
-  if (chromiumPath() === '') return console.log('  chamber: not opened, because there is no Chromium')
+  if (BROWSER === undefined) return console.log('  chamber: not opened, because there is no Chromium')
   const token = randomBytes(16).toString('hex')
   process.env.PARLIAMENT_CHAMBER_TOKEN = token
   await compose('up', '-d', '--no-deps', '--wait', 'god')
-  const browser = await launchChromium()
+  const browser = await launchBrowser()
   try {
     const open = async (address) => {
       const page = await openChamber(browser, address, secret)
@@ -41,12 +39,6 @@ export async function testChamber(secret) {
     await browser.close()
   }
 }
-
-/** Empty where there is none. */
-export const chromiumPath = () => process.env.CHROMIUM ?? `${spawnSync('which', BROWSERS).stdout}`.split('\n')[0]
-
-export const launchChromium = (args = []) =>
-  chromium.launch({ executablePath: chromiumPath(), chromiumSandbox: false, args })
 
 /** Gives the page the secret, and waits until it shows who presides. */
 export async function openChamber(browser, address, secret) {

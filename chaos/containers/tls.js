@@ -5,8 +5,9 @@ import { chmodSync, readFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
+import { BROWSER, launchBrowser } from '../../testing/browser.js'
 import { eventually } from '../parliament.js'
-import { chromiumPath, launchChromium, openChamber } from './chamber-test.js'
+import { openChamber } from './chamber-test.js'
 import { docker, ROOT } from './docker.js'
 
 const MET_MS_MAX = 20_000
@@ -26,7 +27,7 @@ export function makeCertificate(folder, name, ...hosts) {
  *   `folders` have the certificates; `places` has each HOST:PORT with the container that answers there
  */
 export async function testChamberWithTls({ page: address, secret, priests, folders, places }) {
-  if (chromiumPath() === '') return console.log('  chamber with TLS: not opened, because there is no Chromium')
+  if (BROWSER === undefined) return console.log('  chamber with TLS: not opened, because there is no Chromium')
   const ports = new Map()
   for (const [place, container] of places) ports.set(place, await docker('port', container, place.split(':')[1]))
   // The page may connect only to the priests that god knew when it was loaded.
@@ -36,7 +37,7 @@ export async function testChamberWithTls({ page: address, secret, priests, folde
   }
   await eventually(knowsAll, MET_MS_MAX, 'God did not meet all priests over TLS')
   const rules = [...ports].map(([place, port]) => `MAP ${place} ${port}`)
-  const browser = await launchChromium([
+  const browser = await launchBrowser([
     '--no-proxy-server',
     `--host-resolver-rules=${[...rules, 'MAP * ~NOTFOUND'].join()}`,
     `--ignore-certificate-errors-spki-list=${folders.map(keyHashIn).join()}`,

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { type SpawnOptionsWithStdioTuple, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -54,7 +54,7 @@ export class Sandbox {
 
   /** Runs a program to its end, whatever its exit code is. */
   async try(folder: string, program: string, ...args: readonly string[]): Promise<Output> {
-    const child = this.start(folder, program, ...args)
+    const child = spawn(program, args, this.optionsIn(folder))
     const late = setTimeout(() => child.kill('SIGKILL'), DEADLINE_MS)
     let stdout = ''
     let stderr = ''
@@ -65,9 +65,9 @@ export class Sandbox {
     return { code, stdout, stderr }
   }
 
-  /** Starts a program in a process group of its own. */
-  start(folder: string, program: string, ...args: readonly string[]) {
-    return spawn(program, args, { cwd: folder, env: this.env(), detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
+  /** For a program in a process group of its own. */
+  optionsIn(cwd: string): SpawnOptionsWithStdioTuple<'ignore', 'pipe', 'pipe'> {
+    return { cwd, env: this.env(), detached: true, stdio: ['ignore', 'pipe', 'pipe'] }
   }
 
   remove(): void {

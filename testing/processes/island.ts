@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import { eventually } from '../eventually.js'
-import { isAlive } from './alive.js'
 import { Command, type Json, PROGRAM, run } from './command.js'
+import { isAlive } from './machine.js'
 
 export interface Ready {
   readonly parliament: string

@@ -1,5 +1,5 @@
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
-import { findBrowser } from '../../../../checks/packed/browser.js'
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
+import { BROWSER, launchBrowser } from '../../../../testing/browser.js'
 
 /** Opens an empty page of its own, with no memory of others. It is closed after the test. */
 export type NewPage = (options?: BrowserContextOptions) => Promise<Page>
@@ -12,14 +12,13 @@ const EXPECTED = /WebSocket connection|Failed to load resource/
  * @param isOwn whether an address belongs to the page
  */
 export function inBrowser(name: string, isOwn: (url: URL) => boolean, tests: (newPage: NewPage) => void): void {
-  const executablePath = findBrowser()
-  if (executablePath === undefined) return console.warn(`${name} is not opened, because there is no Chromium.`)
+  if (BROWSER === undefined) return console.warn(`${name} is not opened, because there is no Chromium.`)
   describe(name, () => {
     let browser: Browser
     const wrong: string[] = []
 
     beforeAll(async () => {
-      browser = await chromium.launch({ executablePath, chromiumSandbox: false })
+      browser = await launchBrowser()
     })
 
     afterAll(async () => await browser?.close())

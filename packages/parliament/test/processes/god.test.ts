@@ -2,7 +2,7 @@ import { createServer, type Server } from 'node:net'
 import { type Listener, WebSocketNetwork } from '@paxon/messenger'
 import { GOD_FRAME_BYTES_MAX } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
-import { isAlive } from '../../../../testing/processes/alive.js'
+import { isAlive } from '../../../../testing/processes/machine.js'
 import { type Running, Terminal } from './terminal.js'
 
 /** God and priests that are started one by one, as in containers, and commands that god carries out. */

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { encodeGodMessage, encodeHello, encodePeerFrame, encodeRequests, type GodMessage } from '@paxon/wire'
 import fc from 'fast-check'
 import { soon } from '../../../../testing/eventually.js'
 import { drawer } from '../../../../testing/priest/host.js'
+import { residentBytes } from '../../../../testing/processes/machine.js'
 import { godMessage, joined, peerFrame, peerHello, request } from '../../../../testing/wire/arbitraries.js'
 import { HostileFrames, sampled } from '../../../../testing/wire/hostile-frames.js'
-import { type Running, Terminal } from './terminal.js'
+import { Terminal } from './terminal.js'
 
 let terminal: Terminal
 beforeEach(() => {
@@ -136,9 +136,6 @@ async function round(ports: Readonly<Record<DoorName, number>>): Promise<void> {
     }
 }
 
-const residentBytes = ({ child }: Running): number =>
-  1_024 * Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1])
-
 test('over real sockets, malformed input at any of the three doors ends only that connection, and costs no memory', async () => {
   const flags = ['--max-semi-space-size=1', '--max-old-space-size=64']
   const env = { NODE_OPTIONS: flags.join(' ') }
@@ -151,9 +148,11 @@ test('over real sockets, malformed input at any of the three doors ends only tha
   const ports = { peer: door, citizen: door, god: Number(new URL(url).port) }
 
   await round(ports)
-  const before = [residentBytes(god), residentBytes(priest)]
+  const before = [residentBytes(god.child.pid), residentBytes(priest.child.pid)]
   for (let rounds = 0; rounds < 2; rounds++) await round(ports)
-  const grown = [residentBytes(god), residentBytes(priest)].map((bytes, at) => bytes - (before[at] ?? 0))
+  const grown = [residentBytes(god.child.pid), residentBytes(priest.child.pid)].map(
+    (bytes, at) => bytes - (before[at] ?? 0),
+  )
   for (const bytes of grown) expect(bytes).toBeLessThan(GROWTH_MAX)
 
   const at = ['--at', citizens]

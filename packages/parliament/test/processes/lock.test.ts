@@ -2,7 +2,7 @@ import { statSync } from 'node:fs'
 import { Citizen, type ListedLock } from '@paxon/citizen'
 import { leaseBody, lockBody } from '@paxon/law'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import { isAlive } from '../../../../testing/processes/alive.js'
+import { isAlive } from '../../../../testing/processes/machine.js'
 import { type Running, Terminal } from './terminal.js'
 
 /** `parliament lock` and `decree transact`. */

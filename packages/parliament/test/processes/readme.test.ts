@@ -5,7 +5,7 @@ import { Terminal } from './terminal.js'
 const README = readFileSync(resolve(__dirname, '../../../../README.md'), 'utf8')
 const PROGRAM = resolve(__dirname, '../../bin/parliament.js')
 
-/** The commands under "Try it", and the comments behind them. ./scripts/test-containers runs those for containers. */
+/** The commands under "Try it", and the comments behind them. ./scripts/test-system containers runs those for containers. */
 const lines = (/^## Try it\n[\s\S]*?^```sh\n([\s\S]*?)^```$/m.exec(README)?.[1] ?? '')
   .trimEnd()
   .split('\n')

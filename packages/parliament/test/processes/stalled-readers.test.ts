@@ -1,10 +1,10 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, constants, existsSync, openSync, readFileSync, readSync, writeSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import { PROGRAM } from '../../../../testing/processes/command.js'
 import { ownEnvironment } from '../../../../testing/processes/command-server.js'
+import { freePort } from '../../../../testing/processes/machine.js'
 import { kill, Running, Terminal } from './terminal.js'
 
 /** Commands that run for long, while nobody takes what they print. */
@@ -23,14 +23,6 @@ afterEach(async () => {
   await terminal.clear()
   closeSync(pipe)
 })
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  await once(server.close(), 'close')
-  return port
-}
 
 const answers = (port: number, path: string) =>
   eventually(`an answer at ${path}`, () =>

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { soon, TEST_MS } from '../../../../testing/eventually.js'
 import { type Ended, ownEnvironment, runShort } from '../../../../testing/processes/command-server.js'
+import { signal } from '../../../../testing/processes/machine.js'
 
 const PROGRAM = resolve(__dirname, '../../bin/parliament.js')
 const MAIN = resolve(__dirname, '../../dist/main.js')
@@ -137,10 +138,4 @@ export class Terminal {
   }
 }
 
-export function kill(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL')
-  } catch {
-    // It has ended already.
-  }
-}
+export const kill = (pid: number) => signal(pid, 'SIGKILL')

@@ -2,9 +2,9 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, 
 import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
-import { isAlive } from '../../../../testing/processes/alive.js'
 import { run } from '../../../../testing/processes/command.js'
 import { haveEnded, Island, type Ready } from '../../../../testing/processes/island.js'
+import { isAlive } from '../../../../testing/processes/machine.js'
 import { leftovers, nothingIsLeft } from './leftovers.js'
 import { Load } from './load.js'
 

@@ -1,0 +1,36 @@
+import { once } from 'node:events'
+import { readdirSync, readFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+
+/** @param {number} pid @param {NodeJS.Signals | 0} name @returns {boolean} whether the process exists */
+export function signal(pid, name) {
+  try {
+    return process.kill(pid, name)
+  } catch {
+    return false
+  }
+}
+
+/** @param {number} pid */
+export const isAlive = (pid) => signal(pid, 0)
+
+/** The processor time of all threads of a process so far. It needs Linux. @param {number} pid */
+export const cpuMs = (pid) =>
+  readdirSync(`/proc/${pid}/task`)
+    .map((thread) => Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1').split(' ')[0]))
+    .reduce((ms, ns) => ms + ns / 1e6, 0)
+
+/** It needs Linux. @param {number | undefined} pid */
+export const residentBytes = (pid) =>
+  1_024 * Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1])
+
+/** @param {number} count @returns {Promise<number[]>} different ports at which nobody listens */
+export async function freePorts(count) {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
+  await Promise.all(servers.map((server) => once(server, 'listening')))
+  const ports = servers.map((server) => server.address().port)
+  await Promise.all(servers.map((server) => once(server.close(), 'close')))
+  return ports
+}
+
+export const freePort = async () => Number((await freePorts(1))[0])
