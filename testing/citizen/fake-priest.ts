@@ -12,7 +12,8 @@ import {
   type Outcome,
 } from '@paxon/wire'
 import type { z } from 'zod'
-import type { World } from './world.js'
+import { legislator } from '../wire/status.js'
+import { World } from './world.js'
 
 type Name = z.infer<typeof nameSchema>
 
@@ -294,23 +295,13 @@ export function openPort(priest: FakePriest, allowOrigins: readonly string[] = [
   })
 }
 
-function statusOf({ name, url, parliament, president }: FakePriest) {
-  return {
-    name,
-    incarnation: 1,
-    url,
-    present: true,
-    role: 'legislator' as const,
-    state: 'legislator' as const,
-    why: null,
-    president,
-    ballot: null,
-    passed: parliament.number,
-    applied: parliament.number,
-    law: null,
-    lag: 0,
-    ledgerBytes: 0,
-    rss: 0,
-    pid: 1,
-  }
+const statusOf = ({ name, url, parliament, president }: FakePriest) =>
+  legislator(name, { url, president, passed: parliament.number, applied: parliament.number })
+
+/** A new world with the priest alpha, and a citizen at it. */
+export function onePriest(options: FakePriestOptions = {}, delayMs = 0) {
+  const world = new World(delayMs)
+  const parliament = new FakeParliament()
+  const alpha = new FakePriest(world, 'alpha', parliament, options)
+  return { world, parliament, alpha, citizen: world.citizen({ at: alpha.url }) }
 }

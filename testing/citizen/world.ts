@@ -1,26 +1,23 @@
-import { type Clock, ManualClock, MemoryHub, MemoryNetwork } from '@paxon/messenger'
+import { ManualClock, MemoryHub, MemoryNetwork } from '@paxon/messenger'
 import { Citizen, type CitizenOptions } from '../../packages/citizen/src/index.js'
 
 /**
  * A network in memory, and a clock that moves from timer to timer. All that follows from one timer runs before the next
  * one.
  */
-export class World implements Clock {
+export class World extends ManualClock {
+  readonly clock: ManualClock = this
   readonly hub: MemoryHub
   /** How long a frame of that many bytes takes one way. The messages of a handshake have no bytes. */
   delayMs: (from: string, to: string, bytes: number) => number
-  readonly #clock = new ManualClock()
   readonly #dues = new Map<object, number>()
   #hosts = 0
   #sleptMs = 0
 
   constructor(delayMs = 0) {
+    super()
     this.delayMs = () => delayMs
     this.hub = new MemoryHub({ later: (ms, call) => this.after(ms, call), delayMs: (...way) => this.delayMs(...way) })
-  }
-
-  now(): number {
-    return this.#clock.now()
   }
 
   wallNow(): number {
@@ -32,10 +29,10 @@ export class World implements Clock {
     this.#sleptMs += ms
   }
 
-  after(ms: number, call: () => void): () => void {
+  override after(ms: number, call: () => void): () => void {
     const timer = {}
     this.#dues.set(timer, this.now() + Math.max(0, ms))
-    const cancel = this.#clock.after(ms, () => {
+    const cancel = super.after(ms, () => {
       this.#dues.delete(timer)
       call()
     })
@@ -45,19 +42,8 @@ export class World implements Clock {
     }
   }
 
-  /** Timers that have not fired yet. */
-  get pending(): number {
-    return this.#dues.size
-  }
-
-  /** The network of a new host. */
-  network(): MemoryNetwork {
-    this.#hosts += 1
-    return new MemoryNetwork(this.hub, `citizen-${this.#hosts}`)
-  }
-
-  /** The network of a host with this name. */
-  networkOf(host: string): MemoryNetwork {
+  /** @param host a new one unless given */
+  network(host = `citizen-${++this.#hosts}`): MemoryNetwork {
     return new MemoryNetwork(this.hub, host)
   }
 
@@ -86,7 +72,7 @@ export class World implements Clock {
     const end = this.now() + ms
     do await runAll()
     while (this.#step(end))
-    this.#clock.advance(end - this.now())
+    this.advance(end - this.now())
     await runAll()
   }
 
@@ -94,7 +80,7 @@ export class World implements Clock {
   #step(end: number): boolean {
     const next = Math.min(...this.#dues.values())
     if (next > end || this.#dues.size === 0) return false
-    this.#clock.advance(next - this.now())
+    this.advance(next - this.now())
     return true
   }
 }

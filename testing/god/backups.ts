@@ -1,6 +1,4 @@
 import { createHash } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import {
   encodeEnvelope,
@@ -13,6 +11,7 @@ import {
 } from '@paxon/law'
 import { type BackupHead, backupStart, type Disk, readLedger, readSnapshot } from '@paxon/ledger'
 import { type Name, nameOf } from '@paxon/synod'
+import { temporaryFolder } from '../folder.js'
 import { memoryInUse } from '../memory.js'
 
 /** What the tests of this folder share. */
@@ -110,9 +109,8 @@ export function beginningOf(disk: Disk, folder: string) {
 }
 
 /** A folder that is removed after the tests of the file. */
-export function temporaryFolder(): (name: string) => string {
-  const folder = mkdtempSync(join(tmpdir(), 'backup-'))
-  afterAll(() => rmSync(folder, { recursive: true, force: true }))
+export function temporaryPaths(): (name: string) => string {
+  const folder = temporaryFolder()
   return (name) => join(folder, name)
 }
 

@@ -65,6 +65,13 @@ export class Island {
     return new TestCitizen(this, name, port)
   }
 
+  /** A citizen that has said hello. */
+  greeting(name: string): TestCitizen {
+    const citizen = this.citizen(name)
+    citizen.hello()
+    return citizen
+  }
+
   /** The host of the president, as the first priest with a president says. */
   get president(): Host {
     for (const host of this.hosts.values()) {

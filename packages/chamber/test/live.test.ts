@@ -1,29 +1,14 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { nameOf } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
+import { legislator } from '../../../testing/wire/status.js'
 import { changesText } from '../src/live/follower.js'
 import { PageHistory, SAMPLES_MAX } from '../src/live/history.js'
 import { rollOf } from '../src/live/priest-rows.js'
 import { type LivePriest, liveScene, pauseOf, presidentOf } from '../src/live/scene.js'
 
-const STATUS: PriestStatus = {
-  name: 'alpha',
-  incarnation: 1,
-  url: 'ws://127.0.0.1:4701',
-  present: true,
-  role: 'legislator',
-  state: 'legislator',
-  why: null,
-  president: 'beta',
-  ballot: [3, 'beta'],
-  passed: 7,
-  applied: 7,
-  law: null,
-  lag: 0,
-  ledgerBytes: 0,
-  rss: 0,
-  pid: 1,
-} as PriestStatus
+const KNOWN = { url: 'ws://127.0.0.1:4701', president: 'beta', ballot: [3, 'beta'], passed: 7, applied: 7 }
+const STATUS = legislator('alpha', KNOWN as Partial<PriestStatus>)
 
 const priest = (name: string, status: Partial<PriestStatus> = {}, silence: string | null = null): LivePriest => ({
   name,

@@ -1,16 +1,8 @@
 import { ParliamentError } from '@paxon/wire'
-import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
-import { World } from '../../../testing/citizen/world.js'
+import { onePriest } from '../../../testing/citizen/fake-priest.js'
 import { Citizen, type CitizenOptions } from '../src/index.js'
 
 // What programs without types hand over, or read from their environment.
-
-function setUp() {
-  const world = new World()
-  const parliament = new FakeParliament()
-  const alpha = new FakePriest(world, 'alpha', parliament)
-  return { world, parliament, alpha, citizen: world.citizen({ at: alpha.url }) }
-}
 
 /** A call that rejects for wrong arguments. One that gives values to a loop rejects when it is asked for the first. */
 type CallName = Exclude<
@@ -224,7 +216,7 @@ const withOptions = Object.entries(RIGHT).flatMap(([call, args]) =>
 test.each([...CALLS, ...withOptions])(
   '%s with %j rejects, names the argument, and sends nothing',
   async (name, args, named) => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     const refused = call(citizen, name, args)
     await expect(refused).rejects.toBeInstanceOf(ParliamentError)
     await expect(refused).rejects.toMatchObject({
@@ -249,7 +241,7 @@ test.each<object>([
   { overwrite: false },
   { mode: 'NX' },
 ])('a put with %j is refused each time, since it would write without that condition', async (options) => {
-  const { citizen } = setUp()
+  const { citizen } = onePriest()
   const error = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringMatching(/cas.*transact/) }
   for (const more of [{}, { ttlMs: 5 }, { lease: 5 }])
     await expect(citizen.put('k', 'v', { ...options, ...more })).rejects.toMatchObject(error)
@@ -283,7 +275,7 @@ const ITERATIONS: readonly (readonly [call: 'list' | 'watch', args: readonly unk
 ]
 
 test.each(ITERATIONS)('%s with %j throws at once, names the argument, and sends nothing', async (call, args, named) => {
-  const { world, alpha, citizen } = setUp()
+  const { world, alpha, citizen } = onePriest()
   const refused = () =>
     (citizen as unknown as Record<string, (...args: readonly unknown[]) => unknown>)[call]?.(...args)
   expect(refused).toThrow(ParliamentError)
@@ -293,7 +285,7 @@ test.each(ITERATIONS)('%s with %j throws at once, names the argument, and sends 
 })
 
 test('a text that is longer than a key can be is TOO_LARGE, and named', async () => {
-  const { world, alpha, citizen } = setUp()
+  const { world, alpha, citizen } = onePriest()
   const long = 'k'.repeat(1_025)
   for (const name of ['prefix', 'from', 'to']) {
     const error = expect.objectContaining({ code: 'TOO_LARGE', message: expect.stringMatching(`^${name} .*1024`) })
@@ -325,7 +317,7 @@ test.each<[unknown, string, RegExp]>([
 })
 
 test('a program may hand over objects of its own that have more in them than options', async () => {
-  const { world, alpha } = setUp()
+  const { world, alpha } = onePriest()
   const warn = jest.spyOn(process, 'emitWarning').mockImplementation()
   const settings = {
     at: `${alpha.url}, `,
@@ -363,7 +355,7 @@ describe('what a call ignores', () => {
   const ALL = { ...RIGHT, list: [{}], watch: [{ key: 'k' }], mirror: [{ key: 'k' }] }
 
   test.each(Object.entries(ALL))('causes one warning in %s, without its value', async (name, args) => {
-    const { citizen } = setUp()
+    const { citizen } = onePriest()
     const field = `of${name}`.padEnd(20, '_x')
     for (const options of [{ deadlineMs: 5, unset: undefined }, { [field]: 'hidden' }, { [field]: 'hidden' }])
       call(citizen, name as CallName, [...args, options]).catch(() => {})
@@ -374,7 +366,7 @@ describe('what a call ignores', () => {
   })
 
   test('may be an option of another call', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     const { signal } = new AbortController()
     const lease = await world.until(citizen.lease())
     const ofOthers = { signal, lease, level: 'local' } as const
@@ -391,7 +383,7 @@ describe('what a call ignores', () => {
   })
 
   test('a time to live on cas and update, or beside a lease, ends no key, and the warning says where it belongs', async () => {
-    const { world, parliament, citizen } = setUp()
+    const { world, parliament, citizen } = onePriest()
     parliament.endLeases(world)
     const lease = await world.until(citizen.lease())
     const ofLock = { ttlMs: 1_000, deadlineMs: 500 }
@@ -406,7 +398,7 @@ describe('what a call ignores', () => {
 })
 
 test('characters of two code units are kept, and in a value also half of one', async () => {
-  const { world, citizen } = setUp()
+  const { world, citizen } = onePriest()
   await world.until(citizen.put('k', HALF))
   expect(await world.until(citizen.cas('k', { if: HALF, to: `${HALF}b` }))).toMatchObject({
     ok: true,

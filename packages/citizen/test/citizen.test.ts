@@ -1,20 +1,19 @@
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@paxon/law'
 import type { Network } from '@paxon/messenger'
 import type { CitizenRequest } from '@paxon/wire'
-import { FakeParliament, FakePriest, openPort, withoutPresident } from '../../../testing/citizen/fake-priest.js'
+import {
+  FakeParliament,
+  FakePriest,
+  onePriest,
+  openPort,
+  withoutPresident,
+} from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import { BODY_BYTES_MAX, Citizen } from '../src/index.js'
 
-function setUp() {
-  const world = new World()
-  const parliament = new FakeParliament()
-  const alpha = new FakePriest(world, 'alpha', parliament)
-  return { world, parliament, alpha, citizen: world.citizen({ at: alpha.url }) }
-}
-
 describe('the calls of a citizen', () => {
   test('put, get, delete and cas', async () => {
-    const { world, citizen } = setUp()
+    const { world, citizen } = onePriest()
     expect(await world.until(citizen.put('a', '1'))).toEqual({ decree: 2, version: 2 })
     expect(await world.until(citizen.get('a'))).toEqual({ decree: 2, value: '1', version: 2, by: 'alpha' })
     expect(await world.until(citizen.cas('a', { if: '1', to: '2' }))).toEqual({
@@ -35,7 +34,7 @@ describe('the calls of a citizen', () => {
   })
 
   test('propose and inquire give answers that do not share memory with the frame', async () => {
-    const { world, citizen } = setUp()
+    const { world, citizen } = onePriest()
     const { decree, answer } = await world.until(citizen.propose(Buffer.from('{"op":"put","key":"k","value":"v"}')))
     expect({ decree, answer: Buffer.from(answer).toString() }).toEqual({ decree: 2, answer: '{"version":2}' })
     expect(answer.buffer.byteLength).toBe(answer.length)
@@ -45,10 +44,10 @@ describe('the calls of a citizen', () => {
   })
 
   test('what the key-value law refuses is REFUSED_BY_LAW', async () => {
-    const { world, citizen } = setUp()
+    const { world, citizen } = onePriest()
     const answer = await world.until(citizen.propose(Buffer.from('nonsense')))
     expect(Buffer.from(answer.answer).toString()).toContain('refused')
-    const { alpha, world: other, citizen: another } = setUp()
+    const { alpha, world: other, citizen: another } = onePriest()
     const refusal = Buffer.from('{"refused":"not today"}')
     alpha.script = (request) => {
       const reply = alpha.answer(request)
@@ -59,7 +58,7 @@ describe('the calls of a citizen', () => {
   })
 
   test('if the parliament has another law, calls are BAD_REQUEST, and a decree may have passed all the same', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     alpha.script = (request) => {
       const reply = alpha.answer(request)
       return reply?.type === 'answer' && request.type !== 'session' ? { ...reply, body: Buffer.from('7') } : reply
@@ -69,12 +68,12 @@ describe('the calls of a citizen', () => {
   })
 
   test('status is that of the priest that the citizen is connected to', async () => {
-    const { world, citizen } = setUp()
+    const { world, citizen } = onePriest()
     expect(await world.until(citizen.status())).toMatchObject({ name: 'alpha', url: 'ws://alpha:4701', applied: 0 })
   })
 
   test('connect resolves when a priest has welcomed the citizen', async () => {
-    const { world, alpha } = setUp()
+    const { world, alpha } = onePriest()
     const network = world.network()
     const citizen = await world.until(Citizen.connect({ at: [alpha.url], network, clock: world, chance: () => 0 }))
     expect(alpha.asked('hello')).toEqual([{ type: 'hello', versions: [1, 3], parliament: null, seen: 0 }])
@@ -82,7 +81,7 @@ describe('the calls of a citizen', () => {
   })
 
   test('connect rejects with UNREACHABLE when nobody answers, and leaves no timer', async () => {
-    const { world, alpha } = setUp()
+    const { world, alpha } = onePriest()
     alpha.kill()
     const network = world.network()
     const connecting = Citizen.connect({ at: alpha.url, network, clock: world, deadlineMs: 300 })
@@ -95,7 +94,7 @@ describe('the calls of a citizen', () => {
 
 describe('what a citizen sends', () => {
   test('the first petition opens a session, and all petitions share it; inquiries need none', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     await world.until(citizen.get('a'))
     expect(alpha.asked('session')).toHaveLength(0)
     await world.until(Promise.all([citizen.put('a', '1'), citizen.put('a', '2'), citizen.put('a', '3')]))
@@ -110,7 +109,7 @@ describe('what a citizen sends', () => {
   })
 
   test('calls of one turn of the event loop share a frame, also when they are made upon answers', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     await world.until(citizen.put('a', '0'))
     alpha.frames.length = 0
     const citizens = Array.from({ length: 64 }, async (_, i) => {
@@ -121,7 +120,7 @@ describe('what a citizen sends', () => {
   })
 
   test('frames stay below the limit of the priests, however large the bodies are', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     const value = 'v'.repeat(VALUE_BYTES_MAX)
     await world.until(Promise.all([1, 2, 3, 4, 5].map((i) => citizen.put(`k${i}`, value))))
     expect(alpha.met).toBe(1)
@@ -129,7 +128,7 @@ describe('what a citizen sends', () => {
   })
 
   test('a connection gets no more than it can take', async () => {
-    const { world, alpha } = setUp()
+    const { world, alpha } = onePriest()
     const inner = world.network()
     let most = 0
     const dial: Network['dial'] = (options, done) =>
@@ -151,7 +150,7 @@ describe('what a citizen sends', () => {
   })
 
   test('at most 1,024 petitions are unacknowledged, and at most 11,024 calls wait', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     await world.until(citizen.put('a', '0'))
     alpha.script = (request) => (request.type === 'petition' ? null : alpha.answer(request))
     const outcomes: string[] = []
@@ -167,7 +166,7 @@ describe('what a citizen sends', () => {
   })
 
   test('at most 1,024 inquiries are in progress; the others follow', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     alpha.script = (request) => (request.type === 'inquiry' ? null : alpha.answer(request))
     const all = Array.from({ length: 1_500 }, () => citizen.get('a'))
     await world.pass(100)
@@ -180,7 +179,7 @@ describe('what a citizen sends', () => {
   })
 
   test('reads that need no majority are answered even when many calls wait for one', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     const deaf = withoutPresident(world)
     const isLinearizable = (request: CitizenRequest) => request.type === 'inquiry' && request.level === 'linearizable'
     alpha.script = (...asked) => (isLinearizable(asked[0]) ? deaf(...asked) : alpha.answer(asked[0]))
@@ -199,7 +198,7 @@ describe('what a citizen sends', () => {
   })
 
   test('a priest is told how long it may take: at first a second, and always less than the deadline', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     await world.until(citizen.get('a'))
     await world.until(citizen.get('a', { deadlineMs: 500 }))
     await world.until(citizen.get('a', { deadlineMs: 1 }))
@@ -207,7 +206,7 @@ describe('what a citizen sends', () => {
   })
 
   test('an inquiry carries its level and the newest decree that the citizen has seen', async () => {
-    const { world, parliament, alpha, citizen } = setUp()
+    const { world, parliament, alpha, citizen } = onePriest()
     for (let i = 0; i < 9; i++) parliament.pass()
     await world.until(citizen.get('a', { level: 'local' }))
     await world.until(citizen.get('a', { atLeast: 5 }))
@@ -236,19 +235,19 @@ describe('invalid calls are refused before anything is sent', () => {
     ['a deadline of nothing', (citizen) => citizen.get('k', { deadlineMs: 0 }), 'BAD_REQUEST'],
     ['a deadline without end', (citizen) => citizen.put('k', '', { deadlineMs: Infinity }), 'BAD_REQUEST'],
   ])('%s', async (_, call, code) => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     expect(await failure(world, call(citizen))).toEqual({ code, outcome: 'none' })
     expect(alpha.requests).toEqual([])
   })
 
   test('for a value that is too long only as JSON the message gives that length', async () => {
-    const { citizen } = setUp()
+    const { citizen } = onePriest()
     const error = { code: 'TOO_LARGE', outcome: 'none', message: expect.stringContaining('have 1400') }
     await expect(citizen.put('k', '\n'.repeat(700_000))).rejects.toMatchObject(error)
   })
 
   test('the largest body is sent', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     await world.until(citizen.propose(new Uint8Array(BODY_BYTES_MAX)))
     expect(alpha.parliament.executed).toHaveLength(1)
   })
@@ -256,7 +255,7 @@ describe('invalid calls are refused before anything is sent', () => {
 
 describe('ending a call', () => {
   test('by a signal: before the call, in the queue, and when a priest has it', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     alpha.script = (request) => (request.type === 'petition' ? null : alpha.answer(request))
     const signal = AbortSignal.abort('no')
     expect(await failure(world, citizen.put('a', '1', { signal }))).toEqual({ code: 'ABORTED', outcome: 'none' })
@@ -279,7 +278,7 @@ describe('ending a call', () => {
   })
 
   test('a signal that is used longer than its calls keeps no listener of them', async () => {
-    const { world, citizen } = setUp()
+    const { world, citizen } = onePriest()
     const { signal } = new AbortController()
     const added = jest.spyOn(signal, 'addEventListener')
     const removed = jest.spyOn(signal, 'removeEventListener')
@@ -290,7 +289,7 @@ describe('ending a call', () => {
   })
 
   test('calls with one signal share a listener, since Node warns of a leak from the eleventh on', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     const aborting = new AbortController()
     const { signal } = aborting
     const added = jest.spyOn(signal, 'addEventListener')
@@ -308,7 +307,7 @@ describe('ending a call', () => {
   })
 
   test('close ends the connection, and calls in progress with CLOSED', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     await world.until(citizen.put('a', '1'))
     alpha.script = () => null
     const sent = citizen.put('a', '2')
@@ -342,7 +341,7 @@ test('by default a citizen uses WebSocket and the system clock', async () => {
 
 test('connect to the port of god or a web server says that no priest has it', async () => {
   const world = new World()
-  world.networkOf('god').listen({ host: 'god', port: 4700, doors: {}, onGet: () => null }, () => {})
+  world.network('god').listen({ host: 'god', port: 4700, doors: {}, onGet: () => null }, () => {})
   const citizen = world.citizen({ at: 'ws://god:4700', deadlineMs: 300 })
   const failed = citizen.get('a').catch((error: unknown) => error)
   expect(await world.until(failed)).toMatchObject({

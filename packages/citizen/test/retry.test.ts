@@ -1,19 +1,6 @@
 import type { CitizenRequest, ErrorCode } from '@paxon/wire'
-import {
-  errorReply,
-  FakeParliament,
-  FakePriest,
-  type FakePriestOptions,
-  type Script,
-} from '../../../testing/citizen/fake-priest.js'
+import { errorReply, FakeParliament, FakePriest, onePriest, type Script } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
-
-function setUp(options: FakePriestOptions = {}) {
-  const world = new World()
-  const parliament = new FakeParliament()
-  const alpha = new FakePriest(world, 'alpha', parliament, options)
-  return { world, parliament, alpha, citizen: world.citizen({ at: alpha.url }) }
-}
 
 const isOf = (type: CitizenRequest['type']) => (request: CitizenRequest) => request.type === type
 
@@ -60,7 +47,7 @@ describe('one lost message, or a connection that breaks, does not leave a call w
   const cases = types.flatMap((type) => losses.map(([what, script]) => [type, what, script] as const))
 
   test.each(cases)('a %s that is %s', async (type, _, script) => {
-    const { world, parliament, citizen } = setUp({ script: once(type, script) })
+    const { world, parliament, citizen } = onePriest({ script: once(type, script) })
     await world.until(Promise.all([citizen.put('a', '1'), citizen.get('a'), citizen.status()]))
     expect(parliament.executed).toHaveLength(1)
     expect(world.now()).toBeLessThan(2_000)
@@ -68,7 +55,7 @@ describe('one lost message, or a connection that breaks, does not leave a call w
   })
 
   test('a connection that carries nothing more without being closed is left', async () => {
-    const { world, parliament, citizen } = setUp()
+    const { world, parliament, citizen } = onePriest()
     const beta = new FakePriest(world, 'beta', parliament)
     const two = world.citizen({ at: ['ws://alpha:4701', beta.url] })
     await world.until(two.put('a', '1'))
@@ -82,7 +69,7 @@ describe('one lost message, or a connection that breaks, does not leave a call w
 
 describe('a call that is sent again is executed once', () => {
   test('each attempt has the same session and seq, and gets the answer of the first execution', async () => {
-    const { world, parliament, alpha, citizen } = setUp({ script: once('petition', executeAndReset) })
+    const { world, parliament, alpha, citizen } = onePriest({ script: once('petition', executeAndReset) })
     expect(await world.until(citizen.put('a', '1'))).toEqual({ decree: 2, version: 2 })
     expect(alpha.asked('petition').map(({ session, seq }) => [session, seq])).toEqual([
       [1, 1],
@@ -101,7 +88,7 @@ describe('a call that is sent again is executed once', () => {
     'LEDGER_FAILED',
     'CLOSED',
   ])('after %s it is sent again after a pause', async (code) => {
-    const { world, parliament, alpha, citizen } = setUp({
+    const { world, parliament, alpha, citizen } = onePriest({
       script: once('petition', (request) => errorReply(idOf(request), code)),
     })
     expect(await world.until(citizen.put('a', '1'))).toMatchObject({ decree: 2 })
@@ -111,7 +98,7 @@ describe('a call that is sent again is executed once', () => {
   })
 
   test('an answer to the first attempt is accepted after the second one was sent', async () => {
-    const { world, alpha, citizen } = setUp({
+    const { world, alpha, citizen } = onePriest({
       script: (request, priest) => (isOf('petition')(request) ? null : priest.answer(request)),
     })
     const put = citizen.put('a', '1')
@@ -123,7 +110,7 @@ describe('a call that is sent again is executed once', () => {
   })
 
   test('pauses double from 20 to 500 ms, half of each random; the timeout doubles when the parliament was too slow', async () => {
-    const { world, alpha } = setUp()
+    const { world, alpha } = onePriest()
     const citizen = world.citizen({ at: alpha.url, chance: () => 0.5 })
     const sentAt: number[] = []
     alpha.script = (request) => {
@@ -140,7 +127,7 @@ describe('a call that is sent again is executed once', () => {
   })
 
   test('the timeout also doubles if the president to which a write was forwarded gives up just before it ends', async () => {
-    const { world, alpha, citizen } = setUp({
+    const { world, alpha, citizen } = onePriest({
       script: (request, priest) => (isOf('petition')(request) ? null : priest.answer(request)),
     })
     citizen.put('a', '1').catch(() => {})
@@ -151,7 +138,7 @@ describe('a call that is sent again is executed once', () => {
   })
 
   test('after a slow decree the next one gets more time at once, up to half of its deadline, and reads do not', async () => {
-    const { world, alpha, citizen } = setUp({
+    const { world, alpha, citizen } = onePriest({
       script: (request, priest) => (isOf('petition')(request) ? null : priest.answer(request)),
     })
     for (const ms of [900, 1_900, 0, 0]) {
@@ -201,19 +188,19 @@ describe('the error at the deadline', () => {
     ['silence', answering('petition', silent), 'OUTCOME_UNKNOWN', 'unknown'],
     ['resets', answering('petition', reset), 'OUTCOME_UNKNOWN', 'unknown'],
   ])('of a petition: %s', async (_, script, code, outcome) => {
-    const { world, citizen } = setUp({ script })
+    const { world, citizen } = onePriest({ script })
     expect(await failure(world, citizen.put('a', '1', { deadlineMs: 3_000 }))).toEqual({ code, outcome })
     expect(world.now()).toBeLessThanOrEqual(3_000)
   })
 
   test.each(['NO_PRESIDENT', 'NO_MAJORITY'] as const)('%s says what must run, and what shows it', async (code) => {
-    const { world, citizen } = setUp({ script: answering('inquiry', withError(code)) })
+    const { world, citizen } = onePriest({ script: answering('inquiry', withError(code)) })
     const failed = citizen.get('a', { deadlineMs: 1_000 }).catch((error: unknown) => error)
     expect(await world.until(failed)).toMatchObject({ code, message: expect.stringMatching(/majority.*status/) })
   })
 
   test('what certainly was not written does not quote that the session for it may still be opened', async () => {
-    const { world, citizen } = setUp({ script: answering('session', withError('OUTCOME_UNKNOWN')) })
+    const { world, citizen } = onePriest({ script: answering('session', withError('OUTCOME_UNKNOWN')) })
     const failed = citizen.put('a', '1', { deadlineMs: 1_000 }).catch((error: unknown) => error)
     expect(await world.until(failed)).toMatchObject({
       outcome: 'none',
@@ -223,7 +210,7 @@ describe('the error at the deadline', () => {
 
   test('the outcome is unknown if the last attempt was refused but an earlier one may have been forwarded', async () => {
     let count = 0
-    const { world, citizen } = setUp({
+    const { world, citizen } = onePriest({
       script: answering('petition', (request, priest, connection) => {
         count += 1
         return count === 1 ? reset(request, priest, connection) : errorReply(idOf(request), 'DISK_FULL')
@@ -234,7 +221,7 @@ describe('the error at the deadline', () => {
 
   test('but none if the law itself refused it, since the law answers all attempts alike', async () => {
     let count = 0
-    const { world, citizen } = setUp({
+    const { world, citizen } = onePriest({
       script: answering('petition', (request, priest, connection) => {
         count += 1
         return count === 1 ? reset(request, priest, connection) : errorReply(idOf(request), 'REFUSED_BY_LAW')
@@ -256,7 +243,7 @@ describe('the error at the deadline', () => {
   })
 
   test('a late error about an earlier attempt does not end the call', async () => {
-    const { world, alpha, citizen } = setUp({
+    const { world, alpha, citizen } = onePriest({
       script: once('petition', (request) => errorReply(idOf(request), 'NO_MAJORITY')),
     })
     const put = citizen.put('a', '1')
@@ -269,7 +256,7 @@ describe('the error at the deadline', () => {
   test.each<ErrorCode>(['REFUSED_BY_LAW', 'TOO_LARGE', 'BAD_REQUEST', 'DISK_FULL'])(
     '%s ends the call at once',
     async (code) => {
-      const { world, alpha, citizen } = setUp({ script: answering('petition', withError(code)) })
+      const { world, alpha, citizen } = onePriest({ script: answering('petition', withError(code)) })
       expect(await failure(world, citizen.put('a', '1'))).toEqual({ code, outcome: 'none' })
       expect(alpha.asked('petition')).toHaveLength(1)
       expect(world.now()).toBe(0)
@@ -277,24 +264,24 @@ describe('the error at the deadline', () => {
   )
 
   test('the outcome of an inquiry is always none', async () => {
-    const { world, citizen } = setUp({ script: answering('inquiry', withError('OUTCOME_UNKNOWN')) })
+    const { world, citizen } = onePriest({ script: answering('inquiry', withError('OUTCOME_UNKNOWN')) })
     expect(await failure(world, citizen.get('a', { deadlineMs: 500 }))).toEqual({
       code: 'NO_MAJORITY',
       outcome: 'none',
     })
-    const other = setUp({ script: answering('inquiry', silent) })
+    const other = onePriest({ script: answering('inquiry', silent) })
     expect(await failure(other.world, other.citizen.get('a'))).toEqual({ code: 'UNREACHABLE', outcome: 'none' })
     expect(other.world.now()).toBe(10_000)
   })
 
   test('the message says how long it took and what was tried last', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     alpha.kill()
     await expect(world.until(citizen.put('a', '1', { deadlineMs: 200 }))).rejects.toThrow(/200 ms.*ws:\/\/alpha:4701/)
   })
 
   test('each of many calls ends at its own deadline', async () => {
-    const { world, alpha, citizen } = setUp({ script: silent })
+    const { world, alpha, citizen } = onePriest({ script: silent })
     const ends: [number, number][] = []
     for (const deadlineMs of [700, 100, 400, 100, 250])
       citizen.get('a', { deadlineMs }).catch(() => ends.push([deadlineMs, world.now()]))
@@ -306,7 +293,7 @@ describe('the error at the deadline', () => {
 
 describe('a petition that was given up', () => {
   test('is never sent again, and a copy that arrives late is not executed', async () => {
-    const { world, parliament, alpha, citizen } = setUp({ script: once('petition', silent) })
+    const { world, parliament, alpha, citizen } = onePriest({ script: once('petition', silent) })
     const put = citizen.put('a', '1', { deadlineMs: 500 })
     expect(await failure(world, put)).toEqual({ code: 'OUTCOME_UNKNOWN', outcome: 'unknown' })
     const [lost] = alpha.asked('petition')
@@ -323,7 +310,7 @@ describe('a petition that was given up', () => {
   })
 
   test('keeps its answer in the law as long as it is in progress: acked does not pass it', async () => {
-    const { world, alpha, citizen } = setUp({ script: once('petition', silent) })
+    const { world, alpha, citizen } = onePriest({ script: once('petition', silent) })
     const first = citizen.put('a', '1')
     await world.until(citizen.put('a', '2'))
     await world.until(citizen.put('a', '3'))
@@ -346,7 +333,7 @@ describe('sessions', () => {
       : priest.answer(request)
 
   test('when a session has ended, petitions that were sent in it once go on in another one', async () => {
-    const { world, alpha, citizen } = setUp()
+    const { world, alpha, citizen } = onePriest()
     await world.until(citizen.put('a', '1'))
     alpha.script = ended
     const both = [citizen.put('a', '2'), citizen.put('a', '3')]
@@ -361,7 +348,7 @@ describe('sessions', () => {
   })
 
   test('petitions that were sent in it more than once fail with SESSION_ENDED, and the next call opens another session', async () => {
-    const { world, parliament, alpha, citizen } = setUp()
+    const { world, parliament, alpha, citizen } = onePriest()
     await world.until(citizen.put('a', '1'))
     alpha.script = (request, priest, connection) => {
       alpha.script = ended
@@ -379,7 +366,7 @@ describe('sessions', () => {
   })
 
   test('if every session ends at once, a petition is tried in two', async () => {
-    const { world, alpha, citizen } = setUp({
+    const { world, alpha, citizen } = onePriest({
       script: (request, priest) =>
         request.type === 'petition' ? errorReply(request.id, 'SESSION_ENDED') : priest.answer(request),
     })
@@ -391,7 +378,7 @@ describe('sessions', () => {
   })
 
   test('opening a session is repeated if that was lost, even if the petition that needed it has been given up', async () => {
-    const { world, parliament, alpha, citizen } = setUp({ script: once('session', executeInSilence) })
+    const { world, parliament, alpha, citizen } = onePriest({ script: once('session', executeInSilence) })
     const first = citizen.put('a', '1', { deadlineMs: 300 })
     const second = citizen.put('a', '2')
     expect(await failure(world, first)).toEqual({ code: 'UNREACHABLE', outcome: 'none' })
@@ -401,7 +388,7 @@ describe('sessions', () => {
   })
 
   test('a session that nobody waits for any more is not opened again and again', async () => {
-    const { world, alpha, citizen } = setUp({
+    const { world, alpha, citizen } = onePriest({
       script: (request, priest) => (isOf('session')(request) ? null : priest.answer(request)),
     })
     expect(await failure(world, citizen.put('a', '1', { deadlineMs: 300 }))).toMatchObject({ outcome: 'none' })

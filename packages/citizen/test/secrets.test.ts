@@ -18,7 +18,7 @@ function guarded(world: World, name: string, secret: string | null, parliament =
     }
   }
   let draws = 0
-  const host = world.networkOf(name)
+  const host = world.network(name)
   const network = new AuthenticatedNetwork(host, {
     secret,
     clock: world,

@@ -1,14 +1,8 @@
-import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
-import { failure, World } from '../../../testing/citizen/world.js'
-
-function setUp() {
-  const world = new World()
-  const alpha = new FakePriest(world, 'alpha', new FakeParliament())
-  return { world, citizen: world.citizen({ at: alpha.url }) }
-}
+import { onePriest } from '../../../testing/citizen/fake-priest.js'
+import { failure } from '../../../testing/citizen/world.js'
 
 test('transact carries out all steps or none of them, in one decree', async () => {
-  const { world, citizen } = setUp()
+  const { world, citizen } = onePriest()
   await world.until(citizen.put('stock', '1'))
   const order = (buyer: string) =>
     citizen.transact({
@@ -39,7 +33,7 @@ test('transact carries out all steps or none of them, in one decree', async () =
 })
 
 test('transact refuses everything if a lease has ended, with LEASE_ENDED', async () => {
-  const { world, citizen } = setUp()
+  const { world, citizen } = onePriest()
   const lease = await world.until(citizen.lease())
   const write = () =>
     citizen.transact({
@@ -61,7 +55,7 @@ test('transact refuses everything if a lease has ended, with LEASE_ENDED', async
 
 describe('a write with a condition and a lease', () => {
   test('gives the key to that lease, also where the value stays', async () => {
-    const { world, citizen } = setUp()
+    const { world, citizen } = onePriest()
     const lease = await world.until(citizen.lease())
     for (const key of ['if', 'version', 'same', 'changed']) await world.until(citizen.put(key, 'old'))
     const { version } = await world.until(citizen.put('version', 'old'))
@@ -79,7 +73,7 @@ describe('a write with a condition and a lease', () => {
   })
 
   test('answers like one without a lease if the condition does not hold, and leaves the key alone', async () => {
-    const { world, citizen } = setUp()
+    const { world, citizen } = onePriest()
     const lease = await world.until(citizen.lease())
     const { version } = await world.until(citizen.put('k', 'old'))
     for (const key of ['k', 'none'])

@@ -1,19 +1,18 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ParliamentError } from '@paxon/wire'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { type ChamberOptions, chamberPages } from '../src/index.js'
 
 const ORIGIN = 'http://127.0.0.1:4700'
 const TOKEN = 'a1'.repeat(16)
-const folder = mkdtempSync(join(tmpdir(), 'chamber-pages-'))
+const folder = temporaryFolder()
 const site = join(folder, 'site')
 
 beforeAll(() => {
   mkdirSync(site)
   writeFileSync(join(folder, 'secret.js'), 'secret')
 })
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 function open(options: Partial<ChamberOptions> = {}) {
   const changed: string[] = []

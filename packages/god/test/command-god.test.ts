@@ -1,10 +1,10 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { NodeDisk } from '@paxon/ledger'
 import type { Network } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { pino } from 'pino'
+import { temporaryFolder } from '../../../testing/folder.js'
 import {
   commandGod,
   endIsland,
@@ -175,7 +175,7 @@ describe('the deadline of a command to god', () => {
 })
 
 test('endIsland rejects with OUTCOME_UNKNOWN when a priest has not ended by the deadline', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'island-'))
+  const dir = temporaryFolder()
   const disk = new NodeDisk()
   const world = new World()
   const priests = [{ name: ALPHA, url: null, pid: null }]
@@ -191,7 +191,6 @@ test('endIsland rejects with OUTCOME_UNKNOWN when a priest has not ended by the 
   expect(ms).toBeLessThan(1_100)
   while (hasGod(disk, dir)) await world.pass(10)
   unlock?.()
-  rmSync(dir, { recursive: true })
 })
 
 describe('the secret of a command to god', () => {

@@ -1,4 +1,4 @@
-import { type CloseReason, type Connection, ManualClock, MemoryHub, MemoryNetwork } from '@paxon/messenger'
+import type { CloseReason, Connection, MemoryNetwork } from '@paxon/messenger'
 import {
   type Address,
   birthOf,
@@ -11,15 +11,14 @@ import {
 } from '@paxon/synod'
 import { decodeGodMessage, encodeGodMessage, GOD_FRAME_BYTES_MAX, type GodHello, type GodMessage } from '@paxon/wire'
 import { pino } from 'pino'
+import { World as BareWorld } from '../../../testing/citizen/world.js'
 import { God, type GodOptions } from '../src/index.js'
 
 export const [ALPHA, BETA, GAMMA] = [nameOf('alpha'), nameOf('beta'), nameOf('gamma')]
 export const GOD_URL = 'ws://god:4700'
 
-/** A network in memory for god, priests and command lines, with a clock moved by hand. */
-export class World {
-  readonly clock = new ManualClock()
-  readonly hub = new MemoryHub({ later: (ms, call) => this.clock.after(ms, call) })
+/** A world with what god needs. */
+export class World extends BareWorld {
   /** The calls of god's listener, in order. */
   readonly told: string[] = []
   /** What god's listener does for the command `down`. */
@@ -28,22 +27,6 @@ export class World {
   readonly randomHex = (bytes: number): string => (++this.draws).toString(16).padStart(2 * bytes, '0')
   private draws = 0
   private starts = 0
-  private hosts = 0
-
-  /** Lets time go by, and runs what follows from promises that settle meanwhile. */
-  async pass(ms: number): Promise<void> {
-    for (let at = 0; at < 5; at++) {
-      this.clock.advance(0)
-      await new Promise((resolve) => setImmediate(resolve))
-    }
-    this.clock.advance(ms)
-    await new Promise((resolve) => setImmediate(resolve))
-  }
-
-  /** @param host a new one unless given */
-  network(host = `host${++this.hosts}`): MemoryNetwork {
-    return new MemoryNetwork(this.hub, host)
-  }
 
   god(names: readonly Name[], network = this.network('god'), more: Partial<GodOptions> = {}): God {
     this.starts += 1

@@ -1,7 +1,7 @@
 import fs from 'node:fs'
-import os from 'node:os'
 import { birthOf, heldToOf, type LedgerRecord, type Run } from '@paxon/synod'
 import { chanceOf } from '../../../testing/chance.js'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { type Disk, type Ledger, NodeDisk, openLedger, SimulatedDisk } from '../src/index.js'
 import { ALPHA, ballot, learnt, passedTo, promised, textOf, voted } from './kit.js'
 
@@ -27,7 +27,7 @@ ledgerConformance({
 ledgerConformance({
   name: 'on this disk',
   open: async () => {
-    const folder = fs.mkdtempSync(`${os.tmpdir()}/ledger-`)
+    const folder = temporaryFolder()
     return openOn(new NodeDisk(), folder, () => fs.rmSync(folder, { recursive: true }))
   },
 })

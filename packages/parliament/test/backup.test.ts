@@ -1,9 +1,9 @@
-import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { restore } from '@paxon/god'
 import { NodeDisk, openLedger, readLedger } from '@paxon/ledger'
 import { birthOf, nameOf } from '@paxon/synod'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { backupOf } from '../../../testing/god/backups.js'
 import { backup } from '../src/commands/backup.js'
 import { run } from '../src/index.js'
@@ -36,57 +36,49 @@ test('a backup is not written to a terminal', async () => {
 })
 
 test('a restored island is audited, also where the ledger of one priest has begun anew', async () => {
-  const dir = join(mkdtempSync(join(tmpdir(), 'backup-')), 'island')
+  const dir = join(temporaryFolder(), 'island')
   const disk = new NodeDisk()
-  try {
-    await restore({ file: backupOf(), dir })
-    const founding = readLedger(disk, join(dir, 'alpha'))?.durableState.founding
-    if (founding == null) throw new Error('alpha belongs to no parliament')
-    rmSync(join(dir, 'beta'), { recursive: true })
-    const options = { disk, folder: join(dir, 'beta'), name: nameOf('beta'), now: () => 0, later: setImmediate }
-    await new Promise<void>((done, failed) =>
-      openLedger({ ...options, drawBirth: () => birthOf('b'.repeat(16)) }, (result) => {
-        if (!result.ok) return failed(result.error)
-        result.ledger.append([{ type: 'Founded', founding }])
-        result.ledger.close(done)
-      }),
-    )
-    expect(await run(['audit', dir, '--json'])).toBe(0)
-    expect(JSON.parse(printed)).toMatchObject({ ok: true, checked: { priests: 3, decrees: 0 }, missing: ['beta'] })
-  } finally {
-    rmSync(dirname(dir), { recursive: true })
-  }
+  await restore({ file: backupOf(), dir })
+  const founding = readLedger(disk, join(dir, 'alpha'))?.durableState.founding
+  if (founding == null) throw new Error('alpha belongs to no parliament')
+  rmSync(join(dir, 'beta'), { recursive: true })
+  const options = { disk, folder: join(dir, 'beta'), name: nameOf('beta'), now: () => 0, later: setImmediate }
+  await new Promise<void>((done, failed) =>
+    openLedger({ ...options, drawBirth: () => birthOf('b'.repeat(16)) }, (result) => {
+      if (!result.ok) return failed(result.error)
+      result.ledger.append([{ type: 'Founded', founding }])
+      result.ledger.close(done)
+    }),
+  )
+  expect(await run(['audit', dir, '--json'])).toBe(0)
+  expect(JSON.parse(printed)).toMatchObject({ ok: true, checked: { priests: 3, decrees: 0 }, missing: ['beta'] })
 })
 
 test('an audit names damaged snapshots, and fails where none is left that stands for the decrees that were cut', async () => {
-  const dir = join(mkdtempSync(join(tmpdir(), 'backup-')), 'island')
-  try {
-    const { decree } = await restore({ file: backupOf(), dir })
-    const damage = (name: string) => {
-      const path = join(dir, name, 'snapshots', `${decree}.snapshot`)
-      writeFileSync(path, readFileSync(path).fill(7, 4_200))
-    }
-    damage('alpha')
-    expect(await run(['audit', dir, '--json'])).toBe(0)
-    const why = `${decree}.snapshot is damaged`
-    expect(JSON.parse(printed)).toMatchObject({
-      ok: true,
-      priests: [{ findings: [why, expect.stringMatching(/cut/)] }, { findings: [] }, { findings: [] }],
-    })
-    // What a missing ledger may have is no violation.
-    renameSync(join(dir, 'gamma'), join(dir, '..', 'gamma'))
-    damage('beta')
-    printed = ''
-    expect(await run(['audit', dir, '--json'])).toBe(0)
-    expect(JSON.parse(printed)).toMatchObject({ ok: true, violations: [] })
-    renameSync(join(dir, '..', 'gamma'), join(dir, 'gamma'))
-    rmSync(join(dir, 'gamma', 'snapshots'), { recursive: true })
-    printed = ''
-    expect(await run(['audit', dir, '--json'])).toBe(1)
-    expect(JSON.parse(printed)).toMatchObject({ ok: false, violations: [{ check: 'no gaps', decree }] })
-  } finally {
-    rmSync(dirname(dir), { recursive: true })
+  const dir = join(temporaryFolder(), 'island')
+  const { decree } = await restore({ file: backupOf(), dir })
+  const damage = (name: string) => {
+    const path = join(dir, name, 'snapshots', `${decree}.snapshot`)
+    writeFileSync(path, readFileSync(path).fill(7, 4_200))
   }
+  damage('alpha')
+  expect(await run(['audit', dir, '--json'])).toBe(0)
+  const why = `${decree}.snapshot is damaged`
+  expect(JSON.parse(printed)).toMatchObject({
+    ok: true,
+    priests: [{ findings: [why, expect.stringMatching(/cut/)] }, { findings: [] }, { findings: [] }],
+  })
+  // What a missing ledger may have is no violation.
+  renameSync(join(dir, 'gamma'), join(dir, '..', 'gamma'))
+  damage('beta')
+  printed = ''
+  expect(await run(['audit', dir, '--json'])).toBe(0)
+  expect(JSON.parse(printed)).toMatchObject({ ok: true, violations: [] })
+  renameSync(join(dir, '..', 'gamma'), join(dir, 'gamma'))
+  rmSync(join(dir, 'gamma', 'snapshots'), { recursive: true })
+  printed = ''
+  expect(await run(['audit', dir, '--json'])).toBe(1)
+  expect(JSON.parse(printed)).toMatchObject({ ok: false, violations: [{ check: 'no gaps', decree }] })
 })
 
 test.each([

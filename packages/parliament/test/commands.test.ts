@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type ErrorCode, editDistance, nearestName, ParliamentError } from '@paxon/wire'
 import fc from 'fast-check'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { absent } from '../src/commands/presence.js'
 import { status } from '../src/commands/status.js'
 import { up } from '../src/commands/up.js'
@@ -76,13 +76,12 @@ beforeEach(() => {
     if (/"ready"|is ready/.test(printed)) mockIsland.end()
     return true
   })
-  folder = mkdtempSync(join(tmpdir(), 'parliament-'))
+  folder = temporaryFolder()
   process.chdir(folder)
 })
 afterEach(() => {
   jest.restoreAllMocks()
   process.chdir(here)
-  rmSync(folder, { recursive: true })
 })
 
 describe('up', () => {

@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { bookProse, readBook } from '@paxon/archive'
 import { addressesFrom } from '@paxon/citizen'
@@ -11,6 +10,7 @@ import { silentLog } from '@paxon/priest'
 import { nameOf } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import fc from 'fast-check'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { HttpIsland, head, SECRET } from '../../../testing/http/http-island.js'
 import { RawClient, upgradeRequest } from '../../../testing/messenger/raw-client.js'
 import { frameOf } from '../../../testing/wire/hostile-frames.js'
@@ -169,8 +169,7 @@ describe('at a door', () => {
 })
 
 describe('in a file', () => {
-  const dir = mkdtempSync(join(tmpdir(), 'paxon-runs-'))
-  afterAll(() => rmSync(dir, { recursive: true }))
+  const dir = temporaryFolder()
   function file(text: string, name = 'file'): string {
     writeFileSync(join(dir, name), text)
     return join(dir, name)

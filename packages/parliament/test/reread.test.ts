@@ -1,18 +1,17 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { type ReadFiles, Reread } from '../src/reloading/reread.js'
 
 let dir = ''
 let file = ''
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'paxon-reread-'))
+  dir = temporaryFolder()
   file = join(dir, 'file')
 })
-afterEach(() => rmSync(dir, { recursive: true }))
 
 const readFile: ReadFiles<string> = (files) => files.text('the file', file, 16)
 

@@ -1,7 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Clock } from '@paxon/messenger'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { readSecrets } from '../src/reloading/secrets.js'
 
 const sesame = (name: string) => `open sesame for ${name}`
@@ -19,14 +19,13 @@ const writeRights = (rights: unknown) => write('rights.json', JSON.stringify(rig
 const flags = () => ({ 'secret-file': path('secret'), 'accept-secrets': path('accepted'), rights: path('rights.json') })
 
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'paxon-secrets-'))
+  dir = temporaryFolder()
   mkdirSync(path('accepted'))
   write('secret', `${sesame('all')}\n`)
   write('accepted/old', sesame('yesterday'))
   write('billing.secret', sesame('billing'))
   writeRights({ billing: BILLING })
 })
-afterEach(() => rmSync(dir, { recursive: true }))
 
 /** `again()` reads once more, and returns what is in force and what was warned of by that. */
 async function followed() {

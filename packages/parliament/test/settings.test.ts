@@ -1,7 +1,8 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { homedir, tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { isLoopback } from '@paxon/messenger'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { run } from '../src/index.js'
 import { secretFrom } from '../src/settings/flags.js'
 import { flagsToPassOn, optionsOf, passedOnSettings, priestSettings } from '../src/settings/priest-settings.js'
@@ -101,12 +102,11 @@ test('in a config file a path is a text', () => {
 })
 
 describe('a path', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'paths-'))
+  const folder = temporaryFolder()
   const here = process.cwd()
   beforeAll(() => process.chdir(folder))
   afterAll(() => {
     process.chdir(here)
-    rmSync(folder, { recursive: true })
   })
 
   test.each([
@@ -198,9 +198,8 @@ test('whole numbers, choices, URLs and names', () => {
 })
 
 describe('the secret', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'secret-'))
+  const folder = temporaryFolder()
   const path = join(folder, 's')
-  afterAll(() => rmSync(folder, { recursive: true }))
   const secretIn = (content: string | Uint8Array) => {
     writeFileSync(path, content)
     return secretFrom(path)
@@ -237,7 +236,7 @@ describe('priest --print-config', () => {
   let folder: string
   let printed: string
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'config-'))
+    folder = temporaryFolder()
     process.chdir(folder)
     printed = ''
     jest.spyOn(process.stdout, 'write').mockImplementation((text) => {
@@ -249,7 +248,6 @@ describe('priest --print-config', () => {
     jest.restoreAllMocks()
     process.env = env
     process.chdir(here)
-    rmSync(folder, { recursive: true })
   })
 
   const printConfig = async (args: readonly string[], variables: Readonly<Record<string, string>> = {}) => {

@@ -1,5 +1,5 @@
 import { nameOf } from '@paxon/synod'
-import type { PriestStatus } from '@paxon/wire'
+import { legislator } from '../../../testing/wire/status.js'
 import { type StatusAnswer, type StatusLine, survey, untoldLine } from '../src/commands/survey.js'
 import { isNodeTooOld, wantsColours } from '../src/output/print.js'
 import { standingOf } from '../src/output/roll-standing.js'
@@ -178,24 +178,7 @@ test.each([
 })
 
 const [ALPHA, BETA, GAMMA] = [nameOf('alpha'), nameOf('beta'), nameOf('gamma')]
-const statusOf = (name: typeof ALPHA): PriestStatus => ({
-  name,
-  incarnation: 1,
-  url: `ws://${name}:1`,
-  present: true,
-  role: 'legislator',
-  state: 'legislator',
-  why: null,
-  president: null,
-  ballot: null,
-  passed: 0,
-  applied: 0,
-  law: null,
-  lag: 0,
-  ledgerBytes: 0,
-  rss: 0,
-  pid: 1,
-})
+const statusOf = (name: string) => legislator(name, { url: `ws://${name}:1` })
 
 /** Priests by the address at which they answer. Each knows the addresses of the others. */
 function world(

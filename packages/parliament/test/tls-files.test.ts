@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import * as messenger from '@paxon/messenger'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { Authority, type Issued } from '../../../testing/messenger/authority.js'
 import { tlsFilesFrom, warningsOnStderr } from '../src/reloading/certificates.js'
 
@@ -13,12 +13,11 @@ const tried = jest.mocked(messenger.tryCertificates)
 const { tryCertificates } = jest.requireActual<typeof messenger>('@paxon/messenger')
 
 const root = new Authority()
-const folder = mkdtempSync(join(tmpdir(), 'paxon-tls-'))
+const folder = temporaryFolder()
 const own = { 'tls-cert': join(folder, 'cert'), 'tls-key': join(folder, 'key') }
 const withCa = { ...own, 'tls-ca': join(folder, 'ca') }
 writeFileSync(withCa['tls-ca'], root.cert)
 afterEach(() => tried.mockImplementation(tryCertificates))
-afterAll(() => rmSync(folder, { recursive: true }))
 
 function save({ cert, key }: Issued): void {
   writeFileSync(own['tls-cert'], cert)

@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import fc from 'fast-check'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { god } from '../src/commands/god.js'
 import { run } from '../src/index.js'
 import { inputJson } from '../src/settings/json-input.js'
@@ -14,11 +14,10 @@ import { variableWarnings } from '../src/settings/variables.js'
 
 const TOKEN = 'Sesame0123456789abcdef'
 const [here, env] = [process.cwd(), process.env]
-const folder = mkdtempSync(join(tmpdir(), 'written-'))
+const folder = temporaryFolder()
 beforeAll(() => process.chdir(folder))
 afterAll(() => {
   process.chdir(here)
-  rmSync(folder, { recursive: true })
 })
 
 interface Given {

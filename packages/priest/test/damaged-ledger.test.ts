@@ -4,8 +4,7 @@ import { Island } from '../../../testing/priest/island.js'
 test('one damaged batch in an old page: exactly the decrees in it are learnt again, and none of those in later pages', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { follower, president } = island
-  const citizen = island.citizen(president.name)
-  citizen.hello()
+  const citizen = island.greeting(president.name)
   const body = new Uint8Array(2_000).fill(120)
   for (let round = 0; round < 30; round++) {
     const ids = Array.from({ length: 20 }, () =>
@@ -47,8 +46,7 @@ test('a priest that cannot read a page logs it once for each decree, and whoever
   const third = island.host(island.names.find((name) => name !== damaged.name && name !== absent.name) ?? '')
   absent.kill()
   absent.wipe()
-  const citizen = island.citizen(damaged.name)
-  citizen.hello()
+  const citizen = island.greeting(damaged.name)
   const petition = async () => {
     const id = citizen.ask({ type: 'session', left: 5_000 })
     await island.until(() => citizen.repliesTo(id).length > 0)

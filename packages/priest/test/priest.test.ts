@@ -9,8 +9,7 @@ const codeOf = (end: unknown): string => (end instanceof ParliamentError ? `${en
 test('three priests are founded, follow one president, and pass a decree that was forwarded to it', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   expect(new Set(island.names.map((name) => island.host(name).status.president)).size).toBe(1)
-  const citizen = island.citizen(island.follower.name)
-  citizen.hello()
+  const citizen = island.greeting(island.follower.name)
   const session = await citizen.session()
   const id = citizen.ask({ type: 'petition', session, seq: 1, acked: 0, left: 5_000, body: new Uint8Array([1]) })
   expect(await citizen.reply(id)).toMatchObject({ type: 'answer', by: island.president.name })
@@ -59,8 +58,7 @@ test('a priest that leaves while its law is read from the ledger applies nothing
   }
   const island = await Island.founded('alpha')
   const alpha = island.host('alpha')
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   const session = await citizen.session()
   const body = new Uint8Array(1024 * 1024)
   for (let seq = 1; seq <= 10; seq++)
@@ -119,8 +117,7 @@ test('a failed sync stops the priest for good: done rejects, a note stays, and t
 test('pages that cannot be read after the start are LEDGER_FAILED, not INVARIANT_BROKEN', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const host = island.follower
-  const citizen = island.citizen(island.president.name)
-  citizen.hello()
+  const citizen = island.greeting(island.president.name)
   await citizen.session()
   await island.pass(200)
   void host.priest.leave()
@@ -141,8 +138,7 @@ test('pages that cannot be read after the start are LEDGER_FAILED, not INVARIANT
 test('a sync that fails while the priest leaves is reported', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { president } = island
-  const citizen = island.citizen(president.name)
-  citizen.hello()
+  const citizen = island.greeting(president.name)
   await citizen.session()
   president.disk.hang()
   void president.priest.leave().catch(() => {})
@@ -157,8 +153,7 @@ test('a sync that fails while the priest leaves is reported', async () => {
 test('a priest whose disk hangs leaves in time, confirms nothing that it may lose, and releases its folder', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { president } = island
-  const citizen = island.citizen(president.name)
-  citizen.hello()
+  const citizen = island.greeting(president.name)
   president.disk.hang()
   const id = citizen.ask({ type: 'session', left: 10_000 })
   // While the sync hangs, the petition is proposed at the next tick.
@@ -276,8 +271,7 @@ test('a law that throws at a decree stops the priest with INVARIANT_BROKEN, and 
   const alpha = island.host('alpha')
   void alpha.start({ law: new BrokenLaw() })
   await island.until(() => alpha.status.president === 'alpha')
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   const session = await citizen.session()
   citizen.ask({ type: 'petition', session, seq: 1, acked: 0, left: 100, body: new Uint8Array(0) })
   await island.until(() => alpha.end !== null)
@@ -333,8 +327,7 @@ test('a priest that was away is /ready once it has all decrees, and one without 
     const island = await Island.founded('alpha', 'beta', 'gamma')
     const { president, follower } = island
     follower.kill()
-    const citizen = island.citizen(president.name)
-    citizen.hello()
+    const citizen = island.greeting(president.name)
     const session = await citizen.session()
     const body = putBody('key', 'x'.repeat(10_000))
     for (let seq = 1; seq <= 500; seq++) citizen.ask({ type: 'petition', session, seq, acked: 0, left: 10_000, body })
@@ -359,8 +352,7 @@ test('/live reports a sync that has not ended after 10 s, and another priest pre
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { president } = island
   const { name } = president
-  const citizen = island.citizen(name)
-  citizen.hello()
+  const citizen = island.greeting(name)
   president.disk.hang()
   const id = citizen.ask({ type: 'session', left: 3_000 })
   await island.until(() =>
@@ -375,8 +367,7 @@ test('/live reports a sync that has not ended after 10 s, and another priest pre
 test('absent: peers and citizens are cut off, and present again it catches up', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const host = island.follower
-  const citizen = island.citizen(host.name)
-  citizen.hello()
+  const citizen = island.greeting(host.name)
   await island.pass(5)
   host.priest.setPresent(false)
   await island.pass(5)
@@ -384,8 +375,7 @@ test('absent: peers and citizens are cut off, and present again it catches up', 
   const late = island.citizen(host.name)
   await island.pass(5)
   expect(late.closed).toMatchObject({ code: CLOSE.ABSENT })
-  const other = island.citizen(island.president.name)
-  other.hello()
+  const other = island.greeting(island.president.name)
   await other.session()
   host.priest.setPresent(true)
   await island.until(() => host.status.applied === island.president.status.applied && host.status.president !== null)
@@ -459,8 +449,7 @@ test.each([
   const { disk } = island.host('alpha')
   disk.freeBytes = (folder) => (folder === 'island/alpha/ledger' ? ledgerBytes : aboveBytes)
   await island.pass(2_000)
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   expect(await citizen.reply(citizen.ask({ type: 'session', left: 5_000 }))).toMatchObject(reply)
 })
 
@@ -483,8 +472,7 @@ test('a president sends heartbeats every 50 ms, in a quiet parliament every 200,
   expect(new Set(await gaps(island, president.name, follower.name, 200))).toEqual(new Set([50]))
   await island.pass(2_000)
   expect(new Set(await gaps(island, president.name, follower.name, 4_000))).toEqual(new Set([200]))
-  const citizen = island.citizen(president.name)
-  citizen.hello()
+  const citizen = island.greeting(president.name)
   await citizen.session()
   expect(Math.max(...(await gaps(island, president.name, follower.name, 200)))).toBe(50)
 })

@@ -178,8 +178,7 @@ test('leaving takes 1,800 ms at most, and no longer than the work that is under 
     return island.clock.now() - from
   }
   expect(await leave(follower)).toBeLessThan(50)
-  const citizen = island.citizen(president.name)
-  citizen.hello()
+  const citizen = island.greeting(president.name)
   president.disk.hang()
   citizen.ask({ type: 'session', left: 10_000 })
   await island.pass(5)
@@ -191,8 +190,7 @@ test('leaving takes 1,800 ms at most, and no longer than the work that is under 
 test('a president that leaves under load hands over, and no citizen of the others waits for 500 ms', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { president, follower } = island
-  const citizen = island.citizen(follower.name)
-  citizen.hello()
+  const citizen = island.greeting(follower.name)
   const answeredAt: number[] = []
   const decree = async () => {
     await citizen.session()

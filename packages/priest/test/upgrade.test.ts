@@ -19,8 +19,7 @@ const levels = (island: Island) => NAMES.map((name) => island.host(name).status.
 
 /** Puts one value after another through a priest that stays. Like the client library it repeats what has failed. */
 function writer(island: Island, host: Host): { readonly go: () => void; readonly written: () => number } {
-  const citizen = island.citizen(host.name)
-  citizen.hello()
+  const citizen = island.greeting(host.name)
   let session: number | null = null
   let open = citizen.ask({ type: 'session', left: 20_000 })
   let seq = 0
@@ -184,8 +183,7 @@ test.each(['takes part', 'starts'])(
         alpha.kill()
         void alpha.start()
       } else {
-        const citizen = island.citizen('alpha')
-        citizen.hello()
+        const citizen = island.greeting('alpha')
         citizen.ask({ type: 'session', left: 5_000 })
       }
       await island.until(() => alpha.end !== null)
@@ -204,8 +202,7 @@ test('a session gets an id of its own if its citizen asks for one and the level 
     [{}, true],
   ] as const) {
     const island = await Island.foundedWith(options, 'alpha')
-    const citizen = island.citizen('alpha')
-    citizen.hello()
+    const citizen = island.greeting('alpha')
     const reply = await citizen.reply(citizen.ask({ type: 'session', left: 5_000, ownId: true }))
     const id = reply.type === 'answer' ? decodeSessionId(reply.body) : Number.NaN
     expect(id !== null && id >= SESSION_ID_MIN).toBe(hasId)
@@ -222,8 +219,7 @@ test('what needs a higher level is refused, and the priests that are too old are
   void alpha.start()
   await island.until(() => alpha.status.president !== null)
   await island.pass(500)
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   const session = await citizen.session()
   const body = limitBody(2 ** 30)
   const reply = await citizen.reply(citizen.ask({ type: 'petition', session, seq: 1, acked: 0, left: 5_000, body }))
@@ -269,8 +265,7 @@ test('a priest that is catching up does not take its own level for that of the p
   const petition = { type: 'petition', session: 1, seq: 1, acked: 0, left: 5_000, body: limitBody(2 ** 30) } as const
   for (const hearsPresident of [false, true]) {
     await island.until(() => follower.status.level === 1 && (follower.status.president !== null) === hearsPresident)
-    const citizen = island.citizen(follower.name)
-    citizen.hello()
+    const citizen = island.greeting(follower.name)
     expect(await citizen.reply(citizen.ask(petition))).toMatchObject({ type: 'error', code: 'BEHIND', outcome: 'none' })
   }
 })

@@ -14,6 +14,7 @@ import {
   type Seat,
 } from '@paxon/synod'
 import { type LawState, ParliamentError, type PriestStatus } from '@paxon/wire'
+import { legislator } from '../../../testing/wire/status.js'
 import { AgreementChecker, checkDigests, FoundingChecker } from '../src/checkers/agreement.js'
 import { AnswerChecker } from '../src/checkers/answers.js'
 import { DurabilityChecker, RollbackChecker } from '../src/checkers/durability.js'
@@ -77,24 +78,8 @@ describe('agreement', () => {
   })
 
   it('is broken by different digests after the same decree, and by a law that is not good', () => {
-    const status = (name: string, applied: number, digit: string, state: LawState = 'good'): PriestStatus => ({
-      name: nameOf(name),
-      incarnation: 1,
-      url: '',
-      present: true,
-      role: 'legislator',
-      state: 'legislator',
-      why: null,
-      president: null,
-      ballot: null,
-      passed: applied,
-      applied,
-      law: { state, decrees: '0'.repeat(16), answers: digit.repeat(16) },
-      lag: 0,
-      ledgerBytes: 0,
-      rss: 0,
-      pid: 1,
-    })
+    const status = (name: string, applied: number, digit: string, state: LawState = 'good') =>
+      legislator(name, { passed: applied, applied, law: { state, decrees: '0'.repeat(16), answers: digit.repeat(16) } })
     const found = (...statuses: PriestStatus[]) => {
       const verdict = newVerdict()
       checkDigests(statuses, verdict)

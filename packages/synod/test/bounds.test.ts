@@ -248,8 +248,7 @@ test('the decrees under way are limited in number and in bytes', () => {
 
 test('a new president takes over large decrees in steps, and presides when all have passed', () => {
   const chamber = new Chamber({ silent: true, bounds: { chosenBytes: 5 } })
-  chamber.preside('alpha', ['beta'])
-  chamber.vote('alpha', 'beta')
+  chamber.install('alpha', ['beta'])
   for (const text of ['abc', 'def', 'ghi', 'jkl']) chamber.petition('alpha', text)
   chamber.settle('alpha')
   chamber.deliverAll('alpha', 'beta', 'BeginBallot')
@@ -277,8 +276,7 @@ test('small decrees are repeated at each beat, and large ones only when a slow n
     [1_000_000, 6],
   ] as const) {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     chamber.petition('alpha', 'x'.repeat(bytes))
     chamber.settle('alpha')
     chamber.drop(null, null)

@@ -310,8 +310,7 @@ describe('the loss of exactly one message of each kind does not leave a priest s
 
 test('all learn a decree whose Success was lost, even if its president is gone and nothing more is proposed', () => {
   const chamber = new Chamber({ timing: TIMING, silent: true })
-  chamber.preside('alpha', ['beta', 'gamma'])
-  chamber.vote('alpha', 'beta', 'gamma')
+  chamber.install('alpha', ['beta', 'gamma'])
   chamber.petition('alpha', 'x')
   chamber.vote('alpha', 'beta', 'gamma')
   expect(chamber.law('alpha')).toEqual(['olive-day', 'x'])
@@ -328,10 +327,7 @@ test('all learn a decree whose Success was lost, even if its president is gone a
 test("the law carries out only what the priest's own synced ledger holds, so a crash between passing and writing loses nothing", () => {
   const chamber = new Chamber()
   const transcript = chamber.transcriptOf(() => {
-    chamber.quietly(() => {
-      chamber.preside('alpha', ['beta', 'gamma'])
-      chamber.vote('alpha', 'beta', 'gamma')
-    })
+    chamber.install('alpha', ['beta', 'gamma'])
     chamber.petition('alpha', 'x')
     for (const name of ['beta', 'gamma']) {
       chamber.deliver('alpha', name, 'BeginBallot')

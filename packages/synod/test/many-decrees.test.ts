@@ -123,10 +123,7 @@ beta receives from alpha: LastVote 2:beta, for 1 on; passed up to 1; voted in 1:
   test('many decrees are under way at once and pass in any order, and the law carries them out in order', () => {
     const chamber = new Chamber()
     const transcript = chamber.transcriptOf(() => {
-      chamber.quietly(() => {
-        chamber.preside('alpha', ['beta'])
-        chamber.vote('alpha', 'beta')
-      })
+      chamber.install('alpha', ['beta'])
       for (const text of ['x', 'y']) chamber.petition('alpha', text)
       chamber.quietly(() => chamber.settle('alpha'))
       chamber.deliver('alpha', 'beta', 'BeginBallot', { nth: 1 })
@@ -165,10 +162,7 @@ alpha receives from beta: Voted 1:alpha: 2
 
   test('at most alpha decrees are under way, and further petitions fail', () => {
     const chamber = new Chamber({ alpha: 2 })
-    chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
-    })
+    chamber.install('alpha', ['beta'])
     expect(chamber.core('alpha').petitionRoom).toBe(2)
     const transcript = chamber.transcriptOf(() => {
       chamber.petition('alpha', 'x', 'y', 'z')
@@ -331,10 +325,7 @@ gamma's clock ticks
   test('Success rides on the next message where there is one', () => {
     const chamber = new Chamber()
     const transcript = chamber.transcriptOf(() => {
-      chamber.quietly(() => {
-        chamber.preside('alpha', ['beta'])
-        chamber.vote('alpha', 'beta')
-      })
+      chamber.install('alpha', ['beta'])
       chamber.petition('alpha', 'x')
       chamber.deliver('alpha', 'beta', 'BeginBallot')
     })
@@ -357,8 +348,7 @@ beta receives from alpha: BeginBallot 1:alpha: 2 x; quorum alpha beta; passed up
 describe('section 3.2.1: the ordering of decrees', () => {
   test('a decree that passed before another was proposed has the lower number, whoever presides', () => {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     chamber.petition('alpha', 'A')
     chamber.vote('alpha', 'beta')
     expect(chamber.law('alpha')).toEqual(['olive-day', 'A'])
@@ -421,8 +411,7 @@ describe('section 3.2.2: the cost of a decree', () => {
 
   test('many petitions together are one message', () => {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('alpha', ['beta', 'gamma'])
-    chamber.vote('alpha', 'beta', 'gamma')
+    chamber.install('alpha', ['beta', 'gamma'])
     chamber.sent.clear()
     chamber.petition('alpha', ...Array.from({ length: 50 }, (_, i) => `x${i}`))
     chamber.settleAll()

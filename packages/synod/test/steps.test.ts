@@ -198,8 +198,7 @@ alpha receives from itself: LastVote 1:alpha, for 1 on; passed up to 0; no vote
     const chamber = new Chamber()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
-        chamber.preside('alpha', ['beta'])
-        chamber.vote('alpha', 'beta')
+        chamber.install('alpha', ['beta'])
         chamber.petition('alpha', 'x')
         chamber.settle('alpha')
         chamber.deliver('alpha', 'beta', 'BeginBallot')
@@ -349,8 +348,7 @@ alpha receives from itself: Voted 1:alpha: 1
     const chamber = new Chamber()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
-        chamber.preside('alpha', ['beta'])
-        chamber.vote('alpha', 'beta')
+        chamber.install('alpha', ['beta'])
         chamber.wait(10)
       })
       chamber.tick('alpha')

@@ -1,8 +1,8 @@
 import fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NodeDisk } from '@paxon/ledger'
 import { diskOf, longReign, sound } from '../../../../testing/archive/island.js'
+import { temporaryFolder } from '../../../../testing/folder.js'
 import { audit, auditJson, auditProse, figure, ledgerLines, openArchive, openBook } from '../../src/index.js'
 
 let dir = ''
@@ -11,7 +11,7 @@ const PAGE = '00000009.page'
 
 /** The sound ledgers, on the disk of this machine. */
 beforeEach(() => {
-  dir = fs.mkdtempSync(join(tmpdir(), 'unread-'))
+  dir = temporaryFolder()
   const island = diskOf(sound())
   for (const name of Object.keys(sound())) {
     fs.mkdirSync(join(dir, name, 'ledger'), { recursive: true })
@@ -21,7 +21,6 @@ beforeEach(() => {
     }
   }
 })
-afterEach(() => fs.rmSync(dir, { recursive: true }))
 
 const brokenLink = (...path: string[]) => fs.symlinkSync('nowhere', join(dir, ...path))
 const folder = (...path: string[]) => fs.mkdirSync(join(dir, ...path))

@@ -1,9 +1,9 @@
 import { NodeDisk } from '@paxon/ledger'
-import { beginningOf, temporaryFolder } from '../../../../testing/god/backups.js'
+import { beginningOf, temporaryPaths } from '../../../../testing/god/backups.js'
 import { RollIsland } from '../../../../testing/priest/roll-island.js'
 import { restore } from '../../src/index.js'
 
-const at = temporaryFolder()
+const at = temporaryPaths()
 
 test('a backup has the present roll, also from a removed priest, and restore forgets what was wanted', async () => {
   const island = await RollIsland.of(['alpha'])

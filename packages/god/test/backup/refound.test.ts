@@ -21,11 +21,12 @@ import {
   namesOf,
   PARLIAMENT,
   petition,
-  temporaryFolder,
+  temporaryPaths,
 } from '../../../../testing/god/backups.js'
+import { legislator } from '../../../../testing/wire/status.js'
 import { type RefoundOptions, refound, restore } from '../../src/index.js'
 
-const at = temporaryFolder()
+const at = temporaryPaths()
 const disk = new NodeDisk()
 const NAMES = namesOf('alpha', 'beta', 'gamma')
 const [ALPHA, BETA, GAMMA] = NAMES as [Name, Name, Name]
@@ -374,24 +375,7 @@ interface Running {
 function run(hub: MemoryHub, name: Name, running: Running = {}): void {
   const { host = name, role = 'legislator', isAbsent = false, president = () => null } = running
   const welcome = { type: 'welcome', version: 1, parliament: PARLIAMENT, name, president: null, priests: {} } as const
-  const status = (): PriestStatus => ({
-    name,
-    incarnation: 1,
-    url: '',
-    present: true,
-    role,
-    state: role,
-    why: null,
-    president: president(),
-    ballot: null,
-    passed: 0,
-    applied: 0,
-    law: null,
-    lag: 0,
-    ledgerBytes: 0,
-    rss: 0,
-    pid: 1,
-  })
+  const status = () => legislator(name, { role, state: role, president: president() })
   const onConnection = (connection: Connection) => {
     if (isAbsent) return connection.close(CLOSE.ABSENT, 'absent')
     connection.onFrame = (frame) => {

@@ -19,12 +19,12 @@ import {
   LargeBackup,
   LEASED,
   PARLIAMENT,
-  temporaryFolder,
+  temporaryPaths,
 } from '../../../../testing/god/backups.js'
 import { type RestoreOptions, readIsland, restore } from '../../src/index.js'
 import { islandIn } from '../../src/island/island-file.js'
 
-const at = temporaryFolder()
+const at = temporaryPaths()
 const disk = new NodeDisk()
 const UNIX_MS = 1_800_000_000_000
 const FIRST = 1_800_000_000 * 2 ** 21

@@ -1,21 +1,11 @@
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmdirSync,
-  rmSync,
-  symlinkSync,
-  watch,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmdirSync, symlinkSync, watch, writeFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NodeDisk } from '@paxon/ledger'
 import { type Connection, ManualClock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { encodeGodMessage, GOD_FRAME_BYTES_MAX } from '@paxon/wire'
 import { pino } from 'pino'
+import { temporaryFolder } from '../../../../testing/folder.js'
 import { Island, type IslandOptions } from '../../src/island/island.js'
 import { readIsland } from '../../src/island/island-file.js'
 import { isProcessRunning } from '../../src/island/priest-process.js'
@@ -29,13 +19,12 @@ const waiting: (() => void)[] = []
 const logger = pino({}, { write: () => waiting.splice(0).forEach((call) => void setImmediate(call)) })
 let island: Island
 beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'island-'))
+  dir = temporaryFolder()
   writeFileSync(join(dir, 'idle.cjs'), 'setInterval(() => {}, 1000)')
 })
 afterEach(async () => {
   await island.leave().catch(() => {})
   await island.done
-  rmSync(dir, { recursive: true, force: true })
 })
 
 /** An island whose priests are processes that do nothing. */

@@ -1,10 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { hostname, tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { NodeDisk } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { pino } from 'pino'
+import { temporaryFolder } from '../../../../testing/folder.js'
 import { hasPriest, pidOfPriest } from '../../src/island/folders.js'
 import {
   PriestProcess,
@@ -19,7 +20,7 @@ const LIVES = 'setInterval(() => {}, 1000)'
 /** Priest processes over a folder of their own, with a clock moved by hand. */
 class Fixture {
   readonly clock = new ManualClock()
-  readonly folder = mkdtempSync(join(tmpdir(), 'priest-process-'))
+  readonly folder = temporaryFolder()
   readonly pids: (number | null)[] = []
   readonly exits: (number | null)[] = []
   isLocked = false

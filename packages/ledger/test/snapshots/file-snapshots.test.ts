@@ -1,6 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryFolder } from '../../../../testing/folder.js'
 import { NodeDisk } from '../../src/index.js'
 import {
   digestOf,
@@ -206,7 +204,7 @@ test('nothing is written after the ledger was closed, and the next opening remov
 })
 
 test('a snapshot is received in two lives on a disk of this machine, and the ledger goes on from it', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'paxon-snapshots-'))
+  const root = temporaryFolder()
   const open = async () => {
     const result = await openOn(new NodeDisk(), root)
     if (!result.ok) throw result.error
@@ -214,22 +212,18 @@ test('a snapshot is received in two lives on a disk of this machine, and the led
   }
   const bytes = lawAt(9, 700_000)
   const promised = { number: 9, digest: digestOf(bytes), bytes: bytes.length }
-  try {
-    for (const upTo of [600_000, bytes.length]) {
-      const ledger = await open()
-      const writer = ledger.snapshots.receive(promised)
-      expect(writer.offset > 0).toBe(upTo === bytes.length)
-      await new Promise((done) => writer.write(bytes.subarray(writer.offset, upTo), done))
-      if (upTo === bytes.length)
-        expect(await new Promise((done) => writer.finish(done))).toEqual({ ...promised, agreed: true })
-      await new Promise<void>((done) => ledger.close(done))
-    }
+  for (const upTo of [600_000, bytes.length]) {
     const ledger = await open()
-    expect(ledger).toMatchObject({ opened: { snapshot: promised }, keptFrom: 10, durableState: { passedTo: 9 } })
+    const writer = ledger.snapshots.receive(promised)
+    expect(writer.offset > 0).toBe(upTo === bytes.length)
+    await new Promise((done) => writer.write(bytes.subarray(writer.offset, upTo), done))
+    if (upTo === bytes.length)
+      expect(await new Promise((done) => writer.finish(done))).toEqual({ ...promised, agreed: true })
     await new Promise<void>((done) => ledger.close(done))
-  } finally {
-    rmSync(root, { recursive: true })
   }
+  const ledger = await open()
+  expect(ledger).toMatchObject({ opened: { snapshot: promised }, keptFrom: 10, durableState: { passedTo: 9 } })
+  await new Promise<void>((done) => ledger.close(done))
 })
 
 /** Does what is put off, and something else after this number of steps. */

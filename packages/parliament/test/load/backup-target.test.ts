@@ -11,10 +11,10 @@ import {
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { ParliamentError } from '@paxon/wire'
-import { backupOf, LargeBackup, temporaryFolder } from '../../../../testing/god/backups.js'
+import { backupOf, LargeBackup, temporaryPaths } from '../../../../testing/god/backups.js'
 import { writeBackupFile } from '../../src/output/backup-target.js'
 
-const at = temporaryFolder()
+const at = temporaryPaths()
 const BACKUP = backupOf()
 
 async function* piecesOf(bytes: Uint8Array, end?: Error): AsyncGenerator<Uint8Array> {

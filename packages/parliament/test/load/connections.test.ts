@@ -106,8 +106,7 @@ test('OVERLOADED: a citizen that reads no replies is disconnected once 8 MiB wai
   const island = await Island.founded('alpha')
   const citizen = citizenOf(island, ['alpha'])
   await settled(island, citizen.put('large', 'x'.repeat(1024 * 1024)))
-  const slow = island.citizen('alpha')
-  slow.hello()
+  const slow = island.greeting('alpha')
   await island.pass(5)
   island.hub.cut('alpha', 'citizen')
   const asked = { type: 'inquiry', level: 'local', seen: 0, left: 5_000, body: getQuestion('large') } as const

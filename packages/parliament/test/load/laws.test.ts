@@ -36,8 +36,7 @@ const petition = (session: number, seq: number, acked = 0) =>
   ({ type: 'petition', session, seq, acked, left: 5_000, body: putBody('x', `${seq}`) }) as const
 
 function atDoor(island: Island, name = 'alpha'): TestCitizen {
-  const citizen = island.citizen(name)
-  citizen.hello()
+  const citizen = island.greeting(name)
   return citizen
 }
 

@@ -6,11 +6,7 @@ import { haveEnded } from '../../../../testing/processes/island.js'
 import { leftovers, NOTHING, nothingIsLeft } from './leftovers.js'
 import { kill, Terminal } from './terminal.js'
 
-let terminal: Terminal
-beforeEach(() => {
-  terminal = new Terminal()
-})
-afterEach(() => terminal.clear())
+const terminal = Terminal.forEachTest()
 
 const QUIET = ['--log-level', 'silent']
 

@@ -20,11 +20,7 @@ import { type Running, Terminal } from './terminal.js'
 
 /** The error codes and close codes of docs/ERRORS.md, as commands and sockets get them from a god and two priests. */
 
-let terminal: Terminal
-beforeEach(() => {
-  terminal = new Terminal()
-})
-afterEach(() => terminal.clear())
+const terminal = Terminal.forEachTest()
 
 /** Refuses decrees that contain "never". Its answers to inquiries are not those of the key-value law. */
 const HEADSTRONG = `export default class {

@@ -7,11 +7,7 @@ import { Terminal } from './terminal.js'
 
 /** How command lines are read, what is said about wrong ones, and what help and completions show. */
 
-let terminal: Terminal
-beforeEach(() => {
-  terminal = new Terminal()
-})
-afterEach(() => terminal.clear())
+const terminal = Terminal.forEachTest()
 
 const wordsOf = (line: string): string[] => line.split(' ').filter((word) => word !== '')
 

@@ -7,11 +7,7 @@ import { Terminal } from './terminal.js'
 
 /** Folders of priests that were deleted, or replaced by others. */
 
-let terminal: Terminal
-beforeEach(() => {
-  terminal = new Terminal()
-})
-afterEach(() => terminal.clear())
+const terminal = Terminal.forEachTest()
 
 const up = (dir: string, ...flags: readonly string[]) => [
   ...['up', '--dir', dir, '--port', '0', '--json', '--log-level', 'silent'],

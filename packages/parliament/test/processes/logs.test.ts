@@ -149,11 +149,7 @@ test('two citizens log their writes and take the lock in turn, and say so when t
 })
 
 describe('a priest alone', () => {
-  let terminal: Terminal
-  beforeEach(() => {
-    terminal = new Terminal()
-  })
-  afterEach(() => terminal.clear())
+  const terminal = Terminal.forEachTest()
   const PRIEST = ['priest', '--name', 'alpha', '--listen', '127.0.0.1:0']
   const LAW = `export default class { name = 'x'; version = 1
     apply() { return new Uint8Array() } query() { return new Uint8Array() } snapshot() { return new Uint8Array() } restore() {} }`

@@ -13,11 +13,7 @@ import { Terminal } from './terminal.js'
  * room.
  */
 
-let terminal: Terminal
-beforeEach(() => {
-  terminal = new Terminal()
-})
-afterEach(() => terminal.clear())
+const terminal = Terminal.forEachTest()
 
 const EVENT = { level: 50, time: 1_700_000_000_000, priest: 'alpha', event: 'hears', msg: 'hears nobody' }
 const PLAIN = /^\[[\d:.]+\] ERROR: alpha hears nobody$/

@@ -3,11 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { eventually } from '../../../../testing/eventually.js'
 import { type Running, Terminal } from './terminal.js'
 
-let terminal: Terminal
-beforeEach(() => {
-  terminal = new Terminal()
-})
-afterEach(() => terminal.clear())
+const terminal = Terminal.forEachTest()
 
 /** God, who founds a parliament of one priest. */
 async function startGod(): Promise<{ run: Running; url: string }> {

@@ -75,8 +75,20 @@ export interface StartOptions {
 
 /** Runs commands in a folder of its own, without the settings of this process. */
 export class Terminal {
-  readonly folder = mkdtempSync(join(tmpdir(), 'parliament-'))
+  private made: string | null = null
   private readonly running: Running[] = []
+
+  /** A terminal that each test finds empty. */
+  static forEachTest(): Terminal {
+    const terminal = new Terminal()
+    afterEach(() => terminal.clear())
+    return terminal
+  }
+
+  get folder(): string {
+    this.made ??= mkdtempSync(join(tmpdir(), 'parliament-'))
+    return this.made
+  }
 
   start(args: readonly string[], options: StartOptions = {}): Running {
     if (!existsSync(MAIN)) throw new Error('the command line is not built: npm run build')
@@ -125,9 +137,10 @@ export class Terminal {
   /** Kills what is still running, and removes the folder. */
   async clear(): Promise<void> {
     for (const { child } of this.running) child.kill('SIGKILL')
-    await Promise.all(this.running.map(({ ended }) => ended))
+    await Promise.all(this.running.splice(0).map(({ ended }) => ended))
     for (const pid of this.priestPids()) kill(pid)
     rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
+    this.made = null
   }
 
   private priestPids(): number[] {

@@ -4,8 +4,7 @@ import { TestGod } from '../../../../testing/priest/test-god.js'
 
 /** Checks that decrees pass: a citizen of this host opens a session. */
 const decrees = async (island: Island, host: Host): Promise<number> => {
-  const citizen = island.citizen(host.name)
-  citizen.hello()
+  const citizen = island.greeting(host.name)
   return await citizen.session()
 }
 

@@ -57,8 +57,7 @@ test('a priest without a president keeps the addresses of its roll, and names th
   god.tell('alpha', { type: 'addresses', addresses: Object.fromEntries(gone(128).slice(64)) })
   await island.pass(10)
   expect(await knownTo(island, 'alpha')).toHaveLength(64)
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   await island.pass(10)
   const welcome = citizen.replies.find((reply) => reply.type === 'welcome')
   expect(

@@ -6,8 +6,7 @@ const ENTRY_BYTES = 200
 
 test('all priests show how full the store is, warn at 80, 90 and 99%, and say when it has room again', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   const session = await citizen.session()
   let seq = 0
   const pass = async (body: Uint8Array) => {

@@ -36,8 +36,7 @@ class Putter {
   private seq = 0
 
   static async at(island: Island, host: Host): Promise<Putter> {
-    const citizen = island.citizen(host.name)
-    citizen.hello()
+    const citizen = island.greeting(host.name)
     return new Putter(citizen, await citizen.session())
   }
 

@@ -30,8 +30,7 @@ test('any priest has the state saved, and any other one goes on sending it', asy
   const decree = await save(first)
   const pieces = [await part(island, first, decree, null)]
   for (let offset = 0; ; offset += pieces.at(-1)?.length ?? 0) {
-    const next = island.citizen(NAMES[pieces.length % NAMES.length] ?? '')
-    next.hello()
+    const next = island.greeting(NAMES[pieces.length % NAMES.length] ?? '')
     const piece = await part(island, next, decree, offset)
     if (piece.length === 0) break
     pieces.push(piece)
@@ -48,8 +47,7 @@ test('a priest sends four backups at once; the next begins when one is complete,
   const decree = await save(first)
   await part(island, first, decree, null)
   const begin = async () => {
-    const citizen = island.citizen('alpha')
-    citizen.hello()
+    const citizen = island.greeting('alpha')
     const reply = await citizen.reply(citizen.ask({ type: 'saved', left: 1_000, decree, offset: null }))
     return { citizen, told: reply.type === 'error' ? reply.code : reply.type }
   }
@@ -82,8 +80,7 @@ test('it reads four pieces of a backup at a time', async () => {
 
 test('a parliament of a lower feature level saves nothing, and says why', async () => {
   const island = await Island.foundedWith({ latestLevel: 2 }, ...NAMES)
-  const citizen = island.citizen(island.follower.name)
-  citizen.hello()
+  const citizen = island.greeting(island.follower.name)
   expect(await citizen.reply(citizen.ask({ type: 'save', left: 5_000 }))).toMatchObject({
     type: 'error',
     code: 'BAD_REQUEST',

@@ -28,8 +28,7 @@ class Writer {
   }
 
   static async at(island: Island, name: string): Promise<Writer> {
-    const citizen = island.citizen(name)
-    citizen.hello()
+    const citizen = island.greeting(name)
     return new Writer(citizen, await citizen.session())
   }
 

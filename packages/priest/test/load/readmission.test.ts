@@ -5,8 +5,7 @@ import { TestGod } from '../../../../testing/priest/test-god.js'
 
 /** A citizen that always has eight requests for a session under way, and fails on any error. */
 function busy(island: Island, host: Host): { readonly go: () => void; readonly answered: () => number } {
-  const citizen = island.citizen(host.name)
-  citizen.hello()
+  const citizen = island.greeting(host.name)
   const open = new Set<number>()
   let answered = 0
   const go = () => {
@@ -122,8 +121,7 @@ test('without a majority a learner says that none can give it its seat back, and
 
 /** Checks that decrees pass: a citizen of this host opens a session. */
 const decree = async (island: Island, host: Host): Promise<number> => {
-  const citizen = island.citizen(host.name)
-  citizen.hello()
+  const citizen = island.greeting(host.name)
   return await citizen.session()
 }
 
@@ -142,8 +140,7 @@ test('a priest that has lost its ledger learns everything and does not vote, wit
     island.host(other).kill()
     await island.pass(200)
     const applied = wiped.status.applied
-    const citizen = island.citizen(wiped.name)
-    citizen.hello()
+    const citizen = island.greeting(wiped.name)
     const id = citizen.ask({ type: 'session', left: 3_000 })
     expect(await citizen.reply(id)).toMatchObject({ type: 'error' })
     expect(wiped.status.applied).toBe(applied)

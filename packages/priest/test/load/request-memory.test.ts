@@ -109,8 +109,7 @@ test('frames of 2 MiB with a short petition that waits and a long inquiry that i
 
 test('nor does a priest without a president keep them', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   for (const name of ['beta', 'gamma']) island.host(name).kill()
   await island.until(() => island.host('alpha').status.president === null)
   const before = bufferBytes()

@@ -15,8 +15,7 @@ async function parliament(names: readonly string[]) {
   const island = await Island.founded(...names)
   const { president } = island
   const others = names.filter((name) => name !== president.name).map((name) => island.host(name))
-  const citizen = island.citizen(others[0]?.name ?? president.name)
-  citizen.hello()
+  const citizen = island.greeting(others[0]?.name ?? president.name)
   const session = await citizen.session()
   let seq = 0
   /** Repeats a request that a change of the president has interrupted. @returns how long the answer took, ms */
@@ -102,8 +101,7 @@ test('a president that waits for disks which hang resigns in the end, since othe
   const { island, president, others } = await parliament(THREE)
   const hasResigned = () => president.log.some((line) => line.startsWith('resigned'))
   for (const { disk } of others) disk.hang()
-  const citizen = island.citizen(president.name)
-  citizen.hello()
+  const citizen = island.greeting(president.name)
   citizen.ask({ type: 'session', left: 60_000 })
   await island.pass(9_000)
   expect(hasResigned()).toBe(false)

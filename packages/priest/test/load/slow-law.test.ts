@@ -38,8 +38,7 @@ async function parliament(ms: number | Readonly<Record<string, number>>, names =
   await island.until(() => island.names.every((name) => island.host(name).status.president !== null))
   await island.pass(1_000)
   const { president } = island
-  const citizen = island.citizen(president.name)
-  citizen.hello()
+  const citizen = island.greeting(president.name)
   return { island, laws, president, citizen, session: await citizen.session() }
 }
 
@@ -100,8 +99,7 @@ test('parliament time does not fall under a new president whose law is behind', 
     island.names.find((name) => island.host(name).isUp && island.host(name).status.president === name)
   await island.until(() => successor() !== undefined)
   const name = successor() ?? president.name
-  const next = island.citizen(name)
-  next.hello()
+  const next = island.greeting(name)
   await next.reply(next.ask({ ...petition, seq: 1_002 }))
   const [before = 0, last = 0] = laws.get(name)?.times.slice(-2) ?? []
   expect(last).toBeGreaterThan(before)
@@ -140,8 +138,7 @@ test('decrees pass while the majority needs a priest whose law is far behind', a
   await island.until(() => alpha.status.president !== null)
   president.kill()
   await island.until(presides(island, ['beta']))
-  const next = island.citizen('beta')
-  next.hello()
+  const next = island.greeting('beta')
   await island.pass(500)
   const reply = await next.reply(
     next.ask({ type: 'petition', session, seq: 10_000, acked: 9_999, left: 3_000, body: BODY }),

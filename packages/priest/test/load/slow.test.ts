@@ -39,8 +39,7 @@ class Stream {
   }
 
   static async at(island: Island, name: string, bytes: number): Promise<Stream> {
-    const citizen = island.citizen(name)
-    citizen.hello()
+    const citizen = island.greeting(name)
     return new Stream(citizen, await citizen.session(), bytes)
   }
 
@@ -135,13 +134,11 @@ test('a peer that reads nothing costs a bounded buffer, then it is disconnected,
 
 test('a citizen that keeps asking and reads nothing gets errors and is then disconnected, while another is answered at once', async () => {
   const { island, president, one } = await parliament()
-  const writer = island.citizen(one.name)
-  writer.hello()
+  const writer = island.greeting(one.name)
   const session = await writer.session()
   const body = putBody('large', 'x'.repeat(MIB))
   await writer.reply(writer.ask({ type: 'petition', session, seq: 1, acked: 0, left: 5_000, body }))
-  const citizen = island.citizen(president.name)
-  citizen.hello()
+  const citizen = island.greeting(president.name)
   await island.pass(5)
   island.hub.cut(president.name, 'citizen')
   const unread = bytesSent(island, president.name, 'citizen')
@@ -171,8 +168,7 @@ test('with 1,024 citizens connected one more is refused, until one of them leave
   expect(late.connection).toBeNull()
   citizens[7]?.connection?.close(1000, '')
   await island.pass(2)
-  const next = island.citizen('alpha')
-  next.hello()
+  const next = island.greeting('alpha')
   expect(await next.session()).toBeGreaterThan(0)
 })
 
@@ -228,8 +224,7 @@ test('requests that a follower forwards over a slow link do not hold up its vote
     freeAt.set(way, Math.max(freeAt.get(way) ?? 0, now) + bytes / BYTES_PER_MS)
     return (freeAt.get(way) ?? now) - now + 1
   }
-  const citizen = island.citizen(follower)
-  citizen.hello()
+  const citizen = island.greeting(follower)
   const session = await citizen.session()
   const body = putBody('key', 'x'.repeat(10_000))
   for (let seq = 1; seq <= 1_000; seq++) citizen.ask({ type: 'petition', session, seq, acked: 0, left: 10_000, body })
@@ -242,7 +237,6 @@ test('decrees pass again 7 s after a firewall has forgotten all connections betw
   const island = await Island.founded('alpha', 'beta', 'gamma')
   for (const from of island.names) for (const to of island.names) island.hub.blackhole(from, to)
   await island.pass(7_000)
-  const citizen = island.citizen(island.president.name)
-  citizen.hello()
+  const citizen = island.greeting(island.president.name)
   expect(await citizen.reply(citizen.ask({ type: 'session', left: 1_000 }))).toMatchObject({ type: 'answer' })
 })

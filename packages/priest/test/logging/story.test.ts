@@ -23,8 +23,7 @@ async function settled(names = THREE) {
 
 /** @returns proposes writes without waiting for their answers */
 async function writerAt(island: Island, host: Host) {
-  const citizen = island.citizen(host.name)
-  citizen.hello()
+  const citizen = island.greeting(host.name)
   const session = await citizen.session()
   let seq = 0
   return (body = putBody('hidden key', 'hidden value')) =>

@@ -251,8 +251,7 @@ describe('the end of a book', () => {
 test('a priest that has left while it read its ledger opens no book, since the file may be its successor’s by then', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { follower: host } = island
-  const citizen = island.citizen(island.president.name)
-  citizen.hello()
+  const citizen = island.greeting(island.president.name)
   await citizen.session()
   await island.pass(200)
   void host.priest.leave()

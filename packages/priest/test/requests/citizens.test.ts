@@ -8,12 +8,10 @@ const word = (text: string) => [new TextEncoder().encode(text)]
 
 test('hello first: anything else closes that connection and no other', async () => {
   const island = await Island.founded('alpha')
-  const good = island.citizen('alpha')
-  good.hello()
+  const good = island.greeting('alpha')
   const rude = island.citizen('alpha')
   rude.ask({ type: 'status' })
-  const twice = island.citizen('alpha')
-  twice.hello()
+  const twice = island.greeting('alpha')
   twice.hello()
   const noise = island.citizen('alpha')
   noise.connection?.send(word('GET / HTTP/1.1'))
@@ -41,8 +39,7 @@ test('a citizen that says no hello in 3 s is closed; one that has said it stays'
 
 test('welcome says who is there; another parliament, or no version in common, closes', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
-  const citizen = island.citizen('beta')
-  citizen.hello()
+  const citizen = island.greeting('beta')
   await island.until(() => citizen.replies.length > 0)
   const [welcome] = citizen.replies
   expect(welcome).toMatchObject({
@@ -63,8 +60,7 @@ test('welcome says who is there; another parliament, or no version in common, cl
 test('requests of a single citizen are handled at once; those of several citizens wait for the end of the turn and share it', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { president } = island
-  const alone = island.citizen(president.name)
-  alone.hello()
+  const alone = island.greeting(president.name)
   const session = await alone.session()
   const petition = (seq: number) =>
     ({ type: 'petition', session, seq, acked: 0, left: 1_000, body: new Uint8Array([1]) }) as const
@@ -72,8 +68,7 @@ test('requests of a single citizen are handled at once; those of several citizen
   await alone.reply(alone.ask(petition(1)))
   expect(president.waitedFor.turns).toBe(waited.turns)
   expect(president.waitedFor.calls).toBeGreaterThan(waited.calls)
-  const other = island.citizen(president.name)
-  other.hello()
+  island.greeting(president.name)
   await island.pass(5)
   const shared = { ...president.waitedFor }
   await alone.reply(alone.ask(petition(2)))
@@ -85,8 +80,7 @@ test('a priest without a parliament says so', async () => {
   const island = new Island('alpha')
   void island.host('alpha').start()
   await island.pass(20)
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   expect(await citizen.reply(citizen.ask({ type: 'session', left: 100 }))).toMatchObject({ code: 'UNFOUNDED' })
   expect(citizen.replies[0]).toMatchObject({ type: 'welcome', parliament: null, president: null })
 })
@@ -116,8 +110,7 @@ test('a priest that is still opening its ledger does not say that it has no parl
   const island = await Island.founded('alpha')
   island.host('alpha').kill()
   void island.host('alpha').start()
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   const asked = citizen.ask({ type: 'session', left: 100 })
   expect(await citizen.reply(asked)).toMatchObject({
     code: 'NO_PRESIDENT',
@@ -131,8 +124,7 @@ test.each([45, 130, 333])(
   'a request with %i ms left gets its reply when they are over, however quiet the parliament is',
   async (left) => {
     const island = await Island.founded('alpha', 'beta', 'gamma')
-    const citizen = island.citizen(island.follower.name)
-    citizen.hello()
+    const citizen = island.greeting(island.follower.name)
     await island.pass(2_000)
     const early = citizen.ask({ type: 'inquiry', level: 'at-least', seen: 300, left, body: new Uint8Array(0) })
     const late = citizen.ask({
@@ -152,8 +144,7 @@ test.each([45, 130, 333])(
 
 test('a frame over the limit of the door closes that connection', async () => {
   const island = await Island.founded('alpha')
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   citizen.ask({ type: 'inquiry', level: 'local', seen: 0, left: 100, body: new Uint8Array(2 * 1024 * 1024) })
   await island.pass(5)
   expect(citizen.closed).toMatchObject({ code: 1009 })
@@ -163,8 +154,7 @@ test('a citizen that has too many requests open is OVERLOADED, and every request
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { follower } = island
   for (const name of island.names) if (name !== follower.name) island.host(name).kill()
-  const citizen = island.citizen(follower.name)
-  citizen.hello()
+  const citizen = island.greeting(follower.name)
   await island.until(() => follower.status.president === null)
   const asked = 16_384 + 10
   const requests = Array.from({ length: asked }, (_, i) => ({ type: 'session' as const, id: i + 1, left: 50 }))
@@ -179,8 +169,7 @@ test('a citizen that has too many requests open is OVERLOADED, and every request
 
 test('large petitions at once through a priest that does not preside are all answered', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
-  const citizen = island.citizen(island.follower.name)
-  citizen.hello()
+  const citizen = island.greeting(island.follower.name)
   const session = await citizen.session()
   const body = new Uint8Array(1_000_000)
   const ids = [1, 2, 3, 4, 5, 6].map((seq) =>
@@ -191,8 +180,7 @@ test('large petitions at once through a priest that does not preside are all ans
 
 test('a petition too large for a decree is refused, and the parliament goes on', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
-  const citizen = island.citizen(island.president.name)
-  citizen.hello()
+  const citizen = island.greeting(island.president.name)
   const session = await citizen.session()
   const body = new Uint8Array(1_500_000)
   const id = citizen.ask({ type: 'petition', session, seq: 1, acked: 0, left: 2_000, body })
@@ -203,11 +191,9 @@ test('a petition too large for a decree is refused, and the parliament goes on',
 test('requests that a leaving president has not proposed are answered by the next one', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { president, follower } = island
-  const citizen = island.citizen(follower.name)
-  citizen.hello()
+  const citizen = island.greeting(follower.name)
   await citizen.session()
-  const near = island.citizen(president.name)
-  near.hello()
+  const near = island.greeting(president.name)
   president.disk.hang()
   const underWay = near.ask({ type: 'session', left: 10_000 })
   await island.pass(5)
@@ -229,8 +215,7 @@ test('a forwarded part that cannot be read closes that connection, and nothing e
   await island.pass(5)
   expect(peer.closed).toMatchObject({ code: CLOSE.BAD_FRAME })
   expect(island.host('alpha').log.filter((line) => line.startsWith('fault:'))).toHaveLength(1)
-  const citizen = island.citizen('alpha')
-  citizen.hello()
+  const citizen = island.greeting('alpha')
   expect(await citizen.session()).toBeGreaterThan(0)
 })
 
@@ -260,8 +245,7 @@ test('when a priest fails, the replies of that turn are not sent, and the connec
 test('a priest that names others in its welcome also names their parliament, even while its law is read from the ledger', async () => {
   const island = await Island.founded('alpha')
   const alpha = island.host('alpha')
-  const writer = island.citizen('alpha')
-  writer.hello()
+  const writer = island.greeting('alpha')
   const session = await writer.session()
   // These decrees fill several pages, which take a while to read.
   for (let seq = 1; seq <= 5; seq++)
@@ -272,8 +256,7 @@ test('a priest that names others in its welcome also names their parliament, eve
   void alpha.start()
   const early: TestCitizen[] = []
   await island.until(() => {
-    const citizen = island.citizen('alpha')
-    citizen.hello()
+    const citizen = island.greeting('alpha')
     early.push(citizen)
     return alpha.status.president !== null
   })

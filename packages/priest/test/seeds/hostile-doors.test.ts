@@ -117,8 +117,7 @@ test.each(ATTACKS)(
     expect(total).toBeGreaterThan(CLOSED_MIN)
     expect(faults() - counted).toBe(total)
 
-    const citizen = island.citizen('alpha')
-    citizen.hello()
+    const citizen = island.greeting('alpha')
     const session = await citizen.session()
     expect(session).toBeGreaterThan(0)
     expect(({} as { all?: unknown; type?: unknown }).all).toBeUndefined()

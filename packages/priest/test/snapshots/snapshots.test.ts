@@ -22,8 +22,7 @@ class Writer {
   private seq = 0
 
   static async at(island: Island, host: Host): Promise<Writer> {
-    const citizen = island.citizen(host.name)
-    citizen.hello()
+    const citizen = island.greeting(host.name)
     return new Writer(citizen, await citizen.session())
   }
 
@@ -154,8 +153,7 @@ async function untilCut(island: Island, writer: Writer, some: readonly Host[]): 
 }
 
 const read = async (island: Island, host: Host, key: string): Promise<unknown> => {
-  const citizen = island.citizen(host.name)
-  citizen.hello()
+  const citizen = island.greeting(host.name)
   const reply = await citizen.reply(
     citizen.ask({ type: 'inquiry', level: 'linearizable', seen: 0, left: 5_000, body: getQuestion(key) }),
   )

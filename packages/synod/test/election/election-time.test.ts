@@ -33,8 +33,7 @@ describe('section 3.3.1: the election time fits slow machines and long ways', ()
 
   test('it stays as it is when a president’s process stood still, since no longer time would have helped', () => {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     chamber.wait(5 * electionMs)
     chamber.tick('alpha', { lateMs: 5 * electionMs })
     expect(chamber.presidents()).toEqual([])
@@ -91,8 +90,7 @@ test('a ballot for which the answers came while its author stood still goes on',
 
 test('a president is not stopped by its own clock between two votes for the first decree under way', () => {
   const chamber = new Chamber({ priests: 5, silent: true })
-  chamber.preside('alpha', ['beta', 'gamma'])
-  chamber.vote('alpha', 'beta', 'gamma')
+  chamber.install('alpha', ['beta', 'gamma'])
   chamber.petition('alpha', 'x')
   chamber.settle('alpha')
   const beatFor = (ms: number) => {

@@ -142,10 +142,7 @@ describe('section 3.3.1: picking a president', () => {
 
   test('a president whose beats no majority answers resigns, and tells citizens what was under way', () => {
     const chamber = new Chamber()
-    chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
-    })
+    chamber.install('alpha', ['beta'])
     const transcript = chamber.transcriptOf(() => {
       chamber.petition('alpha', 'x')
       chamber.wait(600)
@@ -180,8 +177,7 @@ alpha's clock ticks
 
   test('a priest whose disk is stalled keeps a president in office, also one whose own disk is', () => {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     for (let ms = 300; ms < 2_000; ms += 50) {
       chamber.tick('beta', { stalledMs: ms })
       chamber.tick('alpha', { stalledMs: ms })
@@ -194,8 +190,7 @@ alpha's clock ticks
 
   test('a president resigns when decrees are under way and none passes for an election time', () => {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     chamber.petition('alpha', 'x')
     for (let i = 0; i < 12; i++) {
       chamber.wait(50)
@@ -235,8 +230,7 @@ alpha's clock ticks
 
   test('learning from others that decrees under way have passed counts as progress', () => {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     chamber.petition('alpha', 'x', 'y')
     chamber.settle('alpha')
     // beta and gamma vote for x and their answers are lost. Then beta says that x has passed.

@@ -113,8 +113,7 @@ test('a priest whose ledger is found to be an old copy while it asks for a presi
   const chamber = new Chamber()
   const transcript = chamber.transcriptOf(() => {
     chamber.quietly(() => {
-      chamber.preside('gamma', ['beta'])
-      chamber.vote('gamma', 'beta')
+      chamber.install('gamma', ['beta'])
       chamber.crash('gamma')
       chamber.putBack('gamma', 0)
       chamber.restart('gamma', { meets: false })
@@ -183,8 +182,7 @@ describe('section 3.3.1: a president that leaves', () => {
   test('it hands over to a priest that holds all decrees, which stands without asking', () => {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('gamma', ['alpha', 'beta'])
-      chamber.vote('gamma', 'alpha', 'beta')
+      chamber.install('gamma', ['alpha', 'beta'])
       chamber.deliverAll('gamma', 'alpha')
       chamber.deliverAll('gamma', 'beta')
       chamber.petition('gamma', 'x')
@@ -237,8 +235,7 @@ beta receives from gamma: Failed 1:gamma
   test('it stays until its own ledger holds what has passed, so that it can answer its citizens', () => {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('gamma', ['alpha', 'beta'])
-      chamber.vote('gamma', 'alpha', 'beta')
+      chamber.install('gamma', ['alpha', 'beta'])
       chamber.petition('gamma', 'x')
     })
     const transcript = chamber.transcriptOf(() => {
@@ -269,8 +266,7 @@ gamma receives from itself: Voted 1:gamma: 2
 
   test('it names no successor when everyone leaves', () => {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('gamma', ['alpha', 'beta'])
-    chamber.vote('gamma', 'alpha', 'beta')
+    chamber.install('gamma', ['alpha', 'beta'])
     chamber.leave('gamma', { all: true })
     expect(chamber.isPresent('gamma')).toBe(false)
     expect(chamber.letters('gamma', null, 'Handover')).toEqual([])

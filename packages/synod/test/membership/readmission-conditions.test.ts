@@ -103,8 +103,7 @@ describe('a president that stops at any step of a change of the roll', () => {
 
 test('when a president stops in the middle of the window after a change, the next one fills the rest at once', () => {
   const chamber = new Chamber({ priests: 5, alpha: 8, silent: true, bounds: { pageBytes: 1 } })
-  chamber.preside('alpha', ['beta', 'gamma'])
-  chamber.vote('alpha', 'beta', 'gamma')
+  chamber.install('alpha', ['beta', 'gamma'])
   lose(chamber, 'epsilon')
   beat(chamber, 'alpha', 'beta', 'gamma', 'epsilon')
   for (let number = 2; number <= 4; number++) {
@@ -190,8 +189,7 @@ describe('a president that is told to leave', () => {
   function waiting(): Chamber {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta', 'gamma'])
-      chamber.vote('alpha', 'beta', 'gamma')
+      chamber.install('alpha', ['beta', 'gamma'])
       beat(chamber, 'alpha', 'beta', 'gamma')
       lose(chamber, 'gamma')
       chamber.deliverAll('alpha', 'gamma', 'Beat')
@@ -224,8 +222,7 @@ describe('a president that is told to leave', () => {
 test('a president begins no change of the roll before a decree of its own ballot has passed', () => {
   const chamber = new Chamber({ priests: 5 })
   chamber.quietly(() => {
-    chamber.preside('alpha', ['beta', 'gamma'])
-    chamber.vote('alpha', 'beta', 'gamma')
+    chamber.install('alpha', ['beta', 'gamma'])
     // x is decree 2. alpha, beta and gamma vote for it, and gamma's vote arrives late.
     chamber.petition('alpha', 'x')
     chamber.vote('alpha', 'beta')
@@ -298,8 +295,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   test('of two learners that cannot be readmitted now each is reported once', () => {
     const chamber = new Chamber({ priests: 5 })
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta', 'gamma'])
-      chamber.vote('alpha', 'beta', 'gamma')
+      chamber.install('alpha', ['beta', 'gamma'])
       for (const name of ['delta', 'epsilon']) lose(chamber, name)
       chamber.drop(null, null)
       chamber.wait(chamber.timing.electionMs)
@@ -318,8 +314,7 @@ alpha receives from gamma: SeatWanted, holds up to 1
   test('a second change waits until the window of the first has passed', () => {
     const chamber = new Chamber({ priests: 5, alpha: 3 })
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta', 'gamma'])
-      chamber.vote('alpha', 'beta', 'gamma')
+      chamber.install('alpha', ['beta', 'gamma'])
       for (const name of ['delta', 'epsilon']) lose(chamber, name)
       chamber.drop(null, null)
       beat(chamber, 'alpha', 'beta', 'gamma')

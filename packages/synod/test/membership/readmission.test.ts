@@ -200,8 +200,7 @@ test('a priest that loses its ledger twice gets a new incarnation each time, and
 
 test('a priest that learns of two changes at once reports from which decree on its own seat counts', () => {
   const chamber = new Chamber({ alpha: 3, priests: 5, silent: true })
-  chamber.preside('alpha', ['beta', 'delta'])
-  chamber.vote('alpha', 'beta', 'delta')
+  chamber.install('alpha', ['beta', 'delta'])
   lose(chamber, 'gamma')
   const gamma = chamber.core('gamma')
   const seat = (name: string, birth: string) => (given: Seat) =>
@@ -230,8 +229,7 @@ test('a priest that learns of two changes at once reports from which decree on i
 test('a readmitted priest that restarts before its seat counts keeps its incarnation', () => {
   for (const kept of [true, false]) {
     const chamber = new Chamber({ alpha: 3, bounds: { pageBytes: 1 }, silent: true })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     lose(chamber, 'gamma')
     chamber.drop(null, null)
     beat(chamber, 'alpha', 'beta', 'gamma')
@@ -279,8 +277,7 @@ test('ballots of gamma and of gamma.2 are different ballots, and only the ledger
 
 test('a president whose law is alpha decrees behind proposes nothing, since it does not know the roll', () => {
   const chamber = new Chamber({ alpha: 2, slowLaw: true, silent: true })
-  chamber.preside('alpha', ['beta'])
-  chamber.vote('alpha', 'beta')
+  chamber.install('alpha', ['beta'])
   expect(chamber.core('alpha').passedTo).toBe(1)
   const first = chamber.petition('alpha', 'a', 'b')
   expect([chamber.failed.get(first), chamber.failed.get(first + 1)]).toEqual([undefined, 'unproposed'])

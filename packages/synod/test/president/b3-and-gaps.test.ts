@@ -249,8 +249,7 @@ gamma receives from beta: LastVote 1:gamma, for 1-2; passed up to 0; voted in 1:
     const chamber = new Chamber()
     const transcript = chamber.transcriptOf(() => {
       chamber.quietly(() => {
-        chamber.preside('beta', ['alpha'])
-        chamber.vote('beta', 'alpha')
+        chamber.install('beta', ['alpha'])
         chamber.petition('beta', 'x')
         chamber.settle('beta')
         chamber.vote('beta', 'alpha')

@@ -5,8 +5,7 @@ describe('section 3.3.4: inquiries that a majority confirms', () => {
   test('an inquiry is confirmed when a majority answers a beat that was sent after it came', () => {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
+      chamber.install('alpha', ['beta'])
       chamber.petition('alpha', 'x')
       chamber.vote('alpha', 'beta')
     })
@@ -29,8 +28,7 @@ alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 2
   test('an answer to an earlier beat does not confirm it', () => {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
+      chamber.install('alpha', ['beta'])
       chamber.deliver('alpha', 'beta', 'Beat')
     })
     const transcript = chamber.transcriptOf(() => {
@@ -47,8 +45,7 @@ alpha receives from beta: BeatAnswer 1 of 1:alpha, holds up to 0
   test('many inquiries share a round, and those that come during it share the next', () => {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
+      chamber.install('alpha', ['beta'])
       chamber.drop('alpha', 'beta')
     })
     const transcript = chamber.transcriptOf(() => {
@@ -80,8 +77,7 @@ alpha receives from beta: BeatAnswer 3 of 1:alpha, holds up to 1
   test('inquiries that can wait send no beat, and the next regular one confirms them', () => {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
+      chamber.install('alpha', ['beta'])
       chamber.drop('alpha', 'beta')
     })
     const transcript = chamber.transcriptOf(() => {
@@ -155,8 +151,7 @@ alpha receives from beta: BeatAnswer 2 of 1:alpha, holds up to 1
 
   test('inquiries that come together share the first round, as far as there is room', () => {
     const chamber = new Chamber({ silent: true, bounds: { inquiries: 2 } })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     chamber.drop(null, null)
     chamber.step('alpha', { type: 'Inquiry', tags: [1, 2, 3] })
     chamber.deliver('alpha', 'beta', 'Beat')
@@ -280,8 +275,7 @@ gamma receives from alpha: Beat 2 of 1:alpha, without a majority; passed up to 1
   test('a round that began in one ballot is not confirmed by answers to the next one', () => {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
+      chamber.install('alpha', ['beta'])
       chamber.drop('alpha', 'beta')
     })
     const transcript = chamber.transcriptOf(() => {
@@ -370,8 +364,7 @@ gamma receives from delta: BeatAnswer 3 of 1:gamma, holds up to 2
     const chamber = new Chamber({ priests: 5, alpha: 2, bounds: { pageBytes: 1 }, slowLaw: true })
     const old = chamber.priestOf('epsilon')
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta', 'delta'])
-      chamber.vote('alpha', 'beta', 'delta')
+      chamber.install('alpha', ['beta', 'delta'])
       chamber.apply('alpha')
       lose(chamber, 'epsilon')
       beat(chamber, 'alpha', 'beta', 'gamma', 'delta', 'epsilon')

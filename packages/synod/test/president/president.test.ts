@@ -16,8 +16,7 @@ test.each(['looks at the clock first', 'is heard with its beats first', 'is hear
   'a president that is deposed while it sleeps, and %s when it wakes, passes and confirms nothing',
   (how) => {
     const chamber = new Chamber({ silent: true })
-    chamber.preside('alpha', ['beta'])
-    chamber.vote('alpha', 'beta')
+    chamber.install('alpha', ['beta'])
     chamber.settleAll()
     const old = chamber.core('alpha').nextBal
     const x = chamber.petition('alpha', 'x')
@@ -201,8 +200,7 @@ describe('a ballot that was raised above a higher promise left over from isolati
   test('it carries on with the petitions that were under way', () => {
     const chamber = new Chamber()
     chamber.quietly(() => {
-      chamber.preside('alpha', ['beta'])
-      chamber.vote('alpha', 'beta')
+      chamber.install('alpha', ['beta'])
       chamber.petition('alpha', 'x')
       chamber.settle('alpha')
       chamber.wait(10)

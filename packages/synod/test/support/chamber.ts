@@ -157,6 +157,12 @@ export class Chamber extends ScriptedParliament {
     this.settle(president)
   }
 
+  /** The priest presides by these others, and they have passed its olive-day. The transcript leaves that out. */
+  install(name: string, others: readonly string[]): void {
+    this.preside(name, others)
+    this.quietly(() => this.vote(name, ...others))
+  }
+
   // Running by itself.
 
   /** Every message arrives and every write is synced, until nothing more happens. No time goes by. */

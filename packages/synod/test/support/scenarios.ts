@@ -5,8 +5,7 @@ import type { Letter } from './scripted-parliament.js'
 /** A parliament in which alpha presides over beta and gamma, and one decree has passed. */
 export function presidedOver(options: ChamberOptions = {}): Chamber {
   const chamber = new Chamber({ silent: true, ...options })
-  chamber.preside('alpha', ['beta', 'gamma'])
-  chamber.vote('alpha', 'beta', 'gamma')
+  chamber.install('alpha', ['beta', 'gamma'])
   chamber.settleAll()
   chamber.wait(chamber.timing.passedToMs)
   for (const name of ['beta', 'gamma']) chamber.tick(name)
