@@ -1,8 +1,11 @@
+import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { type Package, type Repository, readRepository, violations } from './boundaries.js'
+import { foreignImports, type Package, type Repository, readRepository, violations } from './boundaries.js'
 import { sourceFacts } from './source-facts.js'
 
-const repository = readRepository(join(__dirname, '..'))
+const root = join(__dirname, '..')
+const repository = readRepository(root)
 
 /** The repository with one package changed. */
 function withPackage(name: string, change: (each: Package) => Partial<Package>): Repository {
@@ -23,6 +26,25 @@ function violationsBy(name: string, text: string, path = 'new.ts'): string[] {
 
 test('every package imports only from lower floors, has no circle, and declares its imports', () => {
   expect(violations(repository)).toEqual([])
+})
+
+test('tests and tools import nothing from the folders of another package', () => {
+  const words = ['ls-files', '-co', '--exclude-standard', '*.ts', '*.js']
+  const paths = execFileSync('git', words, { cwd: root, encoding: 'utf8' }).trim().split('\n')
+  const read = (path: string) => (existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : '')
+  expect(paths.flatMap((path) => foreignImports(path, read(path)))).toEqual([])
+})
+
+test.each([
+  ['packages/god/test/a.ts', '../../priest/test/b.js', 1],
+  ['packages/god/test/a.ts', '../../priest/src/b.js', 1],
+  ['packages/god/test/a.ts', '../../../checks/b.js', 1],
+  ['packages/simulator/test/seeds/a.ts', '../../../law/test/b.js', 1],
+  ['testing/a.ts', '../packages/god/test/b.js', 1],
+  ['packages/god/test/a.ts', '../../../testing/b.js', 0],
+  ['testing/a.ts', '../packages/god/src/b.js', 0],
+])('an import in %s of %s makes %i violations', (path, module, count) => {
+  expect(foreignImports(path, `import { b } from '${module}'`)).toHaveLength(count)
 })
 
 test.each([

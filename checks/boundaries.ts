@@ -63,6 +63,29 @@ interface TsConfig {
   readonly references?: readonly { readonly path: string }[]
 }
 
+/** These tests plant bugs in the inner files of other packages, for the simulator to find. */
+const PLANTS_BUGS = 'packages/simulator/test/seeds/'
+
+/**
+ * What a test or a tool may not import: the tests of another package, and for the test of a package also that one's
+ * sources, or a check. What they share belongs in `testing/`.
+ *
+ * @param path from the repository's folder, with slashes
+ */
+export function foreignImports(path: string, text: string): string[] {
+  const own = /^packages\/[^/]+\//.exec(path)?.[0]
+  const isForeign = (file: string) =>
+    own === undefined
+      ? /^packages\/[^/]+\/test\//.test(file)
+      : /^(?:packages|checks)\//.test(file) &&
+        !file.startsWith(own) &&
+        !(path.startsWith(PLANTS_BUGS) && /\/src\//.test(file))
+  return [...text.matchAll(/\b(?:from|import|require|mock)[ (]'(\.[^']*)'/g)]
+    .map(([, module = '']) => posix.join(posix.dirname(path), module))
+    .filter(isForeign)
+    .map((file) => `${path} imports ${file}: move what they share to testing/`)
+}
+
 const readJson = <T>(path: string): T => JSON.parse(readFileSync(path, 'utf8'))
 const referencesOf = (config: TsConfig) => (config.references ?? []).map(({ path }) => basename(path))
 

@@ -1,10 +1,10 @@
 import { MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { pino } from 'pino'
+import { FORGET_MS } from '../../../testing/internals.js'
 import type { HostOptions } from '../../../testing/priest/host.js'
 import { RollIsland } from '../../../testing/priest/roll-island.js'
 import { TestPeer } from '../../../testing/priest/test-peer.js'
-import { FORGET_MS } from '../../priest/src/god/address-book.js'
 import { God } from '../src/index.js'
 
 /** Real gods and real priests in memory, while rolls and addresses change. */

@@ -5,7 +5,7 @@ import { LEVELS, type ParliamentError } from '@paxon/wire'
 import { settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
 import { HttpIsland } from '../../../../testing/http/http-island.js'
-import { ROUTES } from '../../../http/src/routes.js'
+import { ROUTES } from '../../../../testing/internals.js'
 
 /** Every request against every kind of right. All keys and locks of the rows begin with `a/`. */
 

@@ -4,9 +4,9 @@ import { Priest } from '@paxon/priest'
 import { type CitizenReply, CLOSE, LEVELS, textOf, utf8 } from '@paxon/wire'
 import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
+import { FAULT_PAUSE_MS } from '../../../../testing/internals.js'
 import { CountingLaw } from '../../../../testing/law/helpers.js'
 import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
-import { FAULT_PAUSE_MS } from '../../../priest/src/logging/fault-log.js'
 
 const PREFIXES = { billing: { read: ['cfg/'], write: ['billing/'] }, shop: { write: ['shop/'] } }
 const left = 5_000

@@ -2,9 +2,8 @@ import type { Citizen, ListedLock, WebLock } from '@paxon/citizen'
 import { leaseBody, lockBody, shareBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Following, OpenWatches } from '../../../../testing/internals.js'
 import { Island } from '../../../../testing/priest/island.js'
-import { Following } from '../../../citizen/src/watches/following.js'
-import { OpenWatches } from '../../../citizen/src/watches/watch.js'
 
 /** Shared locks, freeing, and the Web Locks API, with real priests. */
 

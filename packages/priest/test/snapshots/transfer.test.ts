@@ -1,7 +1,7 @@
 import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, type Name, nameOf } from '@paxon/synod'
-import { PIECE_BYTES } from '../../../ledger/src/snapshots/snapshot-file.js'
+import { PIECE_BYTES } from '../../../../testing/internals.js'
 import { silentLog } from '../../src/logging/log.js'
 import type { SnapshotPart } from '../../src/snapshots/parts.js'
 import { SnapshotReceiver } from '../../src/snapshots/receiver.js'
