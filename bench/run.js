@@ -27,7 +27,7 @@ Measures three priests in turn with etcd, with Redlock, and with three processes
 --rounds       how many rounds
 --seconds      how long each measurement takes
 --warm-up      how many seconds each side is warmed up with its loads; 0 measures it directly after its start
---asked        fails if the medians of the puts miss the lower bounds in docs/PERFORMANCE.md
+--asked        fails if the medians of the puts miss the lower bounds in docs/internals/BENCHMARKS.md
 --at-least     fails if the product stays below this part of the baseline in every round, with 64 or with 256 in flight
 --etcd         compares puts with this program alone, through a bare gRPC client that needs no installation
 --messagebook  compares three parliaments: without, with whole and with short messagebooks
