@@ -137,12 +137,12 @@ test.each([
 test('in priest, requests/ uses its neighbours, and they use neither it nor each other', () => {
   const importing = (folder: string, other: string) =>
     violationsBy('priest', `import type { X } from '../${other}/x.js'`, `${folder}/new.ts`)
-  expect(importing('requests', 'watches')).toEqual([])
-  expect(importing('watches', 'requests')).toEqual([
-    'packages/priest/src/watches/new.ts imports requests/x.ts, but requests/ is not below watches/',
+  expect(importing('requests', 'store')).toEqual([])
+  expect(importing('store', 'requests')).toEqual([
+    'packages/priest/src/store/new.ts imports requests/x.ts, but requests/ is not below store/',
   ])
   expect(importing('snapshots', 'requests')).toHaveLength(1)
-  expect(importing('snapshots', 'watches')).toHaveLength(1)
+  expect(importing('snapshots', 'store')).toHaveLength(1)
 })
 
 test('package.json and tsconfig.json must name exactly the packages that are imported', () => {

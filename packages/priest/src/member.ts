@@ -3,13 +3,12 @@ import {
   decodeEnvelope,
   encodeEnvelope,
   FIRST_LEVEL,
-  KeyValueLaw,
   type Law,
   LawExecutor,
   SNAPSHOTS_LEVEL,
 } from '@paxon/law'
-import { DISK_RESERVE_BYTES, type Ledger } from '@paxon/ledger'
-import type { Clock, Messenger } from '@paxon/messenger'
+import type { Ledger } from '@paxon/ledger'
+import type { Messenger } from '@paxon/messenger'
 import {
   type Bounds,
   type Decree,
@@ -19,16 +18,14 @@ import {
   heldToOf,
   type Identity,
   LegislatorCore,
-  type Message,
   type Name,
   type Notice,
-  type Seat,
   type Tag,
   type Timing,
 } from '@paxon/synod'
 import type { LawState, PeerFrame, RollState } from '@paxon/wire'
 import { Attendance } from './attendance.js'
-import type { Carrier } from './carrier.js'
+import { DiskSpace } from './disk-space.js'
 import type { Environment } from './environment.js'
 import { DIGESTS, decodeDigests, encodeDigests } from './law/digests.js'
 import { LastDecrees } from './law/last-decrees.js'
@@ -37,37 +34,32 @@ import { ParliamentTime } from './law/parliament-time.js'
 import { replayLedger } from './law/replay.js'
 import { restoreLaw } from './law/restore-law.js'
 import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll.js'
-import { LeaseKeeper, OWN_TAG } from './leases/lease-keeper.js'
 import { FaultLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
-import { logExtendedStore, logNotice, PresidentLog, StallLog, StoreLog } from './logging/member-log.js'
+import { logNotice, PresidentLog, StallLog } from './logging/member-log.js'
 import { logRoll } from './logging/roll-log.js'
 import { Story } from './logging/story.js'
-import { type LoopListener, type PeerSender, PriestLoop } from './loop.js'
+import { type LoopListener, PriestLoop } from './loop.js'
 import type { Messagebook } from './messagebook/messagebook.js'
 import type { Counts } from './metrics/counts.js'
 import { REQUEST_LIMITS, type RequestLimits } from './overload.js'
+import { OwnDecrees } from './own-decrees.js'
 import type { KnownBatches } from './peer-hello.js'
 import type { CitizensDoor } from './requests/citizens-door.js'
 import type { Life } from './requests/forwarding.js'
 import { RequestTable } from './requests/request-table.js'
-import { SWEEP_TAG, Sweeper } from './requests/sweeper.js'
 import { BackupSender } from './snapshots/backup-sender.js'
 import { SNAPSHOTS } from './snapshots/parts.js'
-import { type MemberFacts, SAVE, type Snapshots } from './snapshots/snapshots.js'
-import { Watches } from './watches/watches.js'
+import type { MemberFacts, Snapshots } from './snapshots/snapshots.js'
+import { Store } from './store/store.js'
 
 export interface MemberOptions {
-  readonly me: Identity
   readonly founding: Founding
   /** Why this birth must not vote any more; null when it may. */
   readonly doubted: string | null
-  readonly batch: number
   readonly ledger: Ledger
   readonly law: Law
-  readonly messenger: PeerSender &
-    Carrier &
-    Pick<Messenger, 'isConnected' | 'connectedNames' | 'whyUnconnected' | 'doubledNames'>
+  readonly messenger: Messenger
   readonly door: CitizensDoor
   readonly environment: Environment
   /** Marks the requests that this member forwards. */
@@ -85,15 +77,9 @@ export interface MemberOptions {
   readonly latestLevel: number
   /** Opens the messagebook; returns null where none is kept. */
   readonly openBook: (core: LegislatorCore, durableState: DurableState) => Messagebook | null
-  /**
-   * Whether the priest still wants to take part. It may have left or stopped while the law was read from the ledger.
-   */
+  /** Whether the priest still wants to take part. It may have left or stopped while its ledger was read. */
   readonly isWanted: () => boolean
   readonly onBroken: (error: Error) => void
-  /** The parliament has reached this feature level, or had reached it before. */
-  readonly onLevel: (level: number) => void
-  /** The law says something else of the roll than in the last turn. */
-  readonly onRoll: () => void
   /** Called with each tick. @param roll null while the law may have an old one */
   readonly onTick: (now: number, roll: RollState | null, hearsPresident: boolean) => void
   /** The core has left the chamber. */
@@ -101,9 +87,6 @@ export interface MemberOptions {
   /** The ledger is in doubt, and a record in it says so. */
   readonly onDoubted: (member: Member) => void
 }
-
-/** Marks the petition that asks for a snapshot. Those of the request table count from 1. */
-const SAVE_TAG = -1
 
 /**
  * After decrees have passed, the ledger remembers how far those of the peers have got: with the next batch, at most
@@ -114,7 +97,7 @@ const REMEMBER_MS = 250
 /** How often the deadlines of requests are checked, ms. */
 const EXPIRE_MS = 100
 
-/** A priest that belongs to a parliament. Connects its core, loop, law and request table with each other. */
+/** A priest that belongs to a parliament. It connects its core, loop, law, store and request table. */
 export class Member implements LoopListener, MemberFacts {
   readonly core: LegislatorCore
   readonly loop: PriestLoop
@@ -122,30 +105,27 @@ export class Member implements LoopListener, MemberFacts {
   readonly lawKeeper: LawKeeper
   readonly backups: BackupSender
   readonly attendance: Attendance
-  /**
-   * The law if it is the key-value store or extends it, so that its keys can be counted and watched; null for any other.
-   * All that needs a feature level is only for `executor.builtIn`: telling a subclass the level would change its answers.
-   */
-  readonly store: KeyValueLaw | null
-  private readonly leaseKeeper: LeaseKeeper
-  private readonly sweeper: Sweeper
-  readonly watches: Watches
+  /** Null with a law of the user's own. */
+  readonly store: Store | null
+  private readonly own: OwnDecrees
   readonly lastDecrees: LastDecrees
   private readonly messagebook: Messagebook | null
   private readonly options: MemberOptions
   private readonly time: ParliamentTime
   private readonly stallLog: StallLog
-  private readonly storeLog: StoreLog | null
   private readonly presidentLog: PresidentLog
   private readonly faultLog: FaultLog
   readonly diskSpace: DiskSpace
   private expiredAt = 0
   /** The roll at the end of the last turn, and whether this priest was removed from it. */
   private lastRoll: { readonly state: RollState; readonly isRemoved: boolean }
-  /** As president it has asked for a snapshot, and that decree has not passed. */
-  private isSaveUnderWay = false
-  /** Whether citizens watch here, as the core was last told. */
-  private isWatched = false
+  /** Whether it has asked for a snapshot as president, and that decree has not passed. */
+  private readonly save = {
+    isUnderWay: false,
+    failed() {
+      this.isUnderWay = false
+    },
+  }
   /** When the ledger last remembered how far its peers were, and what had passed by then. */
   private remembered: { readonly at: number; readonly passedTo: number }
 
@@ -166,22 +146,22 @@ export class Member implements LoopListener, MemberFacts {
     }
     const upTo = heldToOf(durableState)
     const lastDecrees = new LastDecrees(options.law.name)
+    const onApplied = (number: number, decree: Decree, outcome: DecreeOutcome) => {
+      lastDecrees.add(number, decree, outcome)
+      snapshots.applied(number, decree, outcome, executor)
+    }
     const replayed = (error: Error | null) =>
       done(error ?? new Member(options, durableState, executor, firstState, lastDecrees))
     restoreLaw({ ledger, executor, firstState, upTo, log }, (error) => {
       if (!isWanted()) return
       if (error !== null) return done(error)
-      const onApplied = (number: number, decree: Decree, outcome: DecreeOutcome) => {
-        lastDecrees.add(number, decree, outcome)
-        snapshots.applied(number, decree, outcome, executor)
-      }
       replayLedger(ledger, executor, upTo, replayed, { isWanted, onApplied })
     })
   }
 
   /**
-   * @param durableState must not be kept: the core and the messagebook remove each vote from it once its decree has
-   * passed
+   * @param durableState must not be kept, also not through a closure of `enter`: its votes would stay in memory after
+   * their decrees have passed
    */
   private constructor(
     options: MemberOptions,
@@ -190,13 +170,13 @@ export class Member implements LoopListener, MemberFacts {
     firstState: Uint8Array,
     lastDecrees: LastDecrees,
   ) {
-    const { me, founding, doubted, batch, ledger, messenger, environment, timing, bounds } = options
+    const { founding, doubted, ledger, messenger, environment, timing, bounds, log, roundTripMs } = options
+    const { me, batch } = ledger.opened
     const { clock, chance, endOfTurn, endOfCall } = environment
     this.options = options
     this.lastDecrees = lastDecrees
-    this.store = options.law instanceof KeyValueLaw ? options.law : null
     this.time = new ParliamentTime(clock)
-    this.core = new LegislatorCore({
+    const core = new LegislatorCore({
       me,
       founding,
       durableState,
@@ -216,7 +196,8 @@ export class Member implements LoopListener, MemberFacts {
       timing,
       bounds,
     })
-    this.messagebook = options.openBook(this.core, durableState)
+    this.core = core
+    this.messagebook = options.openBook(core, durableState)
     this.lawKeeper = new LawKeeper({
       me: me.birth,
       lawName: options.law.name,
@@ -225,88 +206,25 @@ export class Member implements LoopListener, MemberFacts {
       ledger,
       clock,
       roll: () => this.core.roll,
-      log: options.log,
+      log,
       onCarriedOut: (number, decree, outcome) => {
         lastDecrees.add(number, decree, outcome)
         options.snapshots.applied(number, decree, outcome, executor)
       },
       onWrong: () => options.snapshots.lawWasWrong(),
       onDigests: () => this.sendDigests(...messenger.connectedNames()),
-      onApplied: (number, outcome) => this.appliedInRebuild(number, outcome),
+      onApplied: (number, outcome) => {
+        this.onApplied(number, outcome)
+        this.loop.appliedInRebuild(number, outcome)
+      },
       onState: (state) => this.lawStateChanged(state),
       onDoubt: (why) => this.loop.post({ type: 'Doubt', why }),
       onBroken: options.onBroken,
     })
-    this.diskSpace = new DiskSpace({
-      ledger,
-      clock,
-      log: options.log,
-      onChange: (full) => this.loop.step({ type: 'Disk', full }),
-    })
-    this.leaseKeeper = new LeaseKeeper({
-      core: this.core,
-      law: this.lawKeeper,
-      leases: executor.builtIn,
-      clock,
-      propose: (decree) => this.loop.step({ type: 'Petition', petitions: [{ decree, tag: OWN_TAG }] }),
-      goAbove: (ballot) => this.loop.step({ type: 'GoAbove', ballot }),
-    })
-    this.sweeper = new Sweeper({
-      core: this.core,
-      law: this.lawKeeper,
-      keys: executor.builtIn,
-      time: this.time,
-      propose: (decree) => this.loop.step({ type: 'Petition', petitions: [{ decree, tag: SWEEP_TAG }] }),
-      goAbove: (ballot) => this.loop.step({ type: 'GoAbove', ballot }),
-    })
-    this.watches = new Watches({
-      me: me.name,
-      clock,
-      law: this.store,
-      keeper: this.lawKeeper,
-      refusalForLevel: (body) => this.requestTable.refusalForLevel({ type: 'inquiry', body }),
-      hearsPresident: () => this.core.presidentName !== null && !this.core.isBehind,
-    })
-    this.requestTable = new RequestTable({
-      me: me.name,
-      parliament: founding.parliament,
-      life: options.life,
-      core: this.core,
-      roundTripMs: options.roundTripMs,
-      law: this.lawKeeper,
-      leases: this.leaseKeeper,
-      sweeper: this.sweeper,
-      lawName: options.law.name,
-      isBuiltIn: executor.builtIn !== null,
-      copies: this.watches.copies,
-      roll: () => rollAnswerOf(this.lawKeeper.roll, this.core, messenger),
-      onLawThrew: (error) => this.faultLog.unanswered(options.law.name, error),
-      clock,
-      time: this.time,
-      carrier: messenger,
-      limits: { ...REQUEST_LIMITS, ...options.requestLimits },
-      isSyncing: () => ledger.syncingSince !== null,
-    })
-    this.backups = new BackupSender({
-      me: me.name,
-      ledger,
-      clock,
-      whyNotSaved: (decree) => options.snapshots.whyNotSaved(decree),
-      facts: () => ({
-        parliament: founding.parliament,
-        level: this.level,
-        law: { name: options.law.name, version: options.law.version },
-        alpha: founding.alpha,
-        priests: this.core.roll.map(({ name }) => name),
-      }),
-    })
-    this.attendance = new Attendance({ core: this.core, messenger, electionMs: timing.electionMs }, clock.now())
-    const isKeyValue = this.store !== null
-    const { log, roundTripMs } = options
-    const story = new Story({ log, core: this.core, attendance: this.attendance, isKeyValue, roundTripMs }, clock.now())
+    this.diskSpace = new DiskSpace({ ledger, clock, log, onChange: (full) => this.loop.step({ type: 'Disk', full }) })
     this.loop = new PriestLoop({
       me,
-      core: this.core,
+      core,
       ledger,
       messenger,
       law: this.lawKeeper,
@@ -321,35 +239,49 @@ export class Member implements LoopListener, MemberFacts {
       },
       onBroken: options.onBroken,
     })
-    this.requestTable.connect(this.loop)
-    this.faultLog = new FaultLog(options.log, clock)
-    this.presidentLog = new PresidentLog(options.log, this.core)
-    this.stallLog = new StallLog(options.log, ledger, clock.now(), timing.electionMs)
-    this.storeLog = this.store && new StoreLog(options.log, this.store)
-    if (this.store !== executor.builtIn) logExtendedStore(options.log)
+    this.own = new OwnDecrees(core, this.lawKeeper, this.loop)
+    const shared = { me: me.name, core, loop: this.loop, clock, time: this.time }
+    this.store = Store.of(options.law, { ...shared, keeper: this.lawKeeper, own: this.own, log })
+    this.requestTable = new RequestTable({
+      ...shared,
+      parliament: founding.parliament,
+      life: options.life,
+      roundTripMs,
+      law: this.lawKeeper,
+      store: this.store,
+      lawName: options.law.name,
+      roll: () => rollAnswerOf(this.lawKeeper.roll, core, messenger),
+      onLawThrew: (error) => this.faultLog.unanswered(options.law.name, error),
+      carrier: messenger,
+      limits: { ...REQUEST_LIMITS, ...options.requestLimits },
+      isSyncing: () => ledger.syncingSince !== null,
+    })
+    this.backups = new BackupSender({
+      me: me.name,
+      ledger,
+      clock,
+      whyNotSaved: (decree) => options.snapshots.whyNotSaved(decree),
+      facts: () => ({
+        parliament: founding.parliament,
+        level: this.lawKeeper.level,
+        law: { name: options.law.name, version: options.law.version },
+        alpha: founding.alpha,
+        priests: this.core.roll.map(({ name }) => name),
+      }),
+    })
+    this.attendance = new Attendance({ core, messenger, electionMs: timing.electionMs }, clock.now())
+    const isKeyValue = this.store !== null
+    const story = new Story({ log, core, attendance: this.attendance, isKeyValue, roundTripMs }, clock.now())
+    this.faultLog = new FaultLog(log, clock)
+    this.presidentLog = new PresidentLog(log, core)
+    this.stallLog = new StallLog(log, ledger, clock.now(), timing.electionMs)
     this.levelReached(executor.level)
     this.lastRoll = { state: this.lawKeeper.roll, isRemoved: this.core.isRemoved }
     this.remembered = { at: clock.now(), passedTo: this.core.passedTo }
   }
 
-  get roll(): readonly Seat[] {
-    return this.core.roll
-  }
-
   get alpha(): number {
     return this.options.founding.alpha
-  }
-
-  get level(): number {
-    return this.lawKeeper.level
-  }
-
-  get watchedBytes(): number {
-    return this.watches.bytes
-  }
-
-  get heldTo(): number {
-    return this.core.heldTo
   }
 
   /**
@@ -364,7 +296,11 @@ export class Member implements LoopListener, MemberFacts {
   /** A frame from a peer: messages of the protocol, and parts for the law and the request table. @throws BadFrame */
   received(from: Identity, frame: PeerFrame): void {
     this.attendance.heard(from)
-    for (const message of frame.messages) this.receivedMessage(from, message)
+    for (const message of frame.messages) {
+      if (message.type === 'Beat' || message.type === 'BeatAnswer')
+        this.options.knownBatches.batchReceived(from.birth, message.batch)
+      this.loop.post({ type: 'Received', from, message })
+    }
     for (const part of frame.forwarded) {
       if (part[0] === DIGESTS) this.lawKeeper.receiveDigests(from.birth, decodeDigests(part))
       else if (part[0] === SNAPSHOTS) this.options.snapshots.received(from, part)
@@ -374,28 +310,24 @@ export class Member implements LoopListener, MemberFacts {
 
   /** Sends this priest's digests to those of the named peers that are connected. */
   sendDigests(...names: readonly Name[]): void {
-    const { messenger, me } = this.options
+    const { messenger } = this.options
     const part = encodeDigests(this.lawKeeper.ownDigests)
-    for (const name of names) if (name !== me.name && messenger.isConnected(name)) messenger.forward(name, part)
+    for (const name of names)
+      if (name !== this.core.me.name && messenger.isConnected(name)) messenger.forward(name, part)
     this.loop.schedule()
   }
 
   private lawStateChanged(state: LawState): void {
     this.loop.post({ type: 'Law', answers: state === 'good' })
     this.requestTable.lawStateChanged()
-    this.watches.lawStateChanged(state)
-  }
-
-  private appliedInRebuild(number: number, outcome: DecreeOutcome): void {
-    this.onApplied(number, outcome)
-    this.loop.appliedInRebuild(number, outcome)
+    this.store?.watches.lawStateChanged(state)
   }
 
   /** From here on older programs must neither open this ledger nor take part: they would go on wrongly. */
   private levelReached(level: number): void {
     if (level === FIRST_LEVEL) return
     this.options.ledger.raiseFormat(level)
-    this.options.onLevel(level)
+    this.options.messenger.endOlderThan(level)
   }
 
   /**
@@ -413,18 +345,12 @@ export class Member implements LoopListener, MemberFacts {
     }
   }
 
-  private receivedMessage(from: Identity, message: Message): void {
-    if (message.type === 'Beat' || message.type === 'BeatAnswer')
-      this.options.knownBatches.batchReceived(from.birth, message.batch)
-    this.loop.post({ type: 'Received', from, message })
-  }
-
   /** Ends all turns, after a reply to every request that is still open. */
   stop(): void {
     this.lawKeeper.stop()
     this.requestTable.end()
     this.backups.stop()
-    this.watches.end()
+    this.store?.watches.end()
     this.options.door.flush()
     this.options.door.flushForwarded()
     this.loop.stop()
@@ -441,29 +367,26 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onProposed(tag: Tag, number: number): void {
-    if (tag === OWN_TAG) this.leaseKeeper.proposed(number)
-    else if (tag === SWEEP_TAG) this.sweeper.proposed(number)
-    else if (tag !== SAVE_TAG) this.requestTable.proposed(tag, number)
+    if (tag > 0) this.requestTable.writes.proposed(tag, number)
+    else this.own.proposerOf(tag)?.proposed?.(number)
   }
 
   onFailed(tag: Tag, why: 'unproposed' | 'abandoned'): void {
-    if (tag === SAVE_TAG) this.isSaveUnderWay = false
-    else this.requestTable.failed(tag, why)
+    if (tag > 0) this.requestTable.failed(tag, why)
+    else this.own.proposerOf(tag)?.failed?.()
   }
 
   onConfirmed(tag: Tag, atLeast: number): void {
-    this.requestTable.inquiryConfirmed(tag, atLeast)
+    this.requestTable.reads.confirmed(tag, atLeast)
   }
 
   onApplied(number: number, outcome: DecreeOutcome): void {
-    // Changes come first: a mirror takes an answer as of this decree to mean that it has got them.
-    this.watches.applied(number)
-    this.requestTable.decreeApplied(number, outcome)
-    // Renewals may have waited for this decree.
-    if (this.leaseKeeper.applied(number)) this.loop.schedule()
-    if (this.sweeper.applied(number)) this.loop.schedule()
+    // Watches get their changes first: a mirror takes an answer as of this decree to mean that it has got them.
+    this.store?.applied(number)
+    this.requestTable.writes.applied(number, outcome)
+    this.requestTable.reads.applied(number)
     if (outcome.kind === 'raised') this.levelReached(outcome.level)
-    if (outcome.kind === 'save') this.isSaveUnderWay = false
+    if (outcome.kind === 'save') this.save.isUnderWay = false
   }
 
   onNotice(notice: Notice): void {
@@ -480,11 +403,9 @@ export class Member implements LoopListener, MemberFacts {
   onTurnEnds(): void {
     this.followRoll()
     this.saveIfDue()
-    this.leaseKeeper.advance()
-    this.sweeper.advance()
+    this.store?.proposeDue()
     this.requestTable.dispatch()
-    this.watches.turnEnds()
-    this.tellIfWatched()
+    this.store?.turnEnds()
     this.options.door.flushForwarded()
   }
 
@@ -494,24 +415,18 @@ export class Member implements LoopListener, MemberFacts {
     const [state, { isRemoved }] = [this.lawKeeper.roll, this.core]
     if (state === lastRoll.state && isRemoved === lastRoll.isRemoved) return
     this.lastRoll = { state, isRemoved }
-    logRoll(options.log, options.me.name, lastRoll.state, state)
-    if (state !== lastRoll.state) options.onRoll()
+    logRoll(options.log, this.core.me.name, lastRoll.state, state)
+    if (state !== lastRoll.state) options.door.welcomeAgain()
     if (isRemoved && !lastRoll.isRemoved) options.door.closeOlder()
-  }
-
-  private tellIfWatched(): void {
-    const isWatched = this.watches.size > 0
-    if (isWatched !== this.isWatched) this.loop.step({ type: 'Watched', isWatched })
-    this.isWatched = isWatched
   }
 
   /** As president, asks all priests for a snapshot once enough has passed since the last one. */
   private saveIfDue(): void {
-    const { core, lawKeeper, isSaveUnderWay } = this
-    if (isSaveUnderWay || !core.presides || !this.options.snapshots.isDue) return
-    if (lawKeeper.level < SNAPSHOTS_LEVEL || core.petitionRoom === 0) return
-    this.isSaveUnderWay = true
-    this.loop.step({ type: 'Petition', petitions: [{ decree: SAVE, tag: SAVE_TAG }] })
+    const { core, own, save } = this
+    if (save.isUnderWay || !core.presides || !this.options.snapshots.isDue) return
+    if (this.lawKeeper.level < SNAPSHOTS_LEVEL || !own.hasRoom) return
+    save.isUnderWay = true
+    own.propose(save, { kind: 'save' })
   }
 
   onTurnEnded(): void {
@@ -542,69 +457,16 @@ export class Member implements LoopListener, MemberFacts {
     this.expiredAt = now
     this.requestTable.expire(now)
     this.backups.tick(now)
-    this.watches.tick(now)
-    if (this.lawKeeper.state === 'good') this.storeLog?.tick()
+    this.store?.tick(now)
     this.options.door.disconnectSlowest()
   }
 
-  /** Nothing is written while nothing passes: the peers would hear of that batch, and write one of their own for it. */
+  /** Writes only after decrees have passed. Otherwise idle priests would answer each other's batches for ever. */
   private rememberPeers(now: number): void {
     const { passedTo } = this.core
     const { remembered, lawKeeper } = this
     if (passedTo <= remembered.passedTo || now - remembered.at < REMEMBER_MS || lawKeeper.level === FIRST_LEVEL) return
     this.remembered = { at: now, passedTo }
     this.loop.write([{ type: 'PeerLedgers', peers: this.options.knownBatches.peerLedgers }])
-  }
-}
-
-/** How often the free space of the disk is read, ms. */
-const DISK_CHECK_MS = 500
-/**
- * A sync that takes longer than this may hang because its disk does, ms. Reading the free space could then block the
- * process.
- */
-const HUNG_SYNC_MS = 300
-
-interface DiskSpaceOptions {
-  readonly ledger: Pick<Ledger, 'freeBytes' | 'syncingSince'>
-  readonly clock: Clock
-  readonly log: Log
-  readonly onChange: (isFull: boolean) => void
-}
-
-/**
- * Watches the ledger's disk. The last 64 MiB are reserved for promises and votes, so petitions are refused when less is
- * free.
- */
-class DiskSpace {
-  /** As it was read last. Infinity before that, and where the disk does not tell. */
-  freeBytes = Number.POSITIVE_INFINITY
-  private readonly options: DiskSpaceOptions
-  private checkedAt = Number.NEGATIVE_INFINITY
-  private isFull = false
-
-  constructor(options: DiskSpaceOptions) {
-    this.options = options
-  }
-
-  /** Called with each tick. */
-  check(): void {
-    const { ledger, clock, log, onChange } = this.options
-    const now = clock.now()
-    if (now - this.checkedAt < DISK_CHECK_MS) return
-    if (ledger.syncingSince !== null && now - ledger.syncingSince >= HUNG_SYNC_MS) return
-    this.checkedAt = now
-    const { freeBytes } = ledger
-    this.freeBytes = freeBytes
-    const isFull = freeBytes < DISK_RESERVE_BYTES
-    if (isFull === this.isFull) return
-    this.isFull = isFull
-    if (isFull)
-      log.warn(
-        { event: 'disk nearly full', freeBytes },
-        'its disk is nearly full: it hands the presidency over if another priest has room, and stops when nothing is left',
-      )
-    else log.info({ event: 'disk has room', freeBytes }, 'its disk has room again')
-    onChange(isFull)
   }
 }

@@ -83,19 +83,8 @@ const REPLY_HEAD_BYTES = 128
 
 export const replyBytes = (reply: CitizenReply): number => REPLY_HEAD_BYTES + ('body' in reply ? reply.body.length : 0)
 
-/**
- * Why one more request cannot wait here; null when it can.
- * @param waiting how many requests wait in the same queue @param waitingBytes of all queues together
- */
-export function overloadError(
-  priest: string,
-  waiting: number,
-  waitingBytes: number,
-  limits: RequestLimits,
-): ParliamentError | null {
-  if (waiting < limits.waitingMax && waitingBytes < limits.waitingBytesMax) return null
-  return new ParliamentError('OVERLOADED', `${priest} has too many requests waiting; try again after a pause`)
-}
+export const tooManyWaiting = (priest: string): ParliamentError =>
+  new ParliamentError('OVERLOADED', `${priest} has too many requests waiting; try again after a pause`)
 
 export const tooManyOpen = (priest: string): ParliamentError =>
   new ParliamentError(

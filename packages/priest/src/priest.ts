@@ -1,9 +1,8 @@
 import { join } from 'node:path'
-import { FIRST_LEVEL, isBuiltInLaw, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
-import { isTemporaryError, type Ledger, type Opened, type OpenOptions, openLedger } from '@paxon/ledger'
+import { FIRST_LEVEL, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
+import type { Ledger } from '@paxon/ledger'
 import { Messenger, type TlsCertificates, type TlsNetwork, warnOfIgnored } from '@paxon/messenger'
 import {
-  birthOf,
   type Founding,
   type Identity,
   type LedgerRecord,
@@ -32,11 +31,12 @@ import { PriestListener } from './listener.js'
 import { FaultLog } from './logging/fault-log.js'
 import { httpLog } from './logging/http-log.js'
 import { type Log, silentLog } from './logging/log.js'
-import { logMember, logPresence } from './logging/member-log.js'
+import { logMember, logPresence, logStopped } from './logging/member-log.js'
 import { Member } from './member.js'
 import { openMessagebook } from './messagebook/messagebook.js'
 import { Counts } from './metrics/counts.js'
 import { metricsPage, metricsText } from './metrics/metrics.js'
+import { logOpened, openLedgerOf } from './open-ledger.js'
 import { type CheckFacts, checkPeerHello, helloOf, KnownBatches, peerMetEvent, wrongLawReason } from './peer-hello.js'
 import { claimLaw, type PriestOptions, priestOptionsFrom, releaseLaw } from './priest-options.js'
 import { CitizensDoor, carrierOver } from './requests/citizens-door.js'
@@ -62,6 +62,7 @@ import {
   stopReasonAtEntry,
   stopReasonOf,
 } from './stopping.js'
+import { memoryOfLaw } from './store/store.js'
 import { messengerLimitsFor, timingFor } from './times.js'
 
 /** How often {@link Priest.ready} looks, and how long it may wait at most, ms. */
@@ -101,13 +102,13 @@ export class Priest {
   private readonly law: Law
   /** Tells peers this run of the priest from earlier ones. */
   private readonly life: string
-  /** The same for requests that it forwards. A new one is drawn whenever their numbers start from 1 again. */
+  /** Marks the requests that it forwards. A new one is drawn whenever their numbers start from 1 again. */
   private forwardingLife: Life
   private readonly faultLog: FaultLog
   private readonly access: Access
   private readonly note: StoppedNote
   private readonly knownBatches = new KnownBatches(
-    (birth) => this.member?.roll.some((seat) => seat.birth === birth) === true,
+    (birth) => this.member?.core.roll.some((seat) => seat.birth === birth) === true,
   )
   private readonly counts = new Counts()
   private readonly door: CitizensDoor
@@ -129,7 +130,7 @@ export class Priest {
   /** By the entry of the rights; null for all rights. */
   private readonly reachable = new Map<string | null, ReturnType<typeof reachableHere>>()
   private readonly isOpening = (): boolean => this.state === 'opening'
-  /** What a priest still does that may belong to a parliament, before it takes part; null where it does or has none. */
+  /** What this priest still does before it can take part. Null once it takes part, and if it has no parliament. */
   private readonly openingText = (): string | null => {
     if (!this.isOpening() && (this.member !== null || this.parts?.godClient.isFounded !== true)) return null
     // The law, too, is still being read from the ledger.
@@ -153,29 +154,23 @@ export class Priest {
     this.tls = tlsNetworkOf(outside, options, this.log)
     const environment = withSecret({ ...outside, network: this.tls }, options, this.log)
     this.environment = environment
-    this.access = new Access(environment.network.keyring, options.law === undefined || isBuiltInLaw(options.law))
+    this.access = new Access(environment.network.keyring, options.law)
     if (options.acceptSecrets !== undefined || options.rights !== undefined)
       this.access.set({ ...options, secret: options.secret ?? '' })
     this.law = claimLaw(options.law)
-    this.life = this.environment.randomHex(8)
+    this.life = environment.randomHex(8)
     this.forwardingLife = lifeOf(this.life)
-    this.faultLog = new FaultLog(this.log, this.environment.clock)
+    this.faultLog = new FaultLog(this.log, environment.clock)
     this.note = options.stoppedNote ?? stoppedFile(this.environment.disk.absolute(join(options.dir, this.name)))
     this.door = new CitizensDoor({
       me: this.name,
       roundTripMs: this.roundTripMs,
-      now: () => this.environment.clock.now(),
-      after: (ms, call) => this.environment.clock.after(ms, call),
+      clock: environment.clock,
       carrier: carrierOver(() => this.parts?.messenger ?? null),
       parliament: () => this.parts?.godClient.founding?.parliament ?? null,
-      president: () => this.member?.core.presidentName ?? null,
       citizensUrls: () => this.citizensUrls(),
       status: () => this.status(),
-      lastDecrees: () => this.member?.lastDecrees.lines ?? [],
-      requestTable: () => this.member?.requestTable ?? null,
-      backups: () => this.member?.backups ?? null,
-      watches: () => this.member?.watches ?? null,
-      leases: () => (this.access.isBuiltIn ? (this.member?.store ?? null) : null),
+      member: () => this.member,
       openingText: this.openingText,
       counts: this.counts,
       access: this.access,
@@ -295,10 +290,10 @@ export class Priest {
 
   /** @param ledger null if the priest was told to leave while it opened */
   private ledgerOpened(ledger: Ledger | null): void {
-    if (this.currentState === 'ended') return ledger?.abandon()
+    if (this.state === 'ended') return ledger?.abandon()
     this.parts = ledger === null ? null : this.partsOf(ledger)
     this.rollbackNoticed = null
-    if (this.parts === null || this.currentState === 'leaving') this.close()
+    if (this.parts === null || this.state === 'leaving') this.close()
     else this.start(this.parts)
   }
 
@@ -323,14 +318,6 @@ export class Priest {
         (error) => this.fail(EXIT_LEDGER, 'LEDGER_FAILED', `the ledger cannot be opened again: ${error.message}`),
       )
     })
-  }
-
-  /**
-   * The same as `state`. TypeScript would rely on earlier comparisons of `state`, which may have changed during an
-   * `await`.
-   */
-  private get currentState(): Priest['state'] {
-    return this.state
   }
 
   /**
@@ -422,7 +409,7 @@ export class Priest {
     }
   }
 
-  /** As the law knows this priest, or before there is a law, as its ledger does. */
+  /** Who this priest is: the core knows that best, and until there is one, the ledger tells. */
   private get identity(): Identity | undefined {
     return this.member?.core.me ?? this.parts?.ledger.opened.me
   }
@@ -514,6 +501,7 @@ export class Priest {
       history,
       roundTripMs: this.roundTripMs,
       intervals: { ...SNAPSHOT_INTERVALS, ...definedOf(snapshotIntervals) },
+      memory: memoryOfLaw(this.law),
       member: () => this.member,
       onDiffers: (why) => this.member?.lawKeeper.stateDiffers(why) === true,
       onAgreed: () => this.member?.lawKeeper.stateAgrees(),
@@ -548,10 +536,8 @@ export class Priest {
     const isWanted = () => this.state === 'open'
     Member.enter(
       {
-        me: ledger.opened.me,
         founding,
         doubted,
-        batch: ledger.opened.batch,
         ledger,
         law: this.law,
         messenger,
@@ -570,8 +556,6 @@ export class Priest {
         openBook: openMessagebook(this.options, { founding, ledger, disk }, this.log, isWanted),
         isWanted,
         onBroken: (error) => this.broken(error),
-        onLevel: (level) => messenger.endOlderThan(level),
-        onRoll: () => this.door.welcomeAgain(),
         onTick: (...facts) => godClient.tick(...facts),
         onLeft: () => this.environment.endOfTurn(() => this.close()),
         onDoubted: (member) => this.environment.endOfTurn(() => this.reopenLedger(member)),
@@ -590,9 +574,10 @@ export class Priest {
   }
 
   private broken(error: Error): void {
-    // Opened again, the ledger says that it lacks a snapshot.
+    // When the ledger is opened again, it finds that it lacks a snapshot, and the priest waits for one from its peers.
     if (error instanceof NoSnapshotError) this.environment.endOfTurn(() => this.reopenLedger(this.member))
-    else this.stopFor(error)
+    else if (error instanceof NewerLevelError) this.refuse(error.message)
+    else this.fail(...stopReasonOf(error))
   }
 
   private get latestLevel(): number {
@@ -696,22 +681,13 @@ export class Priest {
 
   private leaveNote([exit, , why]: StopReason): void {
     this.note.leave({ exit, why })
-    this.logStopped(exit, why)
-  }
-
-  private logStopped(exit: number, why: string): void {
-    this.log.error({ event: 'stopped', exit, why }, `stopped: ${why}`)
-  }
-
-  private stopFor(error: Error): void {
-    if (error instanceof NewerLevelError) this.refuse(error.message)
-    else this.fail(...stopReasonOf(error))
+    logStopped(this.log, exit, why)
   }
 
   /** The end of a priest that was started with the wrong options. It may be started again with the right ones. */
   private refuse(why: string): void {
     if (this.state === 'ended') return
-    this.logStopped(EXIT_USAGE, why)
+    logStopped(this.log, EXIT_USAGE, why)
     this.stop('USAGE', why)
   }
 
@@ -727,58 +703,4 @@ export class Priest {
       }),
     )
   }
-}
-
-/** Logs in which state the ledger was, and what was repaired. */
-function logOpened(log: Log, opened: Opened, port: number): void {
-  const { case: found, me, start, findings } = opened
-  log.info({ event: 'entered', case: found, birth: me.birth, start, port }, `started; its ledger was ${found}`)
-  for (const finding of findings) log.warn({ event: 'ledger', case: found }, finding)
-}
-
-/**
- * If no file descriptor was left for the ledger, it is opened again after this time, ms. It is less than a leaving
- * priest may take.
- */
-const OPEN_AGAIN_MS = 1_000
-
-/**
- * Opens the ledger in `DIR/NAME`, and waits for a free file descriptor if there is none.
- * @returns null if it was no longer wanted; the folder is not locked then
- * @throws ParliamentError as {@link openLedger} does
- */
-function openLedgerOf(
-  name: Name,
-  options: PriestOptions,
-  environment: Environment,
-  isWanted: () => boolean,
-): Promise<Ledger | null> {
-  const { disk, randomHex, clock, endOfTurn } = environment
-  const { dir, pageBytes, latestLevel, log } = options
-  const openOptions: OpenOptions = {
-    disk,
-    folder: join(dir, name),
-    name,
-    drawBirth: () => birthOf(randomHex(8)),
-    now: () => clock.now(),
-    later: endOfTurn,
-    isWanted,
-    ...(pageBytes === undefined ? {} : { pageBytes }),
-    ...(latestLevel === undefined ? {} : { latestFormat: latestLevel }),
-  }
-  return new Promise((resolve, reject) => {
-    let isLogged = false
-    const open = (): void =>
-      openLedger(openOptions, (result) => {
-        if (result.ok) return resolve(result.ledger)
-        const { code, cause, message } = result.error
-        if (code === 'ABORTED') return resolve(null)
-        if (!isTemporaryError(cause)) return reject(result.error)
-        if (!isLogged)
-          log?.warn({ event: 'no descriptor' }, `cannot open its ledger yet, and tries again each second: ${message}`)
-        isLogged = true
-        clock.after(OPEN_AGAIN_MS, open)
-      })
-    open()
-  })
 }

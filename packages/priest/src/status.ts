@@ -44,8 +44,8 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     applied,
     law: member === null ? null : member.lawKeeper.status,
     ...(member === null ? {} : { roll: member.lawKeeper.roll, level: member.lawKeeper.level }),
-    ...(member?.store ? { store: member.store.use } : {}),
-    ...(member === null ? {} : { held: member.heldTo, seats: seatsOf(member) }),
+    ...(member?.store ? { store: member.store.law.use } : {}),
+    ...(member === null ? {} : { held: member.core.heldTo, seats: seatsOf(member) }),
     ...(Number.isSafeInteger(diskFreeBytes) ? { diskFreeBytes } : {}),
     ...(onOtherSecrets === null ? {} : { onOtherSecrets }),
     lag: Math.max(0, (core?.knownTo ?? 0) - applied),
@@ -55,7 +55,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
   }
 }
 
-function seatsOf({ roll, attendance }: Member): NonNullable<PriestStatus['seats']> {
+function seatsOf({ core: { roll }, attendance }: Member): NonNullable<PriestStatus['seats']> {
   const { absent } = attendance.rollCall
   return roll.map(({ name }) => ({ name, present: !absent.some((seat) => seat.name === name) }))
 }

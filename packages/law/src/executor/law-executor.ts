@@ -310,6 +310,11 @@ export class LawExecutor {
     return inTurn([[head.done()], this.sessions.inPieces(), [rolls.done()], this.stateOfLaw()])
   }
 
+  /** Frees the memory of the store before a state is read. A law of the user's own sees no additional `restore`. */
+  makeRoom(firstState: Uint8Array): void {
+    if (this.builtIn !== null) this.restore(firstState)
+  }
+
   /**
    * Replaces the whole state.
    * @throws RangeError if the bytes are no snapshot of this law. The state is then as before

@@ -1,13 +1,6 @@
-import {
-  type DecreeOutcome,
-  decreeJson,
-  decreeJsonText,
-  KeyValueLaw,
-  startsWith,
-  type TransactOperation,
-} from '@paxon/law'
+import { type DecreeOutcome, decreeJson, decreeJsonText, type TransactOperation } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
-import { utf8 } from '@paxon/wire'
+import { hasFailed } from '../store/store.js'
 
 /** So many decrees are told. */
 const COUNT = 16
@@ -15,15 +8,6 @@ const COUNT = 16
 const BYTES_MAX = 4_096
 /** A longer text is cut. */
 const LETTERS_MAX = 160
-
-/** How the built-in law's answer begins if a condition has failed, or it has refused the decree. */
-const FAILURES = ['{"ok":false', '{"refused":'].map(utf8)
-
-function hasFailed(outcome: DecreeOutcome): boolean {
-  if (outcome.kind !== 'answered') return false
-  for (const start of FAILURES) if (startsWith(outcome.bytes, start)) return true
-  return false
-}
 
 /** The last decrees that the law has carried out, for the chamber page. They become text only when it asks. */
 export class LastDecrees {
@@ -51,7 +35,7 @@ export class LastDecrees {
     this.wasIdle = isIdle
     const place = (this.count - 1) % COUNT
     this.numbers[place] = number
-    this.failed[place] = this.law === KeyValueLaw.NAME && hasFailed(outcome)
+    this.failed[place] = hasFailed(this.law, outcome)
     this.decrees[place] = decree.length > BYTES_MAX ? decree.length : decree
   }
 

@@ -13,7 +13,7 @@ import type { LawState, PriestStatus, RollState } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 import { type Digest, Digests, digestText } from './digests.js'
 import { LawRebuild } from './replay.js'
-import { restoreLaw } from './restore-law.js'
+import { errorOf, restoreLaw } from './restore-law.js'
 import { rollPlanOf, rollStateOf } from './roll.js'
 
 export interface LawKeeperOptions {
@@ -42,10 +42,7 @@ export interface LawKeeperOptions {
   readonly onBroken: (error: Error) => void
 }
 
-/**
- * Digests are compared at each multiple of this number, at each new second of parliament time, and whenever the law is
- * idle.
- */
+/** Digests are compared at each multiple of this, at each new second of parliament time, and when the law is idle. */
 const COMPARE_EVERY = 1_024
 /** The law counts as idle after this time without a decree, ms. */
 const REST_MS = 200
@@ -70,9 +67,9 @@ export class LawKeeper {
   private readonly digests: Digests
   private rebuild: LawRebuild | null = null
   private lawState: LawState = 'good'
-  /** Since its answers differed. */
+  /** It was rebuilt because its answers differed. If they differ again, it is not deterministic. */
   private wasRebuilt = false
-  /** Since its state differed. After that no snapshot of this law was the same as that of a majority. */
+  /** It was rebuilt because its state differed, and none of its snapshots has agreed with a majority since. */
   private wasStateRebuilt = false
   /** The law may have a lower level again while it is rebuilt. */
   private highestLevel = 0
@@ -83,7 +80,7 @@ export class LawKeeper {
   private requestedTo: number
   /** The last decree whose outcome was returned or passed to `onApplied`. */
   private reportedTo: number
-  /** As of that decree. The executor has an earlier one while the law is rebuilt. */
+  /** The roll as of `reportedTo`. The executor has an earlier one while the law is rebuilt. */
   private membership: Membership
   private lastRecorded = 0
   /** When digests were last compared for a new second of parliament time, by this priest's clock. */
@@ -217,13 +214,9 @@ export class LawKeeper {
    */
   reset(): boolean {
     const { executor, firstState, onBroken } = this.options
-    try {
-      executor.restore(firstState)
-      return true
-    } catch (error) {
-      onBroken(error instanceof Error ? error : new Error(String(error)))
-      return false
-    }
+    const error = errorOf(() => executor.restore(firstState))
+    if (error !== null) onBroken(error)
+    return error === null
   }
 
   private recordDigest(): void {
@@ -303,7 +296,7 @@ export class LawKeeper {
       executor,
       restore: (done) => {
         // The heap has no room for the wrong state beside the one that is read.
-        if (executor.builtIn !== null) executor.restore(firstState)
+        executor.makeRoom(firstState)
         restoreLaw({ ledger, executor, firstState, upTo: this.reportedTo, log }, done)
       },
       requestedTo: () => this.requestedTo,

@@ -79,7 +79,8 @@ function readSnapshot(
   readOn(0)
 }
 
-function errorOf(act: () => void): Error | null {
+/** @returns what was thrown; null if nothing was */
+export function errorOf(act: () => void): Error | null {
   try {
     act()
     return null

@@ -47,6 +47,9 @@ export function logPresence(log: Log, present: boolean): void {
   else log.info({ event: 'cut off' }, 'is absent: it is cut off from the other priests and from citizens')
 }
 
+export const logStopped = (log: Log, exit: number, why: string): void =>
+  log.error({ event: 'stopped', exit, why }, `stopped: ${why}`)
+
 export const logExtendedStore = (log: Log): void =>
   log.warn(
     { event: 'law extends store' },

@@ -66,17 +66,18 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
 }
 
 function ofCitizens({ status: { store }, counts, member, citizens }: MetricsFacts): Metric[] {
-  const overdueMs = member?.store?.overdueMs()
+  const law = member?.store?.law
+  const overdueMs = law?.overdueMs()
   return [
     gauge('paxon_citizens', citizens, 'Connections of citizens.'),
     counterBy('paxon_requests_total', 'kind', counts.requests, 'Requests of the citizens connected to it.'),
     counterBy('paxon_refused_total', 'code', counts.refused, 'Errors that it has sent to these citizens.'),
-    gauge('paxon_watches', member?.watches.size, 'Watches that it serves.'),
-    gauge('paxon_leases', member?.store?.leaseCount, 'Leases that have not ended.'),
-    gauge('paxon_locks', member?.store?.lockCount.locks, 'Locks that somebody holds or waits for.'),
-    gauge('paxon_lock_waiters', member?.store?.lockCount.waiters, 'Places in the queues of all locks.'),
+    gauge('paxon_watches', member && (member.store?.watches.size ?? 0), 'Watches that it serves.'),
+    gauge('paxon_leases', law?.leaseCount, 'Leases that have not ended.'),
+    gauge('paxon_locks', law?.lockCount.locks, 'Locks that somebody holds or waits for.'),
+    gauge('paxon_lock_waiters', law?.lockCount.waiters, 'Places in the queues of all locks.'),
     gauge('paxon_keys', store?.keys, 'Keys in the store.'),
-    gauge('paxon_keys_expiring', member?.store?.expiringCount, 'Keys that have a time to live.'),
+    gauge('paxon_keys_expiring', law?.expiringCount, 'Keys that have a time to live.'),
     gauge(
       'paxon_keys_overdue_seconds',
       overdueMs && overdueMs / 1_000,

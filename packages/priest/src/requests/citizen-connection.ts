@@ -11,7 +11,7 @@ import {
 import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../overload.js'
 import type { Requester } from '../requester.js'
 import type { Rights } from '../rights/rights.js'
-import type { Watcher } from '../watches/watches.js'
+import type { Watcher } from '../store/watches.js'
 import { splitIntoFrames } from './request.js'
 
 export interface CitizenHandlers {

@@ -1,4 +1,4 @@
-import type { CloseReason, Connection, Door } from '@paxon/messenger'
+import type { Clock, CloseReason, Connection, Door } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import {
   CITIZEN_FRAME_BYTES_MAX,
@@ -13,16 +13,16 @@ import {
   stretch,
 } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
+import type { LastDecrees } from '../law/last-decrees.js'
 import type { Refusal } from '../logging/fault-log.js'
 import type { Counts } from '../metrics/counts.js'
 import { ALL_REPLIES_BYTES_MAX, OPEN_REQUESTS_MAX, tooManyOpen } from '../overload.js'
 import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
-import { isOwnUnlock, type OwnLeases, withoutForbiddenLeases } from '../rights/own-leases.js'
 import type { Rights } from '../rights/rights.js'
 import { forbidden, objectionTo, type Request } from '../rights/rules.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
-import type { Watches } from '../watches/watches.js'
+import type { Store } from '../store/store.js'
 import { CitizenConnection } from './citizen-connection.js'
 import { decodeForwarded, ForwardingPriest, type Life } from './forwarding.js'
 import { pendingRequest, type RequestMessage } from './request.js'
@@ -35,34 +35,32 @@ const HELLO_MS = 3_000
 /** The most priests whose forwarded requests are answered. For one more, the first that waits for nothing is forgotten. */
 const PRIESTS_MAX = 64
 
+/** The parts of a member that serve citizens. */
+export interface Served {
+  readonly core: { readonly presidentName: Name | null }
+  readonly lastDecrees: Pick<LastDecrees, 'lines'>
+  readonly requestTable: RequestTable
+  readonly backups: BackupSender
+  readonly store: Store | null
+}
+
 export interface DoorOptions {
   readonly me: Name
   /** The longest round trip to expect, ms. */
   readonly roundTripMs?: number | undefined
-  readonly now: () => number
-  /** Calls back once after this time; the function that it returns cancels that. */
-  readonly after: (ms: number, call: () => void) => () => void
+  readonly clock: Clock
   readonly carrier: Carrier
-  /**
-   * The id of this priest's parliament, known before there is a request table; null while it is in none, or still reads
-   * its ledger.
-   */
+  /** The id of this priest's parliament. It is known before there is a member, but not before the ledger is open. */
   readonly parliament: () => string | null
-  readonly president: () => Name | null
   /** Where citizens find each priest, `ws://host:port`. */
   readonly citizensUrls: () => ReadonlyMap<Name, string>
   readonly status: () => PriestStatus
-  readonly lastDecrees: () => [number: number, text: string][]
   /** Null until this priest belongs to a parliament and its law has caught up with its ledger. */
-  readonly requestTable: () => RequestTable | null
-  /** Null as long as there is no request table. */
-  readonly backups: () => BackupSender | null
-  readonly watches: () => Watches | null
-  readonly leases: () => OwnLeases | null
-  /** What this priest still does before there is a request table; null if it belongs to no parliament. */
+  readonly member: () => Served | null
+  /** What this priest still does before there is a member; null if it belongs to no parliament. */
   readonly openingText: () => string | null
   readonly counts: Pick<Counts, 'requested' | 'refused'>
-  readonly access: Pick<Access, 'isBuiltIn' | 'rightsOf' | 'onChange'>
+  readonly access: Pick<Access, 'rightsOf' | 'onChange'>
   readonly onForbidden: (refusal: Refusal) => void
   /** Replies wait to be flushed, so a turn has to end. */
   readonly onReply: () => void
@@ -89,7 +87,7 @@ export class CitizensDoor implements Door {
   private readonly answered: CitizenConnection[] = []
   private readonly priests = new Map<Name, ForwardingPriest>()
   private present = true
-  /** No less than what the network has not taken yet of all replies. */
+  /** An upper bound of the bytes of replies that the network has not taken. `disconnectSlowest` makes it exact. */
   private unreadBytes = 0
   /** The status as it was first asked for in this turn. Everybody who asks in the same turn gets this one. */
   private status: PriestStatus | null = null
@@ -132,7 +130,7 @@ export class CitizensDoor implements Door {
       onRequest: (from, request) => this.receiveRequest(from, request),
       onEnded: (ended) => {
         this.citizens.delete(ended)
-        this.options.watches()?.watcherGone(ended)
+        this.options.member()?.store?.watches.watcherGone(ended)
       },
       onRefused: (code) => {
         this.options.counts.refused[code] += 1
@@ -145,7 +143,7 @@ export class CitizensDoor implements Door {
     })
     this.citizens.add(citizen)
     const helloMs = stretch(HELLO_MS, this.options.roundTripMs)
-    citizen.cancelHelloTimeout = this.options.after(helloMs, () =>
+    citizen.cancelHelloTimeout = this.options.clock.after(helloMs, () =>
       citizen.close(CLOSE.LATE, `no hello in ${helloMs} ms`),
     )
   }
@@ -171,7 +169,7 @@ export class CitizensDoor implements Door {
   receiveForwarded(from: Name, bytes: Uint8Array): void {
     const forwarded = decodeForwarded(bytes)
     if (forwarded.kind === 'replies') {
-      const ours = this.options.requestTable()
+      const ours = this.options.member()?.requestTable
       // Replies to an earlier life of this priest belong to nobody: their ids are in use again.
       if (ours?.life === forwarded.life) for (const reply of forwarded.replies) ours.forwardedReply(from, reply)
       return
@@ -179,11 +177,11 @@ export class CitizensDoor implements Door {
     const priest = this.forwardingPriest(from, forwarded.life)
     for (const asked of forwarded.requests) {
       if (!priest.isFirstArrival(asked.id)) continue
-      const requestTable = this.options.requestTable()
+      const requestTable = this.options.member()?.requestTable
       priest.openRequests += 1
-      if (requestTable === null) priest.reply(this.notReady(asked.id))
+      if (requestTable === undefined) priest.reply(this.notReady(asked.id))
       else if (priest.openRequests > OPEN_REQUESTS_MAX) priest.reply(errorReply(asked.id, tooManyOpen(this.options.me)))
-      else requestTable.submit(pendingRequest(priest, asked, this.options.now() + asked.left, forwarded.owner))
+      else requestTable.submit(pendingRequest(priest, asked, this.options.clock.now() + asked.left, forwarded.owner))
     }
   }
 
@@ -277,71 +275,66 @@ export class CitizensDoor implements Door {
   }
 
   private welcome(citizen: CitizenConnection): void {
-    const { me, parliament, president, citizensUrls } = this.options
+    const { me, parliament, member, citizensUrls } = this.options
     citizen.reply({
       type: 'welcome',
       version: citizen.version,
       parliament: parliament(),
       name: me,
-      president: president(),
+      president: member()?.core.presidentName ?? null,
       priests: Object.fromEntries(citizensUrls()),
     })
   }
 
   private receiveRequest(citizen: CitizenConnection, asked: Request): void {
-    const { me, requestTable, now, status, counts } = this.options
+    const { me, clock, status, counts } = this.options
+    const member = this.options.member()
     counts.requested(asked.type)
     const { rights } = citizen
     if (asked.type === 'status') {
       this.status ??= status()
-      // Short values can be guessed from the digests.
+      // An entry does not get the digests of the law, since it could guess short values of others from them.
       const shown = rights === null ? this.status : { ...this.status, law: null, entry: rights.name }
-      const ledger = asked.decrees && rights === null ? { decrees: this.options.lastDecrees() } : {}
+      const ledger = asked.decrees && rights === null ? { decrees: member?.lastDecrees.lines ?? [] } : {}
       return citizen.reply({ type: 'status', id: asked.id, status: shown, ...ledger })
     }
-    const table = requestTable()
-    const watches = this.options.watches()
-    if (asked.type === 'unwatch') return watches?.unwatch(citizen, asked.id)
-    if (table === null || watches === null) return refuse(citizen, asked, this.notReady(asked.id))
+    if (asked.type === 'unwatch') return member?.store?.watches.unwatch(citizen, asked.id)
+    if (member === null) return refuse(citizen, asked, this.notReady(asked.id))
+    const { requestTable: table, store } = member
     // The citizen may have connected before the founding. In this parliament the number of its session may belong to
     // another citizen.
     const wrong = this.wrongParliament(citizen)
     if (wrong !== null) return citizen.reject(wrong)
-    const refusal = rights === null ? null : (table.refusalForOwner(rights.name) ?? this.check(citizen, rights, asked))
+    const refusal = rights && (table.refusalForOwner(rights.name) ?? this.check(citizen, rights, asked, store))
     if (refusal !== null) return refuse(citizen, asked, errorReply(asked.id, refusal))
     if (asked.type === 'watch') {
-      watches.watch(citizen, asked)
+      if (store === null) return citizen.push(errorReply(asked.id, notWatchable()))
+      store.watches.watch(citizen, asked)
       return this.options.onReply()
     }
     if (citizen.openRequests > OPEN_REQUESTS_MAX) return citizen.reply(errorReply(asked.id, tooManyOpen(me)))
-    if (asked.type === 'saved') return this.options.backups()?.send(citizen, asked)
-    table.submit(pendingRequest(citizen, this.allowed(citizen, asked), now() + asked.left, rights?.name))
+    if (asked.type === 'saved') return member.backups.send(citizen, asked)
+    table.submit(pendingRequest(citizen, this.allowed(citizen, asked, store), clock.now() + asked.left, rights?.name))
   }
 
   /** The request without the leases that its citizen may not renew any more. */
-  private allowed({ rights, remote }: CitizenConnection, asked: RequestMessage): RequestMessage {
-    if (rights === null || asked.type !== 'inquiry') return asked
-    const leases = this.options.leases()
-    const body = leases && withoutForbiddenLeases(asked.body, rights, leases)
+  private allowed({ rights, remote }: CitizenConnection, asked: RequestMessage, store: Store | null): RequestMessage {
+    if (rights === null || store === null || asked.type !== 'inquiry') return asked
+    const body = store.narrowed(asked.body, rights)
     if (body === null) return asked
     this.options.onForbidden({ entry: rights.name, request: asked.type, remote })
     return { ...asked, body }
   }
 
   /** Null if the rights allow the request. */
-  private check({ remote, version }: CitizenConnection, rights: Rights, asked: Request): ParliamentError | null {
-    const objection = objectionTo(asked, rights, this.options.access.isBuiltIn)
+  private check({ remote, version }: CitizenConnection, rights: Rights, asked: Request, store: Store | null) {
+    const objection = objectionTo(asked, rights, store?.bodyRule)
     if (objection === null) return null
-    const leases = this.options.leases()
-    if (asked.type === 'petition' && leases !== null && isOwnUnlock(asked.body, rights, leases)) return null
     this.options.onForbidden({ entry: rights.name, request: asked.type, remote })
     return forbidden(asked, rights, objection, version)
   }
 
-  /**
-   * The reason to disconnect a citizen of another parliament; null when it is of this one, or one of the two is not
-   * known yet.
-   */
+  /** The reason to disconnect a citizen of another parliament. Null too while either parliament is unknown. */
   private wrongParliament({ parliament }: CitizenConnection): CloseReason | null {
     const ours = this.options.parliament()
     if (parliament === null || ours === null || parliament === ours) return null
@@ -359,6 +352,9 @@ export class CitizensDoor implements Door {
     )
   }
 }
+
+const notWatchable = (): ParliamentError =>
+  new ParliamentError('BAD_REQUEST', 'only the key-value law can be watched: this parliament has another')
 
 /** A watch does not count among the open requests, since it has no single reply. */
 const refuse = (citizen: CitizenConnection, { type }: Request, error: CitizenReply): void =>

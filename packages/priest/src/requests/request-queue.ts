@@ -26,15 +26,23 @@ interface Line {
 export class RequestQueue {
   /** How many requests wait. */
   length = 0
+  bytes = 0
   /** In the order of their turns. */
   private readonly lines = new Map<CitizenKey, Line>()
+  private readonly hasOneLine: boolean
+
+  /** @param order `as they came` puts all citizens into one line */
+  constructor(order: 'in turn' | 'as they came') {
+    this.hasOneLine = order === 'as they came'
+  }
 
   push(request: PendingRequest): void {
-    const citizen = citizenOf(request)
+    const citizen = this.hasOneLine ? 0 : citizenOf(request)
     const line = this.lines.get(citizen)
     if (line === undefined) this.lines.set(citizen, { requests: [request], credit: ROUND_BYTES })
     else line.requests.push(request)
     this.length += 1
+    this.bytes += request.bytes
   }
 
   /** Removes the next requests: at most `count`, and none after those that reach `bytesMax` together. */
@@ -62,17 +70,22 @@ export class RequestQueue {
       this.lines.set(citizen, line)
     }
     this.length -= taken.length
+    this.bytes -= bytes
     return taken
   }
 
-  /** Removes all requests for which the condition does not hold. */
-  keep(condition: (request: PendingRequest) => boolean): void {
-    this.length = 0
+  /** Removes and returns the requests for which the condition holds; without one, all. */
+  remove(condition?: (request: PendingRequest) => boolean): PendingRequest[] {
+    const removed: PendingRequest[] = []
     for (const [citizen, line] of this.lines) {
-      line.requests = line.requests.filter(condition)
-      if (line.requests.length === 0) this.lines.delete(citizen)
-      this.length += line.requests.length
+      const kept: PendingRequest[] = []
+      for (const request of line.requests) (condition?.(request) === false ? kept : removed).push(request)
+      if (kept.length === 0) this.lines.delete(citizen)
+      else line.requests = kept
     }
+    this.length -= removed.length
+    for (const { bytes } of removed) this.bytes -= bytes
+    return removed
   }
 
   *[Symbol.iterator](): Generator<PendingRequest> {

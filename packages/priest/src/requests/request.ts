@@ -7,16 +7,10 @@ import {
   SESSION_ID_MIN,
 } from '@paxon/law'
 import type { Name, Tag } from '@paxon/synod'
-import {
-  type CitizenReply,
-  type CitizenRequest,
-  DECREE_BYTES_MAX,
-  type Level,
-  type Outcome,
-  ParliamentError,
-} from '@paxon/wire'
+import { type CitizenReply, type CitizenRequest, DECREE_BYTES_MAX, type Outcome, ParliamentError } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { Requester } from '../requester.js'
+import type { ReadEffect } from '../store/lease-keeper.js'
 
 /** What the request table takes: everything that needs the president or the law. */
 export type RequestMessage = Extract<
@@ -47,8 +41,9 @@ export interface PendingRequest {
   done: boolean
   /** It was still open when deadlines were last checked. */
   wasOpenAtLastCheck: boolean
-  /** The leases that it renews; null where it is no renewal. */
-  renews: readonly number[] | null
+  /** The decree that the law must have applied before it answers this inquiry. */
+  atLeast: number
+  effect: ReadEffect | null
 }
 
 /** What a request counts beside its body. */
@@ -71,12 +66,19 @@ export const pendingRequest = (
   forwardedTo: null,
   done: false,
   wasOpenAtLastCheck: false,
-  renews: null,
+  atLeast: 0,
+  effect: null,
 })
 
 /** It is answered from this priest's own law, without the president. */
 export const isLocalInquiry = (asked: RequestMessage): boolean =>
   asked.type === 'inquiry' && (asked.level === 'local' || asked.level === 'at-least')
+
+/** The state as of an earlier decree, and the priest that keeps a copy of it. */
+type EarlierState = { readonly by: Name; readonly decree: number }
+
+export const earlierStateOf = (asked: RequestMessage): EarlierState | undefined =>
+  asked.type === 'inquiry' ? asked.copy : undefined
 
 /** It is proposed as a decree; a linearizable inquiry is confirmed by a round of heartbeats instead. */
 export const becomesDecree = (asked: RequestMessage): boolean =>
@@ -195,10 +197,7 @@ export function answerTooLarge({ type }: RequestMessage, decree: number, bytes: 
   return new ParliamentError('TOO_LARGE', `decree ${decree} has passed, but ${what}`, 'unknown')
 }
 
-/**
- * How much of the message of an error that the law throws is sent to the citizen. With this limit a thousand such
- * replies fit into the head of one frame.
- */
+/** So much of what the law has thrown is sent, so that a thousand such replies fit into the head of one frame. */
 const THROWN_CHARS_MAX = 100
 
 export function lawThrew(lawName: string, { message }: Error): ParliamentError {
@@ -219,51 +218,15 @@ export function lawBehind(
   )
 }
 
-/**
- * The citizen has seen a decree that has not passed here. @param knownTo the last decree that this priest knows to have
- * passed
- */
+/** The citizen has seen a later decree than `knownTo`, the last one that this priest knows to have passed. */
 export function parliamentBehind(me: Name, knownTo: number, seen: number): ParliamentError {
   const where = `this parliament is only at decree ${knownTo}, as far as ${me} knows`
   const why = 'if you have seen a later state, it may have been restored from an older copy'
   return new ParliamentError('BEHIND', `you have seen or asked for decree ${seen}, and ${where}; ${why}`)
 }
 
-/** Only the president knows whether a lease was renewed in time. */
-export const notRenewedAt = (level: Level): ParliamentError =>
-  new ParliamentError('BAD_REQUEST', `leases are renewed by a linearizable inquiry, and this one has level ${level}`)
-
-/** @param older the priests whose programs do not support the level */
-export function needsLevel(level: number, now: number, older: readonly Name[]): ParliamentError {
-  const who = `while ${older.join(', ')} ${older.length === 1 ? 'runs' : 'run'} an older release`
-  const what = `this needs feature level ${level}, and the parliament stays at level ${now} ${who}`
-  return new ParliamentError('BAD_REQUEST', `${what}; see docs/DEPLOYMENT.md, "Upgrading"`)
-}
-
-/**
- * No priest is known to be too old, so the citizen asks again until its deadline.
- * @param unmet the priests that have not said yet which level they support
- */
-export function levelNotRaisedYet(level: number, unmet: readonly Name[]): ParliamentError {
-  const missing =
-    unmet.length === 0
-      ? ''
-      : `; nothing was heard of ${unmet.join(', ')}: if one is gone for good, start that name with an empty folder first`
-  return new ParliamentError(
-    'BEHIND',
-    `this needs feature level ${level}, which the parliament reaches once all priests are upgraded and present${missing}`,
-  )
-}
-
-/** The priest lacks decrees, and with them perhaps the one that has raised the level. @param at its last decree */
-export const levelUnknown = (me: Name, level: number, at: number): ParliamentError =>
-  new ParliamentError(
-    'BEHIND',
-    `this needs feature level ${level}, and the law of ${me} is only at decree ${at}: it does not know yet whether the parliament has that level`,
-  )
-
 /** A later page of a list cannot be answered. @param by the priest that kept the state */
-export const stateGone = (by: Name, decree: number): ParliamentError =>
+export const stateGone = ({ by, decree }: EarlierState): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',
     `${by} does not keep the state as of decree ${decree} any more, or cannot be reached: begin with the first page again`,
@@ -293,19 +256,7 @@ export function notExecuted(
       return new ParliamentError('SESSION_FULL', 'too many answers of the session are not acknowledged')
     case 'acknowledged':
       return outcomeUnknown('the answer to this petition was acknowledged before and is no longer kept')
-    case 'unreadable':
-    case 'readmitted':
-    case 'not readmitted':
-    case 'wanted':
-    case 'enrolled':
-    case 'settled':
-    case 'out of turn':
-    case 'raised':
-    case 'save':
-    case 'presides':
-    case 'expired':
-    case 'swept':
-    case 'olive-day':
+    default:
       return new ParliamentError('BAD_REQUEST', `decree ${number} is not this petition`, 'unknown')
   }
 }

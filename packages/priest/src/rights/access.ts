@@ -1,20 +1,20 @@
+import type { Law } from '@paxon/law'
 import type { AcceptedSecret, Keyring } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Rights } from './rights.js'
-import { checkSecrets, type Secrets } from './secrets.js'
+import { checkSecretsFor, type Secrets } from './secrets.js'
 
 /** Who may come in at a priest, and with which rights. All its doors ask this, and it may change at any time. */
 export class Access {
-  /** Whether the law is the key-value law, whose requests have keys. */
-  readonly isBuiltIn: boolean
+  private readonly law: Law | undefined
   private readonly keyring: Keyring | null
   private byName: ReadonlyMap<string, Rights> = new Map()
   private readonly listeners: (() => void)[] = []
 
-  /** @param keyring null where the priest has no secret */
-  constructor(keyring: Keyring | null, isBuiltIn: boolean) {
+  /** @param keyring null where the priest has no secret @param law as the option of a priest */
+  constructor(keyring: Keyring | null, law?: Law) {
     this.keyring = keyring
-    this.isBuiltIn = isBuiltIn
+    this.law = law
   }
 
   /** All secrets that are accepted now, each with the name of its entry; none where the priest has no secret. */
@@ -44,7 +44,7 @@ export class Access {
         'USAGE',
         'without a secret anybody may do everything, so more secrets and rights would protect nothing: start the priest with the option secret',
       )
-    const { others, rights } = checkSecrets(secrets, this.isBuiltIn)
+    const { others, rights } = checkSecretsFor(secrets, this.law)
     const kept = (entry: Rights) => [this.byName.get(entry.name)].find((before) => before?.equals(entry)) ?? entry
     this.byName = new Map(rights.map((entry) => [entry.name, kept(entry)]))
     this.keyring.replace(secrets.secret, others)

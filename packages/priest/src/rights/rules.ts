@@ -18,16 +18,26 @@ import type { Objection, Rights } from './rights.js'
 
 export type Request = Exclude<CitizenRequest, { type: 'hello' }>
 
-/** @param isBuiltIn whether the law is the key-value law; of any other, no body can be read here */
-export function objectionTo(request: Request, rights: Rights, isBuiltIn: boolean): Objection {
+/** The rule for the bodies of petitions and inquiries, which depends on the law. */
+export type BodyRule = (type: 'petition' | 'inquiry', body: Uint8Array, rights: Rights) => Objection
+
+/** A priest cannot read the bodies for a law of the user's own, so they need the right for everything. */
+const toAnyBody: BodyRule = (type, _, { read, write }) => {
+  if (type === 'petition') return write.includes('') ? null : 'may not propose: it may write nothing'
+  return read.includes('') ? null : 'may not inquire: it may read nothing'
+}
+
+export const toKeyValueBody: BodyRule = (type, body, rights) => {
+  if (type === 'petition') return toBody(readOperation(body), rowOfOperation, rights)
+  // A later page of a list comes this way too, since its question could ask the kept state for any key.
+  return isEmptyQuestion(body) ? null : toBody(readQuestion(body), rowOfQuestion, rights)
+}
+
+export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBody): Objection {
   switch (request.type) {
     case 'petition':
-      if (!isBuiltIn) return rights.write.includes('') ? null : 'may not propose: it may write nothing'
-      return toBody(readOperation(request.body), rowOfOperation, rights)
     case 'inquiry':
-      // A later page of a list comes this way too, since its question could ask the kept state for any key.
-      if (!isBuiltIn) return rights.read.includes('') ? null : 'may not inquire: it may read nothing'
-      return isEmptyQuestion(request.body) ? null : toBody(readQuestion(request.body), rowOfQuestion, rights)
+      return bodyRule(request.type, request.body, rights)
     case 'watch':
       return toTopic(request.topic, rights)
     case 'save':

@@ -1,12 +1,13 @@
-import { type DecreeOutcome, encodeEnvelope, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
+import { type DecreeOutcome, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
 import { isDiskFullError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Birth, Decree, Identity, Name, Seat } from '@paxon/synod'
+import type { Birth, Decree, Identity, LegislatorCore, Name } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
 import type { Log } from '../logging/log.js'
 import { roomBeside } from '../memory-budget.js'
 import { SnapshotAgreement } from './agreement.js'
+import type { CopiedStore } from './pieces.js'
 import { decodeSnapshotPart, encodeSnapshotPart, type SnapshotPart } from './parts.js'
 import { SnapshotReceiver } from './receiver.js'
 import { SnapshotSaver } from './saver.js'
@@ -27,14 +28,11 @@ const RECORD_BYTES = 16
 
 /** What a member of a parliament knows. */
 export interface MemberFacts {
-  /** The roll in force. */
-  readonly roll: readonly Seat[]
   readonly alpha: number
-  readonly level: number
-  /** All decrees up to here are in the synced ledger. */
-  readonly heldTo: number
-  /** The memory that watches and their changes take. */
-  readonly watchedBytes: number
+  readonly lawKeeper: { readonly level: number }
+  readonly core: Pick<LegislatorCore, 'roll' | 'heldTo'>
+  /** Tells how much memory watches and their changes take. */
+  readonly store: { readonly watches: { readonly bytes: number } } | null
 }
 
 export interface SnapshotsOptions {
@@ -49,6 +47,8 @@ export interface SnapshotsOptions {
   /** Something was given to the messenger, which has to be flushed. */
   readonly onSent: () => void
   readonly intervals: SnapshotIntervals
+  /** Null for a law of the user's own, of whose memory nothing is known. */
+  readonly memory: CopiedStore | null
   /** How many bytes of the ledger are kept at least. */
   readonly history: number | 'all'
   /** Null until the priest takes part in a parliament. */
@@ -151,7 +151,7 @@ export class Snapshots {
     number: number,
     decree: Decree,
     outcome: DecreeOutcome,
-    executor: Pick<LawExecutor, 'snapshotInPieces' | 'builtIn'>,
+    executor: Pick<LawExecutor, 'snapshotInPieces'>,
   ): void {
     if (number > this.countedTo) {
       this.countedTo = number
@@ -159,10 +159,10 @@ export class Snapshots {
       this.since.bytes += decree.length + RECORD_BYTES
       if (outcome.kind === 'save') this.since = { decrees: 0, bytes: 0 }
     }
-    const { builtIn } = executor
-    if (outcome.kind === 'save') this.saver.save(number, () => executor.snapshotInPieces(), builtIn)
-    if (builtIn !== null && this.saver.isSaving)
-      this.saver.keepWithin(roomBeside(builtIn) - (this.options.member()?.watchedBytes ?? 0))
+    const { memory } = this.options
+    if (outcome.kind === 'save') this.saver.save(number, () => executor.snapshotInPieces(), memory)
+    if (memory !== null && this.saver.isSaving)
+      this.saver.keepWithin(roomBeside(memory) - (this.options.member()?.store?.watches.bytes ?? 0))
   }
 
   /** Why no snapshot as of this decree will come, as far as this priest can tell; null while one may come. */
@@ -173,10 +173,10 @@ export class Snapshots {
     const last = ledger.snapshots.all.at(-1)
     if ((last?.number ?? 0) >= number || this.agreement.isGivenByOthers(number)) return null
     const why = failure.error instanceof Error ? failure.error.message : String(failure.error)
-    // It does the same everywhere.
+    // The law is deterministic, so it has thrown at all other priests too.
     if (failure.isOfLaw) return new ParliamentError('REFUSED_BY_LAW', `the law could not give its state: ${why}`)
     const othersSaveMs = OTHERS_SAVE_MS + (last?.bytes ?? 0) / SLOW_BYTES_PER_MS
-    const othersMayHaveRoom = (member()?.roll.length ?? 1) > 1 && clock.now() - failure.at < othersSaveMs
+    const othersMayHaveRoom = (member()?.core.roll.length ?? 1) > 1 && clock.now() - failure.at < othersSaveMs
     if (othersMayHaveRoom || !isDiskFullError(failure.error)) return null
     return new ParliamentError(
       'DISK_FULL',
@@ -243,7 +243,7 @@ export class Snapshots {
     const { ledger, member, messenger } = this.options
     const known = member()
     if (known === null) return ledger.opened.lacksSnapshot ? ledger.keptFrom - 1 : null
-    const next = known.heldTo + 1
+    const next = known.core.heldTo + 1
     for (const [name, keptFrom] of this.keptFrom) if (keptFrom > next && messenger.isConnected(name)) return next
     return null
   }
@@ -264,7 +264,7 @@ export class Snapshots {
     for (const info of ledger.snapshots.all) {
       const { number, agreed } = info
       if (agreed || this.agreeing.has(number)) continue
-      const judgement = this.agreement.judge(info, known.roll)
+      const judgement = this.agreement.judge(info, known.core.roll)
       if (judgement === 'agreed') {
         // The record that its decrees have passed may not be written yet. If the priest were killed now, the next
         // opening would take the ledger for one that is behind its snapshot, and let all decrees before that go.
@@ -294,16 +294,16 @@ export class Snapshots {
   private cut(): void {
     const { ledger, member, history } = this.options
     const known = member()
-    if (known === null || history === 'all' || known.level < SNAPSHOTS_LEVEL) return
+    if (known === null || history === 'all' || known.lawKeeper.level < SNAPSHOTS_LEVEL) return
     const [older, newer] = ledger.snapshots.all.filter(({ agreed }) => agreed).slice(-2)
     if (older === undefined || newer === undefined) return
-    const before = Math.min(older.number, known.heldTo - 2 * known.alpha) + 1
+    const before = Math.min(older.number, known.core.heldTo - 2 * known.alpha) + 1
     if (before > ledger.keptFrom) ledger.cut(before, Math.max(history, newer.bytes))
   }
 
   private sendHeld(to: Name): void {
     const { ledger, member } = this.options
-    const level = member()?.level ?? ledger.opened.format
+    const level = member()?.lawKeeper.level ?? ledger.opened.format
     if (level < SNAPSHOTS_LEVEL) return
     this.send(to, { kind: 'held', keptFrom: ledger.keptFrom, snapshots: ledger.snapshots.all })
   }
@@ -322,6 +322,3 @@ const areSame = (some: readonly SnapshotInfo[], others: readonly SnapshotInfo[])
     const other = others[i]
     return other?.number === number && other.digest === digest && other.agreed === agreed
   })
-
-/** The decree that asks all priests for a snapshot. */
-export const SAVE = encodeEnvelope({ kind: 'save' })

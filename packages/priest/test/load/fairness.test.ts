@@ -21,7 +21,7 @@ function passOnePetition(bench: Bench): void {
     bench.core.petitionRoom = 0
   }
   bench.presidesNow()
-  bench.requestTable.proposed(1, 1)
+  bench.requestTable.writes.proposed(1, 1)
   bench.rule(1)
 }
 
@@ -85,10 +85,10 @@ test('a petition that has waited and would not pass in time is refused before it
   bench.ask(session(1))
   bench.ask(session(2, 5_000))
   bench.presidesNow()
-  for (const number of [1, 2]) bench.requestTable.proposed(number, number)
+  for (const number of [1, 2]) bench.requestTable.writes.proposed(number, number)
   bench.clock.advance(400)
   for (const id of [3, 4]) bench.ask(petition(id))
-  bench.requestTable.decreeApplied(1, { kind: 'session', number: 1 })
+  bench.applied(1, { kind: 'session', number: 1 })
   bench.core.petitionRoom = 1
   bench.clock.advance(500)
   bench.requestTable.dispatch()

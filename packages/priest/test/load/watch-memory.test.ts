@@ -1,8 +1,9 @@
 import { KeyValueLaw, LATEST_LEVEL, listQuestion, putBody } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
+import { nameOf } from '@paxon/synod'
 import type { CitizenReply, Topic } from '@paxon/wire'
 import { memoryInUse } from '../../../../testing/memory.js'
-import { Watches } from '../../src/watches/watches.js'
+import { Watches } from '../../src/store/watches.js'
 
 const MIB = 2 ** 20
 const LARGE = 'x'.repeat(1_000_000)
@@ -17,7 +18,11 @@ function setUp() {
     state: 'good' as const,
     inquire: (question: Uint8Array) => ({ kind: 'answered', number: 0, bytes: law.query(question) }) as const,
   }
-  const watches = new Watches({ me: 'a', clock, law, keeper, refusalForLevel: () => null, hearsPresident: () => true })
+  const watches = new Watches(
+    law,
+    { me: 'a', clock, keeper, core: { presidentName: nameOf('a'), isBehind: false } },
+    () => null,
+  )
   const told = new Map<string, number>()
   const push = (reply: CitizenReply) => {
     const what = reply.type === 'error' ? reply.code : reply.type
@@ -30,7 +35,7 @@ function setUp() {
   }
   /** @returns their citizen */
   const watch = (count: number, topicOf: (id: number) => Topic) => {
-    const watcher = { push, gone: false, unreadBytes: 0 }
+    const watcher = { push, unreadBytes: 0 }
     for (let id = 0; id < count; id++)
       watches.watch(watcher, { type: 'watch', id, topic: topicOf(id), after: null, seen: 0 })
     return watcher
@@ -103,9 +108,9 @@ test('beside a full store, watches and changes leave less for the states of list
   for (let i = 0; i < 134; i++) put(`${i}`, LARGE)
   const overwritesUntilGone = () => {
     const { number } = keeper
-    watches.copies?.keepFor(law.query(page), number)
+    watches.copies.keepFor(law.query(page), number)
     let count = 0
-    for (; watches.copies?.ask(page, number) && count < 134; count++) put(`${count}`, LARGE)
+    for (; watches.copies.ask(page, number) && count < 134; count++) put(`${count}`, LARGE)
     return count
   }
   expect(overwritesUntilGone()).toBe(34)

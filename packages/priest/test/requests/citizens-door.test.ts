@@ -1,5 +1,5 @@
 import type { CloseReason, Connection, Door } from '@paxon/messenger'
-import { MemoryNetwork } from '@paxon/messenger'
+import { ManualClock, MemoryNetwork } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { BadFrame, type CitizenReply, CLOSE, encodeRequests, type PriestStatus } from '@paxon/wire'
 import fc from 'fast-check'
@@ -7,7 +7,7 @@ import { Island } from '../../../../testing/priest/island.js'
 import { Counts } from '../../src/metrics/counts.js'
 import type { Requester } from '../../src/requester.js'
 import { CitizenConnection } from '../../src/requests/citizen-connection.js'
-import { CitizensDoor } from '../../src/requests/citizens-door.js'
+import { CitizensDoor, type Served } from '../../src/requests/citizens-door.js'
 import {
   decodeForwarded,
   encodeForwardedReplies,
@@ -16,7 +16,6 @@ import {
   lifeOf,
 } from '../../src/requests/forwarding.js'
 import { type PendingRequest, splitIntoFrames } from '../../src/requests/request.js'
-import type { RequestTable } from '../../src/requests/request-table.js'
 import { Access } from '../../src/rights/access.js'
 
 const MIB = 1024 * 1024
@@ -60,28 +59,23 @@ function openDoor(status?: () => PriestStatus) {
     life: LIFE,
     forwardedReply: (_: string, reply: CitizenReply) => replies.push(reply),
     submit: (request: PendingRequest) => requesters.push(request.requester),
-  } as unknown as RequestTable
+  }
   const door = new CitizensDoor({
-    lastDecrees: () => [],
     me: nameOf('alpha'),
-    now: () => 0,
-    after: () => () => {},
+    clock: new ManualClock(),
     carrier: { forward: (_, bytes) => carried.push(bytes), bufferedBytes: () => 0 },
     parliament: () => '0'.repeat(32),
-    president: () => BETA,
     citizensUrls: () => new Map(),
     status:
       status ??
       (() => {
         throw new Error('nobody asks for the status here')
       }),
-    requestTable: () => requestTable,
-    backups: () => null,
-    leases: () => null,
-    watches: () => null,
+    member: () =>
+      ({ core: { presidentName: BETA }, lastDecrees: { lines: [] }, requestTable, store: null }) as unknown as Served,
     openingText: () => null,
     counts: new Counts(),
-    access: new Access(null, true),
+    access: new Access(null),
     onForbidden: () => {},
     onReply: () => {},
     onFault: () => {},
@@ -249,7 +243,7 @@ test('a priest checks regularly how much its citizens have not read, and disconn
 })
 
 test('citizens are sent their replies in the order in which they got the first, and the others are not looked at', () => {
-  const { door } = openDoor()
+  const { door, requesters } = openDoor()
   const citizens = [new SlowCitizen(), new SlowCitizen(), new SlowCitizen()]
   for (const citizen of citizens) {
     door.onConnection(citizen)
@@ -261,6 +255,7 @@ test('citizens are sent their replies in the order in which they got the first, 
   const flush = jest.spyOn(CitizenConnection.prototype, 'flush')
   try {
     for (const at of [2, 0, 2]) citizens[at]?.onFrame(Buffer.concat(encodeRequests([session(1)])))
+    for (const requester of requesters) requester.reply(answer(1))
     door.flush()
     expect(sentTo).toEqual([2, 0])
     expect(flush).toHaveBeenCalledTimes(2)

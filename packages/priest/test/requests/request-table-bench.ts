@@ -1,15 +1,23 @@
-import { encodeEnvelope, KeyValueLaw, LATEST_LEVEL, LawExecutor } from '@paxon/law'
+import {
+  type DecreeOutcome,
+  encodeEnvelope,
+  KeyValueLaw,
+  LATEST_LEVEL,
+  LawExecutor,
+  levelOfOperation,
+  levelOfQuestion,
+  maySetTtl,
+} from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { type Event, type LegislatorCore, type Name, nameOf } from '@paxon/synod'
 import type { CitizenReply, Level } from '@paxon/wire'
 import { ParliamentTime } from '../../src/law/parliament-time.js'
-import type { PriestLoop } from '../../src/loop.js'
 import { REQUEST_LIMITS, type RequestLimits } from '../../src/overload.js'
 import type { Requester } from '../../src/requester.js'
 import { decodeForwarded, lifeOf } from '../../src/requests/forwarding.js'
 import { pendingRequest, type RequestMessage } from '../../src/requests/request.js'
 import { RequestTable } from '../../src/requests/request-table.js'
-import { KeptCopies } from '../../src/watches/kept-copies.js'
+import { KeptCopies } from '../../src/store/kept-copies.js'
 
 export const BETA = nameOf('beta')
 export const GAMMA = nameOf('gamma')
@@ -74,11 +82,14 @@ export class Bench {
       roll: () => {
         throw new Error('this bench has no roll')
       },
-      leases: { renewedBy: () => null, mayRenew: () => true, renew: () => true },
-      sweeper: { prepare: () => this.hasSwept },
+      store: {
+        levelOf: (type, body) => (type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)),
+        effectOf: () => null,
+        needsPreparing: maySetTtl,
+        prepare: () => this.hasSwept,
+        copies: this.copies,
+      },
       lawName: 'key-value',
-      isBuiltIn: true,
-      copies: this.copies,
       onLawThrew: () => {},
       clock: this.clock,
       time: new ParliamentTime(this.clock),
@@ -92,16 +103,23 @@ export class Bench {
       },
       limits: { ...REQUEST_LIMITS, ...limits },
       isSyncing: () => this.isSyncing,
+      loop: {
+        isLawBehind: false,
+        post: () => {},
+        schedule: () => {
+          this.turnsAskedFor += 1
+        },
+        step: (event) => {
+          this.events.push(event)
+          this.onStep(event)
+        },
+      },
     })
-    this.requestTable.connect({
-      schedule: () => {
-        this.turnsAskedFor += 1
-      },
-      step: (event: Event) => {
-        this.events.push(event)
-        this.onStep(event)
-      },
-    } as unknown as PriestLoop)
+  }
+
+  applied(number: number, outcome: DecreeOutcome): void {
+    this.requestTable.writes.applied(number, outcome)
+    this.requestTable.reads.applied(number)
   }
 
   ask(asked: RequestMessage, requester: Requester = this.citizen): void {
@@ -137,7 +155,7 @@ export class Bench {
   /** The last petition that was given to the core passes as decree `number`. */
   rule(number: number): void {
     const [decree] = this.events.flatMap((event) => (event.type === 'Petition' ? [event.petitions.at(-1)?.decree] : []))
-    this.requestTable.decreeApplied(number, this.executor.apply(number, decree ?? NO_BYTES))
+    this.applied(number, this.executor.apply(number, decree ?? NO_BYTES))
   }
 }
 

@@ -7,11 +7,9 @@ import {
   readLocksAnswer,
   transactBody,
 } from '@paxon/law'
-import { ManualClock } from '@paxon/messenger'
-import { nameOf } from '@paxon/synod'
+import { BrokenInvariantError, nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
 import { FORWARDED_BYTES_MAX } from '../../src/overload.js'
-import { PetitionBatching } from '../../src/requests/petition-batching.js'
 import {
   BETA,
   Bench,
@@ -30,7 +28,7 @@ test('a petition is proposed as soon as this priest presides, and answered when 
   bench.requestTable.dispatch()
   expect(bench.events).toEqual([])
   bench.presidesNow()
-  bench.requestTable.proposed(1, 1)
+  bench.requestTable.writes.proposed(1, 1)
   bench.rule(1)
   expect(bench.citizen.told).toEqual(['7 answer as of 1'])
   bench.pass(5_000)
@@ -81,7 +79,7 @@ test('a petition that the core did not propose waits for the next president; one
   bench.ask(session(2))
   bench.presidesNow()
   bench.requestTable.failed(1, 'unproposed')
-  bench.requestTable.proposed(2, 1)
+  bench.requestTable.writes.proposed(2, 1)
   bench.requestTable.failed(2, 'abandoned')
   expect(bench.citizen.told).toEqual(['2 OUTCOME_UNKNOWN unknown'])
   bench.core.presides = false
@@ -269,8 +267,8 @@ test("a confirmed inquiry waits until this priest's law has applied what was con
   bench.ask(inquiry(1))
   bench.ask(inquiry(2, 'linearizable', 3))
   bench.presidesNow()
-  bench.requestTable.inquiryConfirmed(1, 2)
-  bench.requestTable.inquiryConfirmed(2, 2)
+  bench.requestTable.reads.confirmed(1, 2)
+  bench.requestTable.reads.confirmed(2, 2)
   bench.rule(1)
   expect(bench.citizen.told).toEqual([])
   bench.rule(2)
@@ -297,7 +295,7 @@ test('petitions that arrive while a batch is under way are proposed together aft
   bench.ask(session(1))
   bench.presidesNow()
   expect(bench.tags).toEqual([1])
-  bench.requestTable.proposed(1, 1)
+  bench.requestTable.writes.proposed(1, 1)
   bench.ask(session(2))
   bench.ask(inquiry(3))
   bench.requestTable.dispatch()
@@ -305,7 +303,7 @@ test('petitions that arrive while a batch is under way are proposed together aft
   bench.requestTable.dispatch()
   expect(bench.events.slice(1).map(({ type }) => type)).toEqual(['Inquiry'])
   bench.isSyncing = true
-  bench.requestTable.decreeApplied(1, { kind: 'session', number: 1 })
+  bench.applied(1, { kind: 'session', number: 1 })
   bench.requestTable.dispatch()
   expect(bench.events).toHaveLength(2)
   bench.isSyncing = false
@@ -317,7 +315,7 @@ test('petitions that wait for a batch get a turn after four ms, even if nothing 
   const bench = new Bench()
   bench.ask(session(1))
   bench.presidesNow()
-  bench.requestTable.proposed(1, 1)
+  bench.requestTable.writes.proposed(1, 1)
   bench.ask(session(2))
   bench.requestTable.dispatch()
   const { turnsAskedFor } = bench
@@ -333,7 +331,7 @@ test('after the end the request table asks for no more turns', () => {
   const bench = new Bench()
   bench.ask(session(1))
   bench.presidesNow()
-  bench.requestTable.proposed(1, 1)
+  bench.requestTable.writes.proposed(1, 1)
   bench.ask(session(2))
   bench.requestTable.dispatch()
   bench.requestTable.end()
@@ -346,7 +344,7 @@ test('the four ms count from the last proposal, not from a turn in which there w
   const bench = new Bench()
   bench.ask(session(1))
   bench.presidesNow()
-  bench.requestTable.proposed(1, 1)
+  bench.requestTable.writes.proposed(1, 1)
   bench.core.petitionRoom = 0
   bench.ask(session(2))
   bench.clock.advance(8)
@@ -361,7 +359,7 @@ test('the deadline passes before the president could propose the petition: NO_MA
   const bench = new Bench()
   bench.ask(session(1))
   bench.presidesNow()
-  bench.requestTable.proposed(1, 1)
+  bench.requestTable.writes.proposed(1, 1)
   bench.ask({ ...session(2), left: 2 })
   bench.requestTable.dispatch()
   bench.pass(3)
@@ -369,11 +367,15 @@ test('the deadline passes before the president could propose the petition: NO_MA
 })
 
 test('petitions wait for the batch before them for four ms at most, also when a sync hangs', () => {
-  const clock = new ManualClock()
-  const batching = new PetitionBatching(clock, () => {})
-  const after = (ms: number, isUnderWay: boolean) => {
-    clock.advance(ms)
-    return batching.mustWait(isUnderWay)
+  const bench = new Bench()
+  let id = 0
+  /** @returns whether a new petition waits */
+  const after = (ms: number, isSyncing: boolean) => {
+    bench.clock.advance(ms)
+    bench.isSyncing = isSyncing
+    bench.ask(session(++id))
+    bench.presidesNow()
+    return bench.tags.length < id
   }
   expect(after(0, false)).toBe(false)
   expect(after(0, true)).toBe(true)
@@ -453,8 +455,8 @@ test('each outcome of a decree has its error code for the citizen', () => {
     const bench = new Bench()
     bench.ask(petition(1))
     bench.presidesNow()
-    bench.requestTable.proposed(1, 4)
-    bench.requestTable.decreeApplied(4, { kind })
+    bench.requestTable.writes.proposed(1, 4)
+    bench.applied(4, { kind })
     expect(bench.citizen.told).toEqual([`1 ${told}`])
   }
 })
@@ -463,8 +465,8 @@ test('an inquiry at which the law throws fails with the first hundred characters
   const bench = new Bench()
   bench.ask(inquiry(1, 'decree'))
   bench.presidesNow()
-  bench.requestTable.proposed(1, 4)
-  bench.requestTable.decreeApplied(4, { kind: 'unanswered', why: new Error('\u0001'.repeat(101)) })
+  bench.requestTable.writes.proposed(1, 4)
+  bench.applied(4, { kind: 'unanswered', why: new Error('\u0001'.repeat(101)) })
   const message = `the law key-value gave no answer to this question: ${'\u0001'.repeat(100)}`
   expect(bench.citizen.replies).toEqual([{ type: 'error', id: 1, code: 'REFUSED_BY_LAW', message, outcome: 'none' }])
 })
@@ -473,8 +475,8 @@ test('a retry is answered with the number of its first execution', () => {
   const bench = new Bench()
   bench.ask(petition(1))
   bench.presidesNow()
-  bench.requestTable.proposed(1, 8)
-  bench.requestTable.decreeApplied(8, { kind: 'answered', number: 5, bytes: NO_BYTES })
+  bench.requestTable.writes.proposed(1, 8)
+  bench.applied(8, { kind: 'answered', number: 5, bytes: NO_BYTES })
   expect(bench.citizen.told).toEqual(['1 answer as of 5'])
 })
 
@@ -482,11 +484,11 @@ test('a petition that is proposed again under another number is answered by that
   const bench = new Bench()
   bench.ask(petition(1))
   bench.presidesNow()
-  bench.requestTable.proposed(1, 4)
-  bench.requestTable.proposed(1, 6)
-  bench.requestTable.decreeApplied(4, { kind: 'olive-day' })
+  bench.requestTable.writes.proposed(1, 4)
+  bench.requestTable.writes.proposed(1, 6)
+  bench.applied(4, { kind: 'olive-day' })
   expect(bench.citizen.told).toEqual([])
-  bench.requestTable.decreeApplied(6, { kind: 'answered', number: 6, bytes: NO_BYTES })
+  bench.applied(6, { kind: 'answered', number: 6, bytes: NO_BYTES })
   expect(bench.citizen.told).toEqual(['1 answer as of 6'])
 })
 
@@ -543,13 +545,13 @@ test('a citizen that does not read its replies gets errors: OVERLOADED for inqui
   const bench = new Bench()
   bench.ask(session(1))
   bench.presidesNow()
-  bench.requestTable.proposed(1, 1)
+  bench.requestTable.writes.proposed(1, 1)
   bench.citizen.isCongested = true
   bench.copies.keepFor(Buffer.from('{"entries":[["a","v",1]],"next":"a"}'), 0)
   bench.ask({ ...inquiry(4, 'local'), copy: { decree: 0, by: nameOf('alpha') } })
   bench.ask(inquiry(2, 'local'))
   bench.requestTable.dispatch()
-  bench.requestTable.decreeApplied(1, { kind: 'answered', number: 1, bytes: new Uint8Array(1) })
+  bench.applied(1, { kind: 'answered', number: 1, bytes: new Uint8Array(1) })
   expect(bench.citizen.told).toEqual(['4 OVERLOADED none', '2 OVERLOADED none', '1 OUTCOME_UNKNOWN unknown'])
   bench.citizen.isCongested = false
   bench.ask(inquiry(3, 'local'))
@@ -590,4 +592,29 @@ test('the inquiries of a turn go to the core in one step, so that they share a r
   for (const id of [1, 2, 3]) bench.ask(inquiry(id))
   bench.presidesNow()
   expect(bench.events).toEqual([{ type: 'Inquiry', tags: [1, 2, 3], canWait: false }])
+})
+
+describe('a mistake of the program stops the priest', () => {
+  test('before a petition is answered without its decree', () => {
+    const bench = new Bench()
+    bench.ask(petition(1))
+    bench.presidesNow()
+    expect(() => bench.requestTable.reads.confirmed(bench.tags[0] ?? 0, 0)).toThrow(BrokenInvariantError)
+    expect(bench.citizen.told).toEqual([])
+  })
+
+  test('before a request is proposed a second time', () => {
+    const bench = new Bench()
+    bench.ask(petition(1))
+    for (const request of [...bench.requestTable.writes.queue]) bench.requestTable.writes.push(request)
+    expect(() => bench.presidesNow()).toThrow(BrokenInvariantError)
+    expect(bench.tags).toEqual([])
+  })
+
+  test('when a request is lost without a reply', () => {
+    const bench = new Bench()
+    bench.ask(petition(1))
+    bench.requestTable.writes.queue.remove()
+    expect(() => bench.presidesNow()).toThrow(BrokenInvariantError)
+  })
 })

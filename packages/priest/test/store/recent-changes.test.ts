@@ -1,4 +1,4 @@
-import { RecentChanges } from '../../src/watches/recent-changes.js'
+import { RecentChanges } from '../../src/store/recent-changes.js'
 
 const put = (number: number, value = 'v') => ({ number, changes: [{ key: 'k', value, version: number }] })
 const numbers = (recent: RecentChanges, after: number) =>

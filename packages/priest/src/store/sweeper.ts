@@ -1,22 +1,15 @@
-import { encodeEnvelope, type KeyValueLaw } from '@paxon/law'
-import { type Ballot, compareBallots, type Decree, type LegislatorCore, sameBallot, type Tag } from '@paxon/synod'
+import type { KeyValueLaw } from '@paxon/law'
+import { type Ballot, type LegislatorCore, sameBallot } from '@paxon/synod'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
+import { numberOf, type OwnDecrees, type Proposer } from '../own-decrees.js'
 
 export interface SweeperOptions {
-  readonly core: Pick<LegislatorCore, 'presides' | 'presidingBallot' | 'petitionRoom' | 'refusesForDiskSpace'>
-  readonly law: Pick<LawKeeper, 'state' | 'namedBallot' | 'isSwept'>
-  /** Null where the law has none that expire. */
-  readonly keys: Pick<KeyValueLaw, 'expiringCount' | 'overdueMs'> | null
+  readonly core: Pick<LegislatorCore, 'refusesForDiskSpace'>
+  readonly keeper: Pick<LawKeeper, 'state' | 'namedBallot' | 'isSwept'>
   readonly time: Pick<ParliamentTime, 'now'>
-  /** Gives the core a sweep. {@link Sweeper.proposed} is called meanwhile. */
-  readonly propose: (decree: Decree) => void
-  /** Lets the core try a ballot above this one. */
-  readonly goAbove: (ballot: Ballot) => void
+  readonly own: OwnDecrees
 }
-
-/** Marks the decrees of {@link Sweeper}. Those of requests have tags from 1 on. */
-export const SWEEP_TAG: Tag = -2
 
 /** The least time between sweeps for keys that have just become due, ms. */
 export const SWEEP_DUE_MS = 50
@@ -29,16 +22,18 @@ export const SWEEP_IDLE_MS = 1_000
 export const SWEEPS_MAX = 4
 
 /** The president's part of keys that expire: it proposes the sweeps. docs/internals/PROTOCOL.md has the rules. */
-export class Sweeper {
+export class Sweeper implements Proposer {
+  private readonly keys: Pick<KeyValueLaw, 'expiringCount' | 'overdueMs'>
   private readonly options: SweeperOptions
-  /** All that follows is of this ballot. */
+  /** The ballot in which the sweeps of `underWay` were proposed. */
   private ballot: Ballot | null = null
   /** The numbers of the sweeps that were proposed and not carried out yet. */
   private underWay: number[] = []
   /** The parliament time of the last sweep. */
   private proposedAt = Number.NEGATIVE_INFINITY
 
-  constructor(options: SweeperOptions) {
+  constructor(keys: Sweeper['keys'], options: SweeperOptions) {
+    this.keys = keys
     this.options = options
   }
 
@@ -48,35 +43,36 @@ export class Sweeper {
    * its key.
    */
   prepare(): boolean {
-    const { law } = this.options
-    const ballot = this.followBallot()
+    const { keeper, own } = this.options
+    const { ballot } = own
+    if (!sameBallot(ballot, this.ballot)) {
+      this.ballot = ballot
+      this.underWay = []
+    }
     if (ballot === null) return false
-    if (law.isSwept && sameBallot(law.namedBallot, ballot)) return true
+    if (keeper.isSwept && sameBallot(keeper.namedBallot, ballot)) return true
     if (this.underWay.length === 0) this.propose(ballot)
     return false
   }
 
   /** Called at the end of each turn: proposes what is due. It does nothing while no key has a TTL. */
   advance(): void {
-    const { keys, time } = this.options
-    if (keys === null || keys.expiringCount === 0 || !this.prepare() || this.ballot === null) return
-    const now = time.now()
+    const { keys } = this
+    if (keys.expiringCount === 0 || !this.prepare() || this.ballot === null) return
+    const now = this.options.time.now()
     const { length: underWay } = this.underWay
-    // Writes wait behind each sweep that is under way. So more than one is only proposed where they are slow to pass.
+    // Writes wait behind each sweep. So a backlog gets the next one at once only if none is under way.
     const goesOn = underWay === 0 && keys.overdueMs() > 0
     const pauseMs = goesOn ? 0 : keys.overdueMs(now) > 0 ? SWEEP_DUE_MS : SWEEP_IDLE_MS
     if (underWay < SWEEPS_MAX && now - this.proposedAt >= pauseMs) this.propose(this.ballot)
   }
 
   private propose(ballot: Ballot): void {
-    const { core, law, time, propose, goAbove } = this.options
+    const { core, keeper, time, own } = this.options
     // On full disks the keys wait, since sweeps would use up the room that is kept for elections.
-    if (law.state !== 'good' || core.petitionRoom === 0 || core.refusesForDiskSpace) return
-    // An earlier roll may have had a higher ballot, and then the law ignores this one.
-    if (law.namedBallot !== null && compareBallots(law.namedBallot, ballot) > 0) return goAbove(law.namedBallot)
-    const { round, by } = ballot
+    if (keeper.state !== 'good' || !own.hasRoom || core.refusesForDiskSpace || own.goAboveNamed()) return
     this.proposedAt = time.now()
-    propose(encodeEnvelope({ kind: 'sweep', time: this.proposedAt, ballot: [round, by.name, by.incarnation] }))
+    own.propose(this, { kind: 'sweep', time: this.proposedAt, ballot: numberOf(ballot) })
   }
 
   /** A sweep has this number. */
@@ -89,16 +85,5 @@ export class Sweeper {
     if (number < (this.underWay[0] ?? Number.POSITIVE_INFINITY)) return false
     this.underWay = this.underWay.filter((each) => each > number)
     return true
-  }
-
-  /** @returns the ballot with which this priest presides */
-  private followBallot(): Ballot | null {
-    const { core } = this.options
-    const ballot = core.presides ? core.presidingBallot : null
-    if (!sameBallot(ballot, this.ballot)) {
-      this.ballot = ballot
-      this.underWay = []
-    }
-    return ballot
   }
 }

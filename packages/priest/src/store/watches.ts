@@ -1,5 +1,6 @@
 import { type KeyValueLaw, memoryOf } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
+import type { LegislatorCore } from '@paxon/synod'
 import { type CitizenReply, type CitizenRequest, type LawState, ParliamentError } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
 import { roomBeside, shareOf } from '../memory-budget.js'
@@ -13,7 +14,6 @@ import { nameIn, questionFor, TopicIndex } from './topics.js'
 export interface Watcher {
   /** The replies of one turn leave together. */
   push(reply: CitizenReply): void
-  readonly gone: boolean
   /** Bytes that were sent to the citizen and not taken by the network yet. */
   readonly unreadBytes: number
 }
@@ -21,14 +21,9 @@ export interface Watcher {
 export interface WatchesOptions {
   readonly me: string
   readonly clock: Clock
-  /** Null if the parliament has another law: nothing can be watched then. */
-  readonly law: KeyValueLaw | null
   /** The last decree that the law has applied, and whether its answers may be given. */
   readonly keeper: Pick<LawKeeper, 'number' | 'state' | 'inquire'>
-  /** Why the law does not know a question yet, because of the parliament's feature level. */
-  readonly refusalForLevel: (question: Uint8Array) => ParliamentError | null
-  /** Whether a president is heard, who would resign without a majority. */
-  readonly hearsPresident: () => boolean
+  readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind'>
 }
 
 type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
@@ -73,7 +68,10 @@ const bytesOf = ({ topic }: Pick<Watch, 'topic'>): number =>
  * seen; where the changes since then are not known, it gets the state instead.
  */
 export class Watches {
-  readonly copies: KeptCopies | null
+  readonly copies: KeptCopies
+  private readonly law: KeyValueLaw
+  /** Why the law does not know a question yet, because of the parliament's feature level. */
+  private readonly refusalForLevel: (question: Uint8Array) => ParliamentError | null
   private readonly options: WatchesOptions
   private readonly recent = new RecentChanges()
   private readonly index = new TopicIndex<Watch>()
@@ -90,11 +88,13 @@ export class Watches {
   /** When there was a watch last. */
   private watchedAt = 0
 
-  constructor(options: WatchesOptions) {
+  constructor(law: KeyValueLaw, options: WatchesOptions, refusalForLevel: Watches['refusalForLevel']) {
+    this.law = law
+    this.refusalForLevel = refusalForLevel
     this.options = options
-    const { law, clock } = options
+    const { clock } = options
     this.states = new TurnBudget(clock)
-    this.copies = law && new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
+    this.copies = new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
     this.forgetChanges()
   }
 
@@ -109,13 +109,9 @@ export class Watches {
   }
 
   watch(watcher: Watcher, request: WatchRequest): void {
-    const { law, me } = this.options
+    const { me } = this.options
     const { id, topic, after, seen } = request
     const refuse = (error: ParliamentError) => watcher.push(errorReply(id, error))
-    if (law === null)
-      return refuse(
-        new ParliamentError('BAD_REQUEST', 'only the key-value law can be watched: this parliament has another'),
-      )
     let question: Uint8Array
     try {
       question = questionFor(topic)
@@ -123,18 +119,18 @@ export class Watches {
       if (!(error instanceof RangeError)) throw error
       return refuse(new ParliamentError('BAD_REQUEST', error.message))
     }
-    const refusal = this.refusalForState() ?? this.options.refusalForLevel(question)
+    const refusal = this.refusalForState() ?? this.refusalForLevel(question)
     if (refusal !== null) return refuse(refusal)
     const own = this.byWatcher.get(watcher) ?? new Map<number, Watch>()
     if (own.size >= WATCHES_OF_CITIZEN_MAX)
       return refuse(
         new ParliamentError('BAD_REQUEST', `a citizen may have ${WATCHES_OF_CITIZEN_MAX} watches: end some`),
       )
-    if (this.count >= WATCHES_MAX || this.watchBytes + bytesOf(request) > shareOf(law))
+    if (this.count >= WATCHES_MAX || this.watchBytes + bytesOf(request) > shareOf(this.law))
       return refuse(new ParliamentError('OVERLOADED', `${me} serves ${this.count} watches already: ask another priest`))
     // An id that is used twice replaces the first watch.
     this.unwatch(watcher, id)
-    this.noteChanges(law)
+    this.noteChanges()
     const watch: Watch = { id, topic, after, seen, watcher, phase: 'waiting' }
     this.byWatcher.set(watcher, own)
     own.set(id, watch)
@@ -161,7 +157,7 @@ export class Watches {
 
   /** The law has applied this decree, and its outcome may be told to citizens. */
   applied(number: number): void {
-    this.copies?.dropCostly()
+    this.copies.dropCostly()
     if (this.count === 0) return
     const { last } = this.recent
     if (last?.number === number)
@@ -180,9 +176,8 @@ export class Watches {
   }
 
   /**
-   * Begins the watches that are new, and those whose decree the law has reached: each
-   * after the decree that its citizen has named, or with the state. When a priest has failed, thousands may come at
-   * once, so those of a turn go through the changes together.
+   * Begins the watches whose decree the law has reached. Each gets the changes since then if they are known, and else
+   * the state. Thousands may come at once when a priest has failed, so they go through the changes together.
    */
   private beginWaiting(): void {
     if (this.waiting.size === 0 || this.options.keeper.state !== 'good') return
@@ -217,15 +212,14 @@ export class Watches {
    * will not answer any more, citizens have to ask another priest.
    */
   lawStateChanged(state: LawState): void {
-    this.copies?.clear()
+    this.copies.clear()
     if (state === 'rebuilding') {
       this.recent.clear()
       for (const watch of this.all()) this.lose(watch)
       return
     }
     if (state === 'good') {
-      if (this.options.law !== null && this.options.law.onChanges !== null)
-        this.recent.startAt(this.options.keeper.number)
+      if (this.law.onChanges !== null) this.recent.startAt(this.options.keeper.number)
       return this.resumeLost()
     }
     this.endAll(this.refusalForState() ?? new ParliamentError('BEHIND', `the law of ${this.options.me} is ${state}`))
@@ -233,16 +227,17 @@ export class Watches {
 
   /** Called regularly. */
   tick(now: number): void {
-    this.copies?.dropOld()
+    this.copies.dropOld()
     if (this.count > 0) this.watchedAt = now
     else if (now - this.watchedAt >= UNWATCHED_MS) this.forgetChanges()
     if (this.count === 0) return
     this.resumeLost()
-    const { hearsPresident, keeper, law } = this.options
-    if (law !== null) this.recent.bytesMax = Math.min(CHANGES_BYTES_MAX, (roomBeside(law) - this.watchBytes) / 2)
+    const { core, keeper } = this.options
+    this.recent.bytesMax = Math.min(CHANGES_BYTES_MAX, (roomBeside(this.law) - this.watchBytes) / 2)
     const addedBytes = this.recent.added - this.addedWhenSeen
     if (now - this.seenAt < (addedBytes > SEEN_BYTES ? SEEN_MS_MIN : SEEN_MS)) return
-    if (keeper.state !== 'good' || !hearsPresident()) return
+    // A president resigns without a majority. So a priest that hears one, and lacks no decree, has missed no change.
+    if (keeper.state !== 'good' || core.presidentName === null || core.isBehind) return
     this.seenAt = now
     this.addedWhenSeen = this.recent.added
     const behind = new Set([...this.lost].map(({ watcher }) => watcher))
@@ -258,21 +253,20 @@ export class Watches {
   private endAll(why: ParliamentError): void {
     for (const { watcher, id } of this.all()) watcher.push(errorReply(id, why))
     for (const watcher of [...this.byWatcher.keys()]) this.watcherGone(watcher)
-    this.copies?.clear()
+    this.copies.clear()
   }
 
   /** Notes all changes from now on. This makes each write more expensive, so it is done only where somebody watches. */
-  private noteChanges(law: KeyValueLaw): void {
-    if (law.onChanges !== null) return
-    law.onChanges = (number, changes) => this.recent.add({ number, changes })
+  private noteChanges(): void {
+    if (this.law.onChanges !== null) return
+    this.law.onChanges = (number, changes) => this.recent.add({ number, changes })
     this.recent.startAt(this.options.keeper.number)
     this.watchedAt = this.options.clock.now()
   }
 
   private forgetChanges(): void {
-    const { law } = this.options
-    if (law === null || law.onChanges === null) return
-    law.onChanges = null
+    if (this.law.onChanges === null) return
+    this.law.onChanges = null
     this.recent.clear()
   }
 
@@ -310,7 +304,7 @@ export class Watches {
     const answer = this.states.timed(() => keeper.inquire(questionFor(topic)))
     if (answer.kind === 'unanswered') return
     this.states.bytes += EVENT_BYTES + BODY_BYTES + answer.bytes.length
-    this.copies?.keepFor(answer.bytes, number)
+    this.copies.keepFor(answer.bytes, number)
     watch.watcher.push({ type: 'state', id, decree: number, body: answer.bytes })
   }
 

@@ -13,7 +13,7 @@ interface Copy {
   readonly hasLocks: boolean
   /** The parliament time of the state, from which a list of locks tells for how long they are held. */
   readonly time: number
-  /** What {@link KeptCopies.leftBytes} was when it was copied. */
+  /** {@link KeptCopies.leftBytes} when it was copied. The growth since then bounds what only this copy retains. */
   readonly leftBefore: number
   usedAt: number
   /** Somebody has asked for its second page. */

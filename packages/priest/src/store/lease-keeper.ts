@@ -1,35 +1,33 @@
-import {
-  type BallotNumber,
-  EXPIRED_MAX,
-  type ExpireEnvelope,
-  encodeEnvelope,
-  isRenewal,
-  type KeyValueLaw,
-  type PresidesEnvelope,
-  readQuestion,
-} from '@paxon/law'
+import { EXPIRED_MAX, isRenewal, type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { type Ballot, compareBallots, type Decree, type LegislatorCore, sameBallot, type Tag } from '@paxon/synod'
+import { type Ballot, compareBallots, sameBallot } from '@paxon/synod'
+import { type Level, ParliamentError } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
+import { numberOf, type OwnDecrees, type Proposer } from '../own-decrees.js'
 import { LeaseTimes } from './lease-times.js'
 
 /** The leases in the state of the law. */
 export type LeasesOfLaw = Pick<KeyValueLaw, 'leasesFrom' | 'hasLease' | 'isUnfinished'>
 
 export interface LeaseKeeperOptions {
-  readonly core: Pick<LegislatorCore, 'presides' | 'presidingBallot' | 'petitionRoom'>
-  readonly law: Pick<LawKeeper, 'state' | 'number' | 'namedBallot'>
-  /** Null where the law has none. */
-  readonly leases: LeasesOfLaw | null
+  readonly keeper: Pick<LawKeeper, 'state' | 'number' | 'namedBallot'>
   readonly clock: Clock
-  /** Gives the core a decree of the president's own. {@link LeaseKeeper.proposed} is called meanwhile. */
-  readonly propose: (decree: Decree) => void
-  /** Lets the core try a ballot above this one. */
-  readonly goAbove: (ballot: Ballot) => void
+  readonly own: OwnDecrees
 }
 
-/** Marks the decrees of {@link LeaseKeeper}. Those of requests have tags from 1 on. */
-export const OWN_TAG: Tag = 0
+/** What the president does for a linearizable inquiry besides answering it. Nobody waits for such an answer. */
+export interface ReadEffect {
+  /** What it counts against the limits in bytes, besides the body. */
+  readonly bytes: number
+  readonly refusal: ParliamentError | null
+  /** If not, the inquiry waits. */
+  isPossible(): boolean
+  /** A majority has confirmed the president. @returns false if the inquiry has to wait, and be confirmed once more */
+  carryOut(): boolean
+}
+
+/** What a renewal counts for each lease. Its list is in the heap, which has less room than there is for bodies. */
+const RENEWED_BYTES = 64
 
 /** If the last look at the clock was longer ago than this, the process stood still for the rest of the time, ms. */
 const STEP_MS_MAX = 200
@@ -50,10 +48,11 @@ interface UnderWay {
  * - If the law has named a higher ballot, which only an earlier roll had promised, the president first goes above it.
  * - While a decree that ends a lease is under way, renewals of that lease wait for its outcome.
  */
-export class LeaseKeeper {
+export class LeaseKeeper implements Proposer {
+  private readonly law: LeasesOfLaw
   private readonly options: LeaseKeeperOptions
   private readonly time: RunningTime
-  /** All that follows is of this ballot. */
+  /** The fields below hold only for this ballot, and are reset with the next. */
   private ballot: Ballot | null = null
   private isNamed = false
   /** What the decree that is being proposed ends; null at any other time. */
@@ -66,26 +65,36 @@ export class LeaseKeeper {
   /** No lease ends before this time. */
   private nextEndAt = Number.POSITIVE_INFINITY
 
-  constructor(options: LeaseKeeperOptions) {
+  constructor(law: LeasesOfLaw, options: LeaseKeeperOptions) {
+    this.law = law
     this.options = options
     this.time = new RunningTime(options.clock)
   }
 
-  /** The leases that a question renews; null for any other question. */
-  renewedBy(question: Uint8Array): readonly number[] | null {
-    if (this.options.leases === null || !isRenewal(question)) return null
-    const renewal = readQuestion(question)
-    return typeof renewal === 'object' && 'renew' in renewal ? renewal.renew : null
+  /** Null for a question that renews no leases. @param asker as for {@link renew} */
+  renewalBy(question: Uint8Array, level: Level, asker: string | null): ReadEffect | null {
+    const read = isRenewal(question) ? readQuestion(question) : ''
+    return typeof read === 'object' && 'renew' in read ? this.renewalOf(read.renew, level, asker) : null
+  }
+
+  /** A method of its own, so that the variables of these closures are not allocated for other questions. */
+  private renewalOf(leases: readonly number[], level: Level, asker: string | null): ReadEffect {
+    return {
+      bytes: RENEWED_BYTES * leases.length,
+      refusal: level === 'linearizable' ? null : notRenewedAt(level),
+      isPossible: () => this.mayRenew(leases),
+      carryOut: () => this.renew(leases, asker),
+    }
   }
 
   /** Whether these leases can be renewed now. If not, the renewal waits for a decree that is under way. */
   mayRenew(leases: readonly number[]): boolean {
     this.followBallot()
-    const { law, leases: ofLaw } = this.options
-    // They have ended, so there is nothing to wait for. A lease has the number of its decree, so the law cannot know of
-    // one with a higher number than its last decree.
-    const hasEnded = (lease: number) => lease <= law.number && !ofLaw?.hasLease(lease)
-    if (law.state === 'good' && leases.every(hasEnded)) return true
+    const { keeper } = this.options
+    // A renewal of leases that have all ended need not wait. A lease has the number of its decree, so one with a higher
+    // number than the law's last decree may still begin.
+    const hasEnded = (lease: number) => lease <= keeper.number && !this.law.hasLease(lease)
+    if (keeper.state === 'good' && leases.every(hasEnded)) return true
     if (!this.isNamed) return false
     const { underWay } = this
     return underWay === null || !leases.some((lease) => underWay.leases.has(lease))
@@ -99,39 +108,29 @@ export class LeaseKeeper {
   renew(leases: readonly number[], asker: string | null = null): boolean {
     if (!this.mayRenew(leases)) return false
     const now = this.time.now()
-    // One that is not known yet gets its whole TTL when it is.
-    for (const lease of leases)
-      if (asker === null || this.options.leases?.hasLease(lease, asker)) this.leases.renew(lease, now)
+    // A lease that `addNew` has not seen yet is skipped. It gets its whole TTL there.
+    for (const lease of leases) if (asker === null || this.law.hasLease(lease, asker)) this.leases.renew(lease, now)
     return true
   }
 
   /** Called at the end of each turn: proposes what is due. It does nothing while there is no lease. */
   advance(): void {
-    const { core, law, leases } = this.options
-    if (leases === null) return
+    const { law } = this
+    const { keeper, own } = this.options
     // The law that was wrong may have lacked a lease that the rebuilt one has.
-    if (law.state !== 'good') return this.forgetLeases()
+    if (keeper.state !== 'good') return this.forgetLeases()
     this.followBallot()
-    const { ballot } = this
-    if (ballot === null) return
-    this.addNew(leases)
-    if (this.leases.size === 0 && !leases.isUnfinished) return
+    if (this.ballot === null) return
+    this.addNew()
+    if (this.leases.size === 0 && !law.isUnfinished) return
     const now = this.time.now()
-    const mayBeDue = !this.isNamed || now >= this.nextEndAt || leases.isUnfinished
-    if (!mayBeDue || this.underWay !== null || core.petitionRoom === 0) return
-    const { round, by } = ballot
-    const named: BallotNumber = [round, by.name, by.incarnation]
-    if (!this.isNamed) {
-      const higher = this.higherBallot()
-      return higher === null ? this.propose({ kind: 'presides', ballot: named }) : this.options.goAbove(higher)
-    }
-    const ended = this.ended(leases, now)
-    if (ended.length > 0 || leases.isUnfinished) this.propose({ kind: 'expire', ballot: named, leases: ended })
-  }
-
-  private propose(envelope: PresidesEnvelope | ExpireEnvelope): void {
-    this.proposing = new Set(envelope.kind === 'expire' ? envelope.leases : [])
-    this.options.propose(encodeEnvelope(envelope))
+    const mayBeDue = !this.isNamed || now >= this.nextEndAt || law.isUnfinished
+    if (!mayBeDue || this.underWay !== null || !own.hasRoom || (!this.isNamed && own.goAboveNamed())) return
+    const ballot = numberOf(this.ballot)
+    const leases = this.isNamed ? this.ended(now) : []
+    this.proposing = new Set(leases)
+    if (!this.isNamed) own.propose(this, { kind: 'presides', ballot })
+    else if (leases.length > 0 || law.isUnfinished) own.propose(this, { kind: 'expire', ballot, leases })
     this.proposing = null
   }
 
@@ -147,23 +146,16 @@ export class LeaseKeeper {
   applied(number: number): boolean {
     if (this.underWay === null || number < this.underWay.number) return false
     this.underWay = null
-    if (this.isNamed || this.higherBallot() !== null) return true
+    if (this.isNamed || compareBallots(this.options.keeper.namedBallot, this.ballot) > 0) return true
     this.isNamed = true
-    // A new roll promises this ballot later than the old one did, and may have had a president of its own until then.
+    // A new roll may have had a president of its own, which renewed leases until that roll promised our ballot.
     this.leases.renewAll(this.time.now())
     return true
   }
 
-  /** The ballot that the law has named, if it is above this president's; otherwise null. */
-  private higherBallot(): Ballot | null {
-    const { namedBallot } = this.options.law
-    return compareBallots(namedBallot, this.ballot) > 0 ? namedBallot : null
-  }
-
   /** Whatever is known of an earlier ballot counts for nothing: another president may have renewed leases since. */
   private followBallot(): void {
-    const { core } = this.options
-    const ballot = core.presides ? core.presidingBallot : null
+    const { ballot } = this.options.own
     if (sameBallot(ballot, this.ballot)) return
     this.ballot = ballot
     this.isNamed = false
@@ -178,8 +170,8 @@ export class LeaseKeeper {
     this.nextEndAt = Number.POSITIVE_INFINITY
   }
 
-  private addNew(leases: LeasesOfLaw): void {
-    for (const { lease, ttl } of leases.leasesFrom(this.knownTo + 1)) {
+  private addNew(): void {
+    for (const { lease, ttl } of this.law.leasesFrom(this.knownTo + 1)) {
       const now = this.time.now()
       this.knownTo = lease
       this.leases.add(lease, ttl, now)
@@ -188,12 +180,12 @@ export class LeaseKeeper {
   }
 
   /** The leases whose TTL is over. */
-  private ended(leases: LeasesOfLaw, now: number): number[] {
+  private ended(now: number): number[] {
     const ended: number[] = []
     if (now < this.nextEndAt) return ended
     this.nextEndAt = Number.POSITIVE_INFINITY
     this.leases.keep((number, endsAt) => {
-      if (endsAt <= now && !leases.hasLease(number)) return false
+      if (endsAt <= now && !this.law.hasLease(number)) return false
       this.nextEndAt = Math.min(this.nextEndAt, endsAt)
       if (endsAt <= now && ended.length < EXPIRED_MAX) ended.push(number)
       return true
@@ -201,6 +193,10 @@ export class LeaseKeeper {
     return ended
   }
 }
+
+/** Only the president knows whether a lease was renewed in time. */
+const notRenewedAt = (level: Level): ParliamentError =>
+  new ParliamentError('BAD_REQUEST', `leases are renewed by a linearizable inquiry, and this one has level ${level}`)
 
 /**
  * The time during which this process ran, ms. A process that was frozen has not read the renewals that arrived

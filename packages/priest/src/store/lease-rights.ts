@@ -1,12 +1,13 @@
 import { isRenewal, type KeyValueLaw, readOperation, readQuestion, renewQuestion } from '@paxon/law'
-import type { Rights } from './rights.js'
+import type { Rights } from '../rights/rights.js'
+import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
 
 /*
  * A lease outlasts the request that began it, so it may have locks and keys under a prefix that its entry has lost
  * since. The priest of the citizen looks that up in its own law, because it alone decides on the citizen's rights.
  */
 
-export type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
+type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
 
 /** No lease has this number: a lease has the number of its decree, and the opening of a session comes before it. */
 const NO_LEASE = 1
@@ -28,8 +29,11 @@ export function withoutForbiddenLeases(question: Uint8Array, rights: Rights, law
   )
 }
 
-/** Whether an entry gives back a lock of its own lease. That needs no right, like the end of the lease. */
-export function isOwnUnlock(body: Uint8Array, { name }: Rights, law: OwnLeases): boolean {
-  const read = readOperation(body)
-  return typeof read === 'object' && read.op === 'unlock' && law.hasLease(read.lease, name)
-}
+/** The rule for bodies. An entry needs no right to give back a lock of its own lease, as it needs none to end that. */
+export const bodyRuleOf =
+  (law: OwnLeases): BodyRule =>
+  (type, body, rights) => {
+    const objection = toKeyValueBody(type, body, rights)
+    const read = objection !== null && type === 'petition' ? readOperation(body) : ''
+    return typeof read === 'object' && read.op === 'unlock' && law.hasLease(read.lease, rights.name) ? null : objection
+  }

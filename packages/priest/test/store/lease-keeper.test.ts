@@ -2,7 +2,8 @@ import { decodeEnvelope, type Envelope, EXPIRED_MAX } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { type Ballot, nameOf } from '@paxon/synod'
 import type { LawState } from '@paxon/wire'
-import { LeaseKeeper, type LeasesOfLaw } from '../../src/leases/lease-keeper.js'
+import { OwnDecrees } from '../../src/own-decrees.js'
+import { LeaseKeeper, type LeasesOfLaw } from '../../src/store/lease-keeper.js'
 
 const TTL_MS = 2_000
 /** How often turns end at most, as long as the process runs. */
@@ -36,19 +37,19 @@ class Bench {
   /** What was proposed and has not passed. */
   proposed: Envelope[] = []
   private number = 100
-  readonly keeper: LeaseKeeper = new LeaseKeeper({
-    core: this.core,
-    law: this.law,
-    leases: this.leases,
+  readonly keeper: LeaseKeeper = new LeaseKeeper(this.leases, {
+    keeper: this.law,
     clock: this.clock,
-    goAbove: (ballot) => this.above.push(ballot),
-    propose: (decree) => {
-      const envelope = decodeEnvelope(decree)
-      if (envelope === null || this.core.petitionRoom === 0) return
-      this.number += 1
-      this.proposed.push(envelope)
-      this.keeper.proposed(this.number)
-    },
+    own: new OwnDecrees(this.core, this.law, {
+      step: (event) => {
+        if (event.type === 'GoAbove') this.above.push(event.ballot)
+        const envelope = event.type === 'Petition' && decodeEnvelope(event.petitions[0]?.decree ?? new Uint8Array(0))
+        if (!envelope || this.core.petitionRoom === 0) return
+        this.number += 1
+        this.proposed.push(envelope)
+        this.keeper.proposed(this.number)
+      },
+    }),
   })
 
   constructor(...leases: number[]) {

@@ -1,0 +1,49 @@
+import { DISK_RESERVE_BYTES, type Ledger } from '@paxon/ledger'
+import type { Clock } from '@paxon/messenger'
+import type { Log } from './logging/log.js'
+
+/** How often the free space of the disk is read, ms. */
+const DISK_CHECK_MS = 500
+/** If a sync takes longer, the disk may hang, and reading its free space could block the process, ms. */
+const HUNG_SYNC_MS = 300
+
+interface DiskSpaceOptions {
+  readonly ledger: Pick<Ledger, 'freeBytes' | 'syncingSince'>
+  readonly clock: Clock
+  readonly log: Log
+  readonly onChange: (isFull: boolean) => void
+}
+
+/** Watches the ledger's disk. Its last 64 MiB are kept for promises and votes, so petitions are refused before. */
+export class DiskSpace {
+  /** The last reading. It is infinite before the first, and where the disk does not tell. */
+  freeBytes = Number.POSITIVE_INFINITY
+  private readonly options: DiskSpaceOptions
+  private checkedAt = Number.NEGATIVE_INFINITY
+  private isFull = false
+
+  constructor(options: DiskSpaceOptions) {
+    this.options = options
+  }
+
+  /** Called with each tick. */
+  check(): void {
+    const { ledger, clock, log, onChange } = this.options
+    const now = clock.now()
+    if (now - this.checkedAt < DISK_CHECK_MS) return
+    if (ledger.syncingSince !== null && now - ledger.syncingSince >= HUNG_SYNC_MS) return
+    this.checkedAt = now
+    const { freeBytes } = ledger
+    this.freeBytes = freeBytes
+    const isFull = freeBytes < DISK_RESERVE_BYTES
+    if (isFull === this.isFull) return
+    this.isFull = isFull
+    if (isFull)
+      log.warn(
+        { event: 'disk nearly full', freeBytes },
+        'its disk is nearly full: it hands the presidency over if another priest has room, and stops when nothing is left',
+      )
+    else log.info({ event: 'disk has room', freeBytes }, 'its disk has room again')
+    onChange(isFull)
+  }
+}

@@ -1,0 +1,31 @@
+import type { LegislatorCore, Name } from '@paxon/synod'
+import { ParliamentError } from '@paxon/wire'
+
+export interface LevelFacts {
+  readonly me: Name
+  readonly core: LegislatorCore
+  readonly loop: { readonly isLawBehind: boolean }
+  readonly law: { readonly level: number; readonly number: number }
+}
+
+/** Null where the parliament has this feature level. After BEHIND a citizen asks again until its deadline. */
+export function refusalBelow(level: number, { me, core, loop, law }: LevelFacts): ParliamentError | null {
+  if (level <= law.level) return null
+  const needs = `this needs feature level ${level}`
+  // The decree that has raised the level may be among those that this law lacks. Without a president nobody says
+  // whether it lacks any.
+  if (core.presidentName === null || core.isBehind || loop.isLawBehind) {
+    const unknown = 'it does not know yet whether the parliament has that level'
+    return new ParliamentError('BEHIND', `${needs}, and the law of ${me} is only at decree ${law.number}: ${unknown}`)
+  }
+  const older = core.olderThanLevel(level)
+  if (older.length > 0) {
+    const who = `while ${older.join(', ')} ${older.length === 1 ? 'runs' : 'run'} an older release`
+    const what = `${needs}, and the parliament stays at level ${law.level} ${who}`
+    return new ParliamentError('BAD_REQUEST', `${what}; see docs/DEPLOYMENT.md, "Upgrading"`)
+  }
+  const unmet = core.withoutLevel(level).join(', ')
+  const advice = `; nothing was heard of ${unmet}: if one is gone for good, start that name with an empty folder first`
+  const when = 'which the parliament reaches once all priests are upgraded and present'
+  return new ParliamentError('BEHIND', `${needs}, ${when}${unmet === '' ? '' : advice}`)
+}

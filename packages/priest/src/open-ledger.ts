@@ -1,0 +1,57 @@
+import { join } from 'node:path'
+import { isTemporaryError, type Ledger, type Opened, type OpenOptions, openLedger } from '@paxon/ledger'
+import { birthOf, type Name } from '@paxon/synod'
+import type { Environment } from './environment.js'
+import type { Log } from './logging/log.js'
+import type { PriestOptions } from './priest-options.js'
+
+/** Logs in which state the ledger was, and what was repaired. */
+export function logOpened(log: Log, opened: Opened, port: number): void {
+  const { case: found, me, start, findings } = opened
+  log.info({ event: 'entered', case: found, birth: me.birth, start, port }, `started; its ledger was ${found}`)
+  for (const finding of findings) log.warn({ event: 'ledger', case: found }, finding)
+}
+
+/** The pause before a ledger that got no file descriptor is opened again, ms. A leaving priest can wait so long. */
+const OPEN_AGAIN_MS = 1_000
+
+/**
+ * Opens the ledger in `DIR/NAME`, and waits for a free file descriptor if there is none.
+ * @returns null if it was no longer wanted; the folder is not locked then
+ * @throws ParliamentError as {@link openLedger} does
+ */
+export function openLedgerOf(
+  name: Name,
+  options: PriestOptions,
+  environment: Environment,
+  isWanted: () => boolean,
+): Promise<Ledger | null> {
+  const { disk, randomHex, clock, endOfTurn } = environment
+  const { dir, pageBytes, latestLevel, log } = options
+  const openOptions: OpenOptions = {
+    disk,
+    folder: join(dir, name),
+    name,
+    drawBirth: () => birthOf(randomHex(8)),
+    now: () => clock.now(),
+    later: endOfTurn,
+    isWanted,
+    ...(pageBytes === undefined ? {} : { pageBytes }),
+    ...(latestLevel === undefined ? {} : { latestFormat: latestLevel }),
+  }
+  return new Promise((resolve, reject) => {
+    let isLogged = false
+    const open = (): void =>
+      openLedger(openOptions, (result) => {
+        if (result.ok) return resolve(result.ledger)
+        const { code, cause, message } = result.error
+        if (code === 'ABORTED') return resolve(null)
+        if (!isTemporaryError(cause)) return reject(result.error)
+        if (!isLogged)
+          log?.warn({ event: 'no descriptor' }, `cannot open its ledger yet, and tries again each second: ${message}`)
+        isLogged = true
+        clock.after(OPEN_AGAIN_MS, open)
+      })
+    open()
+  })
+}

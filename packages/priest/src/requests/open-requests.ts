@@ -1,0 +1,129 @@
+import { type Clock, SharedTimer } from '@paxon/messenger'
+import { invariant, type LegislatorCore, type Name, NumberMap, type Tag } from '@paxon/synod'
+import type { CitizenReply, ParliamentError, RollAnswer } from '@paxon/wire'
+import type { Carrier } from '../carrier.js'
+import type { LawKeeper } from '../law/law-keeper.js'
+import type { ParliamentTime } from '../law/parliament-time.js'
+import type { PriestLoop } from '../loop.js'
+import { type RequestLimits, TurnBudget } from '../overload.js'
+import { errorReply } from '../requester.js'
+import type { Store } from '../store/store.js'
+import type { Life } from './forwarding.js'
+import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
+import { type CitizenKey, citizenOf } from './request-queue.js'
+
+/** What the request table and its parts work with. */
+export interface RequestOptions {
+  readonly me: Name
+  readonly parliament: string
+  readonly life: Life
+  readonly core: LegislatorCore
+  readonly loop: Pick<PriestLoop, 'step' | 'post' | 'schedule' | 'isLawBehind'>
+  /** The longest round trip to expect, ms. */
+  readonly roundTripMs?: number | undefined
+  readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'>
+  readonly store: Pick<Store, 'levelOf' | 'effectOf' | 'needsPreparing' | 'prepare' | 'copies'> | null
+  readonly clock: Clock
+  readonly time: ParliamentTime
+  readonly carrier: Carrier & { isConnected(name: Name): boolean }
+  /** As error messages call the law. */
+  readonly lawName: string
+  /** The roll as of the last decree of the law, and what a change waits for. */
+  readonly roll: () => RollAnswer
+  /** The law threw at an inquiry, and the citizen got an error. */
+  readonly onLawThrew: (error: Error) => void
+  readonly limits: RequestLimits
+  /** Whether a sync of the ledger is under way. */
+  readonly isSyncing: () => boolean
+}
+
+/** The accounts of all requests that have no reply yet: who has how many bytes open, and which are under way. */
+export class OpenRequests {
+  /** Requests that were given to the core or forwarded. */
+  readonly byTag = new NumberMap<PendingRequest>()
+  /** Those of them that were proposed here, by the number of their decree. */
+  readonly byNumber = new NumberMap<PendingRequest>()
+  /** Bytes of the requests in `byTag`. */
+  underWayBytes = 0
+  /** Fires at the next deadline of a request, so that its citizen gets the error before it stops waiting. */
+  readonly deadlines: SharedTimer
+  hasDeadlinePassed = false
+  readonly turn: TurnBudget
+  private readonly options: RequestOptions
+  private readonly bytesByCitizen = new Map<CitizenKey, number>()
+  private nextTag: Tag = 1
+
+  constructor(options: RequestOptions) {
+    this.options = options
+    this.turn = new TurnBudget(options.clock)
+    this.deadlines = new SharedTimer(options.clock, () => {
+      this.hasDeadlinePassed = true
+      options.loop.schedule()
+    })
+  }
+
+  /** @returns how many bytes its citizen had open before */
+  add(request: PendingRequest): number {
+    const citizen = citizenOf(request)
+    const before = this.bytesByCitizen.get(citizen) ?? 0
+    this.bytesByCitizen.set(citizen, before + request.bytes)
+    return before
+  }
+
+  /** Called when no request is in any queue. */
+  checkWithEmptyQueues(): void {
+    if (this.byTag.size > 0) return
+    invariant(this.underWayBytes === 0 && this.byNumber.size === 0, 'only requests with a tag are under way')
+    invariant(this.bytesByCitizen.size === 0, 'a request without a reply is in a queue or under way')
+  }
+
+  /** The request is given to the core or forwarded. */
+  tag(request: PendingRequest, now: number): Tag {
+    // Its citizen may have been told that nothing was written.
+    invariant(!request.done && request.tag === null, 'a request that has a reply, or is under way, is not sent')
+    request.tag = this.nextTag++
+    request.sentAt = now
+    this.byTag.set(request.tag, request)
+    this.underWayBytes += request.bytes
+    return request.tag
+  }
+
+  /** The request is no longer under way. */
+  untag(request: PendingRequest | undefined): PendingRequest | undefined {
+    if (request === undefined) return undefined
+    if (request.tag !== null && this.byTag.delete(request.tag)) this.underWayBytes -= request.bytes
+    if (request.number !== null) this.byNumber.delete(request.number)
+    request.tag = request.number = request.forwardedTo = null
+    return request
+  }
+
+  /** Whether its time is over, or nobody waits for the reply. If not, the timer is set for its deadline. */
+  isOver(request: PendingRequest, now: number): boolean {
+    if (now >= request.deadline || request.requester.gone) return true
+    this.deadlines.setBy(request.deadline)
+    releaseFrame(request)
+    return false
+  }
+
+  answer(request: PendingRequest, decree: number, body: Uint8Array): void {
+    if (body.length > ANSWER_BYTES_MAX) return this.fail(request, answerTooLarge(request.message, decree, body.length))
+    const { parliament, me } = this.options
+    this.turn.bytes += body.length
+    this.reply(request, { type: 'answer', id: request.message.id, parliament, decree, by: me, body })
+  }
+
+  fail(request: PendingRequest, error: ParliamentError): void {
+    this.reply(request, errorReply(request.message.id, error))
+  }
+
+  /** Replies, unless there was a reply already. */
+  reply(request: PendingRequest, reply: CitizenReply): void {
+    if (request.done) return
+    request.done = true
+    const citizen = citizenOf(request)
+    const bytes = (this.bytesByCitizen.get(citizen) ?? 0) - request.bytes
+    if (bytes > 0) this.bytesByCitizen.set(citizen, bytes)
+    else this.bytesByCitizen.delete(citizen)
+    request.requester.reply(reply)
+  }
+}

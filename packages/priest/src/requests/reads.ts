@@ -1,0 +1,169 @@
+import type { Answered, Unanswered } from '@paxon/law'
+import { invariant, type Tag } from '@paxon/synod'
+import { encodeRollAnswer } from '@paxon/wire'
+import { repliesUnread, tooLate } from '../overload.js'
+import type { OpenRequests, RequestOptions } from './open-requests.js'
+import {
+  becomesDecree,
+  lawBehind,
+  lawNotDeterministic,
+  lawThrew,
+  type PendingRequest,
+  parliamentBehind,
+  parliamentWentBack,
+  stateGone,
+} from './request.js'
+import { RequestQueue } from './request-queue.js'
+
+/**
+ * The requests that are answered from the law without a decree.
+ *
+ * - The president gives linearizable inquiries to its core. When a majority has answered a round of heartbeats, the
+ *   core calls `confirmed`, and they are answered as soon as the law has applied every decree up to there.
+ * - Inquiries of level `local` and `at-least` are answered by any priest, the latter once its law has got far enough.
+ * - An inquiry that names an earlier state is answered by the priest that keeps a copy of that state.
+ */
+export class Reads {
+  /** Linearizable inquiries that wait for a president. */
+  readonly queue = new RequestQueue('in turn')
+  /** Inquiries that are answered from this priest's own law at the end of the turn. */
+  readonly local = new RequestQueue('as they came')
+  /** Inquiries that are answered once the law has applied their decree `atLeast`. */
+  readonly waitingForLaw = new RequestQueue('as they came')
+  /** Inquiries that could be answered, and wait for a turn that has made fewer answers. */
+  readonly postponed = new RequestQueue('as they came')
+  private readonly options: RequestOptions
+  private readonly open: OpenRequests
+
+  constructor(options: RequestOptions, open: OpenRequests) {
+    this.options = options
+    this.open = open
+  }
+
+  get bytes(): number {
+    return this.queue.bytes + this.local.bytes + this.waitingForLaw.bytes + this.postponed.bytes
+  }
+
+  /** Called at the end of each turn: answers what needs no president. */
+  answerOwn(): void {
+    const { clock, law, me } = this.options
+    if (this.postponed.length + this.local.length === 0) return
+    for (const request of this.postponed.remove()) {
+      if (this.open.isOver(request, clock.now())) this.open.fail(request, tooLate(me))
+      else this.answer(request, 0)
+    }
+    for (const request of this.local.remove()) {
+      const { message: asked } = request
+      const mayNotWait = asked.type === 'inquiry' && asked.level === 'local'
+      if (mayNotWait && (law.number < asked.seen || law.state === 'rebuilding')) this.failAsBehind(request)
+      else this.answer(request, 0)
+    }
+  }
+
+  /** The core gets the inquiries together: if it got the first one alone, the others would wait for a second round. */
+  askForConfirmation(): void {
+    const now = this.options.clock.now()
+    const tags: Tag[] = []
+    let canWait = true
+    for (const request of this.queue.take(this.queue.length)) {
+      const { effect } = request
+      if (effect !== null && !effect.isPossible()) this.queue.push(request)
+      else tags.push(this.open.tag(request, now))
+      canWait &&= effect !== null
+    }
+    if (tags.length > 0) this.options.loop.step({ type: 'Inquiry', tags, canWait })
+  }
+
+  /**
+   * This priest still presided after the inquiry had arrived, and every decree that was answered before it has a number
+   * up to `atLeast`.
+   */
+  confirmed(tag: Tag, atLeast: number): void {
+    const request = this.open.untag(this.open.byTag.get(tag))
+    if (request === undefined) return
+    invariant(!becomesDecree(request.message), 'a request that needs a decree is not answered without one')
+    // The effect was possible when the round began, but another ballot or a decree may have come between.
+    if (request.effect !== null && !request.effect.carryOut()) return this.queue.push(request)
+    if (!this.failIfWentBack(request, atLeast)) this.answer(request, atLeast)
+  }
+
+  /** The law has applied this decree. */
+  applied(number: number): void {
+    if (this.waitingForLaw.length === 0) return
+    for (const request of this.waitingForLaw.remove(({ atLeast }) => atLeast <= number)) this.answer(request, 0)
+  }
+
+  /** Answers from the law, at once or when it has applied decree `atLeast` and all that the citizen has seen. */
+  answer(request: PendingRequest, atLeast: number): void {
+    const { message: asked } = request
+    if (asked.type !== 'inquiry' && asked.type !== 'roll') return
+    const { options, open } = this
+    const { law, store, me } = options
+    if (asked.type === 'inquiry' && asked.copy !== undefined)
+      return this.askCopy(request, asked.body, asked.copy.decree)
+    request.atLeast = Math.max(atLeast, asked.type === 'inquiry' ? asked.seen : 0)
+    if (law.state === 'in doubt') return this.failAsBehind(request)
+    if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(me, options.lawName, 'none'))
+    if (law.state === 'rebuilding' || law.number < request.atLeast) return this.waitingForLaw.push(request)
+    if (request.requester.isCongested) return open.fail(request, repliesUnread(me))
+    if (asked.type === 'roll') {
+      if (asked.preside !== undefined) options.loop.post({ type: 'Preside', name: asked.preside })
+      return open.answer(request, law.number, encodeRollAnswer(options.roll()))
+    }
+    if (this.postpones(request)) return
+    const answer = open.turn.timed(() => law.inquire(asked.body, request.owner))
+    if (asked.keep === true && answer.kind === 'answered') store?.copies.keepFor(answer.bytes, law.number, law.time)
+    this.reply(request, answer)
+  }
+
+  private askCopy(request: PendingRequest, body: Uint8Array, decree: number): void {
+    const { me, store } = this.options
+    if (request.requester.isCongested) return this.open.fail(request, repliesUnread(me))
+    if (this.postpones(request)) return
+    const answer = this.open.turn.timed(() => store?.copies.ask(body, decree) ?? null)
+    if (answer === null) this.open.fail(request, stateGone({ by: me, decree }))
+    else this.open.answer(request, decree, answer)
+  }
+
+  /** Lets an inquiry wait for a later turn if this one has made too many answers, or if others wait before it. */
+  private postpones(request: PendingRequest): boolean {
+    if (this.postponed.length === 0 && !this.open.turn.isUsedUp) return false
+    this.postponed.push(request)
+    // A timer begins that turn, so that the replies of this one leave first.
+    this.open.deadlines.setBy(this.options.clock.now())
+    return true
+  }
+
+  /** Passes on what the law has said to an inquiry, also to one that has become a decree. */
+  reply(request: PendingRequest, outcome: Answered | Unanswered): void {
+    const { me, lawName, onLawThrew } = this.options
+    if (outcome.kind === 'unanswered') {
+      onLawThrew(outcome.why)
+      return this.open.fail(request, lawThrew(lawName, outcome.why))
+    }
+    if (this.failIfWentBack(request, outcome.number)) return
+    // The decree of this inquiry came before the one that its citizen has asked for, so it is answered once more.
+    if (request.message.type === 'inquiry' && outcome.number < request.message.seen) return this.answer(request, 0)
+    if (request.requester.isCongested) return this.open.fail(request, repliesUnread(me))
+    this.open.answer(request, outcome.number, outcome.bytes)
+  }
+
+  /**
+   * Everything that was answered before the inquiry has at most this number. If its citizen has seen a higher one, the
+   * parliament has gone back, and the citizen is told so.
+   */
+  private failIfWentBack(request: PendingRequest, number: number): boolean {
+    const { message: asked } = request
+    if (asked.type !== 'inquiry' || asked.hasSeen !== true || asked.seen <= number) return false
+    this.open.fail(request, parliamentWentBack(number, asked.seen))
+    return true
+  }
+
+  /** The law of this priest may not answer the inquiry, or not yet. */
+  failAsBehind(request: PendingRequest): void {
+    const { core, me, law } = this.options
+    const seen = request.message.type === 'inquiry' ? request.message.seen : 0
+    const isUnknown = law.state === 'good' && seen > core.knownTo
+    this.open.fail(request, isUnknown ? parliamentBehind(me, core.knownTo, seen) : lawBehind(me, law, seen))
+  }
+}

@@ -1,0 +1,185 @@
+import { type DecreeOutcome, encodeEnvelopes } from '@paxon/law'
+import { SharedTimer } from '@paxon/messenger'
+import { invariant, type Tag } from '@paxon/synod'
+import { encodeRollAnswer, encodeSessionId } from '@paxon/wire'
+import { diskFull, tooLate } from '../overload.js'
+import type { Life } from './forwarding.js'
+import type { OpenRequests, RequestOptions } from './open-requests.js'
+import type { Reads } from './reads.js'
+import {
+  becomesDecree,
+  envelopeOf,
+  lawNotDeterministic,
+  notExecuted,
+  outcomeUnknown,
+  type PendingRequest,
+  type RequestMessage,
+} from './request.js'
+import { RequestQueue } from './request-queue.js'
+
+/** The longest time that petitions wait for the batch before them, ms. */
+export const GATHER_MS = 4
+
+/** The most bytes of bodies in one step of the core, and so in one message to each peer. One body may exceed it. */
+const STEP_BYTES_MAX = 1024 * 1024
+
+/** Requests whose decrees are small and rare. A change of the roll may be what brings disks with room. */
+const NEEDED_ON_FULL_DISKS: ReadonlySet<RequestMessage['type']> = new Set(['inquiry', 'want'])
+
+const NO_BYTES = new Uint8Array(0)
+
+/**
+ * The requests that become decrees: petitions, openings of sessions, and inquiries of level `decree`. The president
+ * gives them to its core, `proposed` tells their numbers, and `applied` replies. A retry is a petition like any other:
+ * the law recognises it by its session and sequence number, and gives the first answer again.
+ */
+export class Writes {
+  /** They wait for a president, or for room in its window. */
+  readonly queue = new RequestQueue('in turn')
+  /** Ends the wait for the batch before. */
+  readonly batchTimer: SharedTimer
+  private readonly options: RequestOptions
+  private readonly open: OpenRequests
+  private readonly reads: Reads
+  private readonly nextUnique: () => number
+  /** Whether the store has to prepare for one in the queue. All wait with it, so that none overtakes another. */
+  private needsPreparing = false
+  private proposedAt = Number.NEGATIVE_INFINITY
+  /** When a decree was last answered while others waited, and how long it had been under way, ms. */
+  private lastPassedAt = Number.NEGATIVE_INFINITY
+  private lastPassMs = 0
+
+  constructor(options: RequestOptions, open: OpenRequests, reads: Reads) {
+    this.options = options
+    this.open = open
+    this.reads = reads
+    this.nextUnique = uniqueNumbers(options.life)
+    this.batchTimer = new SharedTimer(options.clock, () => options.loop.schedule())
+  }
+
+  push(request: PendingRequest): void {
+    const { message: asked } = request
+    if (this.queue.length === 0) this.needsPreparing = false
+    this.needsPreparing ||= asked.type === 'petition' && this.options.store?.needsPreparing(asked.body) === true
+    this.queue.push(request)
+  }
+
+  /** Gives the core as many as it has room for. */
+  propose(): void {
+    const { queue, open } = this
+    const { core, loop, clock, time, law, store, me } = this.options
+    // Only the president refuses petitions for full disks, since a decree costs every disk the same.
+    if (core.refusesForDiskSpace) {
+      for (const request of queue) if (!NEEDED_ON_FULL_DISKS.has(request.message.type)) open.fail(request, diskFull(me))
+      // The others need no preparing, and the store proposes nothing on full disks.
+      this.needsPreparing = false
+    }
+    if (this.needsPreparing && store?.prepare() === false) return
+    let left = Math.min(core.petitionRoom, queue.length)
+    if (left === 0 || this.waitsForBatch()) return
+    const now = clock.now()
+    const parliamentTime = time.now()
+    // A petition that the core refuses during this loop is enqueued again and waits for the next turn.
+    while (left > 0) {
+      const next = queue.take(left, Math.min(core.petitionRoomBytes, STEP_BYTES_MAX))
+      const taken = next.filter((request) => !request.done && !this.refusedAsLate(request, now))
+      const envelopes = taken.map((request) => envelopeOf(request, parliamentTime, law.level, this.nextUnique))
+      const decrees = encodeEnvelopes(envelopes)
+      const petitions = taken.map((request, i) => ({ decree: decrees[i] ?? NO_BYTES, tag: open.tag(request, now) }))
+      if (petitions.length > 0) loop.step({ type: 'Petition', petitions })
+      left = Math.min(left - next.length, core.petitionRoom)
+    }
+  }
+
+  /**
+   * Petitions that arrive while a batch is under way share the next one, with one message to each peer and one sync.
+   * They wait until the batch before has passed and is in this priest's ledger, but only for a short time: if the
+   * majority is far away or a disk is slow, they are proposed beside it.
+   */
+  private waitsForBatch(): boolean {
+    const now = this.options.clock.now()
+    const end = this.proposedAt + GATHER_MS
+    const waits = now < end && (this.open.byNumber.size > 0 || this.options.isSyncing())
+    if (waits) this.batchTimer.setBy(end)
+    else this.proposedAt = now
+    return waits
+  }
+
+  /**
+   * Refuses a petition that has less time left than twice what the last one took to pass: if it went on, its citizen
+   * might not hear in time whether it has passed. One that has waited for less than half of its time always goes on,
+   * since its citizen will not give it more time if it is refused.
+   */
+  refusedAsLate(request: PendingRequest, now: number): boolean {
+    if (!becomesDecree(request.message) || !this.waitedForOthers(request)) return false
+    if (request.deadline - now >= Math.min(2 * this.lastPassMs, request.message.left / 2)) return false
+    this.open.fail(request, tooLate(this.options.me))
+    return true
+  }
+
+  /** Other decrees have passed since the request arrived, so it waits because of load. */
+  waitedForOthers({ deadline, message: asked }: PendingRequest): boolean {
+    return this.lastPassedAt >= deadline - asked.left
+  }
+
+  /** The decree of a request has passed, here or at the president to which it was forwarded. */
+  passed({ sentAt }: PendingRequest): void {
+    if (this.queue.length === 0) return
+    this.lastPassedAt = this.options.clock.now()
+    this.lastPassMs = this.lastPassedAt - sentAt
+  }
+
+  /** The core has proposed this petition. It may do so again, under another number. */
+  proposed(tag: Tag, number: number): void {
+    const { byTag, byNumber } = this.open
+    const request = byTag.get(tag)
+    if (request === undefined) return
+    invariant(request.forwardedTo === null, 'a request is either proposed or forwarded')
+    if (request.number !== null) byNumber.delete(request.number)
+    request.number = number
+    byNumber.set(number, request)
+  }
+
+  /** The law has applied a passed decree. If this priest has proposed it for a request, that gets its reply. */
+  applied(number: number, outcome: DecreeOutcome): void {
+    const { open } = this
+    const request = open.untag(open.byNumber.get(number))
+    if (request === undefined) return
+    this.passed(request)
+    const { me, law, lawName, roll } = this.options
+    if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(me, lawName, 'unknown'))
+    if (law.state === 'in doubt')
+      return open.fail(request, outcomeUnknown(`the ledger of ${me} is in doubt; the decree may have passed`))
+    const { type } = request.message
+    const { kind } = outcome
+    if (kind === 'unanswered' || (kind === 'answered' && type === 'inquiry')) return this.reads.reply(request, outcome)
+    if (kind === 'answered') {
+      if (!request.requester.isCongested) return open.answer(request, outcome.number, outcome.bytes)
+      const lost = 'the decree has passed; its answer is lost, since replies are not being read'
+      return open.fail(request, outcomeUnknown(lost))
+    }
+    if (kind === 'session')
+      return open.answer(request, outcome.number, outcome.id === undefined ? NO_BYTES : encodeSessionId(outcome.id))
+    if (kind === 'save' && type === 'save') return open.answer(request, number, NO_BYTES)
+    if ((kind === 'wanted' || kind === 'out of turn') && type === 'want')
+      return open.answer(request, number, encodeRollAnswer(roll()))
+    open.fail(request, notExecuted(kind, number))
+  }
+}
+
+/** As many hex digits as fit into a safe integer, and how many numbers they can write. */
+const DIGITS = 13
+const COUNT = 16 ** DIGITS
+
+/**
+ * Numbers for the decrees that have no session: openings of sessions, and inquiries. They are counted from the random
+ * bits of this priest's life. Two priests therefore never propose identical decrees, and a passed decree belongs to one
+ * request only.
+ */
+function uniqueNumbers(life: Life): () => number {
+  let last = Number.parseInt(life.slice(-DIGITS), 16)
+  return () => {
+    last = (last % COUNT) + 1
+    return last
+  }
+}

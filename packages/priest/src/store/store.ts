@@ -1,0 +1,138 @@
+import {
+  type DecreeOutcome,
+  FIRST_LEVEL,
+  isBuiltInLaw,
+  KeyValueLaw,
+  type Law,
+  levelOfOperation,
+  levelOfQuestion,
+  maySetTtl,
+  startsWith,
+} from '@paxon/law'
+import type { LegislatorCore, Name } from '@paxon/synod'
+import { type Level, utf8 } from '@paxon/wire'
+import type { LawKeeper } from '../law/law-keeper.js'
+import { refusalBelow } from '../law/level-refusal.js'
+import type { Log } from '../logging/log.js'
+import { logExtendedStore, StoreLog } from '../logging/member-log.js'
+import type { PriestLoop } from '../loop.js'
+import type { Rights } from '../rights/rights.js'
+import type { BodyRule } from '../rights/rules.js'
+import type { KeptCopies } from './kept-copies.js'
+import { LeaseKeeper, type LeaseKeeperOptions, type ReadEffect } from './lease-keeper.js'
+import { bodyRuleOf, withoutForbiddenLeases } from './lease-rights.js'
+import { Sweeper, type SweeperOptions } from './sweeper.js'
+import { Watches, type WatchesOptions } from './watches.js'
+
+export interface StoreOptions extends WatchesOptions, LeaseKeeperOptions, SweeperOptions {
+  readonly me: Name
+  readonly core: LegislatorCore
+  readonly keeper: LawKeeper
+  readonly loop: PriestLoop
+  readonly log: Log
+}
+
+/**
+ * All that a priest does for the key-value law besides carrying out its decrees: it serves watches and the later pages
+ * of lists, and as president it ends leases and sweeps keys. A priest with a law of the user's own has no store.
+ *
+ * A law that extends the key-value law is only counted and watched. It is never told the feature level, because that
+ * would change its answers, so it has no leases and no keys that expire.
+ */
+export class Store {
+  readonly law: KeyValueLaw
+  readonly watches: Watches
+  readonly copies: KeptCopies
+  /** A law that extends the key-value law has none of these three. */
+  readonly bodyRule: BodyRule | undefined
+  private readonly leases: LeaseKeeper | null = null
+  private readonly sweeper: Sweeper | null = null
+  private readonly options: StoreOptions
+  private readonly log: StoreLog
+  /** Whether citizens watch here, as the core was last told. */
+  private isWatched = false
+
+  static of(law: Law, options: StoreOptions): Store | null {
+    return law instanceof KeyValueLaw ? new Store(law, options) : null
+  }
+
+  private constructor(law: KeyValueLaw, options: StoreOptions) {
+    this.law = law
+    this.options = options
+    const facts = { ...options, law: options.keeper }
+    this.watches = new Watches(law, options, (question) => refusalBelow(this.levelOf('inquiry', question), facts))
+    this.copies = this.watches.copies
+    this.log = new StoreLog(options.log, law)
+    if (isBuiltInLaw(law)) {
+      this.bodyRule = bodyRuleOf(law)
+      this.leases = new LeaseKeeper(law, options)
+      this.sweeper = new Sweeper(law, options)
+    } else logExtendedStore(options.log)
+  }
+
+  /** The feature level that a request with this body needs. */
+  levelOf(type: 'petition' | 'inquiry', body: Uint8Array): number {
+    if (!isBuiltInLaw(this.law)) return FIRST_LEVEL
+    return type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)
+  }
+
+  /** The part of a question that these rights allow; null if they allow all of it. */
+  narrowed(question: Uint8Array, rights: Rights): Uint8Array | null {
+    return this.leases && withoutForbiddenLeases(question, rights, this.law)
+  }
+
+  /** What the president does for an inquiry besides answering it; null for all but renewals of leases. */
+  effectOf(asked: { readonly body: Uint8Array; readonly level: Level }, owner: string | null): ReadEffect | null {
+    return this.leases?.renewalBy(asked.body, asked.level, owner) ?? null
+  }
+
+  /** Whether the president may propose this body only after {@link prepare}. */
+  needsPreparing(body: Uint8Array): boolean {
+    return this.sweeper !== null && maySetTtl(body)
+  }
+
+  /** @returns false while the president still waits for its first sweep */
+  prepare(): boolean {
+    return this.sweeper?.prepare() ?? true
+  }
+
+  /** The law has carried out this decree. */
+  applied(number: number): void {
+    this.watches.applied(number)
+    // Renewals may have waited for this decree, and so may writes with a TTL.
+    if (this.leases?.applied(number)) this.options.loop.schedule()
+    if (this.sweeper?.applied(number)) this.options.loop.schedule()
+  }
+
+  /** Called at the end of each turn, before the requests are dispatched. */
+  proposeDue(): void {
+    this.leases?.advance()
+    this.sweeper?.advance()
+  }
+
+  /** Called after the requests were dispatched. */
+  turnEnds(): void {
+    this.watches.turnEnds()
+    const isWatched = this.watches.size > 0
+    if (isWatched !== this.isWatched) this.options.loop.step({ type: 'Watched', isWatched })
+    this.isWatched = isWatched
+  }
+
+  tick(now: number): void {
+    this.watches.tick(now)
+    if (this.options.keeper.state === 'good') this.log.tick()
+  }
+}
+
+/** What tells how much memory a law and its copies take; null for a law of the user's own. */
+export const memoryOfLaw = (law: Law): Pick<KeyValueLaw, 'use' | 'leftBytes'> | null => (isBuiltInLaw(law) ? law : null)
+
+/** How the built-in law's answer begins if a condition has failed, or it has refused the decree. */
+const FAILURES = ['{"ok":false', '{"refused":'].map(utf8)
+
+/** False for a law of the user's own, whose answers mean nothing to a priest. */
+export function hasFailed(lawName: string, outcome: DecreeOutcome): boolean {
+  if (lawName !== KeyValueLaw.NAME || outcome.kind !== 'answered') return false
+  for (const start of FAILURES) if (startsWith(outcome.bytes, start)) return true
+  return false
+}
