@@ -270,8 +270,7 @@ export class Member implements LoopListener, MemberFacts {
       }),
     })
     this.attendance = new Attendance({ core, messenger, electionMs: timing.electionMs }, clock.now())
-    const isKeyValue = this.store !== null
-    const story = new Story({ log, core, attendance: this.attendance, isKeyValue, roundTripMs }, clock.now())
+    const story = new Story({ log, core, attendance: this.attendance, store: this.store, roundTripMs }, clock.now())
     this.faultLog = new FaultLog(log, clock)
     this.presidentLog = new PresidentLog(log, core)
     this.stallLog = new StallLog(log, ledger, clock.now(), timing.electionMs)

@@ -1,4 +1,4 @@
-import { decodeEnvelope, nameOfOperation } from '@paxon/law'
+import { decodeEnvelope } from '@paxon/law'
 import { LogLimit } from '@paxon/messenger'
 import {
   type Ballot,
@@ -51,7 +51,7 @@ export class PassedLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'passedTo' | 'rollOf'>
   private readonly attendance: Pick<Attendance, 'rollCall'>
-  private readonly isKeyValue: boolean
+  private readonly store: { nameOf(body: Uint8Array): string | undefined } | null
   private readonly allowance = new LogLimit({ atOnce: LINES_AT_ONCE, pauseMs: PAUSE_MS })
   /** The ballot in hand; null for none. */
   private ballot: Ballot | null = null
@@ -64,11 +64,11 @@ export class PassedLog {
   /** The votes since the last tick. They are counted together, before any line is written. */
   private readonly uncounted: Event[] = []
 
-  constructor(log: Log, core: PassedLog['core'], attendance: PassedLog['attendance'], isKeyValue: boolean) {
+  constructor(log: Log, core: PassedLog['core'], attendance: PassedLog['attendance'], store: PassedLog['store']) {
     this.log = log
     this.core = core
     this.attendance = attendance
-    this.isKeyValue = isKeyValue
+    this.store = store
   }
 
   /** Instead of {@link stepped}, for a step that has received a vote and has no effects to read. */
@@ -198,6 +198,6 @@ export class PassedLog {
     if (isOliveDay(decree)) return 'olive-day'
     const envelope = decodeEnvelope(decree)
     if (envelope?.kind !== 'decree') return envelope?.kind ?? 'unreadable'
-    return (this.isKeyValue ? nameOfOperation(envelope.body) : undefined) ?? 'write'
+    return this.store?.nameOf(envelope.body) ?? 'write'
   }
 }

@@ -15,8 +15,7 @@ interface StoryOptions {
   readonly log: Log
   readonly core: LegislatorCore
   readonly attendance: Attendance
-  /** The law is the built-in one, whose operations have names. */
-  readonly isKeyValue: boolean
+  readonly store: PassedLog['store']
   /** The longest round trip to expect, ms. */
   readonly roundTripMs: number
 }
@@ -35,12 +34,12 @@ export class Story {
   private nextCheckAt = Number.NEGATIVE_INFINITY
 
   constructor(options: StoryOptions, now: number) {
-    const { log, core, attendance, isKeyValue, roundTripMs } = options
+    const { log, core, attendance, store, roundTripMs } = options
     this.options = options
     this.attendanceLog = new AttendanceLog(log, core, roundTripMs, now)
     this.obstacleLog = new ObstacleLog(log, core, roundTripMs, now)
     this.electionLog = new ElectionLog(log, core)
-    this.passedLog = log.isLevelEnabled?.('info') === false ? null : new PassedLog(log, core, attendance, isKeyValue)
+    this.passedLog = log.isLevelEnabled?.('info') === false ? null : new PassedLog(log, core, attendance, store)
     this.debugLog = log.isLevelEnabled?.('debug') === true ? new DecreeDebugLog(log) : null
   }
 

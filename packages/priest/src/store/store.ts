@@ -7,6 +7,7 @@ import {
   levelOfOperation,
   levelOfQuestion,
   maySetTtl,
+  nameOfOperation,
   startsWith,
 } from '@paxon/law'
 import type { LegislatorCore, Name } from '@paxon/synod'
@@ -43,6 +44,8 @@ export class Store {
   readonly law: KeyValueLaw
   readonly watches: Watches
   readonly copies: KeptCopies
+  /** What the log calls the operation in a body. */
+  readonly nameOf = nameOfOperation
   /** A law that extends the key-value law has none of these three. */
   readonly bodyRule: BodyRule | undefined
   private readonly leases: LeaseKeeper | null = null
