@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { brokenLinks, rules } from './tidy.js'
+import { brokenLinks, repeatedClassNames, rules } from './tidy.js'
 
 const root = join(__dirname, '..')
 
@@ -29,6 +29,12 @@ test.each([...files.keys()].filter((path) => path.endsWith('.md')))(
     expect(brokenLinks(page, files)).toEqual([])
   },
 )
+
+test('no two classes have the same name', () => {
+  expect(repeatedClassNames(texts)).toEqual([])
+  const twice = new Map([...texts, ['packages/a/src/a.ts', 'export class Citizen {}']])
+  expect(repeatedClassNames(twice)).toEqual(['Citizen'])
+})
 
 describe('each rule finds its violations:', () => {
   const brokenRules = (path: string, text: string) =>

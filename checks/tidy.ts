@@ -63,6 +63,14 @@ export function rules(root: string): Rule[] {
   ]
 }
 
+/** The names that several classes in the packages' sources have. */
+export function repeatedClassNames(files: ReadonlyMap<string, string>): string[] {
+  const names = [...files]
+    .filter(([path]) => /^packages\/\w+\/src\//.test(path))
+    .flatMap(([, text]) => [...text.matchAll(/^(?:export )?(?:abstract )?class (\w+)/gm)].map(([, name = '']) => name))
+  return names.filter((name, index) => names.indexOf(name) < index)
+}
+
 /** Matches home folders, the repository's folder and the one around it. */
 function pathsOfThisMachine(root: string): RegExp {
   const clone = root.startsWith(tmpdir()) ? [] : [root, dirname(root)]

@@ -40,27 +40,27 @@ export const COMMANDS: readonly Entry[] = [
   {
     usage: 'get <key>',
     describe: 'print the value of a key alone',
-    load: async () => (await import('./commands/short.js')).get,
+    load: async () => (await import('./commands/get-and-put.js')).get,
   },
   {
     usage: 'put <key> <value>',
     describe: 'write a value',
-    load: async () => (await import('./commands/short.js')).put,
+    load: async () => (await import('./commands/get-and-put.js')).put,
   },
   {
     usage: 'delete <key>',
     describe: 'delete a key, or all keys with a prefix',
-    load: async () => (await import('./commands/short.js')).remove,
+    load: async () => (await import('./commands/get-and-put.js')).remove,
   },
   {
     usage: 'cas <key> <new>',
     describe: 'write a value if a condition holds',
-    load: async () => (await import('./commands/short.js')).cas,
+    load: async () => (await import('./commands/get-and-put.js')).cas,
   },
   {
     usage: 'increment <key>',
     describe: 'add to a whole number, and print the sum',
-    load: async () => (await import('./commands/short.js')).increment,
+    load: async () => (await import('./commands/get-and-put.js')).increment,
   },
   {
     usage: 'decree',

@@ -1,5 +1,5 @@
 import type { Clock, HttpService } from '@paxon/messenger'
-import type { Here } from './requests/here.js'
+import type { Here } from './requests/in-process.js'
 
 /**
  * Between a priest and its door for HTTP. The door is a client of the priest, so it lies in a package above this one,

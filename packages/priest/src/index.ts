@@ -9,7 +9,7 @@ export { REQUEST_LIMITS, type RequestLimits } from './overload.js'
 export * from './priest.js'
 export { lawObjection, type PriestOptions } from './priest-options.js'
 export { FORWARDED_HEAD_BYTES, FORWARDED_REPLIES } from './requests/forwarding.js'
-export type { Here } from './requests/here.js'
+export type { Here } from './requests/in-process.js'
 export {
   ACCEPTED_SECRETS_MAX,
   checkSecrets,

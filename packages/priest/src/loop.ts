@@ -17,7 +17,7 @@ import type {
   Tag,
 } from '@paxon/synod'
 import { ApplyQueue } from './law/apply-queue.js'
-import { rollChangeBy } from './law/roll.js'
+import { rollChangeBy } from './law/roll-conversions.js'
 import type { Messagebook } from './messagebook/messagebook.js'
 
 /** The part of the messenger that the loop uses. */

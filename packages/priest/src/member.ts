@@ -33,12 +33,12 @@ import { LawKeeper } from './law/law-keeper.js'
 import { ParliamentTime } from './law/parliament-time.js'
 import { replayLedger } from './law/replay.js'
 import { restoreLaw } from './law/restore-law.js'
-import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll.js'
+import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll-conversions.js'
 import { FaultLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
 import { logNotice, PresidentLog, StallLog } from './logging/member-log.js'
+import { ProtocolLog } from './logging/protocol-log.js'
 import { logRoll } from './logging/roll-log.js'
-import { Story } from './logging/story.js'
 import { type LoopListener, PriestLoop } from './loop.js'
 import type { Messagebook } from './messagebook/messagebook.js'
 import type { Counts } from './metrics/counts.js'
@@ -235,7 +235,7 @@ export class Member implements LoopListener, MemberFacts {
       messagebook: this.messagebook,
       onEffects: (effects, event, now) => {
         if (this.lawKeeper.level === FIRST_LEVEL) this.raiseFormatBefore(effects)
-        story.stepped(effects, event, now)
+        protocolLog.stepped(effects, event, now)
       },
       onBroken: options.onBroken,
     })
@@ -270,7 +270,10 @@ export class Member implements LoopListener, MemberFacts {
       }),
     })
     this.attendance = new Attendance({ core, messenger, electionMs: timing.electionMs }, clock.now())
-    const story = new Story({ log, core, attendance: this.attendance, store: this.store, roundTripMs }, clock.now())
+    const protocolLog = new ProtocolLog(
+      { log, core, attendance: this.attendance, store: this.store, roundTripMs },
+      clock.now(),
+    )
     this.faultLog = new FaultLog(log, clock)
     this.presidentLog = new PresidentLog(log, core)
     this.stallLog = new StallLog(log, ledger, clock.now(), timing.electionMs)

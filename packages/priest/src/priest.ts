@@ -41,7 +41,7 @@ import { type CheckFacts, checkPeerHello, helloOf, KnownBatches, peerMetEvent, w
 import { claimLaw, type PriestOptions, priestOptionsFrom, releaseLaw } from './priest-options.js'
 import { CitizensDoor, carrierOver } from './requests/citizens-door.js'
 import { type Life, lifeOf } from './requests/forwarding.js'
-import { type Here, reachableHere } from './requests/here.js'
+import { type Here, reachableHere } from './requests/in-process.js'
 import { Access } from './rights/access.js'
 import type { Secrets } from './rights/secrets.js'
 import { Tokens } from './rights/tokens.js'

@@ -14,7 +14,7 @@ import {
 } from '@paxon/synod'
 import type { BookForm } from '../src/index.js'
 import { type LoopListener, PriestLoop } from '../src/index.js'
-import { encodeReadmission } from '../src/law/roll.js'
+import { encodeReadmission } from '../src/law/roll-conversions.js'
 import { TICK_MS } from '../src/loop.js'
 import { Messagebook } from '../src/messagebook/messagebook.js'
 import { simulatedLedger } from './simulated-ledger.js'

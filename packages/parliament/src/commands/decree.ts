@@ -17,7 +17,7 @@ import { flag, type Settings, type Values, value } from '../settings/settings.js
 
 /**
  * A write to a key. `decree put` prints a line for people, with the exit codes that all commands have; `put` is for
- * scripts (`short.ts`).
+ * scripts (`get-and-put.ts`).
  */
 export interface Write<S extends Settings = Settings> extends Omit<Command<S>, 'run'> {
   readonly write: (call: Call<S>) => Promise<Written>

@@ -1,7 +1,7 @@
 import type { DecreeOutcome } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { Decree, Effects, RollChange } from '@paxon/synod'
-import { rollChangeBy } from './roll.js'
+import { rollChangeBy } from './roll-conversions.js'
 
 export interface ApplyQueueOptions {
   /** Returns null where the outcome is not known yet, as while the law is rebuilt. */

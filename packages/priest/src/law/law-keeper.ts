@@ -14,7 +14,7 @@ import type { Log } from '../logging/log.js'
 import { type Digest, Digests, digestText } from './digests.js'
 import { LawRebuild } from './replay.js'
 import { errorOf, restoreLaw } from './restore-law.js'
-import { rollPlanOf, rollStateOf } from './roll.js'
+import { rollPlanOf, rollStateOf } from './roll-conversions.js'
 
 export interface LawKeeperOptions {
   readonly me: Birth

@@ -24,7 +24,7 @@ interface StoryOptions {
  * Tells in the log what the parliament does. It reads the steps of the core and changes nothing: it sends no message,
  * sets no timer and draws no random number. The attendance, which it tells of, reads the same steps through it.
  */
-export class Story {
+export class ProtocolLog {
   private readonly options: StoryOptions
   private readonly attendanceLog: AttendanceLog
   private readonly obstacleLog: ObstacleLog
