@@ -1,4 +1,4 @@
-import { type DecreeOutcome, decreeJson, decreeJsonText, type TransactOperation } from '@paxon/law'
+import { type DecreeOutcome, decreeJson, decreeJsonText, rowOfStep } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import { hasFailed } from '../store/store.js'
 
@@ -55,14 +55,7 @@ export class LastDecrees {
   private textOf(decree: Decree): string {
     const json = decreeJson(decree, this.law)
     if (json === null || !('body' in json) || !('then' in json.body)) return decreeJsonText(json)
-    const steps = json.body.then.map(stepText).join(', ') || 'nothing'
+    const steps = json.body.then.map((step) => rowOfStep(step).text(step)).join(', ') || 'nothing'
     return json.body.if?.length ? `if … ${steps}` : steps
   }
-}
-
-function stepText(step: TransactOperation): string {
-  if ('put' in step) return `put ${step.put} ${step.value}`
-  if ('increment' in step) return `increment ${step.increment}`
-  if ('delete' in step) return `delete ${step.delete}`
-  return 'get' in step ? `get ${step.get}` : `delete prefix ${step.deletePrefix}`
 }
