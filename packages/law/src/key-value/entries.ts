@@ -53,7 +53,7 @@ export class Entries {
   /** Entries up to this version may be shared with a copy. */
   private sharedUpTo = 0
   /** The bytes of all entries that were ever replaced or deleted here while a copy may still have had them. */
-  private leftEntryBytes = 0
+  private replacedEntryBytes = 0
   /** Entries of the tree that were looked up lately, each at the place that {@link placeOf} gives for its key. */
   private readonly recent = new Array<Entry | undefined>(RECENT_COUNT).fill(undefined)
 
@@ -61,9 +61,9 @@ export class Entries {
     return this.tree.size
   }
 
-  /** The memory of all entries and nodes that were ever left to copies. */
-  get leftBytes(): number {
-    return this.leftEntryBytes + this.tree.leftBytes + this.ending.leftBytes
+  /** A running total of the memory of entries and nodes that were replaced while a copy may have had them. */
+  get replacedBytes(): number {
+    return this.replacedEntryBytes + this.tree.replacedBytes + this.ending.replacedBytes
   }
 
   /** How many keys have a time to live. */
@@ -112,7 +112,7 @@ export class Entries {
   ): void {
     if (version > this.newest) this.newest = version
     if (before === undefined || before.version <= this.sharedUpTo) {
-      this.leftEntryBytes += before?.bytes ?? 0
+      this.replacedEntryBytes += before?.bytes ?? 0
       const sortKey = before?.sortKey ?? sortKeyOf(key)
       const entry = {
         sortKey,
@@ -145,7 +145,7 @@ export class Entries {
 
   /** @param before what {@link get} gives for the key */
   delete(key: string, before: Entry): void {
-    if (before.version <= this.sharedUpTo) this.leftEntryBytes += before.bytes
+    if (before.version <= this.sharedUpTo) this.replacedEntryBytes += before.bytes
     const sortKey = sortKeyOf(key)
     this.recent[placeOf(sortKey)] = undefined
     this.moveEnd(sortKey, before.expiry, 0)
@@ -159,7 +159,7 @@ export class Entries {
     copy.newest = this.newest
     copy.sharedUpTo = this.newest
     this.sharedUpTo = this.newest
-    this.leftEntryBytes += COPY_BYTES
+    this.replacedEntryBytes += COPY_BYTES
     return copy
   }
 

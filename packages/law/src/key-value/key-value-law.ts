@@ -577,14 +577,17 @@ export class KeyValueLaw implements Law {
     return { keys: entries.size, usedBytes, limitBytes: bytesMax, usedPercent }
   }
 
-  /** All copies that were taken after this was lower by n keep at most n bytes of memory for themselves, about. */
-  get leftBytes(): number {
-    return this.entries.leftBytes + this.leases.leftBytes
+  /**
+   * A running total of the memory that decrees have replaced. Its growth since a copy was taken bounds, roughly, what
+   * only that copy retains.
+   */
+  get replacedBytes(): number {
+    return this.entries.replacedBytes + this.leases.replacedBytes
   }
 
   /** The same for copies of the keys alone. */
-  get leftBytesOfKeys(): number {
-    return this.entries.leftBytes
+  get replacedBytesOfKeys(): number {
+    return this.entries.replacedBytes
   }
 
   /**

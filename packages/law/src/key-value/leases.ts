@@ -58,7 +58,7 @@ export class Leases {
   /** The memory of the leases alone. */
   private usedBytes = 0
   /** The memory of all leases and lists that were ever replaced or removed, whether or not a copy had them. */
-  private replacedBytes = 0
+  private droppedBytes = 0
 
   /** The memory that leases and locks take, about. A key takes no more because it belongs to a lease. */
   get bytes(): number {
@@ -74,11 +74,11 @@ export class Leases {
     return this.locks.count
   }
 
-  /** No less than the memory that was ever left to copies. */
-  get leftBytes(): number {
+  /** A running total of the memory that was replaced. Copies retain no more than it has grown since they were taken. */
+  get replacedBytes(): number {
     const { living, ended, owned, deprived, locks } = this
-    const ofTrees = living.leftBytes + ended.leftBytes + owned.leftBytes + deprived.leftBytes
-    return this.replacedBytes + ofTrees + locks.leftBytes
+    const ofTrees = living.replacedBytes + ended.replacedBytes + owned.replacedBytes + deprived.replacedBytes
+    return this.droppedBytes + ofTrees + locks.replacedBytes
   }
 
   /** Whether ended leases still have keys, or locks could be granted: {@link KeyValueLaw.expire} goes on with both. */
@@ -115,7 +115,7 @@ export class Leases {
     if (!this.living.delete(lease)) return
     if (this.deprived.size > 0) this.deprived.delete(lease)
     this.usedBytes -= bytes
-    this.replacedBytes += bytes
+    this.droppedBytes += bytes
     if (this.hasKeys(lease)) this.ended.set(lease, undefined)
     invariant(this.usedBytes >= LEASE_BYTES * this.size, 'the memory of each lease is counted')
     invariant(this.size > 0 || this.bytes === 0, 'no leases and locks take memory after the last lease has ended')
@@ -251,7 +251,7 @@ export class Leases {
   }
 
   private setLocksOf(lease: number, before: Lease, locks: readonly string[]): void {
-    this.replacedBytes += LEASE_BYTES + REFERENCE_BYTES * before.locks.length
+    this.droppedBytes += LEASE_BYTES + REFERENCE_BYTES * before.locks.length
     this.living.set(lease, { ttl: before.ttl, owner: before.owner, locks: locks.length === 0 ? NO_LOCKS : locks })
   }
 

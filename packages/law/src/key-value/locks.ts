@@ -46,7 +46,7 @@ export class Locks {
   private free = new Tree<string, undefined>(compare)
   private usedBytes = 0
   /** The memory of all places and lists that were ever replaced or removed, whether or not a copy had them. */
-  private replacedBytes = 0
+  private droppedBytes = 0
   /** Locks whose holders have changed since {@link takeChanged}. */
   private changed = new Set<string>()
 
@@ -54,9 +54,9 @@ export class Locks {
     return this.usedBytes
   }
 
-  /** No less than the memory that was ever left to copies. */
-  get leftBytes(): number {
-    return this.replacedBytes + this.locks.leftBytes + this.queues.leftBytes + this.free.leftBytes
+  /** A running total of the memory that was replaced. Copies retain no more than it has grown since they were taken. */
+  get replacedBytes(): number {
+    return this.droppedBytes + this.locks.replacedBytes + this.queues.replacedBytes + this.free.replacedBytes
   }
 
   /** How many locks somebody holds or waits for, and how many wait for all of them together. */
@@ -224,7 +224,7 @@ export class Locks {
   }
 
   private store(name: string, before: Lock, after: Lock): void {
-    this.replacedBytes += PLACE_BYTES + REFERENCE_BYTES * before.holders.length
+    this.droppedBytes += PLACE_BYTES + REFERENCE_BYTES * before.holders.length
     if (after.holders.length + after.waiting === 0) this.locks.delete(name)
     else this.locks.set(name, after)
     if (this.nextFor(name, after) !== undefined) this.free.set(name, undefined)
@@ -235,7 +235,7 @@ export class Locks {
   private forget(name: string, { value }: Place): void {
     const bytes = placeBytes(name, value)
     this.usedBytes -= bytes
-    this.replacedBytes += bytes
+    this.droppedBytes += bytes
   }
 
   /** The names of the locks whose holders have changed since the last call. */

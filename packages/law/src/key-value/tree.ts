@@ -29,7 +29,7 @@ const bytesOf = <K>({ keys }: Node<K>): number => NODE_BYTES + SLOT_BYTES * keys
  */
 export class Tree<K, V> extends BTree<K, V> {
   /** The bytes of all nodes that were ever replaced here while a copy may still have had them. */
-  leftBytes = 0
+  replacedBytes = 0
   private wasCopied = false
 
   constructor(compare: (a: K, b: K) => number, nodeSize?: number) {
@@ -56,7 +56,7 @@ export class Tree<K, V> extends BTree<K, V> {
     let isShared = false
     while (node !== undefined) {
       isShared ||= node.isShared === true
-      if (isShared) this.leftBytes += bytesOf(node)
+      if (isShared) this.replacedBytes += bytesOf(node)
       const children: Node<K>['children'] = node.children
       if (children === undefined) return
       const at = Math.min(node.indexOf(key, 0, this._compare), children.length - 1)
@@ -64,7 +64,7 @@ export class Tree<K, V> extends BTree<K, V> {
       if (node?.keys.length !== this.maxNodeSize) continue
       // A full node passes a key on to a neighbour that has room, which is then replaced too.
       const neighbour = [children[at - 1], children[at + 1]].find((one) => one && one.keys.length < this.maxNodeSize)
-      if (neighbour !== undefined && (isShared || neighbour.isShared)) this.leftBytes += bytesOf(neighbour)
+      if (neighbour !== undefined && (isShared || neighbour.isShared)) this.replacedBytes += bytesOf(neighbour)
     }
   }
 }

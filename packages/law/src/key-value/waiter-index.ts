@@ -39,8 +39,8 @@ export class WaiterIndex {
     return this.inTurn.size
   }
 
-  get leftBytes(): number {
-    return this.inTurn.leftBytes + this.ofLeases.leftBytes + this.ofPermits.leftBytes
+  get replacedBytes(): number {
+    return this.inTurn.replacedBytes + this.ofLeases.replacedBytes + this.ofPermits.replacedBytes
   }
 
   /** @param place of a lease that does not wait for this lock yet */

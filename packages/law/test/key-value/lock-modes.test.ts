@@ -222,9 +222,9 @@ describe('a queue of the greatest length', () => {
 
   test('is not copied by a grant: a copy of the state keeps only a few nodes for itself', () => {
     const copy = store.law.copy()
-    const before = store.law.leftBytes
+    const before = store.law.replacedBytes
     store.unlock('l', 1)
-    expect(store.law.leftBytes - before).toBeLessThan(20_000)
+    expect(store.law.replacedBytes - before).toBeLessThan(20_000)
     expect(copy.lockCount.waiters - store.law.lockCount.waiters).toBe(1)
   })
 })

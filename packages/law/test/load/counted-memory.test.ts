@@ -55,12 +55,12 @@ describe('copies keep about as much of the heap as is counted', () => {
     ],
   ])('while %s', (_, change) => {
     const copies: KeyValueLaw[] = []
-    const before = law.leftBytes
+    const before = law.replacedBytes
     for (let i = 0; i < 6_000; i++) {
       if (i % 30 === 0) copies.push(law.copy())
       change(i)
     }
-    const share = heapOf(copies) / (law.leftBytes - before)
+    const share = heapOf(copies) / (law.replacedBytes - before)
     expect(share).toBeLessThan(1.1)
     expect(share).toBeGreaterThan(0.25)
   })

@@ -1,7 +1,7 @@
 import type { KeyValueLaw } from '@paxon/law'
 
 /** The store that a snapshot has a copy of. */
-export type CopiedStore = Pick<KeyValueLaw, 'leftBytes' | 'use'>
+export type CopiedStore = Pick<KeyValueLaw, 'replacedBytes' | 'use'>
 
 /**
  * The pieces of one snapshot, while they are drawn from a copy of the state. That copy keeps in the heap whatever later
@@ -12,7 +12,7 @@ export class SnapshotPieces {
   /** Null once all are drawn, which frees the copy. */
   private pieces: Iterator<Uint8Array> | null
   private readonly store: CopiedStore | null
-  private readonly leftBefore: number
+  private readonly replacedBefore: number
   private readonly storeBytes: number
   private readonly ahead: Uint8Array[] = []
   private drawnBytes = 0
@@ -21,7 +21,7 @@ export class SnapshotPieces {
   constructor(pieces: Iterable<Uint8Array>, store: CopiedStore | null) {
     this.pieces = pieces[Symbol.iterator]()
     this.store = store
-    this.leftBefore = store?.leftBytes ?? 0
+    this.replacedBefore = store?.replacedBytes ?? 0
     this.storeBytes = store?.use.usedBytes ?? 0
   }
 
@@ -41,7 +41,7 @@ export class SnapshotPieces {
    */
   keepWithin(roomBytes: number): void {
     if (this.store === null) return
-    const due = (2 * (this.store.leftBytes - this.leftBefore)) / Math.max(1, roomBytes) - 1
+    const due = (2 * (this.store.replacedBytes - this.replacedBefore)) / Math.max(1, roomBytes) - 1
     while (this.pieces !== null && (due >= 1 || this.drawnBytes < due * this.storeBytes)) {
       // A copy, since the buffer of a piece may be twice as long as the piece.
       const piece = this.draw()?.slice()

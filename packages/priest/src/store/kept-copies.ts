@@ -13,8 +13,8 @@ interface Copy {
   readonly hasLocks: boolean
   /** The parliament time of the state, from which a list of locks tells for how long they are held. */
   readonly time: number
-  /** {@link KeptCopies.leftBytes} when it was copied. The growth since then bounds what only this copy retains. */
-  readonly leftBefore: number
+  /** {@link KeptCopies.replacedBytes} when it was copied. The growth since then bounds what only this copy retains. */
+  readonly replacedBefore: number
   usedAt: number
   /** Somebody has asked for its second page. */
   isReadOn: boolean
@@ -72,7 +72,7 @@ export class KeptCopies {
       if (copy === undefined && this.byNumber.size >= COPIES_MAX) this.dropOne()
       const law = hasLocks ? this.law.copy() : this.law.copyOfKeys()
       const isReadOn = copy?.isReadOn ?? false
-      this.byNumber.set(number, { law, hasLocks, time, leftBefore: this.leftBytes(hasLocks), usedAt, isReadOn })
+      this.byNumber.set(number, { law, hasLocks, time, replacedBefore: this.replacedBytes(hasLocks), usedAt, isReadOn })
     }
   }
 
@@ -97,13 +97,13 @@ export class KeptCopies {
   dropCostly(): void {
     if (this.byNumber.size === 0) return
     const bytesMax = this.bytesMax()
-    const [ofKeys, ofAll] = [this.leftBytes(false), this.leftBytes(true)]
-    for (const [number, { hasLocks, leftBefore }] of this.byNumber)
-      if ((hasLocks ? ofAll : ofKeys) - leftBefore > bytesMax) this.byNumber.delete(number)
+    const [ofKeys, ofAll] = [this.replacedBytes(false), this.replacedBytes(true)]
+    for (const [number, { hasLocks, replacedBefore }] of this.byNumber)
+      if ((hasLocks ? ofAll : ofKeys) - replacedBefore > bytesMax) this.byNumber.delete(number)
   }
 
-  private leftBytes(withLocks: boolean): number {
-    return withLocks ? this.law.leftBytes : this.law.leftBytesOfKeys
+  private replacedBytes(withLocks: boolean): number {
+    return withLocks ? this.law.replacedBytes : this.law.replacedBytesOfKeys
   }
 
   clear(): void {

@@ -128,7 +128,8 @@ export class Store {
 }
 
 /** What tells how much memory a law and its copies take; null for a law of the user's own. */
-export const memoryOfLaw = (law: Law): Pick<KeyValueLaw, 'use' | 'leftBytes'> | null => (isBuiltInLaw(law) ? law : null)
+export const memoryOfLaw = (law: Law): Pick<KeyValueLaw, 'use' | 'replacedBytes'> | null =>
+  isBuiltInLaw(law) ? law : null
 
 /** How the built-in law's answer begins if a condition has failed, or it has refused the decree. */
 const FAILURES = ['{"ok":false', '{"refused":'].map(utf8)

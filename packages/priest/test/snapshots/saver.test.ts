@@ -49,7 +49,7 @@ test('a law that cannot give a later state does not end the snapshot that is bei
 
 test('where decrees replace the state faster than it is written, pieces are drawn ahead, and written without rest', () => {
   const { clock, info, saver, saved } = slowSaver()
-  const store = { leftBytes: 7, use: { keys: 1, usedBytes: 1_000, limitBytes: null, usedPercent: 0 } }
+  const store = { replacedBytes: 7, use: { keys: 1, usedBytes: 1_000, limitBytes: null, usedPercent: 0 } }
   let drawn = 0
   function* pieces() {
     while (drawn < 200) {
@@ -59,7 +59,7 @@ test('where decrees replace the state faster than it is written, pieces are draw
   }
   saver.save(7, pieces, store)
   const drawnWhenLeft = (bytes: number) => {
-    store.leftBytes = 7 + bytes
+    store.replacedBytes = 7 + bytes
     saver.keepWithin(400)
     return drawn
   }
@@ -70,9 +70,9 @@ test('where decrees replace the state faster than it is written, pieces are draw
 
 test('a snapshot is given up for a later one that has to be drawn ahead, so that only one waits in memory', () => {
   const { clock, saver, saved } = slowSaver()
-  const store = { leftBytes: 0, use: { keys: 1, usedBytes: 30, limitBytes: null, usedPercent: 0 } }
+  const store = { replacedBytes: 0, use: { keys: 1, usedBytes: 30, limitBytes: null, usedPercent: 0 } }
   for (const number of [7, 8]) saver.save(number, () => [1, 2, 3].map(() => new Uint8Array(10)), store)
-  store.leftBytes = 400
+  store.replacedBytes = 400
   saver.keepWithin(400)
   clock.advance(1_000)
   expect([saved.length, saver.isSaving]).toEqual([1, false])
