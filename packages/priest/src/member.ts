@@ -52,6 +52,7 @@ import { BackupSender } from './snapshots/backup-sender.js'
 import { SNAPSHOTS } from './snapshots/parts.js'
 import type { MemberFacts, Snapshots } from './snapshots/snapshots.js'
 import { Store } from './store/store.js'
+import type { Times } from './times.js'
 
 export interface MemberOptions {
   readonly founding: Founding
@@ -68,8 +69,7 @@ export interface MemberOptions {
   readonly counts: Counts
   readonly snapshots: Snapshots
   readonly log: Log
-  /** The longest round trip to expect, ms. */
-  readonly roundTripMs: number
+  readonly times: Times
   readonly timing: Timing
   readonly bounds: Partial<Bounds>
   readonly requestLimits: Partial<RequestLimits>
@@ -170,7 +170,7 @@ export class Member implements LoopListener, MemberFacts {
     firstState: Uint8Array,
     lastDecrees: LastDecrees,
   ) {
-    const { founding, doubted, ledger, messenger, environment, timing, bounds, log, roundTripMs } = options
+    const { founding, doubted, ledger, messenger, environment, timing, bounds, log, times } = options
     const { me, batch } = ledger.opened
     const { clock, chance, endOfTurn, endOfCall } = environment
     this.options = options
@@ -246,7 +246,7 @@ export class Member implements LoopListener, MemberFacts {
       ...shared,
       parliament: founding.parliament,
       life: options.life,
-      roundTripMs,
+      times,
       law: this.lawKeeper,
       store: this.store,
       lawName: options.law.name,
@@ -271,7 +271,7 @@ export class Member implements LoopListener, MemberFacts {
     })
     this.attendance = new Attendance({ core, messenger, electionMs: timing.electionMs }, clock.now())
     const protocolLog = new ProtocolLog(
-      { log, core, attendance: this.attendance, store: this.store, roundTripMs },
+      { log, core, attendance: this.attendance, store: this.store, times },
       clock.now(),
     )
     this.faultLog = new FaultLog(log, clock)

@@ -21,7 +21,6 @@ import {
   type PeerHello,
   type PriestStatus,
   roundTripFrom,
-  stretch,
 } from '@paxon/wire'
 import { type Environment, nodeEnvironment } from './environment.js'
 import { GodClient } from './god/god-client.js'
@@ -53,7 +52,6 @@ import {
   Completion,
   EXIT_LEDGER,
   EXIT_USAGE,
-  LEAVE_MS,
   type Stopped,
   type StoppedNote,
   type StopReason,
@@ -63,7 +61,7 @@ import {
   stopReasonOf,
 } from './stopping.js'
 import { memoryOfLaw } from './store/store.js'
-import { messengerLimitsFor, timingFor } from './times.js'
+import { type Times, timesFor } from './times.js'
 
 /** How often {@link Priest.ready} looks, and how long it may wait at most, ms. */
 const READY_CHECK_MS = 10
@@ -95,7 +93,7 @@ export class Priest {
   }
 
   private readonly options: PriestOptions
-  private readonly roundTripMs: number
+  private readonly times: Times
   private readonly environment: Environment
   private readonly tls: TlsNetwork
   private readonly log: Log
@@ -147,7 +145,7 @@ export class Priest {
   constructor(given: PriestOptions) {
     const options = priestOptionsFrom(given)
     this.options = options
-    this.roundTripMs = roundTripFrom(options.roundTripMs)
+    this.times = timesFor(roundTripFrom(options.roundTripMs))
     this.name = nameOf(options.name)
     this.log = options.log ?? silentLog
     const outside = options.environment ?? nodeEnvironment()
@@ -164,7 +162,7 @@ export class Priest {
     this.note = options.stoppedNote ?? stoppedFile(this.environment.disk.absolute(join(options.dir, this.name)))
     this.door = new CitizensDoor({
       me: this.name,
-      roundTripMs: this.roundTripMs,
+      times: this.times,
       clock: environment.clock,
       carrier: carrierOver(() => this.parts?.messenger ?? null),
       parliament: () => this.parts?.godClient.founding?.parliament ?? null,
@@ -332,7 +330,7 @@ export class Priest {
     if (state === 'ended') return this.done.catch(() => {})
     if (state === 'leaving' || state === 'closing') return this.done
     this.state = 'leaving'
-    const leaveMs = stretch(LEAVE_MS, this.roundTripMs)
+    const leaveMs = this.times.giveUpAfterMs
     this.cancelLeaveTimeout = this.environment.clock.after(leaveMs, () => this.closeWithoutWaiting(leaveMs))
     // enter() closes what it has opened so far.
     if (state === 'opening') return this.done
@@ -398,7 +396,7 @@ export class Priest {
       clock,
       endOfTurn,
       hasSecret: tokens.areNeeded,
-      roundTripMs: this.roundTripMs,
+      roundTripMs: this.times.roundTripMs,
       bearerOf: (token) => tokens.bearerOf(token),
       hasOtherLineEnds: (token) => tokens.hasOtherLineEnds(token),
       hereAs: (entry) => this.hereAs(entry),
@@ -451,7 +449,7 @@ export class Priest {
       network,
       clock,
       random: chance,
-      limits: messengerLimitsFor(this.roundTripMs),
+      limits: this.times.messenger,
       me: this.name,
       hello: () => this.hello(parts),
       refusalOf: (hello, connected) => checkPeerHello(hello, connected, this.checkFacts(parts)),
@@ -464,7 +462,7 @@ export class Priest {
     const godClient = new GodClient({
       ledger,
       god: this.options.god ?? [],
-      roundTripMs: this.roundTripMs,
+      times: this.times,
       address: this.address,
       law: { name: this.law.name, version: this.law.version },
       versions: [FIRST_LEVEL, this.latestLevel],
@@ -499,7 +497,7 @@ export class Priest {
       messenger,
       onSent: () => (this.member === null ? endOfTurn(() => messenger.flush()) : this.member.loop.schedule()),
       history,
-      roundTripMs: this.roundTripMs,
+      times: this.times,
       intervals: { ...SNAPSHOT_INTERVALS, ...definedOf(snapshotIntervals) },
       memory: memoryOfLaw(this.law),
       member: () => this.member,
@@ -548,8 +546,8 @@ export class Priest {
         counts: this.counts,
         snapshots,
         log: this.log,
-        roundTripMs: this.roundTripMs,
-        timing: { ...timingFor(this.roundTripMs), ...definedOf(this.options.timing) },
+        times: this.times,
+        timing: { ...this.times.protocol, ...definedOf(this.options.timing) },
         bounds: definedOf(this.options.bounds),
         requestLimits: definedOf(this.options.requestLimits),
         latestLevel: this.latestLevel,

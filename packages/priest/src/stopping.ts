@@ -9,12 +9,6 @@ export const EXIT_USAGE = 2
 export const EXIT_INVARIANT = 70
 export const EXIT_LEDGER = 74
 
-/**
- * The longest time that a leaving priest may take, ms: to finish what is under way (1.5 s at most), and for the last
- * sync.
- */
-export const LEAVE_MS = 1_800
-
 /** The promise {@link Priest.done}, and what settles it. */
 export class Completion {
   readonly done: Promise<void>

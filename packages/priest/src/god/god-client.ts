@@ -11,18 +11,11 @@ import {
   type Name,
   RangeMap,
 } from '@paxon/synod'
-import {
-  CLOSE,
-  type GodHello,
-  type GodMessage,
-  neededNames,
-  type PeerHello,
-  type RollState,
-  stretch,
-} from '@paxon/wire'
+import { CLOSE, type GodHello, type GodMessage, neededNames, type PeerHello, type RollState } from '@paxon/wire'
 import type { Environment } from '../environment.js'
 import type { Log } from '../logging/log.js'
 import { logUnfounded, logWrongSecret } from '../logging/member-log.js'
+import type { Times } from '../times.js'
 import { PeerAddressBook, type Trust } from './address-book.js'
 import { GodLink } from './god-link.js'
 
@@ -30,8 +23,7 @@ export interface GodClientOptions {
   readonly ledger: Ledger
   /** The addresses of all gods. */
   readonly god: readonly string[]
-  /** The longest round trip to expect, ms. */
-  readonly roundTripMs: number
+  readonly times: Times
   /** Where others find this priest. */
   readonly address: Address
   readonly law: { readonly name: string; readonly version: number }
@@ -59,8 +51,7 @@ export interface GodClientOptions {
   readonly log: Log
 }
 
-/** If the priest has no parliament after this time, the log says what may be wrong, and says it again and again, ms. */
-const UNFOUNDED_MS = 10_000
+/** How often the log repeats that the priest has no parliament, ms. */
 const UNFOUNDED_AGAIN_MS = 30_000
 
 /** How often it looks for addresses that it can forget, ms. */
@@ -118,7 +109,7 @@ export class GodClient {
       clock: environment.clock,
       chance: environment.chance,
       urls: [url],
-      roundTripMs: this.options.roundTripMs,
+      roundTripMs: this.options.times.roundTripMs,
       hello: () => this.hello(link),
       onMessage: (message) => (message.type === 'god' ? this.metGod(link, message) : this.received(message)),
       onUp: () => this.presenceChanged(isPresent()),
@@ -210,7 +201,7 @@ export class GodClient {
     this.options.onAddresses(this.addresses)
     this.enterIfFounded()
     if (this.isFounded) return
-    this.remindAfter(stretch(UNFOUNDED_MS, this.options.roundTripMs))
+    this.remindAfter(this.options.times.unfoundedMs)
   }
 
   private remindAfter(ms: number): void {

@@ -1,13 +1,9 @@
 import { LogLimit } from '@paxon/messenger'
 import type { LegislatorCore, Name } from '@paxon/synod'
-import { stretch } from '@paxon/wire'
 import type { Absence, RollCall } from '../attendance.js'
+import type { Times } from '../times.js'
 import type { Log } from './log.js'
 
-/** After a start, and after a change of the roll, the others have this long to connect before they are missed, ms. */
-export const GATHERING_MS = 2_000
-/** A connection that is made again within this time was not lost, ms. */
-const RECONNECT_MS = 250
 /** So many lines about one priest are logged as they come, and after those one in each pause. */
 const LINES_AT_ONCE = 8
 const PAUSE_MS = 10_000
@@ -30,12 +26,10 @@ export class AttendanceLog {
   /** Null once the roll has been called. */
   private gatheringSince: number | null
   private readonly told = new Map<Name, Told>()
-  private readonly gatheringMs: number
-  private readonly reconnectMs: number
+  private readonly times: Times
 
-  constructor(log: Log, core: AttendanceLog['core'], roundTripMs: number, now: number) {
-    this.gatheringMs = stretch(GATHERING_MS, roundTripMs)
-    this.reconnectMs = stretch(RECONNECT_MS, roundTripMs)
+  constructor(log: Log, core: AttendanceLog['core'], times: Times, now: number) {
+    this.times = times
     this.log = log
     this.core = core
     this.roll = core.roll
@@ -50,7 +44,8 @@ export class AttendanceLog {
       for (const name of this.told.keys()) if (!roll.some((seat) => seat.name === name)) this.told.delete(name)
     }
     if (this.gatheringSince !== null && this.mayHaveOldRoll) this.gatheringSince = now
-    if (this.gatheringSince !== null && call.absent.length > 0 && now - this.gatheringSince < this.gatheringMs) return
+    if (this.gatheringSince !== null && call.absent.length > 0 && now - this.gatheringSince < this.times.gatheringMs)
+      return
     for (const { name } of roll) if (name !== me.name) this.checkSeat(name, call, now)
     if (this.gatheringSince === null) return
     this.gatheringSince = null
@@ -78,7 +73,7 @@ export class AttendanceLog {
     }
     if (isAbsent === told.isLoggedAbsent) return
     const mayReconnect = absence?.why === 'unreachable' && this.gatheringSince === null
-    if ((mayReconnect && now - told.changedAt < this.reconnectMs) || !told.allowance.take(now)) return
+    if ((mayReconnect && now - told.changedAt < this.times.reconnectMs) || !told.allowance.take(now)) return
     const { changes } = told
     told.isLoggedAbsent = isAbsent
     told.changes = 0

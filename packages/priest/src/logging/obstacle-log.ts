@@ -1,13 +1,11 @@
 import { type AskAnswer, type Effects, type Event, type LegislatorCore, type Name, whyText } from '@paxon/synod'
-import { ROUND_TRIP_MS_MAX, stretch } from '@paxon/wire'
+import { ROUND_TRIP_MS_MAX } from '@paxon/wire'
 import type { RollCall } from '../attendance.js'
-import { ABSENCES, countFields, GATHERING_MS } from './attendance-log.js'
+import type { Times } from '../times.js'
+import { ABSENCES, countFields } from './attendance-log.js'
 import type { Log } from './log.js'
 
-/** How long a majority may be missing, and a president or the own vote, before that is logged, ms. */
-const NO_MAJORITY_MS = 500
-const NO_PRESIDENT_MS = 4_000
-/** How often it is logged again, ms. */
+/** How often an obstacle that lasts is logged again, ms. */
 const AGAIN_MS = 10_000
 /** The round trip to set is this many times the measured one, since round trips vary. */
 const HEADROOM = 1.25
@@ -29,8 +27,7 @@ interface Obstacle {
 export class ObstacleLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'presidentName' | 'learnerReason' | 'me' | 'roll'>
-  /** The longest that this priest expects, ms. */
-  private readonly roundTripMs: number
+  private readonly times: Times
   private hinderedSince: number | null = null
   private withoutMajoritySince: number | null = null
   private nextLineAt: number
@@ -38,11 +35,11 @@ export class ObstacleLog {
   /** Since a president was last heard. */
   private readonly asked = new Map<Name, Asked>()
 
-  constructor(log: Log, core: ObstacleLog['core'], roundTripMs: number, now: number) {
+  constructor(log: Log, core: ObstacleLog['core'], times: Times, now: number) {
     this.log = log
     this.core = core
-    this.roundTripMs = roundTripMs
-    this.nextLineAt = now + stretch(GATHERING_MS, roundTripMs)
+    this.times = times
+    this.nextLineAt = now + times.gatheringMs
   }
 
   stepped(effects: Effects, event: Event, now: number): void {
@@ -66,9 +63,7 @@ export class ObstacleLog {
     this.hinderedSince ??= now
     this.withoutMajoritySince = lacksMajority ? (this.withoutMajoritySince ?? now) : null
     const ms = now - this.hinderedSince
-    const isDue =
-      ms >= stretch(NO_PRESIDENT_MS, this.roundTripMs) ||
-      now - (this.withoutMajoritySince ?? now) >= stretch(NO_MAJORITY_MS, this.roundTripMs)
+    const isDue = ms >= this.times.noPresidentMs || now - (this.withoutMajoritySince ?? now) >= this.times.noMajorityMs
     if (!isDue || now < this.nextLineAt) return
     this.nextLineAt = now + AGAIN_MS
     this.isLogged = true
@@ -110,7 +105,7 @@ export class ObstacleLog {
     const roundTrips = answers.flatMap(([, { roundTripMs }]) => roundTripMs ?? []).sort((a, b) => a - b)
     // With this priest itself, so many of the nearest are a majority.
     const roundTripMs = roundTrips[majority - 2] ?? 0
-    if (roundTripMs > this.roundTripMs) return tooFarAway(roundTripMs, this.roundTripMs)
+    if (roundTripMs > this.times.roundTripMs) return tooFarAway(roundTripMs, this.times.roundTripMs)
     // A priest that names itself is trying a ballot. If it presided, its beats would arrive like its answer.
     const witnesses = answers.filter(([peer, { hears }]) => hears !== null && hears !== peer)
     const [witness, { hears } = { hears: null }] = witnesses[0] ?? []

@@ -1,5 +1,6 @@
 import type { Effects, Event, LegislatorCore } from '@paxon/synod'
 import type { Attendance } from '../attendance.js'
+import type { Times } from '../times.js'
 import { AttendanceLog } from './attendance-log.js'
 import { DecreeDebugLog } from './decree-debug-log.js'
 import { ElectionLog } from './election-log.js'
@@ -16,8 +17,7 @@ interface StoryOptions {
   readonly core: LegislatorCore
   readonly attendance: Attendance
   readonly store: PassedLog['store']
-  /** The longest round trip to expect, ms. */
-  readonly roundTripMs: number
+  readonly times: Times
 }
 
 /**
@@ -34,10 +34,10 @@ export class ProtocolLog {
   private nextCheckAt = Number.NEGATIVE_INFINITY
 
   constructor(options: StoryOptions, now: number) {
-    const { log, core, attendance, store, roundTripMs } = options
+    const { log, core, attendance, store, times } = options
     this.options = options
-    this.attendanceLog = new AttendanceLog(log, core, roundTripMs, now)
-    this.obstacleLog = new ObstacleLog(log, core, roundTripMs, now)
+    this.attendanceLog = new AttendanceLog(log, core, times, now)
+    this.obstacleLog = new ObstacleLog(log, core, times, now)
     this.electionLog = new ElectionLog(log, core)
     this.passedLog = log.isLevelEnabled?.('info') === false ? null : new PassedLog(log, core, attendance, store)
     this.debugLog = log.isLevelEnabled?.('debug') === true ? new DecreeDebugLog(log) : null

@@ -10,7 +10,6 @@ import {
   ParliamentError,
   type PriestStatus,
   ROLL_VERSION,
-  stretch,
 } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
 import type { LastDecrees } from '../law/last-decrees.js'
@@ -23,6 +22,7 @@ import type { Rights } from '../rights/rights.js'
 import { forbidden, objectionTo, type Request } from '../rights/rules.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Store } from '../store/store.js'
+import type { Times } from '../times.js'
 import { CitizenConnection } from './citizen-connection.js'
 import { decodeForwarded, ForwardingPriest, type Life } from './forwarding.js'
 import { pendingRequest, type RequestMessage } from './request.js'
@@ -30,8 +30,6 @@ import type { RequestTable } from './request-table.js'
 
 /** The most citizens connected to one priest; further connections are refused. */
 const CITIZENS_MAX = 1_024
-/** A citizen that has not sent its hello by then is disconnected (LATE), so that others can connect. */
-const HELLO_MS = 3_000
 /** The most priests whose forwarded requests are answered. For one more, the first that waits for nothing is forgotten. */
 const PRIESTS_MAX = 64
 
@@ -46,8 +44,7 @@ export interface Served {
 
 export interface DoorOptions {
   readonly me: Name
-  /** The longest round trip to expect, ms. */
-  readonly roundTripMs?: number | undefined
+  readonly times: Times
   readonly clock: Clock
   readonly carrier: Carrier
   /** The id of this priest's parliament. It is known before there is a member, but not before the ledger is open. */
@@ -142,7 +139,7 @@ export class CitizensDoor implements Door {
       },
     })
     this.citizens.add(citizen)
-    const helloMs = stretch(HELLO_MS, this.options.roundTripMs)
+    const { helloMs } = this.options.times
     citizen.cancelHelloTimeout = this.options.clock.after(helloMs, () =>
       citizen.close(CLOSE.LATE, `no hello in ${helloMs} ms`),
     )

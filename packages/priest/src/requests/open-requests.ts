@@ -8,6 +8,7 @@ import type { PriestLoop } from '../loop.js'
 import { type RequestLimits, TurnBudget } from '../overload.js'
 import { errorReply } from '../requester.js'
 import type { Store } from '../store/store.js'
+import type { Times } from '../times.js'
 import type { Life } from './forwarding.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
 import { type CitizenKey, citizenOf } from './request-queue.js'
@@ -19,8 +20,7 @@ export interface RequestOptions {
   readonly life: Life
   readonly core: LegislatorCore
   readonly loop: Pick<PriestLoop, 'step' | 'post' | 'schedule' | 'isLawBehind'>
-  /** The longest round trip to expect, ms. */
-  readonly roundTripMs?: number | undefined
+  readonly times: Times
   readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'>
   readonly store: Pick<Store, 'levelOf' | 'effectOf' | 'needsPreparing' | 'prepare' | 'copies'> | null
   readonly clock: Clock

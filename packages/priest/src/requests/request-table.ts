@@ -1,6 +1,6 @@
 import { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from '@paxon/law'
 import type { Name, Tag } from '@paxon/synod'
-import { type CitizenReply, ParliamentError, stretch } from '@paxon/wire'
+import { type CitizenReply, ParliamentError } from '@paxon/wire'
 import { refusalBelow } from '../law/level-refusal.js'
 import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX, tooLate, tooManyBytes, tooManyWaiting } from '../overload.js'
 import { encodeForwardedRequests, type Life } from './forwarding.js'
@@ -22,12 +22,6 @@ import {
   stateGone,
 } from './request.js'
 import { Writes } from './writes.js'
-
-/**
- * The president is asked to answer forwarded requests this long before their deadline (at most a tenth of the time that
- * is left), so that its answer arrives in time. Otherwise nobody would know whether it has proposed them.
- */
-const REPLY_MARGIN_MS = 100
 
 /**
  * All requests of citizens that this priest has not replied to.
@@ -169,7 +163,7 @@ export class RequestTable {
     const id = this.open.tag(request, now)
     request.forwardedTo = to
     const left = request.deadline - now
-    const marginMs = Math.min(stretch(REPLY_MARGIN_MS, this.options.roundTripMs), left / 10)
+    const marginMs = Math.min(this.options.times.replyMarginMs, left / 10)
     return { ...request.message, id, left: Math.max(0, Math.floor(left - marginMs)) }
   }
 

@@ -1,15 +1,14 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
-import { stretch } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
+import type { Times } from '../times.js'
 import type { Held, Piece, PieceWanted } from './parts.js'
 
 export interface SnapshotReceiverOptions {
   readonly store: SnapshotStore
   readonly clock: Clock
-  /** The longest round trip to expect, ms. */
-  readonly roundTripMs?: number | undefined
+  readonly times: Times
   readonly log: Log
   readonly isConnected: (name: Name) => boolean
   readonly send: (to: Name, part: PieceWanted) => void
@@ -39,10 +38,9 @@ interface Transfer {
 }
 
 /**
- * A piece is waited for so long at least, ms, and over a slow network several times as long as the last one took. Each
- * time that it is asked for again, it is waited for twice as long, since each copy delays all that follows.
+ * Over a slow network a piece is waited for SLOWER times as long as the last one took, up to this time, ms. The wait
+ * doubles each time that the piece is asked for again, since each copy of it delays all that follows.
  */
-const PIECE_MS_MIN = 1_000
 const PIECE_MS_MAX = 30_000
 const SLOWER = 4
 /** After an error of the disk, and while nobody has the snapshot, the next attempt waits for so long, ms. */
@@ -104,7 +102,7 @@ export class SnapshotReceiver {
         giver: null,
         isAwaited: false,
         asked: new Map(),
-        waitMs: stretch(PIECE_MS_MIN, this.options.roundTripMs),
+        waitMs: this.options.times.pieceMsMin,
       }
     } catch (error) {
       return this.failed(info, error)
@@ -124,8 +122,7 @@ export class SnapshotReceiver {
     if (offset + bytes.length > transfer.info.bytes) return
     const { clock } = this.options
     const tookMs = clock.now() - (transfer.asked.get(from) ?? clock.now())
-    const leastMs = stretch(PIECE_MS_MIN, this.options.roundTripMs)
-    transfer.waitMs = Math.min(PIECE_MS_MAX, Math.max(leastMs, SLOWER * tookMs))
+    transfer.waitMs = Math.min(PIECE_MS_MAX, Math.max(this.options.times.pieceMsMin, SLOWER * tookMs))
     transfer.isAwaited = false
     transfer.asked.clear()
     this.cancelTimer()

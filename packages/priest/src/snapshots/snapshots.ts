@@ -6,6 +6,7 @@ import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
 import type { Log } from '../logging/log.js'
 import { roomBeside } from '../memory-budget.js'
+import type { Times } from '../times.js'
 import { SnapshotAgreement } from './agreement.js'
 import { decodeSnapshotPart, encodeSnapshotPart, type SnapshotPart } from './parts.js'
 import type { CopiedStore } from './pieces.js'
@@ -41,8 +42,7 @@ export interface SnapshotsOptions {
   readonly ledger: Ledger
   readonly clock: Clock
   readonly log: Log
-  /** The longest round trip to expect, ms. */
-  readonly roundTripMs?: number | undefined
+  readonly times: Times
   readonly messenger: Carrier & { isConnected(name: Name): boolean; connectedNames(): Name[] }
   /** Something was given to the messenger, which has to be flushed. */
   readonly onSent: () => void
@@ -112,7 +112,7 @@ export class Snapshots {
       clock,
       log,
       isConnected: (name) => messenger.isConnected(name),
-      roundTripMs: options.roundTripMs,
+      times: options.times,
       send,
       neededTo: () => this.neededTo,
       onReceived: () => options.onReceived(),

@@ -17,6 +17,7 @@ import {
 } from '../../src/requests/forwarding.js'
 import { type PendingRequest, splitIntoFrames } from '../../src/requests/request.js'
 import { Access } from '../../src/rights/access.js'
+import { timesFor } from '../../src/times.js'
 
 const MIB = 1024 * 1024
 const BETA = nameOf('beta')
@@ -61,6 +62,7 @@ function openDoor(status?: () => PriestStatus) {
     submit: (request: PendingRequest) => requesters.push(request.requester),
   }
   const door = new CitizensDoor({
+    times: timesFor(300),
     me: nameOf('alpha'),
     clock: new ManualClock(),
     carrier: { forward: (_, bytes) => carried.push(bytes), bufferedBytes: () => 0 },

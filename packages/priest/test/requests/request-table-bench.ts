@@ -18,6 +18,7 @@ import { decodeForwarded, lifeOf } from '../../src/requests/forwarding.js'
 import { pendingRequest, type RequestMessage } from '../../src/requests/request.js'
 import { RequestTable } from '../../src/requests/request-table.js'
 import { KeptCopies } from '../../src/store/kept-copies.js'
+import { timesFor } from '../../src/times.js'
 
 export const BETA = nameOf('beta')
 export const GAMMA = nameOf('gamma')
@@ -74,6 +75,7 @@ export class Bench {
 
   constructor(limits: Partial<RequestLimits> = {}, life = '00000000000000aa') {
     this.requestTable = new RequestTable({
+      times: timesFor(300),
       me: nameOf('alpha'),
       parliament: PARLIAMENT,
       life: lifeOf(life),

@@ -4,6 +4,7 @@ import { birthOf, nameOf } from '@paxon/synod'
 import { silentLog } from '../../src/logging/log.js'
 import { encodeSnapshotPart } from '../../src/snapshots/parts.js'
 import { SNAPSHOT_INTERVALS, Snapshots } from '../../src/snapshots/snapshots.js'
+import { timesFor } from '../../src/times.js'
 
 const seats = ['alpha', 'beta', 'gamma'].map((name, i) => ({
   name: nameOf(name),
@@ -24,6 +25,7 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     },
   }
   const snapshots = new Snapshots({
+    times: timesFor(300),
     name: ALPHA.name,
     birth: ALPHA.birth,
     ledger: { snapshots: store, keptFrom: 1, heldTo: 200, opened: { format: 3 } } as unknown as Ledger,

@@ -6,6 +6,7 @@ import { silentLog } from '../../src/logging/log.js'
 import type { SnapshotPart } from '../../src/snapshots/parts.js'
 import { SnapshotReceiver } from '../../src/snapshots/receiver.js'
 import { SnapshotSender } from '../../src/snapshots/sender.js'
+import { timesFor } from '../../src/times.js'
 import { simulatedLedger } from '../simulated-ledger.js'
 
 const [ALPHA, BETA, GAMMA] = ['alpha', 'beta', 'gamma'].map(nameOf) as [Name, Name, Name]
@@ -47,6 +48,7 @@ class World {
 
   newReceiver(): SnapshotReceiver {
     return new SnapshotReceiver({
+      times: timesFor(300),
       store: this.store.snapshots,
       clock: this.clock,
       log: silentLog,
