@@ -107,3 +107,14 @@ test('a president that waits for disks which hang resigns in the end, since othe
   expect(hasResigned()).toBe(false)
   await island.until(hasResigned, 1_000)
 })
+
+test('a disk that hangs does not keep a president in office for ever, while the others have a majority without both', async () => {
+  const { island, president, others, write } = await parliament(FIVE)
+  const [, hanging, ...apart] = others
+  hanging?.disk.hang()
+  await write()
+  for (const { name } of apart) island.hub.cut(president.name, name)
+  // From now on the president proposes nothing, so it has no decree under way that fails to pass.
+  await island.pass(1_000)
+  expect(await write()).toBeLessThan(12_000)
+})

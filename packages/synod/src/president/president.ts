@@ -541,7 +541,12 @@ export class President {
     if (isSlowest || isTooLong(lateMs)) return 'its disk or its loop stalled'
     if (!this.hasMajority() && isTooLong(now - phaseStartedAt)) return 'no majority answers its beats'
     if (this.inFlight > 0 && hasNoProgress) return 'decrees are under way and none passes'
-    return null
+    // Nothing is proposed while a majority needs disks that hang, so no decree would show that they do.
+    const since = now - DISK_ELECTIONS_MAX * timing.electionMs
+    const hasWaited = Math.max(phaseStartedAt, inHand.rollChangedAt) <= since
+    return hasWaited && !progress.isMajorityUnstalledAfter(since, rolls.current)
+      ? 'no majority answers its beats'
+      : null
   }
 
   /** This priest has promised a ballot; if it is a higher one, its own is over. */

@@ -141,6 +141,13 @@ export class ReplicaProgress {
     return roll.isMajority(set)
   }
 
+  /** A majority of the roll, this priest included, has answered after this time with disks that were not stalled. */
+  isMajorityUnstalledAfter(time: number, roll: Roll): boolean {
+    let set = roll.seatOf(this.context.me)
+    for (const { who, at } of this.replicas.values()) if (at > time) set |= roll.seatOf(who)
+    return roll.isMajority(set)
+  }
+
   /** A majority of the roll has answered this beat or a later one. @param countsItself whether this priest counts */
   isMajoritySince(beat: number, roll: Roll, countsItself: boolean): boolean {
     let set = countsItself ? roll.seatOf(this.context.me) : 0
