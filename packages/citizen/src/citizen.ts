@@ -17,11 +17,12 @@ import { badRequest, nameValue, ParliamentError, type PriestStatus, roundTripFro
 import { readBackup } from './backup.js'
 import type { Answer, Operation, RollReply, RollRequest } from './calls/call.js'
 import { decode, encode, type LawCalls, storedIn } from './calls/law-calls.js'
-import { type CallLimits, PendingCalls } from './calls/pending-calls.js'
+import { type CallLimits, PendingCalls } from './calls/sending-and-retries.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
 import type { SearchOptions } from './connection/priest-search.js'
 import { wholeMsOf } from './deadline.js'
+import { BODY_BYTES_MAX } from './defaults-and-limits.js'
 import { closedError } from './errors.js'
 import {
   type Entry,
@@ -34,11 +35,14 @@ import {
   type PageOptions,
   page,
 } from './keys/list.js'
-import { deletePrefix, type PrefixDeleted, type PutAll, type PutAllOptions, putAll } from './keys/many-keys.js'
 import { limitMemory, type MemoryLimited } from './keys/memory-limit.js'
-import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
-import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
-import { type Change, type Updated, Updates } from './keys/updates.js'
+import {
+  deletePrefix,
+  type PrefixDeleted,
+  type PutAll,
+  type PutAllOptions,
+  putAll,
+} from './keys/put-all-and-delete-prefix.js'
 import {
   type CasChange,
   cas,
@@ -50,10 +54,12 @@ import {
   putWith,
   type Swapped,
   versionIn,
-} from './keys/writes.js'
-import { BODY_BYTES_MAX } from './limits.js'
+} from './keys/put-cas-increment.js'
+import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
+import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
+import { type Change, type Updated, Updates } from './keys/updates.js'
 import { HandedLeases } from './locks/handed-leases.js'
-import { type Lease, type LeaseOptions, LeaseRenewer, leaseWishFrom } from './locks/leases.js'
+import { type Lease, type LeaseOptions, LeaseRenewer, leaseWishFrom } from './locks/lease-renewer.js'
 import type { LockOptions } from './locks/lock-options.js'
 import {
   type Freed,
@@ -88,7 +94,7 @@ import {
   type RollStatus,
   type RollWish,
 } from './roll-requests.js'
-import { type Times, timesFor } from './times.js'
+import { type Times, timesFor } from './round-trip-times.js'
 import type { Mirror } from './watches/mirror.js'
 import { type LockEvent, OpenWatches, type Watched, type WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'

@@ -1,4 +1,4 @@
-import { DEADLINE_MS_MAX } from './limits.js'
+import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
 import type { CallOptions } from './options.js'
 
 // A call such as `update` takes several steps within one deadline. Each step is a call that has the rest of the time.

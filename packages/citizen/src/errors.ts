@@ -1,6 +1,6 @@
 import { MEMBERSHIP_LEVEL } from '@paxon/law'
 import { type ErrorCode, type Outcome, ParliamentError, quoted } from '@paxon/wire'
-import { CALLS_MAX } from './limits.js'
+import { CALLS_MAX } from './defaults-and-limits.js'
 
 const FINAL: ReadonlySet<ErrorCode> = new Set([
   'SESSION_ENDED',

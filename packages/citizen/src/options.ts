@@ -10,7 +10,7 @@ import {
   ParliamentError,
   parliamentSchema,
 } from '@paxon/wire'
-import { DEADLINE_MS_MAX } from './limits.js'
+import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
 
 /** A priest in the same program, such as an embedded `Priest`. */
 export interface PriestHere {

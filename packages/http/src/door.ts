@@ -2,16 +2,16 @@ import { Citizen } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import type { HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
 import { ParliamentError, stretched } from '@paxon/wire'
-import { bearerOf, refuseForeignPages } from './admission.js'
 import { Callers } from './callers.js'
 import { HTTP_LIMITS, type HttpLimits } from './limits.js'
 import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
 import { OPENAPI_PATH, openApiText } from './openapi.js'
+import { bearerOf, refuseForeignPages } from './origins-and-tokens.js'
 import { preconditionOf } from './preconditions.js'
 import { bodyBytesMax, KEY_PATH } from './route.js'
 import { routeOf, wrongMethod } from './routes.js'
 import { ERROR_STATUSES, HttpError } from './statuses.js'
-import { Streams } from './streams.js'
+import { Streams } from './watch-and-lock-streams.js'
 
 /**
  * Lets a priest answer HTTP at its port, below `/v1/` (docs/HTTP.md).

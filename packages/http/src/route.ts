@@ -6,7 +6,7 @@ import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
 import { JSON_BYTES_MAX } from './limits.js'
 import { JSON_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
 import type { Precondition } from './preconditions.js'
-import type { Streams } from './streams.js'
+import type { Streams } from './watch-and-lock-streams.js'
 
 export const KEY_PATH = '/v1/keys/{key}'
 

@@ -6,7 +6,7 @@ import { etagOf, isUnmodified, writeIf } from './preconditions.js'
 import { byUrl, KEY_PATH, post, type Route } from './route.js'
 import * as s from './schemas.js'
 import { HttpError } from './statuses.js'
-import { writeLocks } from './streams.js'
+import { writeLocks } from './watch-and-lock-streams.js'
 
 const { key, value, decree, version, lease, token, ofCall, ofRead, ofWrite } = s
 const written = z.object({ decree, version })

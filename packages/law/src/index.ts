@@ -1,3 +1,4 @@
+export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './control-characters.js'
 export * from './decree-json.js'
 export { countJsonFields, isCostlyJson, writeDecimal } from './encoding.js'
 export {
@@ -40,25 +41,40 @@ export * from './key-value/key-value-law.js'
 export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'
 export { PAGE_BYTES_MAX } from './key-value/pages.js'
 export type { Law } from './law.js'
+export {
+  DELETED_MAX,
+  KEY_BYTES_MAX,
+  KEY_TTL_MS_MAX,
+  KEYS_MAX,
+  LEASE_TTL_MS_MAX,
+  LEASE_TTL_MS_MIN,
+  LEASES_ROOM_BYTES,
+  LIST_ENTRIES_MAX,
+  LOCK_TEXT_BYTES_MAX,
+  MEMORY_MAX_DEFAULT,
+  MEMORY_MAX_LEAST,
+  PERMITS_MAX,
+  RENEWED_MAX,
+  TRANSACT_ANSWER_BYTES_MAX,
+  TRANSACTION_SIZE_MAX,
+  UNITS_MAX,
+  VALUE_BYTES_MAX,
+} from './limits.js'
 export * from './operations/answers.js'
 export * from './operations/bodies.js'
-export { KEY_BYTES_MAX, KEY_TTL_MS_MAX, type Reason, startsWith, VALUE_BYTES_MAX } from './operations/fields.js'
+export { type Reason, startsWith } from './operations/fields.js'
 export {
   type EndAnswer,
   type EndLease,
   type FreeLock,
   type GrantLease,
   type Holder,
-  LEASE_TTL_MS_MAX,
-  LEASE_TTL_MS_MIN,
   type LeaseAnswer,
   type LeaseOperation,
-  LOCK_TEXT_BYTES_MAX,
   type LockAnswer,
   type LockRequest,
   type LockState,
   leaseEnded,
-  PERMITS_MAX,
   type RenewAnswer,
   type RenewedLease,
   type ShareRequest,
@@ -73,7 +89,6 @@ export {
   type LeasedPut,
   type Limit,
   levelOfOperation,
-  MEMORY_MAX_LEAST,
   maySetTtl,
   nameOfOperation,
   type Operation,
@@ -86,7 +101,6 @@ export {
   type GetQuestion,
   getQuestion,
   isRenewal,
-  LIST_ENTRIES_MAX,
   type ListAnswer,
   type ListEntry,
   type ListQuestion,
@@ -97,7 +111,6 @@ export {
   lockQuestion,
   locksQuestion,
   type Question,
-  RENEWED_MAX,
   type RenewQuestion,
   readQuestion,
   renewQuestion,
@@ -111,7 +124,6 @@ export {
   STEP_NAMES,
   STEPS,
   type StepName,
-  TRANSACTION_SIZE_MAX,
   type Transact,
   type TransactAnswer,
   type Transaction,
@@ -120,5 +132,4 @@ export {
   type TransactResult,
 } from './operations/transactions.js'
 export type { Pieces } from './piece-reader.js'
-export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './readable.js'
 export { shortLivedBytes } from './short-lived-bytes.js'

@@ -11,7 +11,7 @@ export * from './browser.js'
 export { KEY_DOES_NOT_FIT } from './tls/certificate-checks.js'
 export { tryCertificates } from './tls/handshake.js'
 export { TlsNetwork } from './tls/network.js'
-export { slowLookupText } from './websocket/lookup.js'
+export { slowLookupText } from './websocket/name-lookup.js'
 export { WebSocketNetwork } from './websocket/network.js'
 
 /** @internal */

@@ -4,10 +4,10 @@ import yargs, { type Argv } from 'yargs'
 import { Parser } from 'yargs/helpers'
 import { type Command, mostArguments, splitProgram } from './command.js'
 import { COMMANDS, commandName, type Entry, nameOfOther } from './commands.js'
-import { EXIT, printText } from './output/print.js'
+import { EXIT, printText } from './output/print-and-exit-codes.js'
 import { runCommand } from './run-command.js'
-import { shownPath } from './settings/readers.js'
 import { readOrRefuse, type Setting, yesOrNo } from './settings/settings.js'
+import { shownPath } from './settings/value-parsers.js'
 
 // Reads command lines with yargs, and prints help and completions. It works in two steps: the first words name the
 // command, whose module is then loaded and tells yargs which flags there are.

@@ -131,12 +131,12 @@ export const COMMANDS: readonly Entry[] = [
   {
     usage: 'absent <name>',
     describe: 'cut a priest off from other priests and from citizens',
-    load: async () => (await import('./commands/presence.js')).absent,
+    load: async () => (await import('./commands/absent-and-present.js')).absent,
   },
   {
     usage: 'present <name>',
     describe: 'let an absent priest back in',
-    load: async () => (await import('./commands/presence.js')).present,
+    load: async () => (await import('./commands/absent-and-present.js')).present,
   },
   {
     usage: 'logs [name]',

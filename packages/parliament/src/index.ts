@@ -1,6 +1,6 @@
 import { type Command, mostArguments, splitProgram } from './command.js'
 import { COMMANDS, commandName } from './commands.js'
-import { handleOutputErrors, printFailure } from './output/print.js'
+import { handleOutputErrors, printFailure } from './output/print-and-exit-codes.js'
 import { runCommand } from './run-command.js'
 import { readPlainly } from './settings/settings.js'
 

@@ -6,6 +6,6 @@ endOnSignals()
 outliveTerminal()
 leaveWithNpm()
 // The rest is loaded afterwards. That takes some tenths of a second, in which a signal must end the process too.
-const { endProcess } = await import('./output/print.js')
+const { endProcess } = await import('./output/print-and-exit-codes.js')
 const { run } = await import('./index.js')
 await endProcess(await run(process.argv.slice(2)))

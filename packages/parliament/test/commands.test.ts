@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { type ErrorCode, editDistance, nearestName, ParliamentError } from '@paxon/wire'
 import fc from 'fast-check'
 import { temporaryFolder } from '../../../testing/folder.js'
-import { absent } from '../src/commands/presence.js'
+import { absent } from '../src/commands/absent-and-present.js'
 import { status } from '../src/commands/status.js'
 import { up } from '../src/commands/up.js'
 import { COMMANDS } from '../src/commands.js'
@@ -56,8 +56,8 @@ jest.mock('@paxon/god', () => ({
     }
   },
 }))
-jest.mock('../src/commands/survey.js', () => ({
-  ...jest.requireActual<object>('../src/commands/survey.js'),
+jest.mock('../src/commands/ask-all-priests.js', () => ({
+  ...jest.requireActual<object>('../src/commands/ask-all-priests.js'),
   askStatus: async (_: string, parliament: string | null) => {
     mockAsked.push(parliament)
     mockOnAsked()

@@ -1,6 +1,6 @@
 import { nameOf } from '@paxon/synod'
+import { type StatusLine, untoldLine } from '../src/commands/ask-all-priests.js'
 import { DISK_WARN_BYTES, judgeHealth, type Trial } from '../src/commands/health.js'
-import { type StatusLine, untoldLine } from '../src/commands/survey.js'
 
 const PARLIAMENT = 'a'.repeat(32)
 const NAMES = ['alpha', 'beta', 'gamma'].map(nameOf)

@@ -1,7 +1,7 @@
 import type { askPriest, PriestAnswer } from '@paxon/god'
+import { accessWith } from '../src/commands/ask-all-priests.js'
 import { examine } from '../src/commands/health.js'
-import { accessWith } from '../src/commands/survey.js'
-import { countdown } from '../src/settings/flags.js'
+import { countdown } from '../src/settings/shared-flags.js'
 
 type PriestQuestion = Parameters<typeof askPriest>[2]
 

@@ -21,8 +21,8 @@ import { keptLines } from '../src/output/log-reader.js'
 import { prettyLines } from '../src/output/logger.js'
 import { readSecrets } from '../src/reloading/secrets.js'
 import { readConfig } from '../src/settings/config-file.js'
-import { secretFrom } from '../src/settings/flags.js'
 import { resolveSettings } from '../src/settings/settings.js'
+import { secretFrom } from '../src/settings/shared-flags.js'
 
 // Each door and each reader of files gets long runs of one or two characters. On these, a pattern or a loop that starts
 // anew at each character takes seconds, in which a priest answers nobody.

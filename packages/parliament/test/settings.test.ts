@@ -4,8 +4,9 @@ import { join } from 'node:path'
 import { isLoopback } from '@paxon/messenger'
 import { temporaryFolder } from '../../../testing/folder.js'
 import { run } from '../src/index.js'
-import { secretFrom } from '../src/settings/flags.js'
 import { flagsToPassOn, optionsOf, passedOnSettings, priestSettings } from '../src/settings/priest-settings.js'
+import { flag, list, readPlainly, resolveSettings, type Sources, value } from '../src/settings/settings.js'
+import { secretFrom } from '../src/settings/shared-flags.js'
 import {
   duration,
   hostPort,
@@ -18,8 +19,7 @@ import {
   url,
   urls,
   wholeNumber,
-} from '../src/settings/readers.js'
-import { flag, list, readPlainly, resolveSettings, type Sources, value } from '../src/settings/settings.js'
+} from '../src/settings/value-parsers.js'
 
 const settings = {
   listen: value('where', (text) => text.toUpperCase(), { env: 'PARLIAMENT_LISTEN', default: 'NOWHERE' }),

@@ -1,7 +1,7 @@
 import { nameOf } from '@paxon/synod'
 import { legislator } from '../../../testing/wire/status.js'
-import { type StatusAnswer, type StatusLine, survey, untoldLine } from '../src/commands/survey.js'
-import { isNodeTooOld, wantsColours } from '../src/output/print.js'
+import { type StatusAnswer, type StatusLine, survey, untoldLine } from '../src/commands/ask-all-priests.js'
+import { isNodeTooOld, wantsColours } from '../src/output/print-and-exit-codes.js'
 import { standingOf } from '../src/output/roll-standing.js'
 import {
   changeText,

@@ -2,7 +2,7 @@ import { type Door, type HttpAnswer, type HttpService, type Listener, type Netwo
 import type { Address, Name } from '@paxon/synod'
 import { CLOSE, HELLO_BYTES_MAX, hideCredentials, isAddress, ParliamentError } from '@paxon/wire'
 import type { PriestOptions } from './priest-options.js'
-import { answerHealth, type Health } from './status.js'
+import { answerHealth, type Health } from './status-and-ready.js'
 
 export interface PriestListenerOptions {
   readonly me: Name

@@ -44,10 +44,11 @@ import { type Here, reachableHere } from './requests/in-process.js'
 import { Access } from './rights/access.js'
 import type { Secrets } from './rights/secrets.js'
 import { Tokens } from './rights/tokens.js'
+import { type Times, timesFor } from './round-trip-times.js'
 import { tlsNetworkOf, withSecret } from './secure-network.js'
-import { SNAPSHOTS } from './snapshots/parts.js'
+import { SNAPSHOTS } from './snapshots/snapshot-messages.js'
 import { HISTORY_BYTES, SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapshots.js'
-import { type Health, notReadyReason, statusOf } from './status.js'
+import { type Health, notReadyReason, statusOf } from './status-and-ready.js'
 import {
   Completion,
   EXIT_LEDGER,
@@ -61,7 +62,6 @@ import {
   stopReasonOf,
 } from './stopping.js'
 import { memoryOfLaw } from './store/store.js'
-import { type Times, timesFor } from './times.js'
 
 /** How often {@link Priest.ready} looks, and how long it may wait at most, ms. */
 const READY_CHECK_MS = 10

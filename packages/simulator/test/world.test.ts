@@ -1,7 +1,7 @@
 import { Chance } from '../src/world/chance.js'
 import { DiskLatency } from '../src/world/hosts.js'
 import { LargeValues, tokenOfValue, valueOfToken } from '../src/world/law.js'
-import { Links } from '../src/world/network.js'
+import { Links } from '../src/world/link-delays.js'
 import { SimulatedProcess } from '../src/world/process.js'
 import { forbidRealTime, Scheduler } from '../src/world/scheduler.js'
 import { Trace } from '../src/world/trace.js'

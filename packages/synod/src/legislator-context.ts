@@ -1,12 +1,12 @@
 import { type Ballot, compareBallots } from './ballot.js'
 import { type Effects, type Notice, noEffects } from './effects.js'
-import { ElectionTime } from './election/election-time.js'
+import { ElectionTime } from './election/election-backoff.js'
 import { invariant } from './invariant.js'
 import type { RollPlan, Rolls } from './membership/rolls-in-force.js'
 import type { MessageAfterSync, MessageAtOnce } from './messages.js'
 import type { Identity, Name } from './names.js'
 import type { LedgerRecord } from './records.js'
-import type { Bounds, Timing } from './timing.js'
+import type { Bounds, Timing } from './timeouts-and-limits.js'
 
 /** The most connected peers that are remembered; of more, the one that connected first is forgotten. */
 const CONNECTED_MAX = 64

@@ -20,7 +20,7 @@ import type { Identity, Name, Seat } from './names.js'
 import { LinearizableInquiries } from './president/linearizable-inquiries.js'
 import { President } from './president/president.js'
 import type { Readiness } from './president/replica-progress.js'
-import { BOUNDS, type Bounds, TIMING, type Timing } from './timing.js'
+import { BOUNDS, type Bounds, TIMING, type Timing } from './timeouts-and-limits.js'
 import { Voter } from './voter.js'
 
 export interface LegislatorOptions {

@@ -4,7 +4,7 @@ import type { DecreeLog } from './decrees/decree-log.js'
 import type { LegislatorContext } from './legislator-context.js'
 import type { BeginBallot, LastVote, NextBallot, Refused } from './messages.js'
 import type { Identity, Name } from './names.js'
-import { underWayMs } from './timing.js'
+import { underWayMs } from './timeouts-and-limits.js'
 
 /**
  * How many requests of one author are answered within a beat. Its NextBallots count, and its BeginBallots above the

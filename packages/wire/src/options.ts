@@ -1,4 +1,4 @@
-import { nameValue, ParliamentError, quoted } from './errors.js'
+import { nameValue, ParliamentError, quoted } from './error-codes.js'
 import { nearestName } from './user-text.js'
 
 // Checks of what programs hand over, for those that are written without types. Each error names the argument.

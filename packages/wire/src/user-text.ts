@@ -1,5 +1,5 @@
 import { decoded, decodedLoosely } from './bytes.js'
-import { showInvisible } from './errors.js'
+import { showInvisible } from './error-codes.js'
 
 /**
  * Texts that people write: in settings, files, and arguments of programs. Editors, Windows and shells save one text in

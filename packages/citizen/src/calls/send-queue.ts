@@ -1,8 +1,14 @@
 import { NumberMap } from '@paxon/synod'
 import { type CitizenRequest, MESSAGES_MAX } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
-import { DECREE_TIMEOUTS, FRAME_FILL_BYTES, INQUIRIES_MAX, PETITION_BYTES_MAX, REQUEST_HEAD_BYTES } from '../limits.js'
-import type { Times } from '../times.js'
+import {
+  DECREE_TIMEOUTS,
+  FRAME_FILL_BYTES,
+  INQUIRIES_MAX,
+  PETITION_BYTES_MAX,
+  REQUEST_HEAD_BYTES,
+} from '../defaults-and-limits.js'
+import type { Times } from '../round-trip-times.js'
 import type { Call, OwnSession } from './call.js'
 
 /** Unsent calls in the order of their ids. A `Set` would allocate a new table after every few calls. */

@@ -1,6 +1,6 @@
 import { learntAddress } from '@paxon/messenger'
 import { hideCredentials, listOf, nameValue, ParliamentError } from '@paxon/wire'
-import { LEARNT_MAX } from '../limits.js'
+import { LEARNT_MAX } from '../defaults-and-limits.js'
 
 /**
  * Checks a list of priests' addresses, `ws://host:port` or `wss://host:port`, as a flag or an environment variable

@@ -1,8 +1,8 @@
 import { type CitizenReply, CLOSE, type ErrorCode, type ParliamentError } from '@paxon/wire'
 import { isSlowness, lateError, wrongParliamentError } from '../errors.js'
+import { Patience } from './frozen-priest-probe.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from './priest-connection.js'
 import { PriestSearch, type SearchOptions } from './priest-search.js'
-import { Patience } from './probe.js'
 
 export interface ConnectionManagerOwner {
   /** There may be a connection now, or one that takes frames again, or it is time to look for one again. */

@@ -17,8 +17,8 @@ import {
   ParliamentError,
   PEER_FRAME_BYTES_MAX,
 } from '@paxon/wire'
-import { LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from '../limits.js'
-import { type Patience, Probe, type Probed, type ProbeOwner } from './probe.js'
+import { LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from '../defaults-and-limits.js'
+import { type Patience, Probe, type Probed, type ProbeOwner } from './frozen-priest-probe.js'
 
 export type Hello = Extract<CitizenRequest, { type: 'hello' }>
 export type Welcome = Extract<CitizenReply, { type: 'welcome' }>

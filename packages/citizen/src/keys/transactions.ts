@@ -10,7 +10,7 @@ import {
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
-import { type Lease, leaseId } from '../locks/leases.js'
+import { type Lease, leaseId } from '../locks/lease-renewer.js'
 import { type CallOptions, checkCall } from '../options.js'
 
 /** One operation of a transaction. It sees what those before it have changed. */

@@ -1,14 +1,14 @@
 import type { Clock } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { type LawCalls, type Stored, storedIn } from '../calls/law-calls.js'
-import { onAbort } from '../calls/pending-calls.js'
+import { onAbort } from '../calls/sending-and-retries.js'
 import { stepOf } from '../deadline.js'
+import { retryPauseMs } from '../defaults-and-limits.js'
 import { abortedError } from '../errors.js'
-import { retryPauseMs } from '../limits.js'
 import type { CallOptions } from '../options.js'
+import { type CasChange, leaseFor, type PutOptions, type Swapped } from './put-cas-increment.js'
 import type { Got } from './results.js'
 import type { Transacted, TransactRequest, TransactStep } from './transactions.js'
-import { type CasChange, leaseFor, type PutOptions, type Swapped } from './writes.js'
 
 /** Gets the value of a key and returns the new one. Null stands for a key that does not exist. */
 export type Change = (old: string | null) => string | null | Promise<string | null>

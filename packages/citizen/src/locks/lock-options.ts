@@ -2,8 +2,8 @@ import { LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '@paxon/law'
 import { badRequest, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
 import { checkText } from '../calls/law-calls.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import type { Times } from '../times.js'
-import { ttlFrom } from './leases.js'
+import type { Times } from '../round-trip-times.js'
+import { ttlFrom } from './lease-renewer.js'
 
 /** A lock is held by many readers, whose mode is `shared`, or by those whose mode is `exclusive`; never by both. */
 export type LockMode = 'exclusive' | 'shared'

@@ -3,14 +3,14 @@ import { lockBody, readLockAnswer, readUnlockAnswer, shareBody, stealBody, unloc
 import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, nameValue, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
-import { onAbort } from '../calls/pending-calls.js'
+import { onAbort } from '../calls/sending-and-retries.js'
 import { limitsIn, stepOf } from '../deadline.js'
+import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from '../errors.js'
-import { DEADLINE_MS_MAX } from '../limits.js'
 import { type CallOptions, checkCall } from '../options.js'
 import type { LockEvent, OpenWatches, PlaceEvent } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
-import { BEGINNINGS_MAX, type Claim, type KeptLease, type LeaseRenewer } from './leases.js'
+import { BEGINNINGS_MAX, type Claim, type KeptLease, type LeaseRenewer } from './lease-renewer.js'
 import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-options.js'
 
 /** A lock that this program holds. */

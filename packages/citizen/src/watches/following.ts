@@ -1,8 +1,8 @@
 import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, ParliamentError, type Topic } from '@paxon/wire'
-import { onAbort } from '../calls/pending-calls.js'
+import { onAbort } from '../calls/sending-and-retries.js'
+import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
 import { isFinal } from '../errors.js'
-import { WATCH_LAG_BYTES_MAX } from '../limits.js'
 import type { Moment } from '../moment.js'
 import type { Follower, WatchFeed } from './watch-feed.js'
 

@@ -10,13 +10,13 @@ import {
   type Topic,
   WATCH_VERSION,
 } from '@paxon/wire'
+import { Patience } from '../connection/frozen-priest-probe.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from '../connection/priest-connection.js'
 import { PriestSearch, type SearchOptions } from '../connection/priest-search.js'
-import { Patience } from '../connection/probe.js'
+import { WATCH_IDLE_MS } from '../defaults-and-limits.js'
 import { closedError, isFinal, lateError, wrongParliamentError } from '../errors.js'
-import { WATCH_IDLE_MS } from '../limits.js'
 import type { Moment } from '../moment.js'
-import { Confirmations } from './confirmations.js'
+import { Confirmations } from './mirror-in-touch.js'
 
 /** Somebody who follows a topic. */
 export interface Follower {

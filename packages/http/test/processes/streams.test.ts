@@ -5,7 +5,7 @@ import { HttpIsland, head, linesOf, refused } from '../../../../testing/http/htt
 import { memoryInUse } from '../../../../testing/memory.js'
 import { HTTP_LIMITS } from '../../src/limits.js'
 import type { OpenRequest } from '../../src/open-request.js'
-import { Streams } from '../../src/streams.js'
+import { Streams } from '../../src/watch-and-lock-streams.js'
 
 let island: HttpIsland
 afterEach(() => island.stop())

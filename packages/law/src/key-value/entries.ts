@@ -1,6 +1,6 @@
 import { Tree } from './tree.js'
 
-/** How many entries or children a node of the tree has at most, chosen with bench/state-tree.js. */
+/** How many entries or children a node of the tree has at most. */
 const NODE_SIZE = 64
 
 /** How many entries can be found without a search in the tree; a power of two. */

@@ -3,6 +3,14 @@ import { EXPIRY_LEVEL, FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { encodeJson, encodePutAnswer } from '../json-writer.js'
 import { KEY_VALUE, type Law } from '../law.js'
+import {
+  DELETED_MAX,
+  KEYS_MAX,
+  LEASES_ROOM_BYTES,
+  MEMORY_MAX_DEFAULT,
+  TRANSACT_ANSWER_BYTES_MAX,
+  UNITS_MAX,
+} from '../limits.js'
 import type { Answer, GetAnswer } from '../operations/answers.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/fields.js'
 import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.js'
@@ -24,39 +32,10 @@ import { type Moment, placeBytes } from './locks.js'
 import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
 import { linesOf, notASnapshot, piecesOf } from './snapshot-lines.js'
 
-/**
- * The most keys in a parliament of feature level 1, and in one that was raised from it, until a decree sets a memory
- * limit. The first release kept the keys in a Map, which could not take many more.
- */
-export const KEYS_MAX = 8_000_000
-/**
- * The most UTF-16 code units that all keys and values may have together in a parliament of feature level 1, and in one
- * that was raised from it, until a decree sets a memory limit.
- */
-export const UNITS_MAX = 1_000_000_000
-/**
- * The memory limit of a parliament that is founded at feature level 2 or above. If the heap of V8 were full, each
- * priest would end, and would end again at each start. A priest on the smallest usual host, with 512 MiB, has a heap of
- * 256 MiB. The replicated state must not exceed half of it, since requests and the garbage collector need the rest.
- */
-export const MEMORY_MAX_DEFAULT = 128 * 1024 * 1024
 /** What V8 needs for an entry beside the characters of its key and value, measured with bench/state-memory.js. */
 export const ENTRY_BYTES = 200
 /** The same for the end of a key that has a time to live. */
 const EXPIRY_BYTES = 70
-/**
- * From feature level 4 on, leases and locks may take this much memory however full the store is, so that too many keys
- * stop nobody who needs a lock. It is enough for 10,000 locks with short names, each with a lease of its own.
- */
-export const LEASES_ROOM_BYTES = 8 * 1024 * 1024
-
-/**
- * How many keys one decree deletes at most, by transactions, by leases that end and by sweeps: a million at once would
- * hold up every priest.
- */
-export const DELETED_MAX = 1_000
-/** The most bytes that the answer to a transaction may have. */
-export const TRANSACT_ANSWER_BYTES_MAX = 1.5 * 1024 * 1024
 
 /** What a decree has changed, for those who watch. `value` is null for a key that was deleted. */
 export interface KeyChange {

@@ -1,14 +1,14 @@
 import { isOwner } from '../executor/owner.js'
 import { LOCK_MODES_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
-import { isKey, isValue, isVersion, isWhole, KEY_BYTES_MAX, type Reason } from '../operations/fields.js'
+import { KEY_BYTES_MAX, LOCKS_OF_LEASE_MAX, PERMITS_MAX, WAITING_MAX } from '../limits.js'
+import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/fields.js'
 import {
   type AnyLockRequest,
   type FreeLock,
   type LockAnswer,
   type LockState,
   leaseEnded,
-  PERMITS_MAX,
   type RenewedLease,
 } from '../operations/lease-operations.js'
 import type { LockEntry, LockRange } from '../operations/lock-list.js'
@@ -18,10 +18,6 @@ import { appended, type LockHolder, Locks, type Moment, REFERENCE_BYTES } from '
 import { Tree } from './tree.js'
 import type { Place } from './waiter-index.js'
 
-/** The most locks that a lease may hold or wait for: the answer to its renewal names those that it holds. */
-export const LOCKS_OF_LEASE_MAX = 1_000
-/** The most leases that may wait for a lock. */
-export const WAITING_MAX = 10_000
 /** What V8 needs for a lease, measured with bench/state-memory.js. */
 export const LEASE_BYTES = 100
 

@@ -1,5 +1,6 @@
 import { invariant } from '../invariant.js'
-import { type Holder, type LockState, PERMITS_MAX, WAITING_SHOWN_MAX } from '../operations/lease-operations.js'
+import { PERMITS_MAX } from '../limits.js'
+import { type Holder, type LockState, WAITING_SHOWN_MAX } from '../operations/lease-operations.js'
 import type { LockEntry, LockRange } from '../operations/lock-list.js'
 import { compare, memoryOf } from './entries.js'
 import { Tree } from './tree.js'

@@ -1,5 +1,6 @@
 import { decodeUtf8, joined } from '../encoding.js'
-import { isKey, isValue, isVersion, VALUE_BYTES_MAX } from '../operations/fields.js'
+import { VALUE_BYTES_MAX } from '../limits.js'
+import { isKey, isValue, isVersion } from '../operations/fields.js'
 import { LINE_END, parseLine } from './snapshot-lines.js'
 
 /** The leases in the state with which another parliament begins, and what belongs to them. */

@@ -1,6 +1,7 @@
 import { decodeUtf8, isCostlyJson, SHORT_JSON_BYTES, utf8Length } from '../encoding.js'
 import { TRANSACTIONS_LEVEL } from '../feature-level.js'
 import { encodeJson } from '../json-writer.js'
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
 
 /**
  * What the JSON of operations, questions and answers is checked with.
@@ -8,13 +9,6 @@ import { encodeJson } from '../json-writer.js'
  * The text of a refusal is part of the law's answer, which must be the same on every priest for ever. So the texts are
  * fixed in this folder, and never taken from the JavaScript engine, whose messages differ between versions.
  */
-
-/** The longest key, in bytes of UTF-8. */
-export const KEY_BYTES_MAX = 1_024
-/** The longest value, in bytes of UTF-8. */
-export const VALUE_BYTES_MAX = 1_048_576
-/** The longest time to live of a key: a year, also a leap year. */
-export const KEY_TTL_MS_MAX = 366 * 86_400_000
 
 /** Why the law refuses an operation or a question, as a sentence. */
 export type Reason = string

@@ -1,16 +1,8 @@
 import { utf8Length } from '../encoding.js'
+import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN, LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '../limits.js'
 import { BAD_LEASE, type Fields, fieldsOf, isVersion, isWhole, type Reason } from './fields.js'
 
 /** The JSON of leases and locks. They exist from feature level 3 on; `share`, `steal` and `free` from 4 on. */
-
-/** The shortest time to live of a lease: a parliament needs about a second to find another president. */
-export const LEASE_TTL_MS_MIN = 1_000
-/** The longest time to live of a lease: a day. */
-export const LEASE_TTL_MS_MAX = 86_400_000
-/** The longest name of a lock, and the longest value of who holds it, in bytes of UTF-8 as JSON without the quotes. */
-export const LOCK_TEXT_BYTES_MAX = 1_024
-/** The most that may hold a lock at the same time. */
-export const PERMITS_MAX = 1_000
 
 /** A lease ends when its owner has not renewed it for `ttl` ms. Its number is that of this decree. */
 export interface GrantLease {

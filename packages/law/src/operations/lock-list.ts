@@ -1,5 +1,5 @@
+import { LOCK_TEXT_BYTES_MAX } from '../limits.js'
 import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from './fields.js'
-import { LOCK_TEXT_BYTES_MAX } from './lease-operations.js'
 
 /** The JSON of the list of locks. It exists from feature level 4 on. */
 

@@ -7,6 +7,7 @@ import {
   LOCK_MODES_LEVEL,
   MEMORY_LIMIT_LEVEL,
 } from '../feature-level.js'
+import { MEMORY_MAX_LEAST } from '../limits.js'
 import type { Answer } from './answers.js'
 import {
   BAD_KEY,
@@ -55,9 +56,6 @@ export interface Limit {
   readonly op: 'limit'
   readonly bytes: number
 }
-
-/** The smallest memory limit: with less, hardly a value would fit. */
-export const MEMORY_MAX_LEAST = 1024 * 1024
 
 export interface OperationRow<T> extends Row<T> {
   /** Checks the fields, and gives those that the law knows at this feature level, with `op` as the first. */

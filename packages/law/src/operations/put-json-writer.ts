@@ -1,6 +1,7 @@
 import { decodeUtf8, encodeUtf8, SHORT_JSON_BYTES, writeDecimal } from '../encoding.js'
 import { DECREE_HEAD_BYTES, INTEGERS_AT, isDecree } from '../executor/envelope.js'
-import { type Fields, KEY_BYTES_MAX, VALUE_BYTES_MAX } from './fields.js'
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
+import type { Fields } from './fields.js'
 
 /**
  * Writes the most frequent decree into messagebooks without a parser: a plain put. Its key and value are printable

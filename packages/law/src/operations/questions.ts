@@ -1,5 +1,6 @@
 import { encodeUtf8 } from '../encoding.js'
 import { FIRST_LEVEL, LATEST_LEVEL, LEASES_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
+import { KEY_BYTES_MAX, RENEWED_MAX } from '../limits.js'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -11,7 +12,6 @@ import {
   isKey,
   isValue,
   isVersion,
-  KEY_BYTES_MAX,
   type Reason,
   startsWith,
 } from './fields.js'
@@ -75,11 +75,6 @@ export interface ListAnswer {
   /** The last key of this page if there are more, else null. */
   readonly next: string | null
 }
-
-/** The most entries in one answer to a list. */
-export const LIST_ENTRIES_MAX = 10_000
-/** The most leases that one question renews. */
-export const RENEWED_MAX = 1_000
 
 /** @throws RangeError if the key is over its limit */
 export const getQuestion = (key: string): Uint8Array => encodeChecked(questionOf({ op: 'get', key }))

@@ -1,4 +1,5 @@
 import { EXPIRY_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
+import { KEY_TTL_MS_MAX, TRANSACTION_SIZE_MAX } from '../limits.js'
 import {
   BAD_KEY,
   BAD_LEASE,
@@ -9,7 +10,6 @@ import {
   isValue,
   isVersion,
   isWhole,
-  KEY_TTL_MS_MAX,
   type Reason,
 } from './fields.js'
 import { type Access, namesOf, type Row, reads, writes } from './row.js'
@@ -22,9 +22,6 @@ import { type Access, namesOf, type Row, reads, writes } from './row.js'
  */
 export const TRANSACT_LEVELS = { transact: TRANSACTIONS_LEVEL, transact2: EXPIRY_LEVEL } as const
 type TransactLevel = (typeof TRANSACT_LEVELS)[Transact['op']]
-
-/** The most conditions and operations that a transaction may have together. */
-export const TRANSACTION_SIZE_MAX = 128
 
 /** What a key has (null: no value), or that a lock is held with this token. */
 export type Condition =

@@ -14,8 +14,8 @@ import {
   shareBody,
   stealBody,
 } from '../../src/index.js'
-import { WAITING_MAX } from '../../src/key-value/leases.js'
 import { LeaseFilter } from '../../src/key-value/old-leases.js'
+import { WAITING_MAX } from '../../src/limits.js'
 import { Store } from './store.js'
 
 /** A store of feature level 4 with the leases 1 to `count`. */

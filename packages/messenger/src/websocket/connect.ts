@@ -1,6 +1,6 @@
 import type { LookupAddress } from 'node:dns'
 import { connect, isIP, type Socket } from 'node:net'
-import { lookUp } from './lookup.js'
+import { lookUp } from './name-lookup.js'
 
 /**
  * After so long without an answer the next address of a name is tried too, ms (RFC 8305). A host that is 300 ms away is

@@ -22,7 +22,7 @@ import { connectToHost, type DialError } from './connect.js'
 import { WebSocketConnection } from './connection.js'
 import { dialInTurn } from './dial-queue.js'
 import { listenForWebSockets } from './listen.js'
-import { slowLookupText } from './lookup.js'
+import { slowLookupText } from './name-lookup.js'
 import { DEFAULT_SETTINGS, dialLimitMs, dialledUrl, INVALID_ADDRESS, type WebSocketSettings } from './options.js'
 
 /** Connections over WebSocket, in Node. One port serves all doors, which differ by their path, and GET requests. */

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import fs from 'node:fs'
 import { dial, inTime, openPort, reach } from '../../../../testing/messenger/port.js'
 import { WebSocketNetwork } from '../../src/index.js'
-import { lookUp, slowLookupText } from '../../src/websocket/lookup.js'
+import { lookUp, slowLookupText } from '../../src/websocket/name-lookup.js'
 
 const [A, AAAA] = [1, 28]
 const LOOPBACK = { [A]: [127, 0, 0, 1], [AAAA]: [...Array<number>(15).fill(0), 1] }

@@ -3,10 +3,10 @@ import { BackupCheck, type BackupHead } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { writeBackupFile } from '../output/backup-target.js'
-import { EXIT, printPieces, progressLine } from '../output/print.js'
+import { EXIT, printPieces, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { path } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
+import { path } from '../settings/value-parsers.js'
 
 const settings = {
   to: value<string | null>('the file to write, which is replaced only by a whole backup; FILE.gz is compressed', path, {

@@ -5,10 +5,10 @@ import { type ErrorCode, ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../command.js'
 import { logFormat, logLevel, openLog } from '../output/logger.js'
-import { EXIT, outliveReaders } from '../output/print.js'
+import { EXIT, outliveReaders } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { duration, name } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
+import { duration, name } from '../settings/value-parsers.js'
 
 /** It writes the key of this prefix and its name, and competes for this lock. */
 const KEY_PREFIX = 'citizens/'

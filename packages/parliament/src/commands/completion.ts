@@ -1,5 +1,5 @@
 import { command } from '../command.js'
-import { EXIT } from '../output/print.js'
+import { EXIT } from '../output/print-and-exit-codes.js'
 
 export const completion = command({
   usage: 'completion',

@@ -2,8 +2,9 @@ import type { TransactRequest, TransactStep } from '@paxon/citizen'
 import { MEMORY_MAX_LEAST } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
-import { EXIT, print, printAnswer, shown } from '../output/print.js'
+import { EXIT, print, printAnswer, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import {
   bytesOrStdin,
   keyArgument,
@@ -12,8 +13,7 @@ import {
   utf8Argument,
   valueOrStdin,
   wholeNumber,
-} from '../settings/readers.js'
-import { flag, type Settings, type Values, value } from '../settings/settings.js'
+} from '../settings/value-parsers.js'
 
 /**
  * A write to a key. `decree put` prints a line for people, with the exit codes that all commands have; `put` is for

@@ -1,10 +1,10 @@
 import { commandGod, endIsland } from '@paxon/god'
 import { command } from '../command.js'
 import { openStderrLog } from '../output/logger.js'
-import { EXIT, print } from '../output/print.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
-import { secretFrom } from '../settings/flags.js'
 import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'
+import { secretFrom } from '../settings/shared-flags.js'
 
 export const down = command({
   usage: 'down',

@@ -1,10 +1,10 @@
 import type { Got } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
-import { EXIT, isOutage, print, printFailure, printValue, shown } from '../output/print.js'
+import { EXIT, isOutage, print, printFailure, printValue, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen } from '../settings/priests.js'
-import { keyArgument } from '../settings/readers.js'
 import { flag, type Settings } from '../settings/settings.js'
+import { keyArgument } from '../settings/value-parsers.js'
 import { WRITES, type Write } from './decree.js'
 import { readKey, readSettings, recencyOf } from './inquire.js'
 

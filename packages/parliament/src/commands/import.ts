@@ -2,10 +2,10 @@ import { withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { FORMATS, type Format, readEntries } from '../importing/read-entries.js'
-import { EXIT, print, printLines, progressLine } from '../output/print.js'
+import { EXIT, print, printLines, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { oneOf, path, utf8Argument } from '../settings/readers.js'
 import { flag, readOrRefuse, type Settings, value } from '../settings/settings.js'
+import { oneOf, path, utf8Argument } from '../settings/value-parsers.js'
 
 // In a config file, `prefix` and `format` are the settings of `watch` and `ledger`.
 const settings = {

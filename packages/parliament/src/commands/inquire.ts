@@ -1,9 +1,9 @@
 import type { Got, Level } from '@paxon/citizen'
 import { type Call, command } from '../command.js'
-import { EXIT, print, printAnswer, shown } from '../output/print.js'
+import { EXIT, print, printAnswer, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { bytesOrStdin, keyArgument, level, wholeNumber } from '../settings/readers.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
+import { bytesOrStdin, keyArgument, level, wholeNumber } from '../settings/value-parsers.js'
 
 export const readSettings = {
   ...citizenSettings,

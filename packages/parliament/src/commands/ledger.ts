@@ -1,9 +1,9 @@
 import { ledgerLines, openArchive, rollIn } from '@paxon/archive'
 import { NodeDisk } from '@paxon/ledger'
 import { command } from '../command.js'
-import { EXIT, printLines } from '../output/print.js'
-import { oneOf } from '../settings/readers.js'
+import { EXIT, printLines } from '../output/print-and-exit-codes.js'
 import { type Settings, value } from '../settings/settings.js'
+import { oneOf } from '../settings/value-parsers.js'
 
 const settings = {
   format: value<'prose' | 'first'>('prose, or first: as the first program wrote it', oneOf(['prose', 'first']), {

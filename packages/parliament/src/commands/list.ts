@@ -1,9 +1,9 @@
 import { withoutControls } from '@paxon/law'
 import { command } from '../command.js'
-import { EXIT, printLines } from '../output/print.js'
+import { EXIT, printLines } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { utf8Argument, wholeNumber } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   ...citizenSettings,

@@ -2,10 +2,10 @@ import type { ListedLock } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
-import { EXIT, print, printLines, shown } from '../output/print.js'
+import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { utf8Argument, wholeNumber } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 // For whoever finds a lock stuck: `locks` shows its holder, and `unlock` takes it away.
 

@@ -2,14 +2,14 @@ import { type Refounded, refound as refoundIsland } from '@paxon/god'
 import { command } from '../command.js'
 import { howToStart } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
-import { EXIT, print } from '../output/print.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
-import { secretFile, secretFrom } from '../settings/flags.js'
 import { lawFrom } from '../settings/law-module.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
-import { path } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
+import { secretFile, secretFrom } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
+import { path } from '../settings/value-parsers.js'
 
 const settings = {
   dir: islandDir,

@@ -3,7 +3,7 @@ import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
 import { howToStart } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
-import { EXIT, print } from '../output/print.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import type { Settings } from '../settings/settings.js'
 

@@ -2,11 +2,11 @@ import type { RollStatus, RollWish } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { DOUBLED_TEXT, ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../command.js'
-import { EXIT, print } from '../output/print.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { timesOf } from '../round-trip-times.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { duration, priestArgument } from '../settings/readers.js'
 import { type Settings, value } from '../settings/settings.js'
-import { timesOf } from '../times.js'
+import { duration, priestArgument } from '../settings/value-parsers.js'
 
 const changeSettings = {
   ...citizenSettings,

@@ -1,9 +1,9 @@
 import { availableParallelism } from 'node:os'
 import { EXIT, failureText, outcomeJson, outcomeText, simulate as run, simulateMany, Tally } from '@paxon/simulator'
 import { command } from '../command.js'
-import { print } from '../output/print.js'
-import { wholeNumber } from '../settings/readers.js'
+import { print } from '../output/print-and-exit-codes.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   seed: value('the seed, or the first of several', wholeNumber(0, Number.MAX_SAFE_INTEGER), {

@@ -1,5 +1,5 @@
 import { command } from '../command.js'
-import { EXIT, print, printText, wantsColours } from '../output/print.js'
+import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-codes.js'
 import { standingOf } from '../output/roll-standing.js'
 import {
   changeText,
@@ -16,13 +16,13 @@ import {
   storeOf,
 } from '../output/status-table.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
-import { countdown, roundTrip, secretFile } from '../settings/flags.js'
+import { timesOf } from '../round-trip-times.js'
 import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
-import { duration } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
-import { timesOf } from '../times.js'
-import { accessWith, askStatus, type StatusLine, surveyPriests } from './survey.js'
+import { duration } from '../settings/value-parsers.js'
+import { accessWith, askStatus, type StatusLine, surveyPriests } from './ask-all-priests.js'
 
 const WATCH_MS = 1_000
 /** Clears the terminal. */

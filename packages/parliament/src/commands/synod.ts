@@ -2,10 +2,10 @@ import { ISLAND_NAMES } from '@paxon/god'
 import { type StoryEvent, storyText, tellStory } from '@paxon/simulator'
 import { command } from '../command.js'
 import { colouredNames } from '../output/coloured-names.js'
-import { EXIT, printLines, wantsColours } from '../output/print.js'
+import { EXIT, printLines, wantsColours } from '../output/print-and-exit-codes.js'
 import { shortStory, spacedStory } from '../output/story-lines.js'
-import { probability, wholeNumber } from '../settings/readers.js'
 import { flag, type Settings, value } from '../settings/settings.js'
+import { probability, wholeNumber } from '../settings/value-parsers.js'
 
 const BALLOTS_MAX = 1_000
 

@@ -1,8 +1,8 @@
 import { httpToken } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../command.js'
-import { EXIT, print } from '../output/print.js'
-import { secretFile, secretFrom } from '../settings/flags.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { secretFile, secretFrom } from '../settings/shared-flags.js'
 
 export const token = command({
   usage: 'token',

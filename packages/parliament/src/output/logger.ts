@@ -1,11 +1,11 @@
 import { withoutControls } from '@paxon/law'
 import { type DestinationStream, type Logger, pino } from 'pino'
-import { oneOf } from '../settings/readers.js'
 import { value } from '../settings/settings.js'
+import { oneOf } from '../settings/value-parsers.js'
 import { statOf } from '../stat-of.js'
 import { prettyOptions } from './log-format.js'
 import { LogWriter, plainOutlet, RollingFile } from './log-writer.js'
-import { unblock, wantsColours } from './print.js'
+import { unblock, wantsColours } from './print-and-exit-codes.js'
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevel = (typeof LEVELS)[number]

@@ -1,5 +1,5 @@
 import { isChangeWaiting, type RollState } from '@paxon/wire'
-import type { StatusLine } from '../commands/survey.js'
+import type { StatusLine } from '../commands/ask-all-priests.js'
 
 // What the statuses of several priests say of the roll, for `status` and `health`.
 

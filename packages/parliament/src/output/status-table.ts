@@ -1,7 +1,7 @@
 import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
 import { STORE_WARN_PERCENT } from '@paxon/wire'
-import type { StatusLine } from '../commands/survey.js'
+import type { StatusLine } from '../commands/ask-all-priests.js'
 import { changeOf, rollOf, standingOf } from './roll-standing.js'
 
 const HEADS = [

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { type Clock, systemClock } from '@paxon/messenger'
 import type { Log } from '@paxon/priest'
 import { fileText, ParliamentError } from '@paxon/wire'
-import { shownPath } from '../settings/readers.js'
+import { shownPath } from '../settings/value-parsers.js'
 
 /** How often files are read again. Watching them would miss changes: Kubernetes swaps a link to their folder. */
 export const REREAD_MS = 2_000

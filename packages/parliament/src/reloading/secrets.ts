@@ -1,8 +1,8 @@
 import { dirname, resolve } from 'node:path'
 import { ACCEPTED_SECRETS_MAX, checkSecrets, ENTRY_SECRETS_MAX, entriesIn, type Secrets } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
-import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from '../settings/flags.js'
 import { inputJson } from '../settings/json-input.js'
+import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from '../settings/shared-flags.js'
 import { type Files, Reread } from './reread.js'
 
 // The secrets of a process that listens: its own, those that it accepts too, and those of the rights.

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs'
 import { nearestName, ParliamentError, quoted } from '@paxon/wire'
 import { undeclared } from '../commands.js'
 import { BACKSLASHES, inputJson } from './json-input.js'
-import { fileBytes, path as pathFrom } from './readers.js'
 import { readOrRefuse, type Settings, type Sources } from './settings.js'
+import { fileBytes, path as pathFrom } from './value-parsers.js'
 
 /** A larger file is not the one that the user meant. */
 const CONFIG_BYTES_MAX = 65_536

@@ -2,11 +2,11 @@ import { nodeRandomHex } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { countdown, deadline, roundTrip, secretFile } from './flags.js'
 import { islandDir } from './priests.js'
-import { urls } from './readers.js'
 import { list, type Resolved, type Settings } from './settings.js'
+import { countdown, deadline, roundTrip, secretFile } from './shared-flags.js'
 import { tlsCa } from './tls.js'
+import { urls } from './value-parsers.js'
 
 /** What god, and commands to god, need of this machine. */
 export const godEnvironment = () => ({

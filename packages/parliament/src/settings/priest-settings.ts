@@ -4,12 +4,12 @@ import { type BookForm, nodeEnvironment, type PriestOptions } from '@paxon/pries
 import type { Name } from '@paxon/synod'
 import { cleanText } from '@paxon/wire'
 import { logFormat, logLevel } from '../output/logger.js'
-import { acceptSecrets, insecure, originFrom, roundTrip, secretFile } from './flags.js'
 import { lawFrom } from './law-module.js'
 import { islandDir } from './priests.js'
-import { type HostPort, hostPort, name, path, secretPath, size, url, urls, wholeNumber } from './readers.js'
 import { flag, list, type Setting, switchWord, textsFor, type Values, value } from './settings.js'
+import { acceptSecrets, insecure, originFrom, roundTrip, secretFile } from './shared-flags.js'
 import { tlsSettings } from './tls.js'
+import { type HostPort, hostPort, name, path, secretPath, size, url, urls, wholeNumber } from './value-parsers.js'
 
 type Options = Partial<PriestOptions>
 

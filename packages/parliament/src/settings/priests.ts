@@ -5,12 +5,12 @@ import { isOfTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { ParliamentError, shellWord } from '@paxon/wire'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
+import { type Times, timesOf } from '../round-trip-times.js'
 import { onSignals } from '../signals.js'
-import { type Times, timesOf } from '../times.js'
-import { deadline, roundTrip, secretFile, secretFrom } from './flags.js'
-import { names, path, urls } from './readers.js'
 import { flag, list, type Setting, type Settings, type Values, value } from './settings.js'
+import { deadline, roundTrip, secretFile, secretFrom } from './shared-flags.js'
 import { tlsCa } from './tls.js'
+import { names, path, urls } from './value-parsers.js'
 
 // Where a command finds the priests, and how it talks to them as a citizen.
 

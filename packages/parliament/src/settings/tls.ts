@@ -1,5 +1,5 @@
-import { secretPath } from './readers.js'
 import { flag, type Reader, type Setting, value } from './settings.js'
+import { secretPath } from './value-parsers.js'
 
 /**
  * Matches the content of a PEM file, also in base64 as Kubernetes shows it. If that were taken for a path, the error

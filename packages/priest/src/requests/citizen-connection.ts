@@ -8,7 +8,7 @@ import {
   type ErrorCode,
   encodeReplies,
 } from '@paxon/wire'
-import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../overload.js'
+import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
 import type { Requester } from '../requester.js'
 import type { Rights } from '../rights/rights.js'
 import type { Watcher } from '../store/watches.js'

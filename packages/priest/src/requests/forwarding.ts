@@ -11,7 +11,7 @@ import {
   utf8,
 } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
-import { REPLIES_BYTES_MAX, replyBytes } from '../overload.js'
+import { REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
 import type { Requester } from '../requester.js'
 import { type RequestMessage, splitIntoFrames } from './request.js'
 

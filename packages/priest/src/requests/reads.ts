@@ -1,7 +1,7 @@
 import type { Answered, Unanswered } from '@paxon/law'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeRollAnswer } from '@paxon/wire'
-import { repliesUnread, tooLate } from '../overload.js'
+import { repliesUnread, tooLate } from '../request-limits.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import {
   becomesDecree,

@@ -2,7 +2,7 @@ import { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LE
 import type { Name, Tag } from '@paxon/synod'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
 import { refusalBelow } from '../law/level-refusal.js'
-import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX, tooLate, tooManyBytes, tooManyWaiting } from '../overload.js'
+import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX, tooLate, tooManyBytes, tooManyWaiting } from '../request-limits.js'
 import { encodeForwardedRequests, type Life } from './forwarding.js'
 import { OpenRequests, type RequestOptions } from './open-requests.js'
 import { Reads } from './reads.js'

@@ -163,7 +163,7 @@ export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(message
 
 /*
  * Errors of single requests. Their outcome says whether the decree may still pass: `none` unless the code or the
- * constructor says otherwise. Errors for load are in overload.ts.
+ * constructor says otherwise. Errors for load are in request-limits.ts.
  */
 
 export const outcomeUnknown = (message: string): ParliamentError => new ParliamentError('OUTCOME_UNKNOWN', message)

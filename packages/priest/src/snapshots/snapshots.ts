@@ -6,13 +6,13 @@ import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
 import type { Log } from '../logging/log.js'
 import { roomBeside } from '../memory-budget.js'
-import type { Times } from '../times.js'
+import type { Times } from '../round-trip-times.js'
 import { SnapshotAgreement } from './agreement.js'
-import { decodeSnapshotPart, encodeSnapshotPart, type SnapshotPart } from './parts.js'
 import type { CopiedStore } from './pieces.js'
 import { SnapshotReceiver } from './receiver.js'
 import { SnapshotSaver } from './saver.js'
 import { SnapshotSender } from './sender.js'
+import { decodeSnapshotPart, encodeSnapshotPart, type SnapshotPart } from './snapshot-messages.js'
 
 /** After how many decrees, or how many bytes of them, a president proposes to save the next snapshot. */
 export interface SnapshotIntervals {

@@ -20,9 +20,9 @@ import type { PriestLoop } from '../loop.js'
 import type { Rights } from '../rights/rights.js'
 import type { BodyRule } from '../rights/rules.js'
 import type { KeptCopies } from './kept-copies.js'
+import { Sweeper, type SweeperOptions } from './key-expiry-sweeper.js'
 import { LeaseKeeper, type LeaseKeeperOptions, type ReadEffect } from './lease-keeper.js'
 import { bodyRuleOf, withoutForbiddenLeases } from './lease-rights.js'
-import { Sweeper, type SweeperOptions } from './sweeper.js'
 import { Watches, type WatchesOptions } from './watches.js'
 
 export interface StoreOptions extends WatchesOptions, LeaseKeeperOptions, SweeperOptions {

@@ -1,7 +1,14 @@
 import { birthOf, nameOf, type Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
 import fc from 'fast-check'
-import { DIGESTS_MAX, type Digest, Digests, decodeDigests, digestText, encodeDigests } from '../../src/law/digests.js'
+import {
+  DIGESTS_MAX,
+  type Digest,
+  Digests,
+  decodeDigests,
+  digestText,
+  encodeDigests,
+} from '../../src/law/digest-comparison.js'
 
 const birth = (n: number) => birthOf(n.toString(16).padStart(16, '0'))
 const digest = (number: number, decrees: number, answers: number): Digest => ({

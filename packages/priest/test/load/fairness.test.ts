@@ -1,6 +1,6 @@
 import { putBody } from '@paxon/law'
 import { Island } from '../../../../testing/priest/island.js'
-import { CITIZEN_BYTES_MAX } from '../../src/overload.js'
+import { CITIZEN_BYTES_MAX } from '../../src/request-limits.js'
 import type { RequestMessage } from '../../src/requests/request.js'
 import { BETA, Bench, petition, session, TestRequester } from '../requests/request-table-bench.js'
 

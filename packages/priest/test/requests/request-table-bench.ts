@@ -12,13 +12,13 @@ import { ManualClock } from '@paxon/messenger'
 import { type Event, type LegislatorCore, type Name, nameOf } from '@paxon/synod'
 import type { CitizenReply, Level } from '@paxon/wire'
 import { ParliamentTime } from '../../src/law/parliament-time.js'
-import { REQUEST_LIMITS, type RequestLimits } from '../../src/overload.js'
+import { REQUEST_LIMITS, type RequestLimits } from '../../src/request-limits.js'
 import type { Requester } from '../../src/requester.js'
 import { decodeForwarded, lifeOf } from '../../src/requests/forwarding.js'
 import { pendingRequest, type RequestMessage } from '../../src/requests/request.js'
 import { RequestTable } from '../../src/requests/request-table.js'
+import { timesFor } from '../../src/round-trip-times.js'
 import { KeptCopies } from '../../src/store/kept-copies.js'
-import { timesFor } from '../../src/times.js'
 
 export const BETA = nameOf('beta')
 export const GAMMA = nameOf('gamma')

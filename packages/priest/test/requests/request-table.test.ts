@@ -9,7 +9,7 @@ import {
 } from '@paxon/law'
 import { BrokenInvariantError, nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
-import { FORWARDED_BYTES_MAX } from '../../src/overload.js'
+import { FORWARDED_BYTES_MAX } from '../../src/request-limits.js'
 import {
   BETA,
   Bench,

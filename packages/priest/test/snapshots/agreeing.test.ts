@@ -2,9 +2,9 @@ import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { silentLog } from '../../src/logging/log.js'
-import { encodeSnapshotPart } from '../../src/snapshots/parts.js'
+import { timesFor } from '../../src/round-trip-times.js'
+import { encodeSnapshotPart } from '../../src/snapshots/snapshot-messages.js'
 import { SNAPSHOT_INTERVALS, Snapshots } from '../../src/snapshots/snapshots.js'
-import { timesFor } from '../../src/times.js'
 
 const seats = ['alpha', 'beta', 'gamma'].map((name, i) => ({
   name: nameOf(name),

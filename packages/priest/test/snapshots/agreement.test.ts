@@ -3,7 +3,12 @@ import { birthOf, nameOf, type Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
 import fc from 'fast-check'
 import { type Judgement, SnapshotAgreement } from '../../src/snapshots/agreement.js'
-import { decodeSnapshotPart, encodeSnapshotPart, HELD_MAX, type SnapshotPart } from '../../src/snapshots/parts.js'
+import {
+  decodeSnapshotPart,
+  encodeSnapshotPart,
+  HELD_MAX,
+  type SnapshotPart,
+} from '../../src/snapshots/snapshot-messages.js'
 
 const birth = (n: number) => birthOf(n.toString(16).padStart(16, '0'))
 const rollOf = (size: number): Seat[] =>

@@ -3,10 +3,10 @@ import { ManualClock } from '@paxon/messenger'
 import { birthOf, type Name, nameOf } from '@paxon/synod'
 import { PIECE_BYTES } from '../../../../testing/internals.js'
 import { silentLog } from '../../src/logging/log.js'
-import type { SnapshotPart } from '../../src/snapshots/parts.js'
+import { timesFor } from '../../src/round-trip-times.js'
 import { SnapshotReceiver } from '../../src/snapshots/receiver.js'
 import { SnapshotSender } from '../../src/snapshots/sender.js'
-import { timesFor } from '../../src/times.js'
+import type { SnapshotPart } from '../../src/snapshots/snapshot-messages.js'
 import { simulatedLedger } from '../simulated-ledger.js'
 
 const [ALPHA, BETA, GAMMA] = ['alpha', 'beta', 'gamma'].map(nameOf) as [Name, Name, Name]

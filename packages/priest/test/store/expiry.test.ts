@@ -2,7 +2,7 @@ import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { Host } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
-import { Sweeper } from '../../src/store/sweeper.js'
+import { Sweeper } from '../../src/store/key-expiry-sweeper.js'
 
 let island: Island
 let citizen: Citizen

@@ -18,8 +18,8 @@ import {
   recordText,
   type Seat,
 } from '@paxon/synod'
+import { Messengers } from '../faults/message-faults.js'
 import type { Chance } from '../world/chance.js'
-import { Messengers } from '../world/messengers.js'
 import type { StoryEvent } from './events.js'
 
 /** A letter on its way. When a messenger repeats it, the second one is a letter of its own. */

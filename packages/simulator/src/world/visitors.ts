@@ -3,7 +3,7 @@ import { birthOf, nameOf } from '@paxon/synod'
 import { CLOSE, encodeGodMessage, GOD_FRAME_BYTES_MAX, type GodHello, PEER_VERSIONS } from '@paxon/wire'
 import type { Plan } from '../faults/plan.js'
 import type { Chance } from './chance.js'
-import type { Links } from './network.js'
+import type { Links } from './link-delays.js'
 import { SimulatedProcess } from './process.js'
 import type { Scheduler } from './scheduler.js'
 

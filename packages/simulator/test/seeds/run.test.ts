@@ -5,8 +5,10 @@ import { Trace } from '../../src/world/trace.js'
 /** Appended to the text of each error. */
 let mockErrorSuffix = ''
 
-jest.mock('../../../wire/src/errors.js', () => {
-  const actual = jest.requireActual<typeof import('../../../wire/src/errors.js')>('../../../wire/src/errors.js')
+jest.mock('../../../wire/src/error-codes.js', () => {
+  const actual = jest.requireActual<typeof import('../../../wire/src/error-codes.js')>(
+    '../../../wire/src/error-codes.js',
+  )
   class ParliamentError extends actual.ParliamentError {
     constructor(...[code, message, outcome, options]: ConstructorParameters<typeof actual.ParliamentError>) {
       super(code, `${message}${mockErrorSuffix}`, outcome, options)

@@ -1,5 +1,5 @@
 import { chanceOf } from '../../../../testing/chance.js'
-import { ElectionTime } from '../../src/election/election-time.js'
+import { ElectionTime } from '../../src/election/election-backoff.js'
 import { type Message, TIMING } from '../../src/index.js'
 import { Chamber } from '../support/chamber.js'
 

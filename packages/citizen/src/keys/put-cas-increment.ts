@@ -14,7 +14,7 @@ import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom, storedIn } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
-import { type Lease, leaseId } from '../locks/leases.js'
+import { type Lease, leaseId } from '../locks/lease-renewer.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import { transact } from './transactions.js'
 

@@ -16,11 +16,11 @@ import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf } from '../deadline.js'
+import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
-import { DEADLINE_MS_MAX } from '../limits.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import type { Times } from '../times.js'
+import type { Times } from '../round-trip-times.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
 export interface Lease {

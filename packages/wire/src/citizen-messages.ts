@@ -1,7 +1,7 @@
 import { KEY_BYTES_MAX } from '@paxon/law'
 import * as z from 'zod'
 import { textOf, utf8 } from './bytes.js'
-import { ERROR_CODES } from './errors.js'
+import { ERROR_CODES } from './error-codes.js'
 import {
   BadFrame,
   BodySplitter,

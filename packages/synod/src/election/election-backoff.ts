@@ -1,4 +1,4 @@
-import type { Timing } from '../timing.js'
+import type { Timing } from '../timeouts-and-limits.js'
 
 /** The election time grows to this many times the usual one at most. */
 const FACTOR_MAX = 4

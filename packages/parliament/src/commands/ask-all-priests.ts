@@ -2,9 +2,9 @@ import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/go
 import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import { warningsOnStderr } from '../reloading/certificates.js'
-import { secretFrom } from '../settings/flags.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
+import { secretFrom } from '../settings/shared-flags.js'
 
 // Finds all priests of a parliament, starting from a few addresses, and asks each for its status.
 

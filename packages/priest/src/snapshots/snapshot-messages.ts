@@ -3,10 +3,10 @@ import { BadFrame } from '@paxon/wire'
 
 /*
  * What priests tell each other about snapshots. It travels as parts that the messenger carries unread, like digests
- * (law/digests.ts) and forwarded requests. Used from feature level 3 on.
+ * (law/digest-comparison.ts) and forwarded requests. Used from feature level 3 on.
  */
 
-/** The first byte of these parts; forwarding.ts and digests.ts have the other kinds. */
+/** The first byte of these parts; forwarding.ts and digest-comparison.ts have the other kinds. */
 export const SNAPSHOTS = 3
 
 /** Names a snapshot: two with the same number and digest have the same bytes. */

@@ -2,8 +2,8 @@ import { EMPTY_QUESTION } from '@paxon/law'
 import { type CitizenReply, type Level, ParliamentError } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
+import { CONFIRM_EVERY_MS } from '../defaults-and-limits.js'
 import { isSameEverywhere, isSlowness, lateError } from '../errors.js'
-import { CONFIRM_EVERY_MS } from '../limits.js'
 import { type Moment, momentOf } from '../moment.js'
 
 export interface ConfirmationsOwner {

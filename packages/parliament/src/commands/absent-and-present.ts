@@ -1,11 +1,11 @@
 import { hasGod, readIsland, setPresence } from '@paxon/god'
 import { ParliamentError, shellWord } from '@paxon/wire'
 import { command } from '../command.js'
-import { EXIT, print } from '../output/print.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
-import { secretFrom } from '../settings/flags.js'
 import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'
-import { priestArgument } from '../settings/readers.js'
+import { secretFrom } from '../settings/shared-flags.js'
+import { priestArgument } from '../settings/value-parsers.js'
 
 const presence = (what: 'absent' | 'present', describe: string) =>
   command({

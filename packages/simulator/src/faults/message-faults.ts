@@ -1,6 +1,6 @@
-import type { MessengersPlan } from '../faults/plan.js'
-import type { Chance } from './chance.js'
-import type { Scheduler } from './scheduler.js'
+import type { Chance } from '../world/chance.js'
+import type { Scheduler } from '../world/scheduler.js'
+import type { MessengersPlan } from './plan.js'
 
 /**
  * The paper's messengers (section 3.1). They lose, repeat and delay single frames between priests, or single letters of

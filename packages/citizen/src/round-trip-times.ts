@@ -1,8 +1,8 @@
 import { LEASE_TTL_MS_MIN } from '@paxon/law'
 import { stretch, stretched } from '@paxon/wire'
-import * as limits from './limits.js'
+import * as limits from './defaults-and-limits.js'
 
-/** The times of the client library that wait for the network. `limits.ts` explains each. */
+/** The times of the client library that wait for the network. `defaults-and-limits.ts` explains each. */
 const USUAL = {
   deadlineMs: limits.DEADLINE_MS,
   leaseTtlMs: limits.LEASE_TTL_MS,

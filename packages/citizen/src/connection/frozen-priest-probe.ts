@@ -1,6 +1,6 @@
 import { type Clock, SharedTimer } from '@paxon/messenger'
 import type { PriestStatus } from '@paxon/wire'
-import { CALM_MS, PATIENCE_FACTOR_MAX } from '../limits.js'
+import { CALM_MS, PATIENCE_FACTOR_MAX } from '../defaults-and-limits.js'
 
 /** What a probe needs of its connection. */
 export interface Probed {

@@ -1,7 +1,7 @@
 import { isLoopback, secretWeakness } from '@paxon/messenger'
 import { cleanText, fileText, ParliamentError, ROUND_TRIP_MS, stretch } from '@paxon/wire'
-import { duration, fileBytes, type HostPort, roundTripTime, secretPath, shownPath } from './readers.js'
 import { flag, type Setting, value } from './settings.js'
+import { duration, fileBytes, type HostPort, roundTripTime, secretPath, shownPath } from './value-parsers.js'
 
 // Flags that several commands share.
 
