@@ -9,7 +9,7 @@ import { tlsFilesFrom } from '../reloading/certificates.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { chamberSite } from '../settings/chamber-site.js'
 import { godEnvironment } from '../settings/god.js'
-import { list, type Settings, type Values, value } from '../settings/settings.js'
+import { list, orNull, type Settings, type Values, value } from '../settings/settings.js'
 import { acceptSecrets, insecure, originFrom, refuseExposure, roundTrip, secretFile } from '../settings/shared-flags.js'
 import { tlsSettings } from '../settings/tls.js'
 import { type HostPort, hostPort, hostPortText, names } from '../settings/value-parsers.js'
@@ -26,10 +26,11 @@ const settings = {
     names,
     { env: 'PARLIAMENT_FOUND', default: null },
   ),
-  chamber: value<string | null>(
+  chamber: orNull(
     'serve the chamber page to browsers that open it at this address: https://HOST:PORT, or http:// for 127.0.0.1. Priests need it as --allow-origin',
     originFrom,
-    { env: 'PARLIAMENT_CHAMBER', defaultText: 'no page', default: null },
+    'no page',
+    'PARLIAMENT_CHAMBER',
   ),
   'chamber-token': value<string | null>(
     'whoever opens the page with #token=TOKEN may make priests absent; at least 16 letters and digits',
@@ -101,9 +102,7 @@ export const god = command({
     const tlsFiles = await tlsFilesFrom(values)
     const log = await openStderrLog(values)
     outliveReaders()
-    let ignoreSignals = () => {}
-    let stopReadingSecrets: (() => void) | undefined
-    let stopRereadingTls = () => {}
+    const stops: ((() => void) | undefined)[] = []
     const done = new Promise<number>((resolve, reject) => {
       const god = new God({
         ...godEnvironment(),
@@ -129,9 +128,9 @@ export const god = command({
         },
       })
       const end = () => god.close().then(() => resolve(EXIT.DONE), reject)
-      ignoreSignals = onSignals(() => end())
-      stopReadingSecrets = secrets?.follow(log, (files) => god.setSecrets(files.secrets))
-      stopRereadingTls = tlsFiles.follow(log, (certificates) => god.setTls(certificates))
+      stops.push(onSignals(() => end()))
+      stops.push(secrets?.follow(log, (files) => god.setSecrets(files.secrets)))
+      stops.push(tlsFiles.follow(log, (certificates) => god.setTls(certificates)))
       const printListening = () => {
         const url = `${requiresTls(values) ? 'wss' : 'ws'}://${hostPortText({ host: listen.host, port: god.port })}`
         print(json, { event: 'listening', god: url }, `god listens at ${url}`)
@@ -139,9 +138,7 @@ export const god = command({
       god.enter().then(printListening, reject)
     })
     return await done.finally(() => {
-      ignoreSignals()
-      stopReadingSecrets?.()
-      stopRereadingTls()
+      for (const stop of stops) stop?.()
     })
   },
 })

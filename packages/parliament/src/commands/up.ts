@@ -13,7 +13,7 @@ import { godEnvironment } from '../settings/god.js'
 import { checkLaw } from '../settings/law-module.js'
 import { flagsToPassOn, passedOnSettings } from '../settings/priest-settings.js'
 import { ISLAND, islandDir } from '../settings/priests.js'
-import { flag, type Settings, type Values, value } from '../settings/settings.js'
+import { flag, orNull, type Settings, type Values } from '../settings/settings.js'
 import { wholeNumber } from '../settings/value-parsers.js'
 import { onSignals } from '../signals.js'
 
@@ -21,18 +21,12 @@ import { onSignals } from '../signals.js'
 const { 'round-trip': roundTrip, 'log-level': logLevel, ...passedOn } = passedOnSettings
 
 const settings = {
-  priests: value<number | null>('how many priests', wholeNumber(1, ISLAND_NAMES.length), {
-    defaultText: `those of the island, else ${ISLAND_SIZE}`,
-    default: null,
-  }),
+  priests: orNull('how many priests', wholeNumber(1, ISLAND_NAMES.length), `those of the island, else ${ISLAND_SIZE}`),
   dir: islandDir,
-  port: value<number | null>(
+  port: orNull(
     "god's port, and the priests have the next ones; 0 stands for free ones",
     wholeNumber(0, 65_535),
-    {
-      defaultText: `that of the island, else ${ISLAND_PORT}`,
-      default: null,
-    },
+    `that of the island, else ${ISLAND_PORT}`,
   ),
   ...passedOn,
   'round-trip': roundTrip,
@@ -80,7 +74,11 @@ export const up = command({
       if (founding === null) return EXIT.DONE
       try {
         const options = { secret: secrets?.value.secrets.secret, roundTripMs: values['round-trip'] }
-        if (await answered(island, options, ended, log)) printReady(json, island, founding.parliament, values)
+        if (await answered(island, options, ended, log)) {
+          const { record, chamber } = island
+          const ready = { event: 'ready', parliament: founding.parliament, god: record.god, priests: record.priests }
+          print(json, chamber === null ? ready : { ...ready, chamber }, readyText(island, ready.parliament, values))
+        }
       } catch (error) {
         // Otherwise the priests would go on running without god.
         await island.giveUp()
@@ -147,21 +145,9 @@ async function answered(
   }
 }
 
-function printReady(
-  json: boolean,
-  { record, chamber }: Island,
-  parliament: string,
-  values: Values<typeof settings>,
-): void {
-  const { god, priests } = record
-  const page = chamber === null ? {} : { chamber }
-  print(json, { event: 'ready', parliament, god, priests, ...page }, readyText(record, chamber, parliament, values))
-}
-
 /** The addresses, the folders, and a few commands to try. */
 function readyText(
-  { god, priests }: Island['record'],
-  chamber: string | null,
+  { record: { god, priests }, chamber }: Island,
   parliament: string,
   { dir, law, 'secret-file': secret }: Values<typeof settings>,
 ): string {

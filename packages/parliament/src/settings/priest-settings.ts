@@ -6,7 +6,7 @@ import { cleanText } from '@paxon/wire'
 import { logFormat, logLevel } from '../output/logger.js'
 import { lawFrom } from './law-module.js'
 import { islandDir } from './priests.js'
-import { flag, list, type Setting, switchWord, textsFor, type Values, value } from './settings.js'
+import { flag, list, orNull, type Setting, switchWord, textsFor, type Values, value } from './settings.js'
 import { acceptSecrets, insecure, originFrom, roundTrip, secretFile } from './shared-flags.js'
 import { tlsSettings } from './tls.js'
 import { type HostPort, hostPort, name, path, secretPath, size, url, urls, wholeNumber } from './value-parsers.js'
@@ -46,25 +46,17 @@ export const priestSettings = {
     { option: (listen) => ({ listen }) },
   ),
   advertise: row(
-    value<string | null>('the address at which other priests reach it', url, {
-      env: 'PARLIAMENT_ADVERTISE',
-      defaultText: 'ws://HOST:PORT of --listen',
-      default: null,
-    }),
+    orNull('the address at which other priests reach it', url, 'ws://HOST:PORT of --listen', 'PARLIAMENT_ADVERTISE'),
     { option: (advertise) => ({ advertise, advertiseCitizens: advertise }) },
   ),
   'advertise-citizens': row(
-    value<string | null>('the address at which citizens reach it', url, {
-      env: 'PARLIAMENT_ADVERTISE_CITIZENS',
-      defaultText: 'that for other priests',
-      default: null,
-    }),
+    orNull('the address at which citizens reach it', url, 'that for other priests', 'PARLIAMENT_ADVERTISE_CITIZENS'),
     { option: (advertiseCitizens) => ({ advertiseCitizens }) },
   ),
-  law: row(
-    value<string | null>('a module with your own law', path, { defaultText: 'keys and values', default: null }),
-    { up: true, option: async (file) => ({ law: await lawFrom(file) }) },
-  ),
+  law: row(orNull('a module with your own law', path, 'keys and values'), {
+    up: true,
+    option: async (file) => ({ law: await lawFrom(file) }),
+  }),
   messagebook: row(
     {
       ...value('keep a messagebook in DIR/NAME; "digest": with decrees as SHA-256 only', messagebookForm, {
@@ -121,9 +113,7 @@ export const priestSettings = {
   'print-config': row(flag('show each setting and where it came from, and exit')),
   'log-level': row(logLevel, { up: true }),
   'log-format': row(logFormat),
-  'log-file': row(
-    value<string | null>('a file for its log, rolled at 16 MiB', path, { defaultText: 'stdout', default: null }),
-  ),
+  'log-file': row(orNull('a file for its log, rolled at 16 MiB', path, 'stdout')),
 }
 
 type Table = typeof priestSettings

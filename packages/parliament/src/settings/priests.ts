@@ -7,7 +7,7 @@ import { ParliamentError, shellWord } from '@paxon/wire'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { type Times, timesOf } from '../round-trip-times.js'
 import { onSignals } from '../signals.js'
-import { flag, list, type Setting, type Settings, type Values, value } from './settings.js'
+import { flag, list, orNull, type Setting, type Settings, type Values, value } from './settings.js'
 import { deadline, roundTrip, secretFile, secretFrom } from './shared-flags.js'
 import { tlsCa } from './tls.js'
 import { names, path, urls } from './value-parsers.js'
@@ -37,11 +37,7 @@ export const priestNames: Setting<readonly Name[] | null> = list<readonly Name[]
 export const endLeases = flag('leave out all leases, with their locks and their keys')
 
 /** `--dir` of commands that do without one. */
-export const dir: Setting<string | null> = value<string | null>('the folder of the island', path, {
-  env: 'PARLIAMENT_DIR',
-  defaultText: `${ISLAND}, if it exists`,
-  default: null,
-})
+export const dir = orNull('the folder of the island', path, `${ISLAND}, if it exists`, 'PARLIAMENT_DIR')
 
 export const at: Setting<readonly string[] | null> = list<readonly string[] | null>(
   'the address of a priest, ws://host:port; repeatable',
@@ -183,11 +179,7 @@ export async function asCitizen<T>(
  * @param where what the message calls the addresses
  * @returns to be called when there is a result
  */
-function explainWaiting(
-  options: CitizenOptions & { readonly deadlineMs: number },
-  times: Times,
-  where: string,
-): () => void {
+function explainWaiting(options: CitizenOptions & { readonly deadlineMs: number }, times: Times, where: string) {
   if (!process.stderr.isTTY) return () => {}
   const ended = new AbortController()
   const timer = setTimeout(async () => {

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util'
-import { cleanText, hideCredentials, listOf, ParliamentError } from '@paxon/wire'
+import { cleanText, definedOf, hideCredentials, listOf, ParliamentError } from '@paxon/wire'
 
 /**
  * A setting of a command. Its value comes from the flag, else from the environment variable, else from the config file,
@@ -66,6 +66,10 @@ export const value = <T>(describe: string, read: Reader<T>, options: Options<T>)
     return read(text)
   },
 })
+
+/** A setting that is null unless it is given. `defaultText` says in the help what holds then. */
+export const orNull = <T>(describe: string, read: Reader<T>, defaultText: string, env?: `PARLIAMENT_${string}`) =>
+  value<T | null>(describe, read, { ...definedOf({ env }), defaultText, default: null })
 
 export const list = <T>(describe: string, read: (texts: readonly string[]) => T, options: Options<T>): Setting<T> => ({
   kind: 'list',

@@ -87,11 +87,7 @@ export function secretIn(bytes: Uint8Array): string {
 /** `--insecure` of every command that listens. */
 export const insecure = flag('listen beyond this machine without a secret, although anyone can connect')
 
-interface ListenerValues {
-  readonly listen: HostPort
-  readonly 'secret-file': string | null
-  readonly insecure: boolean
-}
+type ListenerValues = { readonly listen: HostPort; readonly 'secret-file': string | null; readonly insecure: boolean }
 
 /** @throws ParliamentError USAGE where other machines could connect without a secret */
 export function refuseExposure({ listen, 'secret-file': secret, insecure }: ListenerValues): void {
