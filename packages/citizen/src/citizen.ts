@@ -60,7 +60,7 @@ import { type Transacted, type TransactRequest, type TransactStep, transact } fr
 import { type Change, type Updated, Updates } from './keys/updates.js'
 import { HandedLeases } from './locks/handed-leases.js'
 import { type Lease, type LeaseOptions, LeaseRenewer, leaseWishFrom } from './locks/lease-renewer.js'
-import type { LockOptions } from './locks/lock-options.js'
+import type { LockOptions } from './locks/lock-option-checks.js'
 import {
   type Freed,
   freeLock,

@@ -5,7 +5,7 @@
 import { optionChecks } from '@paxon/wire'
 import type { Clock } from './clocks.js'
 import type { Network } from './network.js'
-import type { TlsTrust } from './tls/options.js'
+import type { TlsTrust } from './tls/option-types.js'
 
 export type { OptionNames } from '@paxon/wire'
 export { BrowserNetwork as WebSocketNetwork } from './browser/network.js'
@@ -25,7 +25,7 @@ export * from './secret/keyring.js'
 export * from './secret/network.js'
 export * from './secret/proofs.js'
 export { missingWebMacReason as missingMacReason, webMac as platformMac } from './secret/proofs.js'
-export * from './tls/options.js'
+export * from './tls/option-types.js'
 export type { WebSocketSettings } from './websocket/options.js'
 
 /**

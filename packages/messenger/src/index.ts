@@ -9,8 +9,8 @@ import { onlyTrust, TlsNetwork } from './tls/network.js'
 
 export * from './browser.js'
 export { KEY_DOES_NOT_FIT } from './tls/certificate-checks.js'
-export { tryCertificates } from './tls/handshake.js'
 export { TlsNetwork } from './tls/network.js'
+export { tryCertificates } from './tls/try-certificates.js'
 export { slowLookupText } from './websocket/name-lookup.js'
 export { WebSocketNetwork } from './websocket/network.js'
 

@@ -5,7 +5,7 @@ import { closedError, leaseLostError, lockedError } from '../errors.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { CallOptions } from '../options.js'
 import { type KeptLease, type LeaseOptions, LeaseRenewer, LOST_AFTER, leaseWishFrom } from './lease-renewer.js'
-import type { LockOptions } from './lock-options.js'
+import type { LockOptions } from './lock-option-checks.js'
 import { LockPages } from './lock-status.js'
 import type { LockTaker } from './locks.js'
 

@@ -14,7 +14,7 @@ import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
 import type { ListInquiry } from '../keys/list.js'
 import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
-import { checkLockName, type LockMode } from './lock-options.js'
+import { checkLockName, type LockMode } from './lock-option-checks.js'
 
 // Looking at locks, and freeing those of others.
 

@@ -11,7 +11,7 @@ import { type CallOptions, checkCall } from '../options.js'
 import type { LockEvent, OpenWatches, PlaceEvent } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
 import { BEGINNINGS_MAX, type Claim, type KeptLease, type LeaseRenewer } from './lease-renewer.js'
-import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-options.js'
+import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
 
 /** A lock that this program holds. */
 export interface HeldLock {

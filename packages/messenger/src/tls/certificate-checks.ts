@@ -1,12 +1,12 @@
 import type { X509Certificate } from 'node:crypto'
 import { checkServerIdentity, createSecureContext } from 'node:tls'
 import { showInvisible } from '@paxon/wire'
-import type { Pem, TlsIdentity, TlsOptions } from './options.js'
+import type { Pem, TlsIdentity, TlsOptions } from './option-types.js'
 import { certificatesIn, privateKeyIn, unusable } from './pem.js'
 
 // Refuses here what diallers would refuse. Open connections outlast a certificate, so a bad one would otherwise be
 // noticed only when all priests have it, and one of them starts again. These checks are those that can be made at
-// once, as `setTls` needs them. OpenSSL has the last word, in handshake.ts.
+// once, as `setTls` needs them. OpenSSL has the last word, in try-certificates.ts.
 
 /** Certificates that were found usable. */
 export interface Credentials {

@@ -3,8 +3,8 @@ import type { Clock } from '../clocks.js'
 import { LogLimit } from '../log-limit.js'
 import type { Connection, DialFailure, DialOptions, ListenError, Listener, ListenOptions, Network } from '../network.js'
 import { type Credentials, credentialsFrom } from './certificate-checks.js'
-import { handshakeFailure } from './handshake.js'
-import { type TlsCertificates, type TlsIdentity, type TlsOptions, type TlsTrust, withTls } from './options.js'
+import { type TlsCertificates, type TlsIdentity, type TlsOptions, type TlsTrust, withTls } from './option-types.js'
+import { handshakeFailure } from './try-certificates.js'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS

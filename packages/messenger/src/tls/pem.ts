@@ -1,6 +1,6 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { fileText, ParliamentError } from '@paxon/wire'
-import { PEM_BYTES_MAX, type Pem } from './options.js'
+import { PEM_BYTES_MAX, type Pem } from './option-types.js'
 
 // Reads PEM as people save it. No error shows any of it, since a key may be where a certificate was meant.
 

@@ -16,8 +16,8 @@ import {
   NETWORK_CLOSE,
   POST_BYTES_MAX,
 } from '../network.js'
-import { acceptTls } from '../tls/accept.js'
-import { REQUIRES_TLS } from '../tls/options.js'
+import { REQUIRES_TLS } from '../tls/option-types.js'
+import { acceptTls } from '../tls/server.js'
 import { WebSocketConnection } from './connection.js'
 import { hasRoomFor, pathOf, requestClassFor, serveHttp } from './http-exchange.js'
 import type { WebSocketSettings } from './options.js'

@@ -16,8 +16,8 @@ import {
   type ListenOptions,
   type Network,
 } from '../network.js'
-import { dialTls, tlsFailureText } from '../tls/dial.js'
-import { REQUIRES_TLS } from '../tls/options.js'
+import { dialTls, tlsFailureText } from '../tls/client.js'
+import { REQUIRES_TLS } from '../tls/option-types.js'
 import { connectToHost, type DialError } from './connect.js'
 import { WebSocketConnection } from './connection.js'
 import { dialInTurn } from './dial-queue.js'

@@ -14,7 +14,7 @@ import {
 import { CLOSE, type GodHello, type GodMessage, neededNames, type PeerHello, type RollState } from '@paxon/wire'
 import type { Environment } from '../environment.js'
 import type { Log } from '../logging/log.js'
-import { logUnfounded, logWrongSecret } from '../logging/member-log.js'
+import { logUnfounded, logWrongSecret } from '../logging/notices-and-stalls-log.js'
 import type { Times } from '../round-trip-times.js'
 import { PeerAddressBook, type Trust } from './address-book.js'
 import { GodLink } from './god-link.js'

@@ -2,12 +2,12 @@ import type { Effects, Event, LegislatorCore } from '@paxon/synod'
 import type { Attendance } from '../attendance.js'
 import type { Times } from '../round-trip-times.js'
 import { AttendanceLog } from './attendance-log.js'
-import { ElectionLog } from './ballot-steps-log.js'
 import { ObstacleLog } from './cannot-take-part-log.js'
 import { DecreeDebugLog } from './decree-debug-log.js'
 import type { Log } from './log.js'
 import { logMessages } from './message-log.js'
 import { PassedLog } from './passed-log.js'
+import { ElectionLog } from './promise-and-quorum-log.js'
 
 /** While all are present and one presides, that is checked only so often, to spare an idle priest the work, ms. */
 const CALM_CHECK_MS = 500

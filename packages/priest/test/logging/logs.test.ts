@@ -5,7 +5,7 @@ import { Island } from '../../../../testing/priest/island.js'
 import { DecreeDebugLog } from '../../src/logging/decree-debug-log.js'
 import { FaultLog } from '../../src/logging/fault-log.js'
 import { type Log, silentLog } from '../../src/logging/log.js'
-import { PresidentLog, StallLog } from '../../src/logging/member-log.js'
+import { PresidentLog, StallLog } from '../../src/logging/notices-and-stalls-log.js'
 
 const lines: [Record<string, unknown>, string][] = []
 beforeEach(() => {

@@ -1,6 +1,6 @@
 import { type Ballot, ballotText, compareBallots, sameBallot } from '../ballot.js'
 import { type Decree, sameDecree, type Vote } from '../decree.js'
-import { decreeText } from '../texts-for-logs.js'
+import { decreeText } from '../message-texts.js'
 
 /**
  * The paper's conditions as predicates: B1 to B3 of section 2.1, and I1 to I7, the parts of the invariant by which the

@@ -1,6 +1,6 @@
 import { ballotText } from '../ballot.js'
+import { decreeText } from '../message-texts.js'
 import { legislatorText } from '../names.js'
-import { decreeText } from '../texts-for-logs.js'
 import { type BallotOnRecord, succeeded } from './conditions.js'
 
 /**

@@ -1,8 +1,8 @@
 import { Duplex, PassThrough } from 'node:stream'
 import { createServer } from 'node:tls'
 import { type Credentials, credentialsFrom } from './certificate-checks.js'
-import { dialTls, tlsFailureText } from './dial.js'
-import type { TlsOptions } from './options.js'
+import { dialTls, tlsFailureText } from './client.js'
+import type { TlsOptions } from './option-types.js'
 
 /**
  * Why a dialler with these authorities would refuse this certificate; null if it would not, or there is none.

@@ -2,7 +2,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
 import { pathOf } from '../websocket/http-exchange.js'
-import type { ListenTls } from './options.js'
+import type { ListenTls } from './option-types.js'
 
 /** The first byte of a handshake. That of an HTTP request is a letter. */
 const HANDSHAKE = 0x16

@@ -1,0 +1,42 @@
+import { ballotText } from './ballot.js'
+import type { Notice, ResignReason } from './effects.js'
+import { NOT_ON_ROLL } from './membership/own-seat.js'
+
+/** Reasons that nobody would understand without the code. */
+const PLAIN_REASONS: ReadonlyMap<string, string> = new Map<ResignReason | typeof NOT_ON_ROLL, string>([
+  ['no majority answers its beats', 'it has no contact with a majority of the priests'],
+  ['its disk or its loop stalled', 'its process was paused or busy, or its disk was slow'],
+  ['its law answers nothing', 'its law (state machine) gives no answers'],
+  ['another presides', 'another priest is president'],
+  [NOT_ON_ROLL, 'its ledger is not the one that has the vote'],
+])
+
+/** A reason as people are told it. In the field `why` of logs and of `status --json` it stays as it is. */
+export const whyText = (why: string): string => PLAIN_REASONS.get(why) ?? why
+
+export function noticeText(notice: Notice): string {
+  switch (notice.event) {
+    case 'stood':
+      return `stands for president in ballot ${ballotText(notice.ballot)}`
+    case 'presides':
+      return `is president in ballot ${ballotText(notice.ballot)}`
+    case 'resigned':
+      return `resigns from ballot ${ballotText(notice.ballot)}: ${whyText(notice.why)}`
+    case 'refused':
+      return `was refused in ballot ${ballotText(notice.ballot)} by ${notice.by}, which had promised the higher ballot ${ballotText(notice.promised)}`
+    case 'caught up':
+      return `has caught up: it has all decrees up to ${notice.heldTo}`
+    case 'in doubt':
+      return `doubts its ledger, and stops voting: ${notice.why}`
+    case 'readmits':
+      return `proposes as decree ${notice.number} to give ${notice.name} its vote back, with its new ledger ${notice.birth}`
+    case 'raises':
+      return `proposes as decree ${notice.number} to raise the parliament to feature level ${notice.level}, which all priests support`
+    case 'cannot readmit':
+      return `cannot give ${notice.name} its vote back yet: ${notice.why}`
+    case 'readmitted':
+      return `has its vote back as incarnation ${notice.incarnation}, for decrees from ${notice.from} on`
+    case 'left':
+      return 'has ended in order'
+  }
+}
