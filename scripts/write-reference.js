@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { COMMON_FLAGS } from '../packages/parliament/dist/command-line.js'
-import { COMMANDS } from '../packages/parliament/dist/commands.js'
+import { COMMANDS } from '../packages/parliament/dist/command-list.js'
 import { libraryPage } from './library-page.js'
 
 // Writes the pages in docs/reference from the declarations in the built packages, so build first.

@@ -94,7 +94,7 @@ import {
   type RollStatus,
   type RollWish,
 } from './roll-requests.js'
-import { type Times, timesFor } from './round-trip-times.js'
+import { type Times, timesFor } from './scaled-timeouts.js'
 import type { Mirror } from './watches/mirror.js'
 import { type LockEvent, OpenWatches, type Watched, type WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'

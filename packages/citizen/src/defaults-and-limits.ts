@@ -37,9 +37,6 @@ export const CONNECT_MS_MIN = 400
 export const CONNECT_MS_MAX = 1_000
 /** The wait for a welcome doubles up to this after each failed round, so that slow priests are reached too. */
 export const WELCOME_MS_MAX = 5_000
-/** The pause after all addresses have failed, and before a call is repeated. It doubles up to the second value. */
-export const PAUSE_MS_MIN = 20
-export const PAUSE_MS_MAX = 500
 /** Calls fail after so many rounds of full priests (150 to 300 ms), in which a closed client frees its place. */
 export const FULL_ROUNDS = 5
 /** A watch ends if some priests refuse it and the others are silent for this long, which allows for a restart. */
@@ -72,14 +69,6 @@ export const SLOW_BYTES_PER_MS = 125
 export const SILENCE_MS_MAX = 8_000
 /** Priests are to answer this long before the deadline (a tenth of it at most), so that the answer is in time. */
 export const MARGIN_MS = 100
-
-/**
- * The pause before the next attempt, in ms.
- * @param failures attempts that have failed so far, from 0; each doubles the pause, up to PAUSE_MS_MAX
- * @param chance from [0, 1): half of the pause is random, so that many citizens do not all return at the same time
- */
-export const retryPauseMs = (failures: number, chance: number): number =>
-  Math.min(PAUSE_MS_MAX, PAUSE_MS_MIN * 2 ** failures) * (0.5 + chance / 2)
 
 /** A priest that hears a president tells its watchers so every 5 s. After this silence they ask another one. */
 export const WATCH_SILENCE_MS = 12_000

@@ -5,7 +5,7 @@ import { World } from '../../../testing/citizen/world.js'
 import { Call, OwnSession } from '../src/calls/call.js'
 import { SendQueue } from '../src/calls/send-queue.js'
 import { type Hello, PriestConnection } from '../src/connection/priest-connection.js'
-import { timesFor } from '../src/round-trip-times.js'
+import { timesFor } from '../src/scaled-timeouts.js'
 
 describe('OwnSession', () => {
   test('acked is the largest number up to which all petitions are settled', () => {

@@ -36,7 +36,7 @@ import {
   VERSIONS,
 } from '@paxon/wire'
 import { type GodAddress, type GodSecrets, godNetwork, listenAsGod, replaceSecrets } from './listen.js'
-import { timesFor } from './round-trip-times.js'
+import { timesFor } from './scaled-timeouts.js'
 import { waitUntil } from './wait.js'
 
 /** The pause after another god's higher ballot doubles each time; from the sixth time on it stays at 32 beats. */

@@ -18,4 +18,4 @@ export {
 } from './island/island-file.js'
 export type { Pages } from './listen.js'
 export { nodeRandomHex } from './random-hex.js'
-export { CAUTION_MS, FOUNDING_BEAT_MS, HELLO_MS, PRESENCE_MS } from './round-trip-times.js'
+export { CAUTION_MS, FOUNDING_BEAT_MS, HELLO_MS, PRESENCE_MS } from './scaled-timeouts.js'

@@ -1,8 +1,8 @@
 import type { Clock, HttpExchange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.js'
+import { errorJson, HttpError, statusOf } from './error-statuses.js'
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js'
-import { errorJson, HttpError, statusOf } from './statuses.js'
 
 export const JSON_TYPE = 'application/json'
 export const TEXT_TYPE = 'text/plain; charset=utf-8'

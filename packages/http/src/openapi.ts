@@ -1,9 +1,9 @@
 import * as z from 'zod'
+import { ERROR_STATUSES } from './error-statuses.js'
 import { JSON_TYPE, TEXT_TYPE } from './open-request.js'
-import { KEY_PATH, type Route } from './route.js'
+import { KEY_PATH, type Route } from './route-builders.js'
 import { GET_HEADERS, ROUTES } from './routes.js'
 import * as s from './schemas.js'
-import { ERROR_STATUSES } from './statuses.js'
 
 export const OPENAPI_PATH = '/v1/openapi.json'
 

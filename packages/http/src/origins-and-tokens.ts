@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import type { HttpExchange } from '@paxon/messenger'
 import type { Bearer, HttpHost } from '@paxon/priest'
 import { quoted } from '@paxon/wire'
-import { HttpError } from './statuses.js'
+import { HttpError } from './error-statuses.js'
 
 // Who may come in. All of this is decided by the headers, before the body is read.
 

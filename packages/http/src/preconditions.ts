@@ -1,7 +1,7 @@
 import type { CallOptions, Citizen, TransactStep } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
 import { badRequest, ParliamentError, quoted } from '@paxon/wire'
-import { HttpError } from './statuses.js'
+import { HttpError } from './error-statuses.js'
 
 // `If-Match` and `If-None-Match` of RFC 9110. The entity tag of a key is its version in quotation marks.
 

@@ -1,11 +1,11 @@
 import { type CasChange, Citizen, type Watched } from '@paxon/citizen'
 import { badRequest, definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'
+import { HttpError } from './error-statuses.js'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
 import { etagOf, isUnmodified, writeIf } from './preconditions.js'
-import { byUrl, KEY_PATH, post, type Route } from './route.js'
+import { byUrl, KEY_PATH, post, type Route } from './route-builders.js'
 import * as s from './schemas.js'
-import { HttpError } from './statuses.js'
 import { writeLocks } from './watch-and-lock-streams.js'
 
 const { key, value, decree, version, lease, token, ofCall, ofRead, ofWrite } = s

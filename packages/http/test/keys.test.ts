@@ -4,10 +4,10 @@ import type { TransactStep } from '@paxon/citizen'
 import { STEP_NAMES, STEPS, type StepName, VALUE_BYTES_MAX } from '@paxon/law'
 import { eventually } from '../../../testing/eventually.js'
 import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
-import { KEY_PATH } from '../src/route.js'
+import { ERROR_STATUSES } from '../src/error-statuses.js'
+import { KEY_PATH } from '../src/route-builders.js'
 import { ROUTES } from '../src/routes.js'
 import { step, stepResult } from '../src/schemas.js'
-import { ERROR_STATUSES } from '../src/statuses.js'
 
 let island: HttpIsland
 beforeAll(async () => {

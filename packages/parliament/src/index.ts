@@ -1,5 +1,5 @@
-import { type Command, mostArguments, splitProgram } from './command.js'
-import { COMMANDS, commandName } from './commands.js'
+import { COMMANDS, commandName } from './command-list.js'
+import { type Command, mostArguments, splitProgram } from './define-command.js'
 import { handleOutputErrors, printFailure } from './output/print-and-exit-codes.js'
 import { runCommand } from './run-command.js'
 import { readPlainly } from './settings/settings.js'

@@ -1,5 +1,5 @@
 import { ParliamentError } from '@paxon/wire'
-import type { Command } from './command.js'
+import type { Command } from './define-command.js'
 import { resolveSettings } from './settings/settings.js'
 import { variableWarnings } from './settings/variables.js'
 

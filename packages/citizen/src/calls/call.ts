@@ -9,7 +9,7 @@ import {
   type PriestStatus,
 } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import type { CallEvent } from './call-events.js'
 
 /** What the parliament answered to a petition or an inquiry. */

@@ -11,7 +11,7 @@ import {
 import { badRequest, checkMs, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import type { Answer } from './call.js'
 
 // How the calls of a citizen become decrees and questions of the key-value law, and its answers become results.

@@ -8,7 +8,7 @@ import {
   PETITION_BYTES_MAX,
   REQUEST_HEAD_BYTES,
 } from '../defaults-and-limits.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import type { Call, OwnSession } from './call.js'
 
 /** Unsent calls in the order of their ids. A `Set` would allocate a new table after every few calls. */

@@ -4,7 +4,7 @@ import { type CitizenReply, decodeSessionId, ParliamentError, ROLL_VERSION } fro
 import { ConnectionManager, type ConnectionManagerOwner } from '../connection/connection-manager.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
-import { CALLS_MAX, retryPauseMs } from '../defaults-and-limits.js'
+import { CALLS_MAX } from '../defaults-and-limits.js'
 import {
   abortedError,
   behindError,
@@ -18,6 +18,7 @@ import {
   overloadedError,
   wrongParliamentError,
 } from '../errors.js'
+import { retryPauseMs } from '../retry-backoff.js'
 import { Call, type Operation, OwnSession } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
 import { SendQueue } from './send-queue.js'

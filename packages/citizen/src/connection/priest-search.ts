@@ -1,8 +1,9 @@
 import { isOfTls } from '@paxon/messenger'
 import { CITIZEN_VERSIONS, type ErrorCode, type ParliamentError } from '@paxon/wire'
-import { FULL_ROUNDS, LEARNT_MAX, retryPauseMs } from '../defaults-and-limits.js'
+import { FULL_ROUNDS, LEARNT_MAX } from '../defaults-and-limits.js'
 import { fullError, wrongParliamentError } from '../errors.js'
-import type { Times } from '../round-trip-times.js'
+import { retryPauseMs } from '../retry-backoff.js'
+import type { Times } from '../scaled-timeouts.js'
 import type { AddressBook } from './addresses.js'
 import type { LastSeen } from './last-seen.js'
 import {

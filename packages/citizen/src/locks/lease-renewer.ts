@@ -20,7 +20,7 @@ import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
 export interface Lease {

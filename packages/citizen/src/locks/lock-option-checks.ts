@@ -2,7 +2,7 @@ import { LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '@paxon/law'
 import { badRequest, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
 import { checkText } from '../calls/law-calls.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import { ttlFrom } from './lease-renewer.js'
 
 /** A lock is held by many readers, whose mode is `shared`, or by those whose mode is `exclusive`; never by both. */

@@ -1,7 +1,7 @@
 import type { Clock } from '@paxon/messenger'
 import { nameValue, quoted } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import { CallOrder, type Turn } from './call-order.js'
 import { type LockMode, wishFrom } from './lock-option-checks.js'
 import type { ListedLock, LockWaiter } from './lock-status.js'

@@ -1,6 +1,6 @@
 import { hasGod, readIsland, setPresence } from '@paxon/god'
 import { ParliamentError, shellWord } from '@paxon/wire'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'

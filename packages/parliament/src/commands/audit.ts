@@ -1,7 +1,7 @@
 import { auditJson, audit as auditOf, auditProse, figure } from '@paxon/archive'
 import { NodeDisk } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT, print, printLines, wantsColours } from '../output/print-and-exit-codes.js'
 import { colouredAudit } from '../output/story-lines.js'
 import { flag, type Settings, value } from '../settings/settings.js'

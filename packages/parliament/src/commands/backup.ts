@@ -1,7 +1,7 @@
 import type { Citizen } from '@paxon/citizen'
 import { BackupCheck, type BackupHead } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { writeBackupFile } from '../output/backup-target.js'
 import { EXIT, printPieces, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'

@@ -1,4 +1,4 @@
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT } from '../output/print-and-exit-codes.js'
 
 export const completion = command({

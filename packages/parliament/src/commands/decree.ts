@@ -1,7 +1,7 @@
 import type { TransactRequest, TransactStep } from '@paxon/citizen'
 import { MEMORY_MAX_LEAST } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { type Call, type Command, command } from '../command.js'
+import { type Call, type Command, command } from '../define-command.js'
 import { EXIT, print, printAnswer, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'

@@ -1,5 +1,5 @@
 import { commandGod, endIsland } from '@paxon/god'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { openStderrLog } from '../output/logger.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'

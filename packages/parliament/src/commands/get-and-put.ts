@@ -1,6 +1,6 @@
 import type { Got } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
-import { type Call, type Command, command } from '../command.js'
+import { type Call, type Command, command } from '../define-command.js'
 import { EXIT, isOutage, print, printFailure, printValue, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen } from '../settings/priests.js'
 import { flag, type Settings } from '../settings/settings.js'

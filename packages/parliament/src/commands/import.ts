@@ -1,6 +1,6 @@
 import { withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { FORMATS, type Format, readEntries } from '../importing/read-entries.js'
 import { EXIT, print, printLines, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'

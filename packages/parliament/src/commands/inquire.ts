@@ -1,5 +1,5 @@
 import type { Got, Level } from '@paxon/citizen'
-import { type Call, command } from '../command.js'
+import { type Call, command } from '../define-command.js'
 import { EXIT, print, printAnswer, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'

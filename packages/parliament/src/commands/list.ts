@@ -1,5 +1,5 @@
 import { withoutControls } from '@paxon/law'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT, printLines } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'

@@ -1,7 +1,7 @@
 import type { ListedLock } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'

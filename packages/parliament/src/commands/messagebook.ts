@@ -1,6 +1,6 @@
 import { bookFirst, bookJson, bookProse, openBook } from '@paxon/archive'
 import { NodeDisk } from '@paxon/ledger'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT, printLines } from '../output/print-and-exit-codes.js'
 import { type Settings, value } from '../settings/settings.js'
 import { oneOf } from '../settings/value-parsers.js'

@@ -1,5 +1,5 @@
 import { type Refounded, refound as refoundIsland } from '@paxon/god'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { howToStart } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'

@@ -1,6 +1,6 @@
 import { restore as restoreIsland } from '@paxon/god'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { howToStart } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'

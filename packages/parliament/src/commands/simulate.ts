@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { EXIT, failureText, outcomeJson, outcomeText, simulate as run, simulateMany, Tally } from '@paxon/simulator'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { print } from '../output/print-and-exit-codes.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { wholeNumber } from '../settings/value-parsers.js'

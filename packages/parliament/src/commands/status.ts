@@ -1,4 +1,4 @@
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-codes.js'
 import { standingOf } from '../output/roll-standing.js'
 import {
@@ -16,7 +16,7 @@ import {
   storeOf,
 } from '../output/status-table.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
-import { timesOf } from '../round-trip-times.js'
+import { timesOf } from '../scaled-timeouts.js'
 import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'

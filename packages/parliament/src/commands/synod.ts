@@ -1,6 +1,6 @@
 import { ISLAND_NAMES } from '@paxon/god'
 import { type StoryEvent, storyText, tellStory } from '@paxon/simulator'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { colouredNames } from '../output/coloured-names.js'
 import { EXIT, printLines, wantsColours } from '../output/print-and-exit-codes.js'
 import { shortStory, spacedStory } from '../output/story-lines.js'

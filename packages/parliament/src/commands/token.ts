@@ -1,6 +1,6 @@
 import { httpToken } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { secretFile, secretFrom } from '../settings/shared-flags.js'
 

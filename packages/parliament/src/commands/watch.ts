@@ -1,7 +1,7 @@
 import type { WatchEvent } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { command } from '../command.js'
+import { command } from '../define-command.js'
 import { EXIT, endDespiteReader, printLines, shown } from '../output/print-and-exit-codes.js'
 import { coalesced } from '../running/coalesce.js'
 import { CommandRunner } from '../running/command-runner.js'

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { nearestName, ParliamentError, quoted } from '@paxon/wire'
-import { undeclared } from '../commands.js'
+import { undeclared } from '../command-list.js'
 import { BACKSLASHES, inputJson } from './json-input.js'
 import { readOrRefuse, type Settings, type Sources } from './settings.js'
 import { fileBytes, path as pathFrom } from './value-parsers.js'

@@ -1,5 +1,5 @@
 import { cleanText, nearestName, showInvisible } from '@paxon/wire'
-import { undeclared } from '../commands.js'
+import { undeclared } from '../command-list.js'
 import type { Settings, Sources } from './settings.js'
 
 // Finds variables of the environment that look like settings, and that no command reads.

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { chmodSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { COMMANDS, commandName } from '../../src/commands.js'
+import { COMMANDS, commandName } from '../../src/command-list.js'
 import { Terminal } from './terminal.js'
 
 /** How command lines are read, what is said about wrong ones, and what help and completions show. */

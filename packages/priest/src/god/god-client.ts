@@ -15,7 +15,7 @@ import { CLOSE, type GodHello, type GodMessage, neededNames, type PeerHello, typ
 import type { Environment } from '../environment.js'
 import type { Log } from '../logging/log.js'
 import { logUnfounded, logWrongSecret } from '../logging/notices-and-stalls-log.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import { PeerAddressBook, type Trust } from './address-book.js'
 import { GodLink } from './god-link.js'
 

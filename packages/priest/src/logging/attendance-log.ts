@@ -1,7 +1,7 @@
 import { LogLimit } from '@paxon/messenger'
 import type { LegislatorCore, Name } from '@paxon/synod'
 import type { Absence, RollCall } from '../attendance.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import type { Log } from './log.js'
 
 /** So many lines about one priest are logged as they come, and after those one in each pause. */

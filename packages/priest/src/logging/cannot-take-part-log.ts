@@ -1,7 +1,7 @@
 import { type AskAnswer, type Effects, type Event, type LegislatorCore, type Name, whyText } from '@paxon/synod'
 import { ROUND_TRIP_MS_MAX } from '@paxon/wire'
 import type { RollCall } from '../attendance.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import { ABSENCES, countFields } from './attendance-log.js'
 import type { Log } from './log.js'
 

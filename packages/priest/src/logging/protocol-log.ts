@@ -1,6 +1,6 @@
 import type { Effects, Event, LegislatorCore } from '@paxon/synod'
 import type { Attendance } from '../attendance.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import { AttendanceLog } from './attendance-log.js'
 import { ObstacleLog } from './cannot-take-part-log.js'
 import { DecreeDebugLog } from './decree-debug-log.js'

@@ -2,7 +2,7 @@ import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import type { Log } from '../logging/log.js'
-import type { Times } from '../round-trip-times.js'
+import type { Times } from '../scaled-timeouts.js'
 import type { Held, Piece, PieceWanted } from './snapshot-messages.js'
 
 export interface SnapshotReceiverOptions {

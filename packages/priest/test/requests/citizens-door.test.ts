@@ -17,7 +17,7 @@ import {
 } from '../../src/requests/forwarding.js'
 import { type PendingRequest, splitIntoFrames } from '../../src/requests/request.js'
 import { Access } from '../../src/rights/access.js'
-import { timesFor } from '../../src/round-trip-times.js'
+import { timesFor } from '../../src/scaled-timeouts.js'
 
 const MIB = 1024 * 1024
 const BETA = nameOf('beta')

@@ -17,7 +17,7 @@ import type { Requester } from '../../src/requester.js'
 import { decodeForwarded, lifeOf } from '../../src/requests/forwarding.js'
 import { pendingRequest, type RequestMessage } from '../../src/requests/request.js'
 import { RequestTable } from '../../src/requests/request-table.js'
-import { timesFor } from '../../src/round-trip-times.js'
+import { timesFor } from '../../src/scaled-timeouts.js'
 import { KeptCopies } from '../../src/store/kept-copies.js'
 
 export const BETA = nameOf('beta')

@@ -2,7 +2,7 @@ import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { silentLog } from '../../src/logging/log.js'
-import { timesFor } from '../../src/round-trip-times.js'
+import { timesFor } from '../../src/scaled-timeouts.js'
 import { encodeSnapshotPart } from '../../src/snapshots/snapshot-messages.js'
 import { SNAPSHOT_INTERVALS, Snapshots } from '../../src/snapshots/snapshots.js'
 

@@ -1,4 +1,4 @@
-import type { Command } from './command.js'
+import type { Command } from './define-command.js'
 import type { Settings } from './settings/settings.js'
 
 /** A command in the list. Its module is loaded only when it is called, since loading all takes half a second. */
