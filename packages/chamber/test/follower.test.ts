@@ -2,7 +2,7 @@ import { FakeParliament, FakePriest, openPort } from '../../../testing/citizen/f
 import { World } from '../../../testing/citizen/world.js'
 import { eventually } from '../../../testing/eventually.js'
 import { Follower } from '../src/live/follower.js'
-import { absenceOf } from '../src/live/scene.js'
+import { absenceOf } from '../src/live/live-scene.js'
 
 test('a page that nobody sees asks no priest, and a closed one leaves no connection', async () => {
   const alpha = new FakePriest(new World(), 'alpha', new FakeParliament())

@@ -4,8 +4,8 @@ import { CLOSE } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
 import { changesText } from '../src/live/follower.js'
 import { PageHistory, SAMPLES_MAX } from '../src/live/history.js'
+import { type LivePriest, liveScene, pauseOf, presidentOf } from '../src/live/live-scene.js'
 import { rollOf } from '../src/live/priest-rows.js'
-import { type LivePriest, liveScene, pauseOf, presidentOf } from '../src/live/scene.js'
 
 const KNOWN = { url: 'ws://127.0.0.1:4701', president: 'beta', ballot: [3, 'beta'], passed: 7, applied: 7 }
 const STATUS = legislator('alpha', KNOWN as Partial<PriestStatus>)

@@ -2,7 +2,7 @@ import { Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxo
 import { systemClock } from '@paxon/messenger'
 import type { Absence, Line } from '../scene/scene.js'
 import { PageHistory } from './history.js'
-import type { LivePriest } from './scene.js'
+import type { LivePriest } from './live-scene.js'
 import { oneLine } from './value-texts.js'
 
 /** How often each priest is asked for its status, and how long it may take to answer. */

@@ -1,6 +1,6 @@
 import { ballotText } from '@paxon/synod'
 import { asSentence } from '../scene/explain.js'
-import { absenceOf, type LivePriest, passedOf, pauseOf, presidentOf, seatedOf } from './scene.js'
+import { absenceOf, type LivePriest, passedOf, pauseOf, presidentOf, seatedOf } from './live-scene.js'
 
 /** So many samples are kept, one a second. */
 export const SAMPLES_MAX = 60

@@ -1,5 +1,5 @@
 import type { RollStatus } from '@paxon/citizen'
-import { absenceOf, type LivePriest, seatedOf } from './scene.js'
+import { absenceOf, type LivePriest, seatedOf } from './live-scene.js'
 
 export interface RollRow {
   readonly name: string

@@ -8,9 +8,9 @@ import { Recording } from '../scene/recording.js'
 import { type Address, addressText, PRIESTS_MAX, parseAddress, STORY, STORY_FIELDS } from './address.js'
 import { Drawing } from './drawing.js'
 import { byId, html } from './elements.js'
-import { type MenuItem, showMenu } from './menu.js'
 import { showConditions, showLedgers, Words } from './panels.js'
 import { Player } from './player.js'
+import { type MenuItem, showMenu } from './popup-menu.js'
 
 /** What is said before anything has happened. */
 const NOTHING_YET = 'Choose a priest, and let it stand for president. Once it presides, ask it for a decree.'

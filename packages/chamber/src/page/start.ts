@@ -1,6 +1,6 @@
 import { ActedPage } from './acted.js'
+import { startLive } from './console/page.js'
 import { showLegend } from './legend.js'
-import { startLive } from './live/page.js'
 import { startTheme } from './theme.js'
 
 // Both pages load this one script.

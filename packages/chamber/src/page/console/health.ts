@@ -1,8 +1,8 @@
 import { STORE_WARN_PERCENT } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { SAMPLES_MAX, type Sample, storeOf } from '../../live/history.js'
+import { attendanceOf, type LivePriest, pauseOf } from '../../live/live-scene.js'
 import { rollOf, stateOf } from '../../live/priest-rows.js'
-import { attendanceOf, type LivePriest, pauseOf } from '../../live/scene.js'
 import { bytesText, countText, timeText } from '../../live/value-texts.js'
 import { byId, html, patch, remark, svg, table } from '../elements.js'
 

@@ -2,18 +2,19 @@ import { systemClock } from '@paxon/messenger'
 import { ballotText } from '@paxon/synod'
 import { Follower } from '../../live/follower.js'
 import { type Basis, changeKey } from '../../live/keys.js'
-import { absenceOf, hasOwnLaw, type LivePriest, liveScene, pauseOf, presidentOf, seatedOf } from '../../live/scene.js'
+import { hasOwnLaw, type LivePriest, liveScene, pauseOf, presidentOf, seatedOf } from '../../live/live-scene.js'
 import type { SceneEvent } from '../../scene/events.js'
 import { asSentence, contents } from '../../scene/explain.js'
 import type { Absence, Scene } from '../../scene/scene.js'
 import { Drawing } from '../drawing.js'
 import { byId, html, patch, remark } from '../elements.js'
-import { type MenuItem, showMenu } from '../menu.js'
 import { showLedgers } from '../panels.js'
+import { showMenu } from '../popup-menu.js'
 import { textOf } from './dialog.js'
 import { editKey } from './editor.js'
 import { showAlarm, showDecrees, showHappenings, showPlots, showPriests, showRoll } from './health.js'
 import { KeysView, LocksView } from './lists.js'
+import { about, actionsFor } from './priest-actions.js'
 
 /** What god tells at `/parliament.json`. */
 interface Facts {
@@ -34,13 +35,6 @@ const VIEWS = { overview: 'Live', keys: 'Keys', locks: 'Locks', roll: 'Roll' } a
 /** For those who may change priests. */
 const HINT = 'Choose a priest to see what you can do to it. Writes pass while a majority is there.'
 
-const LABELS: Readonly<Record<string, string>> = {
-  absent: 'Cut it off: make it absent',
-  freeze: 'Freeze its process',
-  kill: 'Kill its process',
-  back: 'Bring it back',
-}
-
 /** Shows a living parliament. God serves this page and says where the priests are; they tell the rest themselves. */
 class LivePage {
   private readonly facts: Facts
@@ -51,7 +45,7 @@ class LivePage {
       this.shown = null
       this.changed()
     },
-    onPriest: (name, at) => showMenu(at, [asSentence(this.about(name))], this.itemsFor(name)),
+    onPriest: (name, at) => this.showMenuOf(name, at),
     onLetter: (letter, at) => this.shown && showMenu(at, contents(letter, this.shown), []),
   })
   private follower: Follower | null = null
@@ -216,45 +210,12 @@ class LivePage {
     }
   }
 
-  // What is done to priests.
-
-  private priest(name: string): LivePriest | undefined {
+  private showMenuOf(name: string, at: Parameters<typeof showMenu>[0]): void {
     // In the drawing it may be `alpha.2`.
-    return this.follower?.priests.find((priest) => priest.name === name.split('.')[0])
-  }
-
-  private about(name: string): string {
-    const priest = this.priest(name)
-    const { status = null, silence = null } = priest ?? {}
-    const absence = priest ? absenceOf(priest) : null
-    if (absence === 'no answer') return `${name} does not answer. ${silence}`
-    if (absence !== null) return `${name} neither votes nor answers: ${absence}.`
-    return status === null ? name : `${name}: ${status.state}; it has ${status.passed} decrees. ${status.why ?? ''}`
-  }
-
-  private itemsFor(name: string): MenuItem[] {
-    const priest = this.priest(name)
-    if (this.token === null || priest === undefined) return []
-    // One that is only silent may be slow, or frozen by somebody else, so everything is offered for it.
-    const absence = absenceOf(priest)
-    return this.facts.changes
-      .filter((change) => absence === 'no answer' || (change === 'back') === (absence !== null))
-      .map((change) => ({ label: LABELS[change] ?? change, act: () => void this.change(priest.name, change) }))
-  }
-
-  private async change(priest: string, change: string): Promise<void> {
-    const body = JSON.stringify({ token: this.token, priest, change })
-    const why = await fetch('priests', { method: 'POST', body }).then(
-      async (answer) => (answer.ok ? null : await answer.text()),
-      textOf,
-    )
-    if (why === null) {
-      // What has become of the process is shown at once, and not only when god is asked next.
-      await this.askGod()
-      return
-    }
-    const at = this.drawing.element.querySelector(`[data-priest^="${CSS.escape(priest)}"]`)
-    if (at !== null) showMenu(at, [why], [])
+    const priest = this.follower?.priests.find((priest) => priest.name === name.split('.')[0])
+    const { token, facts, drawing } = this
+    const acting = token === null ? null : { token, changes: facts.changes, drawing, onChanged: () => this.askGod() }
+    showMenu(at, [asSentence(about(name, priest))], priest && acting ? actionsFor(priest, acting) : [])
   }
 }
 

@@ -1,0 +1,47 @@
+import { absenceOf, type LivePriest } from '../../live/live-scene.js'
+import type { Drawing } from '../drawing.js'
+import { type MenuItem, showMenu } from '../popup-menu.js'
+import { textOf } from './dialog.js'
+
+const LABELS: Readonly<Record<string, string>> = {
+  absent: 'Cut it off: make it absent',
+  freeze: 'Freeze its process',
+  kill: 'Kill its process',
+  back: 'Bring it back',
+}
+
+interface Acting {
+  readonly token: string
+  /** What god offers to do. */
+  readonly changes: readonly string[]
+  readonly drawing: Drawing
+  /** Shows at once what has become of the process. */
+  readonly onChanged: () => unknown
+}
+
+/** The entries of a priest's menu. One that is only silent may be slow or frozen, so everything is offered for it. */
+export function actionsFor(priest: LivePriest, acting: Acting): MenuItem[] {
+  const absence = absenceOf(priest)
+  return acting.changes
+    .filter((change) => absence === 'no answer' || (change === 'back') === (absence !== null))
+    .map((change) => ({ label: LABELS[change] ?? change, act: () => void perform(priest.name, change, acting) }))
+}
+
+async function perform(priest: string, change: string, { token, drawing, onChanged }: Acting): Promise<void> {
+  const why = await fetch('priests', { method: 'POST', body: JSON.stringify({ token, priest, change }) }).then(
+    async (answer) => (answer.ok ? null : await answer.text()),
+    textOf,
+  )
+  if (why === null) return void onChanged()
+  const at = drawing.element.querySelector(`[data-priest^="${CSS.escape(priest)}"]`)
+  if (at !== null) showMenu(at, [why], [])
+}
+
+/** The text above these entries. */
+export function about(name: string, priest: LivePriest | undefined): string {
+  const { status = null, silence = null } = priest ?? {}
+  const absence = priest ? absenceOf(priest) : null
+  if (absence === 'no answer') return `${name} does not answer. ${silence}`
+  if (absence !== null) return `${name} neither votes nor answers: ${absence}.`
+  return status === null ? name : `${name}: ${status.state}; it has ${status.passed} decrees. ${status.why ?? ''}`
+}
