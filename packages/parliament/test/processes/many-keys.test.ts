@@ -59,6 +59,7 @@ test('the recipes of the manual bring deleted keys back, and write nothing where
     expect([await run(one), await run(many)]).toEqual([0, 0])
     for (const key of ['KEY', 'PREFIX/a']) expect((await citizen.get(key)).value).toBe('two\nlines\n')
   } finally {
+    await citizen.delete('KEY')
     restored.close()
     await other.clear()
   }
