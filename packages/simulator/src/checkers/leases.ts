@@ -68,11 +68,6 @@ export class LeaseChecker {
     this.verdict = verdict
   }
 
-  /** How many locks were granted. */
-  get grantCount(): number {
-    return [...this.grants.values()].reduce((sum, { length }) => sum + length, 0)
-  }
-
   /** Somebody is about to free or steal this lock. */
   mayBeTaken(lock: string): void {
     this.contested.add(lock)
