@@ -1,4 +1,4 @@
-import { type LookupAddress, lookup, promises } from 'node:dns'
+import { lookup, promises } from 'node:dns'
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 
@@ -15,6 +15,8 @@ const FRESH_MS = 150
 const UNWANTED_MS = 1_600
 const REMEMBERED_MAX = 1_024
 
+/** As in `node:dns`. The package's types name no module of Node, since projects for browsers compile them too. */
+type LookupAddress = { readonly address: string; readonly family: number }
 type Found = (error: Error | null, addresses: readonly LookupAddress[]) => void
 
 /** One for each name. A lookup outlasts the dial that began it, since a name server may be slower than a dial. */
