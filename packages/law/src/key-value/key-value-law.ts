@@ -1,7 +1,6 @@
 import { joined } from '../encoding.js'
 import { EXPIRY_LEVEL, FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
-import { encodeJson, encodePutAnswer } from '../json-writer.js'
 import { KEY_VALUE, type Law } from '../law.js'
 import {
   DELETED_MAX,
@@ -24,6 +23,7 @@ import type {
   TransactOperation,
   TransactResult,
 } from '../operations/transactions.js'
+import { encodeJson, encodePutAnswer } from '../plain-json.js'
 import { incremented } from './counters.js'
 import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'

@@ -1,9 +1,9 @@
 import { ByteWriter, encodeUtf8 } from '../encoding.js'
-import { encodeJson } from '../json-writer.js'
 import { LIST_ENTRIES_MAX, RENEWED_MAX } from '../limits.js'
 import type { RenewedLease } from '../operations/lease-operations.js'
 import type { LockEntry } from '../operations/lock-list.js'
 import type { ListEntry, ListRange } from '../operations/questions.js'
+import { encodeJson } from '../plain-json.js'
 import { type Entries, isBefore } from './entries.js'
 
 /** The answers that may be too long for one message, and then end early. */

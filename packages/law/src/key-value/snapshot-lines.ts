@@ -1,6 +1,6 @@
 import { ByteWriter, decodeUtf8, PIECE_BYTES } from '../encoding.js'
-import { encodeJson } from '../json-writer.js'
 import { KEY_VALUE } from '../law.js'
+import { encodeJson } from '../plain-json.js'
 
 /** A snapshot of the key-value law has one list of JSON in each line. `KeyValueLaw.snapshot` says which there are. */
 

@@ -1,7 +1,7 @@
 import { decodeUtf8, isCostlyJson, SHORT_JSON_BYTES, utf8Length } from '../encoding.js'
 import { TRANSACTIONS_LEVEL } from '../feature-level.js'
-import { encodeJson } from '../json-writer.js'
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
+import { encodeJson, readPlainJson } from '../plain-json.js'
 
 /**
  * What the JSON of operations, questions and answers is checked with.
@@ -36,13 +36,16 @@ export const fits = (text: string, bytesMax: number): boolean =>
   3 * text.length <= bytesMax || (text.length <= bytesMax && utf8Length(text) <= bytesMax)
 
 /** Null for bytes that are no JSON object in UTF-8. */
-export const decodeFields = <T>(bytes: Uint8Array): Fields<T> | null => parsed(decodeUtf8(bytes) ?? '')
+export const decodeFields = <T>(bytes: Uint8Array): Fields<T> | null =>
+  fieldsOf(readPlainJson(bytes)) ?? parsed(decodeUtf8(bytes) ?? '')
 
 /**
  * The same for bytes that anybody may have sent, which may be too costly to parse.
  * @param what begins the reason for such bytes
  */
 export function decodeUnlessCostly<T>(bytes: Uint8Array, level: number, what: string): Fields<T> | Reason {
+  const plain = fieldsOf<T>(readPlainJson(bytes))
+  if (plain !== null) return plain
   const text = decodeUtf8(bytes) ?? ''
   // Without transactions and renewals, JSON has 4 values at most.
   const valuesMax = level < TRANSACTIONS_LEVEL ? 16 : 1_024

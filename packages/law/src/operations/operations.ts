@@ -22,7 +22,6 @@ import {
   startsWith,
 } from './fields.js'
 import { type LeaseOperation, leaseOperationOf } from './lease-operations.js'
-import { longPutIn } from './put-json-writer.js'
 import { namesOf, type Row, type Shown, writes } from './row.js'
 import { accessesOfTransaction, TRANSACT_LEVELS, type Transact, transactionOf } from './transactions.js'
 
@@ -197,7 +196,7 @@ const hasHead = (body: Uint8Array, { start }: Head): boolean => body[start.lengt
  * @param level the feature level, on which it depends which operations there are
  */
 export function readOperation(body: Uint8Array, level = LATEST_LEVEL): Operation | Reason {
-  const fields = longPutIn(body) ?? decodeUnlessCostly<Operation>(body, level, NO_OPERATION)
+  const fields = decodeUnlessCostly<Operation>(body, level, NO_OPERATION)
   if (typeof fields === 'string') return fields
   const head = HEAD_BY_OP.get(fields.op)
   if (head === undefined || head.level > level) return unknownOperation(level)

@@ -1,7 +1,6 @@
-import { decodeUtf8, encodeUtf8, SHORT_JSON_BYTES, writeDecimal } from '../encoding.js'
+import { encodeUtf8, writeDecimal } from '../encoding.js'
 import { DECREE_HEAD_BYTES, INTEGERS_AT, isDecree } from '../executor/envelope.js'
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
-import type { Fields } from './fields.js'
 
 /**
  * Writes the most frequent decree into messagebooks without a parser: a plain put. Its key and value are printable
@@ -40,14 +39,6 @@ const AROUND_BYTES = START.length + MIDDLE.length + END.length
 /** Whether a body is a plain put. */
 export const isPlainPut = (body: Uint8Array): boolean =>
   isPlainPutIn(new DataView(body.buffer), body.byteOffset, body.byteOffset + body.length)
-
-/** The fields of a long plain put, whose value `JSON.parse` would scan and copy once more. Null for any other body. */
-export function longPutIn(body: Uint8Array): Fields<{ op: string; key: string; value: string }> | null {
-  if (body.length <= SHORT_JSON_BYTES || !isPlainPut(body)) return null
-  const keyEnd = body.indexOf(QUOTE, START.length)
-  const key = decodeUtf8(body.subarray(START.length, keyEnd))
-  return { op: 'put', key, value: decodeUtf8(body.subarray(keyEnd + MIDDLE.length, -END.length)) }
-}
 
 function isPlainPutIn(view: DataView, from: number, to: number): boolean {
   const keyAt = from + START.length
