@@ -1,5 +1,5 @@
 import { constants, hostname } from 'node:os'
-import { type Citizen, type HeldLock, LEASE_TTL_MS, type LockStatus } from '@paxon/citizen'
+import type { Citizen, HeldLock, LockStatus } from '@paxon/citizen'
 import { PERMITS_MAX, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
@@ -13,7 +13,7 @@ import { dieOfSignal, onSignals } from '../signals.js'
 
 const settings = {
   ...citizenSettings,
-  ttl: value('if this machine dies, the lock becomes free after this time', duration, networkDefault(LEASE_TTL_MS)),
+  ttl: value('if this machine dies, the lock becomes free after this time', duration, networkDefault(10_000)),
   wait: value<number | null>('how long to wait while others hold the lock; 0s only tries', durationOrNone, {
     default: null,
     defaultText: 'as long as it takes',
