@@ -410,7 +410,9 @@ export class God {
     return Object.fromEntries([...this.addresses].filter(([name]) => isShown(name)))
   }
 
-  /** Forgets the oldest address that is of no use, if there are too many. The limit of connections bounds the others. */
+  /**
+   * Forgets the oldest address that is of no use, if there are too many. The limit of connections bounds the others.
+   */
   private makeRoom(): void {
     const [unused] = this.addresses.size < REMEMBERED_MAX ? [] : this.unusedNames()
     if (unused === undefined) return

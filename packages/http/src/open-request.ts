@@ -150,7 +150,8 @@ export class OpenRequest {
 
   /**
    * Begins an answer of lines.
-   * @param closes its connection ends with it. The `fetch` of Node then takes an answer that breaks off for a whole one.
+   * @param closes its connection ends with it. The `fetch` of Node then takes an answer that breaks off for a whole
+   * one.
    */
   beginStream(closes: boolean): void {
     this.isStream = true

@@ -4,8 +4,8 @@ import { HEAP_BYTES_MAX, SHARING_BYTES_MAX, shortLivedBytes } from './short-live
 /**
  * JSON straight from bytes and to bytes. Operations, questions and answers are small objects, for which the platform
  * takes longer to begin than to do the work, and it goes over a long value several times. The results are always those
- * of `JSON.parse` and `JSON.stringify`, which do whatever is not plain. With `JSON.parse` alone, a parliament passed 4 to
- * 9 % fewer writes under load.
+ * of `JSON.parse` and `JSON.stringify`, which do whatever is not plain. With `JSON.parse` alone, a parliament passed 4
+ * to 9 % fewer writes under load.
  *
  * "Plain" is JSON as this project mostly writes it: few values, no spaces, no escapes, only whole numbers from 0.
  */

@@ -38,8 +38,8 @@ export const warn = (_code: string, _message: string): void => {}
 export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
 /**
- * Starts work outside of the caller's async context, which timers, sockets and promises would inherit. Otherwise a trace
- * shows work for all callers below one request that has ended. Browsers have no such contexts.
+ * Starts work outside of the caller's async context, which timers, sockets and promises would inherit. Otherwise a
+ * trace shows work for all callers below one request that has ended. Browsers have no such contexts.
  * @internal
  */
 export const inBackground = <T>(start: () => T): T => start()

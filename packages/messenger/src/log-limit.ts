@@ -1,7 +1,9 @@
 import type { Clock } from './clocks.js'
 
 export interface LogRule {
-  /** A key gets `atOnce` lines in a row, or else 1, and after those one in each pause. Without a pause it gets no more. */
+  /**
+   * A key gets `atOnce` lines in a row, or else 1, and after those one in each pause. Without a pause it gets no more.
+   */
   readonly atOnce?: number
   readonly pauseMs?: number
   /** How many keys are remembered. Without this limit, a stranger with many addresses could fill the log. */

@@ -13,7 +13,10 @@ export interface ManyOptions {
   readonly onOutcome: (outcome: Outcome) => void
 }
 
-/** A run may take any time on a busy machine. A worker that gives no sign of progress for this long hangs, and is killed. */
+/**
+ * A run may take any time on a busy machine. A worker that gives no sign of progress for this long hangs, and is
+ * killed.
+ */
 const SILENT_MS = 120_000
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url))
 

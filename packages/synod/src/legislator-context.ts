@@ -162,15 +162,17 @@ export class LegislatorContext {
   }
 
   /**
-   * A sync has taken so long that hardly anything is accepted that needs another write. Otherwise the records that wait for the
-   * disk could fill the memory. The others repeat what was not accepted. The limit does not grow with the election
-   * time, so that a president learns of other slow disks before it finds its own too slow.
+   * A sync has taken so long that hardly anything is accepted that needs another write. Otherwise the records that wait
+   * for the disk could fill the memory. The others repeat what was not accepted. The limit does not grow with the
+   * election time, so that a president learns of other slow disks before it finds its own too slow.
    */
   get isStalled(): boolean {
     return this.stalledMs >= this.electionTime.usualMs / 2
   }
 
-  /** Votes may still join the batch behind a stalled sync, while it is short. So a write waits for two syncs at most. */
+  /**
+   * Votes may still join the batch behind a stalled sync, while it is short. So a write waits for two syncs at most.
+   */
   get hasRoomForVotes(): boolean {
     return !this.isStalled || this.position - this.synced < STALLED_RECORDS_MAX
   }

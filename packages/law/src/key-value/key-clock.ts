@@ -1,6 +1,7 @@
 /**
  * The clock by which keys end, from feature level 4 on. The law deletes no key by itself. The president decides when to
- * propose a sweep (priest/src/store/key-expiry-sweeper.ts), and that decree deletes the keys which are due by this clock.
+ * propose a sweep (priest/src/store/key-expiry-sweeper.ts), and that decree deletes the keys which are due by this
+ * clock.
  */
 
 /** One sweep moves the clock by so much at most, ms. A president sweeps more often while any key has a TTL. */

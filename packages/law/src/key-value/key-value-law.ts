@@ -227,7 +227,9 @@ export class KeyValueLaw implements Law {
     return moreBytes > 0 && bytes + this.leases.bytes + moreBytes > bytesMax ? memoryExceeded(bytesMax) : null
   }
 
-  /** A parliament from feature level 1 may have no memory limit. Leases and locks alone then keep to the default one. */
+  /**
+   * A parliament from feature level 1 may have no memory limit. Leases and locks alone then keep to the default one.
+   */
   private refusalForLeases(moreBytes: number): Reason | null {
     const { bytesMax, leases } = this
     if (this.level >= EXPIRY_LEVEL && leases.bytes + moreBytes <= LEASES_ROOM_BYTES) return null
@@ -254,7 +256,10 @@ export class KeyValueLaw implements Law {
     this.checkMemory()
   }
 
-  /** The counts are running totals, and a restored priest counts anew. If they drifted, priests would differ in refusals. */
+  /**
+   * The counts are running totals, and a restored priest counts anew. If they drifted, priests would differ in
+   * refusals.
+   */
   private checkMemory(): void {
     const { units, entries } = this
     const ofTexts = this.bytes - ENTRY_BYTES * entries.size - EXPIRY_BYTES * entries.expiringCount

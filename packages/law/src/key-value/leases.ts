@@ -176,7 +176,8 @@ export class Leases {
     const { lock, lease } = request
     const had = this.living.get(lease)?.locks.includes(lock) ? locks.placeOf(lock, lease) : undefined
     const held = had && locks.holderOf(lock, lease)
-    // A steal is a repetition only if the lease holds the lock alone. One of several holders must still evict the others.
+    // A steal is a repetition only if the lease holds the lock alone. One of several holders must still evict the
+    // others.
     if (request.op === 'steal') return held?.permits === 1 ? { token: held.token } : null
     if (had === undefined) return request.wait || locks.isFreeFor(lock, placeFor(request)) ? null : { token: null }
     // If a reader asked again as a writer and got its old token, it would write while others read.

@@ -44,7 +44,10 @@ const pipelined = new WeakMap<Socket, ServerResponse[]>()
 const waitingAt = (socket: Socket): ServerResponse[] =>
   pipelined.get(socket)?.filter((response) => response.socket === null && !response.writableFinished) ?? []
 
-/** One packet can hold thousands of requests, and Node would keep them all. @returns false if the connection is closed */
+/**
+ * One packet can hold thousands of requests, and Node would keep them all.
+ * @returns false if the connection is closed
+ */
 export function hasRoomFor({ socket }: IncomingMessage, response: ServerResponse): boolean {
   if (response.socket !== null) pipelined.delete(socket)
   else if (!socket.destroyed) {

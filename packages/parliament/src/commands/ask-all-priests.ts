@@ -10,7 +10,8 @@ import { secretFrom } from '../settings/shared-flags.js'
 
 /**
  * One line of `parliament status`. Of a priest that does not tell its status, only the address is known, and perhaps
- * the name. `absent`: it was made absent, and says no more than that. `unresolved`: its host name was not found in time.
+ * the name. `absent`: it was made absent, and says no more than that. `unresolved`: its host name was not found in
+ * time.
  */
 export type StatusLine =
   | (PriestStatus & { readonly present: boolean; readonly absent: boolean; readonly parliament: string | null })

@@ -121,7 +121,9 @@ async function passDecree(
   return reply?.type === 'error' ? { passed: false, code: reply.code, why: reply.message } : null
 }
 
-/** Asks a priest again, until it has synced and carried out the decree. When the time is over, its last answer counts. */
+/**
+ * Asks a priest again, until it has synced and carried out the decree. When the time is over, its last answer counts.
+ */
 async function statusAfter(
   trial: Trial,
   first: Promise<PriestAnswer> | undefined,

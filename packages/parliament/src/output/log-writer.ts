@@ -167,7 +167,8 @@ export class RollingFile implements Outlet {
     const old = this.fd
     // If somebody has let a log collector read the old file, it may read the next one too.
     const mode = Number(statOf(old).mode) & 0o777
-    // The path may be a pipe, such as /dev/stdout. A write that waits for its reader would keep the process from ending.
+    // The path may be a pipe, such as /dev/stdout. A write that waits for its reader would keep the process from
+    // ending.
     this.fd = openSync(this.path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, mode)
     this.from = 0
     closeSync(old)

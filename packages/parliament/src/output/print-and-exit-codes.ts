@@ -114,9 +114,9 @@ export function outliveReaders(): void {
 }
 
 /**
- * Lets writes to a pipe or a terminal fail instead of waiting. Node lets those to a terminal wait, and has no public way
- * to change that. A pipe shares this setting with other processes, which may reset it at any time, as Node does when it
- * ends.
+ * Lets writes to a pipe or a terminal fail instead of waiting. Node lets those to a terminal wait, and has no public
+ * way to change that. A pipe shares this setting with other processes, which may reset it at any time, as Node does
+ * when it ends.
  */
 export function unblock(stream: NodeJS.WriteStream & { readonly _handle?: { setBlocking?(is: boolean): void } }): void {
   stream._handle?.setBlocking?.(false)

@@ -1,7 +1,7 @@
 import { fileText, placeIn, quoted } from '@paxon/wire'
 
-// Reads JSON that a person has written: config files, transactions and imports. `JSON.parse` alone takes the last of two
-// equal keys in silence, and its messages quote the text, which may hold a token, often without saying where the
+// Reads JSON that a person has written: config files, transactions and imports. `JSON.parse` alone takes the last of
+// two equal keys in silence, and its messages quote the text, which may hold a token, often without saying where the
 // mistake is. `jsonc-parser` takes some 40 bytes of memory for each escape in a text, which is too much for an import.
 
 /** The reader calls itself for each level. */

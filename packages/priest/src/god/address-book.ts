@@ -16,8 +16,8 @@ export interface AddressUse {
 }
 
 /**
- * What a source is worth for one name. `fresh`: it has reason to think that the priest runs, so the address may take the
- * place of an older one. `hearsay`: the address only fills free room.
+ * What a source is worth for one name. `fresh`: it has reason to think that the priest runs, so the address may take
+ * the place of an older one. `hearsay`: the address only fills free room.
  */
 export type Trust = 'fresh' | 'hearsay' | 'none'
 

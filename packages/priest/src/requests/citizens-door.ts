@@ -30,7 +30,9 @@ import type { RequestTable } from './request-table.js'
 
 /** The most citizens connected to one priest; further connections are refused. */
 const CITIZENS_MAX = 1_024
-/** The most priests whose forwarded requests are answered. For one more, the first that waits for nothing is forgotten. */
+/**
+ * The most priests whose forwarded requests are answered. For one more, the first that waits for nothing is forgotten.
+ */
 const PRIESTS_MAX = 64
 
 /** The parts of a member that serve citizens. */

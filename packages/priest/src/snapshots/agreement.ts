@@ -15,9 +15,9 @@ export type Judgement =
   | 'open'
 
 /**
- * Which snapshots the other priests have. The digests of decrees and answers (law/digest-comparison.ts) do not see the state: a
- * value that was changed in memory shows only in a snapshot. So a snapshot counts only once a majority of the roll has
- * the same bytes.
+ * Which snapshots the other priests have. The digests of decrees and answers (law/digest-comparison.ts) do not see the
+ * state: a value that was changed in memory shows only in a snapshot. So a snapshot counts only once a majority of the
+ * roll has the same bytes.
  */
 export class SnapshotAgreement {
   private readonly me: Birth

@@ -162,7 +162,9 @@ export class ReplicaProgress {
     return slow !== 0 && !roll.isMajority(this.presentSeats(roll, () => true) & ~slow)
   }
 
-  /** The other priests may have a majority with quick disks. All count that are not known to be slow, present or not. */
+  /**
+   * The other priests may have a majority with quick disks. All count that are not known to be slow, present or not.
+   */
   othersMayBeQuick(roll: Roll): boolean {
     let others: SeatSet = 0
     for (const { name } of roll.seats) if (name !== this.context.me.name) others |= roll.seatNamed(name)
