@@ -8,10 +8,11 @@
  * - 3: the law is saved as snapshots, so that ledgers can be cut; and the key-value law has transactions, leases and
  *   locks.
  * - 4: priests can be added to the roll and removed from it; and the key-value law has keys that expire, and counters.
+ * - 5: the key-value law limits the memory of prefixes.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
-export const LATEST_LEVEL = 4
+export const LATEST_LEVEL = 5
 /** From this level on a decree can set the memory limit of the key-value law. */
 export const MEMORY_LIMIT_LEVEL = 2
 /** From this level on the key-value law has transactions. */
@@ -28,3 +29,5 @@ export const LOCK_MODES_LEVEL = 4
 export const EXPIRY_LEVEL = 4
 /** From this level on sessions and leases may have an owner, without which rights could not protect them. */
 export const RIGHTS_LEVEL = 4
+/** From this level on a decree can limit the memory of the keys with a prefix. */
+export const PREFIX_LIMITS_LEVEL = 5
