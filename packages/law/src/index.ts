@@ -1,6 +1,7 @@
 export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './control-characters.js'
 export * from './decree-json.js'
 export { countJsonFields, isCostlyJson, writeDecimal } from './encoding.js'
+export { exactJson, InexactJson, pathText } from './exact-json.js'
 export {
   type BallotNumber,
   type DecreeEnvelope,

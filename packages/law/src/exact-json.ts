@@ -1,0 +1,96 @@
+/** The limit is fixed, so that the size of a machine's stack never decides whether a value is refused. */
+const DEPTH_MAX = 256
+/** No decree has room for so many. It ends the walk over a few objects that refer to each other again and again. */
+const VALUES_MAX = 2_000_000
+
+/** JSON would change or drop a part of a value. */
+export class InexactJson extends TypeError {
+  /** The names and indexes that lead to the part. It is empty for the value itself. */
+  readonly path: readonly (string | number)[]
+
+  constructor(message: string, path: readonly (string | number)[]) {
+    super(message)
+    this.path = path
+  }
+}
+
+/**
+ * The JSON of a value that `JSON.parse` gives back as it was. Two changes are allowed, since `===` sees neither when
+ * the field is read: `-0` becomes `0`, and a property that is `undefined` is left out.
+ *
+ * @param what begins the error's message, such as `the value of "flags/dark"`
+ * @throws InexactJson for all else that JSON would change or drop
+ */
+export function exactJson(value: unknown, what: string): string {
+  const walk: Walk = { parents: [], path: [], valuesLeft: VALUES_MAX }
+  const fault = faultOf(value, walk)
+  if (fault === null) return JSON.stringify(value)
+  const path = walk.path.reverse()
+  throw new InexactJson(`${what} cannot be written as JSON: ${pathText(path) || 'it'} ${fault}`, path)
+}
+
+/** A path as a program would write it, such as `users[0].name`. A long one is cut. */
+export function pathText(path: readonly PropertyKey[]): string {
+  const steps = path.slice(0, 12).map((step, i) => {
+    if (typeof step !== 'string') return `[${String(step)}]`
+    return /^[a-z_$][\w$]{0,63}$/i.test(step)
+      ? `${i === 0 ? '' : '.'}${step}`
+      : `[${JSON.stringify(step.slice(0, 64))}]`
+  })
+  return steps.join('') + (path.length > steps.length ? '…' : '')
+}
+
+interface Walk {
+  readonly parents: object[]
+  /** It is filled only on the way back from a fault, so the last step comes first. */
+  readonly path: (string | number)[]
+  valuesLeft: number
+}
+
+/** @returns the end of a sentence about the first part that JSON cannot hold, or null if there is none */
+function faultOf(value: unknown, walk: Walk): string | null {
+  if (--walk.valuesLeft < 0) return `comes after ${VALUES_MAX} other values, which is too many`
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return null
+  if (typeof value === 'number') return Number.isFinite(value) ? null : `is ${value}`
+  if (value === undefined) return 'is undefined'
+  if (typeof value !== 'object') return `is a ${typeof value === 'bigint' ? 'BigInt' : typeof value}`
+  if (walk.parents.includes(value)) return 'refers to an object that contains it, which makes a circle'
+  if (walk.parents.length === DEPTH_MAX) return `is nested more than ${DEPTH_MAX} levels deep`
+  if (!isPlain(value)) return `is an instance of ${Object.getPrototypeOf(value).constructor?.name || 'a class'}`
+  if ('toJSON' in value && typeof value.toJSON === 'function') return 'has a method toJSON'
+  for (const symbol of Object.getOwnPropertySymbols(value)) {
+    if (Object.prototype.propertyIsEnumerable.call(value, symbol)) return 'has a symbol as a key'
+  }
+  walk.parents.push(value)
+  const fault = Array.isArray(value) ? faultInList(value, walk) : faultInObject(value as Record<string, unknown>, walk)
+  walk.parents.pop()
+  return fault
+}
+
+/** Prototypes are told by their shape, since another realm, such as a test under jest, has its own. */
+function isPlain(value: object): boolean {
+  const prototype: unknown = Object.getPrototypeOf(value)
+  if (Array.isArray(value)) return Array.isArray(prototype)
+  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null
+}
+
+function faultInList(list: readonly unknown[], walk: Walk): string | null {
+  for (let i = 0; i < list.length; i++) {
+    const fault = faultOf(list[i], walk)
+    if (fault === null) continue
+    walk.path.push(i)
+    return fault
+  }
+  return Object.values(list).length > list.length ? 'is a list that also has named properties' : null
+}
+
+function faultInObject(object: Record<string, unknown>, walk: Walk): string | null {
+  for (const name of Object.keys(object)) {
+    const field = object[name]
+    const fault = field === undefined ? null : faultOf(field, walk)
+    if (fault === null) continue
+    walk.path.push(name)
+    return fault
+  }
+  return null
+}
