@@ -1,34 +1,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { deleteBody, getQuestion, readDeleteAnswer, readGetAnswer } from '@paxon/law'
-import {
-  AuthenticatedNetwork,
-  type Clock,
-  checkOptionsOf,
-  hexOf,
-  inBackground,
-  missingMacReason,
-  platformMac,
-  systemClock,
-  type TlsTrust,
-  trusting,
-  WebSocketNetwork,
-} from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError, type PriestStatus, roundTripFrom } from '@paxon/wire'
-import { readBackup } from './backup.js'
-import type { Answer, Operation, RollReply, RollRequest } from './calls/call.js'
-import { decode, encode, type LawCalls, storedIn } from './calls/law-calls.js'
-import { type CallLimits, PendingCalls } from './calls/sending-and-retries.js'
-import { AddressBook, addressesFrom } from './connection/addresses.js'
-import { LastSeen } from './connection/last-seen.js'
-import type { SearchOptions } from './connection/priest-search.js'
-import { wholeMsOf } from './deadline.js'
-import { BODY_BYTES_MAX } from './defaults-and-limits.js'
+import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
+import type { PriestStatus } from '@paxon/wire'
+import type { Caller, Glance } from './calls/caller.js'
 import { closedError } from './errors.js'
+import { deleteKey, get } from './keys/get-and-delete.js'
 import {
   type Entry,
   type KeyEntry,
   type KeyRange,
-  type ListInquiry,
   type ListOptions,
   list,
   type Page,
@@ -51,15 +30,14 @@ import {
   increment,
   type KeyTtl,
   type PutOptions,
-  putWith,
+  put,
   type Swapped,
-  versionIn,
 } from './keys/put-cas-increment.js'
 import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
-import { type Change, type Updated, Updates } from './keys/updates.js'
-import { HandedLeases } from './locks/handed-leases.js'
-import { type Lease, type LeaseOptions, LeaseRenewer, leaseWishFrom } from './locks/lease-renewer.js'
+import type { Change, Updated } from './keys/updates.js'
+import type { HandedLeases } from './locks/handed-leases.js'
+import { type Lease, type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.js'
 import type { LockOptions } from './locks/lock-option-checks.js'
 import {
   type Freed,
@@ -70,35 +48,27 @@ import {
   lockStatus,
   type WhoseLock,
 } from './locks/lock-status.js'
-import { type HeldLock, type Leader, LockTaker } from './locks/locks.js'
-import { WebLockManager, type WebLocks } from './locks/web-locks.js'
+import type { HeldLock, Leader } from './locks/locks.js'
+import type { WebLocks } from './locks/web-locks.js'
 import {
   type CallOptions,
   type CitizenOptions,
   checkCall,
-  checkCitizenOptions,
   checkSignal,
-  deadlineFrom,
   type InquiryOptions,
-  levelFrom,
   OF_CITIZEN,
-  OF_INQUIRY,
-  parliamentFrom,
-  withPriestHere,
 } from './options.js'
+import { handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
 import {
   type ChangeRollOptions,
   OF_ROLL_CHANGE,
   ROLL_CHANGE_MS,
-  RollCall,
   type RollStatus,
   type RollWish,
 } from './roll-requests.js'
-import { type Times, timesFor } from './scaled-timeouts.js'
 import type { Mirror } from './watches/mirror.js'
-import { type LockEvent, OpenWatches, type Watched, type WatchOptions } from './watches/watch.js'
+import type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
-import { WatchFeed } from './watches/watch-feed.js'
 
 /**
  * A client of a parliament, for Node and browsers. Share one among all parts of a program. It needs to reach one
@@ -114,24 +84,8 @@ import { WatchFeed } from './watches/watch-feed.js'
  * citizen.close()
  */
 export class Citizen {
-  readonly #calls: PendingCalls
-  readonly #search: SearchOptions
-  readonly #lastSeen: LastSeen
-  readonly #defaultLimits: CallLimits
-  readonly #clock: Clock
-  readonly #times: Times
-  readonly #tls: ReturnType<typeof trusting>
-  readonly #lawCalls: LawCalls = {
-    petition: (build, options, read) => this.#petition(build, options, read),
-    inquiry: (build, options, read) => this.#inquiry(build, options, read),
-    deadlineMs: (given) => (given === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(given)),
-    times: () => this.#times,
-  }
-  readonly #leases: LeaseRenewer
-  readonly #locks: LockTaker
-  readonly #updates: Updates
-  readonly #watches: OpenWatches
-  readonly #randomHex: (bytes: number) => string
+  readonly #parts: Parts
+  readonly #calls: Caller
   #webLocks: WebLocks | null = null
   #disposed: Promise<void> | null = null
 
@@ -142,38 +96,8 @@ export class Citizen {
    * cannot prove a secret; `BAD_REQUEST` for any other invalid or misspelt option
    */
   constructor(given: CitizenOptions) {
-    checkCitizenOptions(given)
-    const options = withPriestHere(given)
-    const clock = withTimersInBackground(options.clock ?? systemClock)
-    const { at, chance = Math.random, learn = true, followRestore = false } = options
-    const times = timesFor(roundTripFrom(options.roundTripMs))
-    this.#times = times
-    const { deadlineMs = times.deadlineMs } = options
-    this.#defaultLimits = { deadlineMs: deadlineFrom(deadlineMs) }
-    this.#lastSeen = new LastSeen(parliamentFrom(options.parliament))
-    const book = new AddressBook(addressesFrom(at))
-    const { secret = null, randomHex = platformRandomHex } = options
-    const lack = secret === null ? null : missingMacReason()
-    if (lack !== null) throw new ParliamentError('USAGE', lack)
-    this.#tls = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
-    const network = new AuthenticatedNetwork(this.#tls, { secret, clock, randomHex, mac: platformMac })
-    const environment = { network, clock, times, chance, learn, followRestore, book, lastSeen: this.#lastSeen }
-    this.#search = environment
-    this.#calls = new PendingCalls(environment)
-    this.#watches = new OpenWatches({
-      feed: new WatchFeed(environment),
-      clock,
-      times,
-      deadlineMs: this.#lawCalls.deadlineMs,
-      inquiry: this.#lawCalls.inquiry,
-      list: this.#list,
-      lastSeen: () => this.#lastSeen.decree,
-    })
-    this.#clock = clock
-    this.#randomHex = randomHex
-    this.#updates = new Updates(this, this.#lawCalls, clock, chance)
-    this.#leases = new LeaseRenewer(this.#lawCalls, clock, (lease, lock) => this.#locks.unclaimed(lease, lock))
-    this.#locks = new LockTaker(this.#lawCalls, clock, this.#leases, this.#watches)
+    this.#parts = partsFor(this, given)
+    this.#calls = this.#parts.calls
   }
 
   /**
@@ -191,8 +115,7 @@ export class Citizen {
     checkSignal(signal)
     const citizen = new Citizen(ofCitizen)
     try {
-      const limits = citizen.#limits(options)
-      await new Promise<void>((done, fail) => citizen.#calls.add({ kind: 'connect', done }, limits, fail))
+      await citizen.#calls.connect(options)
       return citizen
     } catch (error) {
       citizen.close()
@@ -211,10 +134,7 @@ export class Citizen {
    * @example const { version } = await citizen.put('colour', 'green')
    */
   put(key: string, value: string, options?: PutOptions & KeyTtl): Promise<Put> {
-    const body = () => putWith(key, value, options)
-    return this.#petition(body, options, ({ decree, body: answer }) => {
-      return { decree, version: versionIn(answer, options) }
-    })
+    return put(this.#calls, key, value, options)
   }
 
   /**
@@ -223,13 +143,7 @@ export class Citizen {
    * @example const { deleted } = await citizen.delete('colour')
    */
   delete(key: string, options?: CallOptions): Promise<Deleted> {
-    const body = () => {
-      checkCall('delete', options)
-      return encode(() => deleteBody(key), { key })
-    }
-    return this.#petition(body, options, ({ decree, body: answer }) => {
-      return { decree, deleted: decode(readDeleteAnswer, answer, 'unknown').deleted }
-    })
+    return deleteKey(this.#calls, key, options)
   }
 
   /**
@@ -251,7 +165,7 @@ export class Citizen {
    * @example const { deleted } = await citizen.deletePrefix('flags/')
    */
   deletePrefix(prefix: string, options?: CallOptions): Promise<PrefixDeleted> {
-    return deletePrefix(this.#lawCalls, prefix, options)
+    return deletePrefix(this.#calls, prefix, options)
   }
 
   /**
@@ -264,7 +178,7 @@ export class Citizen {
    * @example const { ok, value } = await citizen.cas('leader', { ifAbsent: true, to: 'ada' })
    */
   cas(key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
-    return cas(this.#lawCalls, key, change, options)
+    return cas(this.#calls, key, change, options)
   }
 
   /**
@@ -275,7 +189,7 @@ export class Citizen {
    * @example const { value } = await citizen.increment('rate/ada', { ttlMs: 1_000 })
    */
   increment(key: string, options?: IncrementOptions): Promise<Incremented> {
-    return increment(this.#lawCalls, key, options)
+    return increment(this.#calls, key, options)
   }
 
   /**
@@ -286,14 +200,7 @@ export class Citizen {
    * @example const { value } = await citizen.get('colour', { level: 'local' })
    */
   get(key: string, options?: InquiryOptions): Promise<Got> {
-    const question = () => {
-      checkCall('get', options, OF_INQUIRY)
-      return encode(() => getQuestion(key), { key })
-    }
-    return this.#inquiry(question, options, ({ decree, by, body: answer }) => {
-      const got = decode(readGetAnswer, answer, 'none')
-      return Object.assign({ decree }, storedIn(got), got.lease === undefined ? { by } : { lease: got.lease, by })
-    })
+    return get(this.#calls, key, options)
   }
 
   /**
@@ -307,7 +214,7 @@ export class Citizen {
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
    */
   update(key: string, change: Change, options?: PutOptions): Promise<Updated> {
-    return this.#updates.update(key, change, options)
+    return this.#parts.updates.update(key, change, options)
   }
 
   /**
@@ -324,7 +231,7 @@ export class Citizen {
     request: TransactRequest<Then, Else>,
     options?: CallOptions,
   ): Promise<Transacted<Then, Else>> {
-    return transact(this.#lawCalls, request, options)
+    return transact(this.#calls, request, options)
   }
 
   /**
@@ -336,8 +243,8 @@ export class Citizen {
    * await citizen.put('nodes/a', 'http://10.0.0.1', { lease })
    */
   async lease(options?: LeaseOptions): Promise<Lease> {
-    const { ttlMs, limits } = leaseWishFrom(this.#times, options)
-    return await this.#leases.begin(ttlMs, limits)
+    const { ttlMs, limits } = leaseWishFrom(this.#calls.times(), options)
+    return await this.#parts.leases.begin(ttlMs, limits)
   }
 
   /**
@@ -354,7 +261,7 @@ export class Citizen {
    * })
    */
   lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T> {
-    return this.#locks.lock(name, work, options)
+    return this.#parts.locks.lock(name, work, options)
   }
 
   /**
@@ -367,7 +274,7 @@ export class Citizen {
   acquire(name: string, options?: LockOptions & { readonly waitMs?: undefined }): Promise<HeldLock>
   acquire(name: string, options?: LockOptions): Promise<HeldLock | null>
   acquire(name: string, options?: LockOptions): Promise<HeldLock | null> {
-    return this.#locks.acquire(name, options)
+    return this.#parts.locks.acquire(name, options)
   }
 
   /**
@@ -376,14 +283,7 @@ export class Citizen {
    * @example await citizen.locks.request('printer', { ifAvailable: true }, (lock) => console.log(lock?.token))
    */
   get locks(): WebLocks {
-    this.#webLocks ??= new WebLockManager({
-      locks: this.#locks,
-      list: (what) => this.listLocks(what),
-      clock: this.#clock,
-      deadlineMs: this.#defaultLimits.deadlineMs,
-      times: this.#times,
-      clientId: this.#randomHex(16),
-    })
+    this.#webLocks ??= webLocksOf(this.#parts, (what) => this.listLocks(what))
     return this.#webLocks
   }
 
@@ -395,7 +295,7 @@ export class Citizen {
    * @example for await (const leader of citizen.leaders('scheduler')) console.log(leader?.value ?? 'nobody')
    */
   leaders(name: string, options?: CallOptions): AsyncIterableIterator<Leader | null> {
-    return this.#locks.leaders(name, options)
+    return this.#parts.locks.leaders(name, options)
   }
 
   /**
@@ -404,7 +304,7 @@ export class Citizen {
    * @example const { holders } = await citizen.lockStatus('jobs/nightly')
    */
   lockStatus(name: string, options?: InquiryOptions): Promise<LockStatus> {
-    return lockStatus(this.#lawCalls, name, options)
+    return lockStatus(this.#calls, name, options)
   }
 
   /**
@@ -416,7 +316,7 @@ export class Citizen {
     what?: { readonly prefix?: string | undefined },
     options?: CallOptions,
   ): AsyncIterableIterator<ListedLock, undefined> {
-    return listLocks(this.#list, what, options)
+    return listLocks(this.#calls.list, what, options)
   }
 
   /**
@@ -429,7 +329,7 @@ export class Citizen {
    * if (holder !== undefined) await citizen.freeLock('jobs/nightly', { token: holder.token, lease: holder.lease })
    */
   freeLock(name: string, whose: WhoseLock, options?: CallOptions): Promise<Freed> {
-    return freeLock(this.#lawCalls, name, whose, options)
+    return freeLock(this.#calls, name, whose, options)
   }
 
   /**
@@ -441,7 +341,7 @@ export class Citizen {
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry, undefined>
   list(what: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry, undefined> {
-    return list(this.#list, what, options)
+    return list(this.#calls.list, what, options)
   }
 
   /**
@@ -454,7 +354,7 @@ export class Citizen {
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what: KeyRange, options?: PageOptions): Promise<Page>
   page(what: KeyRange, options?: PageOptions): Promise<Page> {
-    return page(this.#list, what, options)
+    return page(this.#calls.list, what, options)
   }
 
   /**
@@ -468,7 +368,7 @@ export class Citizen {
    * }
    */
   watch(what: Watched, options?: WatchOptions): AsyncIterableIterator<WatchEvent, undefined> {
-    return this.#watches.watch(what, options)
+    return this.#parts.watches.watch(what, options)
   }
 
   /**
@@ -482,7 +382,7 @@ export class Citizen {
    * console.log(config.get('config/log'), config.inTouch)
    */
   mirror(what: Watched, options?: CallOptions): Mirror {
-    return this.#watches.mirror(what, options)
+    return this.#parts.watches.mirror(what, options)
   }
 
   /**
@@ -490,7 +390,7 @@ export class Citizen {
    * @internal
    */
   watchLock(name: string, options?: Pick<WatchOptions, 'signal'>): AsyncIterableIterator<LockEvent, undefined> {
-    return this.#watches.watchLock(name, options)
+    return this.#parts.watches.watchLock(name, options)
   }
 
   /**
@@ -498,9 +398,7 @@ export class Citizen {
    * @internal
    */
   static handed(citizen: Citizen): HandedLeases {
-    const locksOver = (leases: LeaseRenewer) =>
-      new LockTaker(citizen.#lawCalls, citizen.#clock, leases, citizen.#watches)
-    return new HandedLeases(citizen.#lawCalls, citizen.#clock, locksOver, citizen.#list)
+    return handedLeasesOf(citizen.#parts)
   }
 
   /**
@@ -511,7 +409,7 @@ export class Citizen {
    * @example await citizen.limitMemory(512 * 1024 * 1024)
    */
   limitMemory(bytes: number, options?: CallOptions): Promise<MemoryLimited> {
-    return limitMemory(this.#lawCalls, this.#search, bytes, options)
+    return limitMemory(this.#calls, this.#parts.search, bytes, options)
   }
 
   /**
@@ -521,13 +419,7 @@ export class Citizen {
    * @example const { answer } = await citizen.propose(new TextEncoder().encode('{"to":"bob","amount":30}'))
    */
   propose(body: Uint8Array, options?: CallOptions): Promise<Proposed> {
-    // The answer is copied: it is a view of the whole frame, which would stay in memory with it.
-    const read = ({ decree, body: answer }: Answer) => ({ decree, answer: answer.slice() })
-    const copy = () => {
-      checkCall('propose', options)
-      return copyOf(body)
-    }
-    return this.#petition(copy, options, read)
+    return this.#calls.propose(body, options)
   }
 
   /**
@@ -537,12 +429,7 @@ export class Citizen {
    * @example const { answer } = await citizen.inquire(new TextEncoder().encode('{"account":"ada"}'))
    */
   inquire(question: Uint8Array, options?: InquiryOptions): Promise<Inquired> {
-    const read = ({ decree, by, body: answer }: Answer) => ({ decree, by, answer: answer.slice() })
-    const copy = () => {
-      checkCall('inquire', options, OF_INQUIRY)
-      return copyOf(question)
-    }
-    return this.#inquiry(copy, options, read)
+    return this.#calls.inquire(question, options)
   }
 
   /**
@@ -553,25 +440,15 @@ export class Citizen {
    */
   async status(options?: CallOptions): Promise<PriestStatus> {
     checkCall('status', options)
-    const limits = this.#limits(options)
-    return new Promise((done, fail) => this.#calls.add({ kind: 'status', done }, limits, fail))
+    return await this.#calls.status(options)
   }
 
   /**
    * Tells the chamber page the status and the last decrees of a priest.
    * @internal
    */
-  static glance(
-    citizen: Citizen,
-    options: CallOptions,
-  ): Promise<{ status: PriestStatus; decrees: [number: number, text: string][] | undefined }> {
-    return new Promise((resolve, fail) =>
-      citizen.#calls.add(
-        { kind: 'status', decrees: true, done: (status, decrees) => resolve({ status, decrees }) },
-        citizen.#limits(options),
-        fail,
-      ),
-    )
+  static glance(citizen: Citizen, options: CallOptions): Promise<Glance> {
+    return citizen.#calls.glance(options)
   }
 
   /**
@@ -581,7 +458,7 @@ export class Citizen {
    */
   async roll(options?: CallOptions): Promise<RollStatus> {
     checkCall('roll', options)
-    return await this.#rollCall(options).read()
+    return await this.#calls.aboutRoll(options).read()
   }
 
   /**
@@ -594,7 +471,7 @@ export class Citizen {
    */
   async changeRoll(wish: RollWish, options?: ChangeRollOptions): Promise<RollStatus> {
     checkCall('changeRoll', options, OF_ROLL_CHANGE)
-    return await this.#rollCall(options, ROLL_CHANGE_MS).change(wish, this.#defaultLimits.deadlineMs, options?.onWait)
+    return await this.#calls.aboutRoll(options, ROLL_CHANGE_MS).change(wish, this.#calls.deadlineMs(), options?.onWait)
   }
 
   /**
@@ -604,7 +481,7 @@ export class Citizen {
    */
   async cancelRollChange(options?: CallOptions): Promise<RollStatus & { readonly cancelled: boolean }> {
     checkCall('cancelRollChange', options)
-    return await this.#rollCall(options).cancel()
+    return await this.#calls.aboutRoll(options).cancel()
   }
 
   /**
@@ -614,16 +491,7 @@ export class Citizen {
    */
   async preside(name: string, options?: CallOptions): Promise<RollStatus> {
     checkCall('preside', options)
-    return await this.#rollCall(options).preside(name)
-  }
-
-  #rollCall(options: CallOptions | undefined, defaultMs?: number): RollCall {
-    const { signal, deadlineMs } = this.#limits(options)
-    const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
-      new Promise<RollReply>((done, fail) => {
-        this.#calls.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
-      })
-    return new RollCall(ask, this.#clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)
+    return await this.#calls.aboutRoll(options).preside(name)
   }
 
   /**
@@ -636,23 +504,12 @@ export class Citizen {
    * await writeFile('island.backup', citizen.backup())
    */
   backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
-    return readBackup({
-      status: () => {
-        checkCall('backup', options)
-        return this.status({ signal: options?.signal, deadlineMs: options?.deadlineMs })
-      },
-      call: (build, leastMs = 0) =>
-        new Promise((done, fail) => {
-          const deadlineMs = options?.deadlineMs ?? Math.max(leastMs, this.#defaultLimits.deadlineMs)
-          const limits = this.#limits({ ...options, deadlineMs })
-          this.#calls.add(build(done), limits, fail)
-        }),
-    })
+    return this.#calls.backup(options)
   }
 
   /** Replaces the authorities that new connections trust. @throws ParliamentError `USAGE` if `ca` is invalid */
   setTls(tls: TlsTrust): void {
-    this.#tls.set(tls)
+    this.#parts.tls.set(tls)
   }
 
   /**
@@ -660,8 +517,8 @@ export class Citizen {
    * and later ones reject with `CLOSED`. Locks and leases stay for their `ttlMs`, so give them back first.
    */
   close(): void {
-    this.#leases.close(closedError('none'))
-    this.#watches.close()
+    this.#parts.leases.close(closedError('none'))
+    this.#parts.watches.close()
     this.#calls.close()
   }
 
@@ -672,89 +529,8 @@ export class Citizen {
    * await client.acquire('jobs/nightly')
    */
   [Symbol.asyncDispose](): Promise<void> {
-    const deadlineMs = Math.min(this.#defaultLimits.deadlineMs, this.#times.deadlineMs)
-    this.#disposed ??= this.#leases.endAll(closedError('none'), deadlineMs).then(() => this.close())
+    const deadlineMs = Math.min(this.#calls.deadlineMs(), this.#calls.times().deadlineMs)
+    this.#disposed ??= this.#parts.leases.endAll(closedError('none'), deadlineMs).then(() => this.close())
     return this.#disposed
   }
-
-  /** This is no async function, since a second promise would cost as much as the rest of the call. */
-  #petition<T>(build: () => Uint8Array, options: CallOptions | undefined, read: (answer: Answer) => T): Promise<T> {
-    return new Promise((resolve, fail) => {
-      const body = checkedBytes(build())
-      const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
-      this.#calls.add({ kind: 'petition', body, done }, this.#limits(options), fail)
-    })
-  }
-
-  readonly #list: ListInquiry = (build, options, copy, read) => {
-    if (copy === null) return this.#inquiry(build, options, read, { keep: true })
-    return this.#inquiry(build, options, read, { copy })
-  }
-
-  #inquiry<T>(
-    build: () => Uint8Array,
-    options: InquiryOptions | undefined,
-    read: (answer: Answer) => T,
-    pages?: Extract<Operation, { kind: 'inquiry' }>['pages'],
-  ): Promise<T> {
-    return new Promise((resolve, fail) => {
-      const question = checkedBytes(build())
-      const limits = this.#limits(options)
-      let level = levelFrom(options)
-      const { decree: lastSeen } = this.#lastSeen
-      let seen = Math.max(lastSeen, options?.atLeast ?? 0)
-      const hasSeen = seen > 0 && seen === lastSeen
-      // Only one priest keeps the state of a later page, and that state may be older than what the citizen has seen.
-      if (pages !== undefined && 'copy' in pages) [level, seen] = ['local', 0]
-      const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
-      this.#calls.add({ kind: 'inquiry', question, level, seen, hasSeen, pages, done }, limits, fail)
-    })
-  }
-
-  #limits(options?: CallOptions): CallLimits {
-    if (options === undefined) return this.#defaultLimits
-    const { signal, deadlineMs } = options
-    const ms = deadlineMs === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(deadlineMs)
-    return { signal, deadlineMs: ms, wholeMs: wholeMsOf(options) }
-  }
-}
-
-/** One timer serves many calls, so it must not keep the async context of the call that has set it. */
-const withTimersInBackground = (clock: Clock): Clock => ({
-  now: () => clock.now(),
-  ...(clock.wallNow && { wallNow: clock.wallNow.bind(clock) }),
-  after: (ms, call) => inBackground(() => clock.after(ms, call)),
-})
-
-const platformRandomHex = (bytes: number): string => hexOf(globalThis.crypto.getRandomValues(new Uint8Array(bytes)))
-
-/** Resolves with what `read` finds in the answer, or fails with what it throws. */
-function settleWith<T>(
-  read: (answer: Answer) => T,
-  answer: Answer,
-  resolve: (found: T) => void,
-  fail: (why: unknown) => void,
-): unknown {
-  try {
-    resolve(read(answer))
-    return null
-  } catch (error) {
-    fail(error)
-    return error
-  }
-}
-
-/** The bytes are sent later, and again at each retry. The caller may have changed its array by then. */
-const copyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(checkedBytes(bytes))
-
-/** A priest that got wrong bytes would close the connection, and so end other calls too. */
-function checkedBytes(bytes: Uint8Array): Uint8Array {
-  // Not `instanceof`: under jsdom, TextEncoder makes arrays of another realm.
-  if (!ArrayBuffer.isView(bytes) || bytes[Symbol.toStringTag] !== 'Uint8Array')
-    throw badRequest(`A body or question is a Uint8Array, and not ${nameValue(bytes)}: encode it with TextEncoder.`)
-  if (bytes.length <= BODY_BYTES_MAX) return bytes
-  throw new ParliamentError(
-    'TOO_LARGE',
-    `A body or question has ${BODY_BYTES_MAX} bytes at most; this has ${bytes.length}.`,
-  )
 }

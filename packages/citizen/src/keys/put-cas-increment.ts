@@ -16,6 +16,7 @@ import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom, store
 import { limitsIn } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import type { Put } from './results.js'
 import { transact } from './transactions.js'
 
 // The calls that write one key, with a lease, a time to live, or neither.
@@ -84,8 +85,13 @@ const ADVICE = new Map(TTL_NAMES.map((name) => [name, TTL_ADVICE]))
 const expires = (options: (PutOptions & KeyTtl) | undefined): boolean =>
   options?.ttlMs !== undefined && options.lease === undefined
 
+export function put(calls: LawCalls, key: string, value: string, options?: PutOptions & KeyTtl): Promise<Put> {
+  const body = () => putWith(key, value, options)
+  return calls.petition(body, options, ({ decree, body: answer }) => ({ decree, version: versionIn(answer, options) }))
+}
+
 /** The body of a `put`. @throws ParliamentError BAD_REQUEST, TOO_LARGE */
-export function putWith(key: string, value: string, options?: PutOptions & KeyTtl): Uint8Array {
+function putWith(key: string, value: string, options?: PutOptions & KeyTtl): Uint8Array {
   if (options === undefined) return encode(() => putBody(key, value), { key, value })
   if (expires(options)) {
     checkCall('put', options, OF_EXPIRING_PUT)
@@ -99,7 +105,7 @@ export function putWith(key: string, value: string, options?: PutOptions & KeyTt
 }
 
 /** The version in the answer to {@link putWith}. @throws ParliamentError if the law has refused it */
-export const versionIn = (answer: Uint8Array, options: (PutOptions & KeyTtl) | undefined): number =>
+const versionIn = (answer: Uint8Array, options: (PutOptions & KeyTtl) | undefined): number =>
   (expires(options) ? resultIn(answer) : decode(readPutAnswer, answer, 'unknown')).version
 
 /** Adds to a counter. @throws ParliamentError in its promise */

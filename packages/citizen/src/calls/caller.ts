@@ -1,0 +1,175 @@
+import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
+import { readBackup } from '../backup.js'
+import { wholeMsOf } from '../deadline.js'
+import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
+import type { ListInquiry } from '../keys/list.js'
+import type { Inquired, Proposed } from '../keys/results.js'
+import { type CallOptions, checkCall, deadlineFrom, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
+import { RollCall } from '../roll-requests.js'
+import type { Times } from '../scaled-timeouts.js'
+import type { Answer, Operation, RollReply, RollRequest } from './call.js'
+import type { LawCalls } from './law-calls.js'
+import { type CallLimits, PendingCalls } from './sending-and-retries.js'
+
+type Environment = ConstructorParameters<typeof PendingCalls>[0]
+
+/** The status and the last decrees of a priest. */
+export interface Glance {
+  status: PriestStatus
+  decrees: [number: number, text: string][] | undefined
+}
+
+/**
+ * Turns each kind of request into a pending call with its deadline, and gives a promise of the answer. What `LawCalls`
+ * names is bound, since the parts of a citizen hand it on.
+ */
+export class Caller implements LawCalls {
+  readonly #environment: Environment
+  readonly #pending: PendingCalls
+  readonly #defaultLimits: CallLimits
+
+  constructor(environment: Environment, deadlineMs: number) {
+    this.#environment = environment
+    this.#pending = new PendingCalls(environment)
+    this.#defaultLimits = { deadlineMs }
+  }
+
+  readonly deadlineMs = (given?: number): number =>
+    given === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(given)
+
+  readonly times = (): Times => this.#environment.times
+
+  /** This is no async function, since a second promise would cost as much as the rest of the call. */
+  readonly petition = <T>(
+    build: () => Uint8Array,
+    options: CallOptions | undefined,
+    read: (answer: Answer) => T,
+  ): Promise<T> =>
+    new Promise((resolve, fail) => {
+      const body = checkedBytes(build())
+      const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
+      this.#pending.add({ kind: 'petition', body, done }, this.#limits(options), fail)
+    })
+
+  readonly inquiry = <T>(
+    build: () => Uint8Array,
+    options: InquiryOptions | undefined,
+    read: (answer: Answer) => T,
+    pages?: Extract<Operation, { kind: 'inquiry' }>['pages'],
+  ): Promise<T> =>
+    new Promise((resolve, fail) => {
+      const question = checkedBytes(build())
+      const limits = this.#limits(options)
+      let level = levelFrom(options)
+      const { decree: lastSeen } = this.#environment.lastSeen
+      let seen = Math.max(lastSeen, options?.atLeast ?? 0)
+      const hasSeen = seen > 0 && seen === lastSeen
+      // Only one priest keeps the state of a later page, and that state may be older than what the citizen has seen.
+      if (pages !== undefined && 'copy' in pages) [level, seen] = ['local', 0]
+      const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
+      this.#pending.add({ kind: 'inquiry', question, level, seen, hasSeen, pages, done }, limits, fail)
+    })
+
+  readonly list: ListInquiry = (build, options, copy, read) =>
+    this.inquiry(build, options, read, copy === null ? { keep: true } : { copy })
+
+  propose(body: Uint8Array, options?: CallOptions): Promise<Proposed> {
+    // The answer is copied: it is a view of the whole frame, which would stay in memory with it.
+    const read = ({ decree, body: answer }: Answer) => ({ decree, answer: answer.slice() })
+    const copy = () => {
+      checkCall('propose', options)
+      return copyOf(body)
+    }
+    return this.petition(copy, options, read)
+  }
+
+  inquire(question: Uint8Array, options?: InquiryOptions): Promise<Inquired> {
+    const read = ({ decree, by, body: answer }: Answer) => ({ decree, by, answer: answer.slice() })
+    const copy = () => {
+      checkCall('inquire', options, OF_INQUIRY)
+      return copyOf(question)
+    }
+    return this.inquiry(copy, options, read)
+  }
+
+  connect(options: CallOptions): Promise<void> {
+    return new Promise((done, fail) => this.#pending.add({ kind: 'connect', done }, this.#limits(options), fail))
+  }
+
+  status(options?: CallOptions): Promise<PriestStatus> {
+    return new Promise((done, fail) => this.#pending.add({ kind: 'status', done }, this.#limits(options), fail))
+  }
+
+  glance(options: CallOptions): Promise<Glance> {
+    return new Promise((resolve, fail) =>
+      this.#pending.add(
+        { kind: 'status', decrees: true, done: (status, decrees) => resolve({ status, decrees }) },
+        this.#limits(options),
+        fail,
+      ),
+    )
+  }
+
+  aboutRoll(options: CallOptions | undefined, defaultMs?: number): RollCall {
+    const { signal, deadlineMs } = this.#limits(options)
+    const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
+      new Promise<RollReply>((done, fail) => {
+        this.#pending.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
+      })
+    return new RollCall(ask, this.#environment.clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)
+  }
+
+  backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
+    return readBackup({
+      status: () => {
+        checkCall('backup', options)
+        return this.status({ signal: options?.signal, deadlineMs: options?.deadlineMs })
+      },
+      call: (build, leastMs = 0) =>
+        new Promise((done, fail) => {
+          const deadlineMs = options?.deadlineMs ?? Math.max(leastMs, this.#defaultLimits.deadlineMs)
+          this.#pending.add(build(done), this.#limits({ ...options, deadlineMs }), fail)
+        }),
+    })
+  }
+
+  close(): void {
+    this.#pending.close()
+  }
+
+  #limits(options?: CallOptions): CallLimits {
+    if (options === undefined) return this.#defaultLimits
+    return { signal: options.signal, deadlineMs: this.deadlineMs(options.deadlineMs), wholeMs: wholeMsOf(options) }
+  }
+}
+
+/** Resolves with what `read` finds in the answer, or fails with what it throws. */
+function settleWith<T>(
+  read: (answer: Answer) => T,
+  answer: Answer,
+  resolve: (found: T) => void,
+  fail: (why: unknown) => void,
+): unknown {
+  try {
+    resolve(read(answer))
+    return null
+  } catch (error) {
+    fail(error)
+    return error
+  }
+}
+
+/** The bytes are sent later, and again at each retry. The caller may have changed its array by then. */
+const copyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(checkedBytes(bytes))
+
+/** A priest that got wrong bytes would close the connection, and so end other calls too. */
+function checkedBytes(bytes: Uint8Array): Uint8Array {
+  // Not `instanceof`: under jsdom, TextEncoder makes arrays of another realm.
+  if (!ArrayBuffer.isView(bytes) || bytes[Symbol.toStringTag] !== 'Uint8Array')
+    throw badRequest(`A body or question is a Uint8Array, and not ${nameValue(bytes)}: encode it with TextEncoder.`)
+  if (bytes.length <= BODY_BYTES_MAX) return bytes
+  throw new ParliamentError(
+    'TOO_LARGE',
+    `A body or question has ${BODY_BYTES_MAX} bytes at most; this has ${bytes.length}.`,
+  )
+}

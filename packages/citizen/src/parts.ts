@@ -1,0 +1,90 @@
+import {
+  AuthenticatedNetwork,
+  type Clock,
+  hexOf,
+  inBackground,
+  missingMacReason,
+  platformMac,
+  systemClock,
+  trusting,
+  WebSocketNetwork,
+} from '@paxon/messenger'
+import { ParliamentError, roundTripFrom } from '@paxon/wire'
+import { Caller } from './calls/caller.js'
+import { AddressBook, addressesFrom } from './connection/addresses.js'
+import { LastSeen } from './connection/last-seen.js'
+import type { SearchOptions } from './connection/priest-search.js'
+import { Updates } from './keys/updates.js'
+import { HandedLeases } from './locks/handed-leases.js'
+import { LeaseRenewer } from './locks/lease-renewer.js'
+import { LockTaker } from './locks/locks.js'
+import { WebLockManager, type WebLocks } from './locks/web-locks.js'
+import { type CitizenOptions, checkCitizenOptions, deadlineFrom, parliamentFrom, withPriestHere } from './options.js'
+import { timesFor } from './scaled-timeouts.js'
+import { OpenWatches } from './watches/watch.js'
+import { WatchFeed } from './watches/watch-feed.js'
+
+/** What a citizen is made of. */
+export interface Parts {
+  readonly calls: Caller
+  readonly search: SearchOptions
+  readonly clock: Clock
+  readonly tls: ReturnType<typeof trusting>
+  readonly leases: LeaseRenewer
+  readonly locks: LockTaker
+  readonly updates: Updates
+  readonly watches: OpenWatches
+  readonly randomHex: (bytes: number) => string
+}
+
+/** Checks the options of a citizen, and builds its parts. Nothing connects yet. */
+export function partsFor(citizen: ConstructorParameters<typeof Updates>[0], given: CitizenOptions): Parts {
+  checkCitizenOptions(given)
+  const options = withPriestHere(given)
+  const clock = withTimersInBackground(options.clock ?? systemClock)
+  const { at, chance = Math.random, learn = true, followRestore = false } = options
+  const times = timesFor(roundTripFrom(options.roundTripMs))
+  const { deadlineMs: givenMs = times.deadlineMs } = options
+  const defaultMs = deadlineFrom(givenMs)
+  const lastSeen = new LastSeen(parliamentFrom(options.parliament))
+  const book = new AddressBook(addressesFrom(at))
+  const { secret = null, randomHex = platformRandomHex } = options
+  const lack = secret === null ? null : missingMacReason()
+  if (lack !== null) throw new ParliamentError('USAGE', lack)
+  const tls = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
+  const network = new AuthenticatedNetwork(tls, { secret, clock, randomHex, mac: platformMac })
+  const search = { network, clock, times, chance, learn, followRestore, book, lastSeen }
+  const calls = new Caller(search, defaultMs)
+  const { deadlineMs, inquiry, list } = calls
+  const feed = new WatchFeed(search)
+  const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen: () => lastSeen.decree })
+  const updates = new Updates(citizen, calls, clock, chance)
+  const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
+  const locks = new LockTaker(calls, clock, leases, watches)
+  return { calls, search, clock, tls, leases, locks, updates, watches, randomHex }
+}
+
+export const webLocksOf = (
+  { locks, clock, calls, randomHex }: Parts,
+  list: ConstructorParameters<typeof WebLockManager>[0]['list'],
+): WebLocks =>
+  new WebLockManager({
+    locks,
+    list,
+    clock,
+    deadlineMs: calls.deadlineMs(),
+    times: calls.times(),
+    clientId: randomHex(16),
+  })
+
+export const handedLeasesOf = ({ calls, clock, watches }: Parts): HandedLeases =>
+  new HandedLeases(calls, clock, (leases) => new LockTaker(calls, clock, leases, watches), calls.list)
+
+/** One timer serves many calls, so it must not keep the async context of the call that has set it. */
+const withTimersInBackground = (clock: Clock): Clock => ({
+  now: () => clock.now(),
+  ...(clock.wallNow && { wallNow: clock.wallNow.bind(clock) }),
+  after: (ms, call) => inBackground(() => clock.after(ms, call)),
+})
+
+const platformRandomHex = (bytes: number): string => hexOf(globalThis.crypto.getRandomValues(new Uint8Array(bytes)))
