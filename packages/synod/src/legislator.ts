@@ -115,7 +115,7 @@ export class LegislatorCore {
     this.presidentWatch = new PresidentWatch(this.context)
     this.election = new Election(this.context, this.log, this.presidentWatch, this.president)
     this.inquiries = new LinearizableInquiries(this.context, this.log, this.president)
-    this.catchingUp = new CatchingUp(this.context, this.log)
+    this.catchingUp = new CatchingUp(this.context, this.log, this.presidentWatch)
     this.participation = new Participation(this.context, this.seat)
     this.departure = new Departure(this.context, this.log, this.president)
     this.voter.onPromised = (ballot, proposes) => {
@@ -297,7 +297,7 @@ export class LegislatorCore {
         this.context.stalledMs = event.stalledMs
         if (this.context.isStalled) this.context.stalledAt = this.context.now
         this.president.tick(event.lateMs)
-        return this.election.tick(event.chance)
+        return this.election.tick(event.chance, event.lateMs)
       case 'Received':
         return this.receive(event.from, event.message)
       case 'PeerMet':
@@ -389,7 +389,7 @@ export class LegislatorCore {
       case 'PageWanted':
         return context.isStalled ? undefined : catchingUp.pageWanted(from, message)
       case 'Page':
-        return context.isStalled ? undefined : catchingUp.page(from, message, presidentWatch.president())
+        return context.isStalled ? undefined : catchingUp.page(from, message)
       case 'SeatWanted':
         return president.seatWanted(from, message)
     }
@@ -452,13 +452,13 @@ export class LegislatorCore {
 
   /** Called after each event, since any event may have made one of these steps possible or necessary. */
   private advance(): void {
-    const { context, log, president, presidentWatch, catchingUp, participation, departure } = this
+    const { context, log, president, catchingUp, participation, departure } = this
     president.advance()
     const { isRemoved } = this.seat
     if (!departure.hasBegun && (participation.mayVoteNow() || isRemoved)) this.election.askOrStand(isRemoved)
     this.inquiries.advance()
     // A page costs a write, so a priest whose disk is stalled would not accept it.
-    if (!context.isStalled) catchingUp.askForPage(presidentWatch.president())
+    if (!context.isStalled) catchingUp.askForPage()
     if (catchingUp.isBehind) this.wasBehind = true
     else if (this.wasBehind && log.heldTo >= log.knownTo) {
       this.wasBehind = false

@@ -1,3 +1,4 @@
+import type { PresidentWatch } from '../election/president-watch.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { Page, PageWanted } from '../messages.js'
 import type { Identity, Name } from '../names.js'
@@ -26,6 +27,7 @@ interface Request {
 export class CatchingUp {
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
+  private readonly presidentWatch: PresidentWatch
   private request: Request | null = null
   /**
    * How long to wait for a page of each priest, ms: twice as long as its last one took. Over a slow network a page must
@@ -46,9 +48,10 @@ export class CatchingUp {
    */
   private learntAt = { last: 0, previous: 0 }
 
-  constructor(context: LegislatorContext, log: DecreeLog) {
+  constructor(context: LegislatorContext, log: DecreeLog, presidentWatch: PresidentWatch) {
     this.context = context
     this.log = log
+    this.presidentWatch = presidentWatch
   }
 
   /** A decree is known to have passed that this priest does not have. */
@@ -56,22 +59,21 @@ export class CatchingUp {
     return this.log.knownTo > this.log.missingAfter
   }
 
-  /**
-   * Asks for the next page if one is lacking and none is on its way.
-   * @param president asked first, when one is heard
-   */
-  askForPage(president: Name | null): void {
+  /** Asks for the next page if one is lacking and none is on its way. */
+  askForPage(): void {
     if (!this.isBehind) {
       this.request = null
       return
     }
+    // The election may need this priest's promise, which would wait behind pages in the socket, the loop and the disk.
+    if (this.presidentWatch.expectsSuccessor) return
     const { now, me, synced, effects } = this.context
     // Pages that arrive faster than the disk takes them would stall it, and the priest could not vote any more.
     if (this.request === null && synced < this.learntAt.previous) return
     if (this.request !== null && now - this.request.at < this.request.timeoutMs) return
     const after = this.log.missingAfter
     const isInOwnLedger = this.log.isInPages(after + 1) && this.unreadable !== after + 1
-    const from = isInOwnLedger ? me.name : this.nextGiver(president)
+    const from = isInOwnLedger ? me.name : this.nextGiver()
     if (from === null) return
     const earlier = this.request?.after === after ? this.request : null
     const timeoutMs = Math.min(PAGE_TIMEOUT_MS_MAX, Math.max(this.timeoutOf(from), 2 * (earlier?.timeoutMs ?? 0)))
@@ -85,7 +87,8 @@ export class CatchingUp {
   }
 
   /** Whom to ask: the president, then who gave the last page; after a timeout the others in turn. */
-  private nextGiver(president: Name | null): Name | null {
+  private nextGiver(): Name | null {
+    const president = this.presidentWatch.president()
     const otherPresident = president === this.context.me.name ? null : president
     return (this.request === null ? (otherPresident ?? this.lastGiver) : null) ?? this.nextInTurn()
   }
@@ -123,11 +126,11 @@ export class CatchingUp {
    * A page has come, from another priest or from this one's own ledger. An empty page means that its sender does not
    * have the decrees. Another priest is then asked after a short time, or at once if the page was of the own ledger.
    */
-  page(from: Identity, message: Page, president: Name | null): void {
+  page(from: Identity, message: Page): void {
     if (message.passedTo > this.log.knownTo) this.log.knownTo = message.passedTo
     const isOwn = from.name === this.context.me.name
     if (message.decrees.length === 0) {
-      if (isOwn) this.cannotRead(message.from, president)
+      if (isOwn) this.cannotRead(message.from)
       // No page is on its way that a copy could delay.
       else if (this.request?.from === from.name)
         this.request = { ...this.request, timeoutMs: this.context.timing.pageMs }
@@ -143,13 +146,13 @@ export class CatchingUp {
       if (askedAt !== undefined && !isOwn)
         this.timeoutMs.set(from.name, Math.min(PAGE_TIMEOUT_MS_MAX, 2 * (this.context.now - askedAt)))
       this.request = null
-      this.askForPage(president)
+      this.askForPage()
     }
   }
 
-  private cannotRead(number: number, president: Name | null): void {
+  private cannotRead(number: number): void {
     this.unreadable = number
     if (this.request?.from === this.context.me.name) this.request = null
-    this.askForPage(president)
+    this.askForPage()
   }
 }

@@ -47,7 +47,11 @@ export class Election {
     this.president = president
   }
 
-  tick(chance: number): void {
+  /** @param lateMs time in which this priest has read nothing, not even the NextBallot of one that it waits for */
+  tick(chance: number, lateMs: number): void {
+    const { asking } = this
+    if (asking !== null && asking.majoritySince !== null)
+      asking.majoritySince = Math.min(this.context.now, asking.majoritySince + lateMs)
     if (this.presidentWatch.waitingSince === this.chanceDrawnFor) return
     this.chanceDrawnFor = this.presidentWatch.waitingSince
     this.chance = chance

@@ -17,6 +17,8 @@ export class PresidentWatch {
   private readonly context: LegislatorContext
   /** The last beat of a president with a majority. */
   private beat: Heard | null = null
+  /** When that beat came, also after its author is lost. */
+  private beatAt = Number.NEGATIVE_INFINITY
   private promise: (Heard & { readonly proposes: boolean }) | null = null
   /** The last ballot that was promised in vain. */
   private lastInVain: Ballot | null = null
@@ -37,6 +39,7 @@ export class PresidentWatch {
       return
     }
     this.beat = { ballot: message.ballot, at: this.context.now }
+    this.beatAt = this.context.now
     this.waitingSince = this.context.now
     this.context.electionTime.presidentHeard(this.context.now)
   }
@@ -89,6 +92,12 @@ export class PresidentWatch {
 
   president(): Name | null {
     return this.presidingBallot()?.by.name ?? null
+  }
+
+  /** The president was lost a moment ago, and another priest is about to follow it. */
+  get expectsSuccessor(): boolean {
+    const { now, timing, nextBal, me } = this.context
+    return this.president() === null && nextBal?.by.name !== me.name && now - this.beatAt < 2 * timing.electionMs
   }
 
   /** The ballot whose author is heard to preside, or is waited for because of a promise; null for none. */
