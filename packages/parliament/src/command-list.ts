@@ -28,6 +28,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/down.js')).down,
   },
   {
+    usage: 'init <host...>',
+    describe: 'write the charter of a parliament on several machines',
+    load: async () => (await import('./commands/init.js')).init,
+  },
+  {
     usage: 'god',
     describe: 'found a parliament of priests that are started elsewhere',
     load: async () => (await import('./commands/god.js')).god,
@@ -231,7 +236,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   list: ['ls', 'keys', 'scan', 'range'],
   watch: ['follow', 'subscribe', 'on'],
   ledger: ['dump', 'history'],
-  up: ['start', 'run', 'init', 'serve'],
+  up: ['start', 'run', 'serve'],
   down: ['stop', 'shutdown', 'kill', 'quit', 'exit'],
   health: ['ping', 'ready', 'healthcheck'],
   status: ['info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],

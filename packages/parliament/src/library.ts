@@ -38,5 +38,6 @@ export {
   type Secrets,
 } from '@paxon/priest'
 export { TestParliament, type TestParliamentOptions } from '@paxon/simulator'
+export { type WriteCharterOptions, writeCharter } from './charter/write-charter.js'
 export * from './library-browser.js'
 export * from './library-deprecated.js'

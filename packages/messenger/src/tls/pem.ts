@@ -8,7 +8,11 @@ import { PEM_BYTES_MAX, type Pem } from './option-types.js'
 export const unusable = (origin: string, why: string): ParliamentError =>
   new ParliamentError('USAGE', `${origin} ${why}`)
 
-/** @returns at least one, in the order of the text @throws ParliamentError USAGE */
+/**
+ * @returns at least one, in the order of the text
+ * @throws ParliamentError USAGE
+ * @internal
+ */
 export function certificatesIn(pem: Pem, origin: string): [X509Certificate, ...X509Certificate[]] {
   const blocks = blocksIn(pem, origin)
   const [first, ...others] = blocks
@@ -24,7 +28,10 @@ export function certificatesIn(pem: Pem, origin: string): [X509Certificate, ...X
   return [first, ...others]
 }
 
-/** @throws ParliamentError USAGE */
+/**
+ * @throws ParliamentError USAGE
+ * @internal
+ */
 export function privateKeyIn(pem: Pem, origin: string): KeyObject {
   const blocks = blocksIn(pem, origin)
   const block = blocks.find(({ label }) => label.endsWith('PRIVATE KEY'))

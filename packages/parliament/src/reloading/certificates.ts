@@ -55,7 +55,7 @@ export async function tlsFilesFrom(values: Partial<Values<typeof tlsSettings>>):
  * process does not know the authority. So a failure then counts only if the previous certificate passed.
  * @throws ParliamentError USAGE
  */
-async function refuseUnaccepted(tls: TlsOptions, before: TlsCertificates | null): Promise<void> {
+export async function refuseUnaccepted(tls: TlsOptions, before: TlsCertificates | null): Promise<void> {
   const why = await tryCertificates(tls)
   if (why === null) return
   const hasPassed = async () => before !== null && (await tryCertificates(before).catch(String)) === null

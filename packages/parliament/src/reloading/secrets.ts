@@ -15,6 +15,8 @@ interface SecretValues {
   readonly 'accept-secrets': string | null
   readonly rights?: string | null
   readonly law?: string | null
+  /** Without `accept-secrets`, the files `accepted-*` of this folder are accepted: a Secret holds no folders. */
+  readonly charter?: string | null
 }
 
 /** The secret that each file had when it could last be used, by its path. */
@@ -35,15 +37,17 @@ type Rights = Pick<SecretFiles, 'ofEntries'> & Pick<Secrets, 'rights'>
  * @throws ParliamentError USAGE, which never shows what is in a file
  */
 export async function readSecrets(values: SecretValues): Promise<Reread<SecretFiles> | null> {
-  const { 'secret-file': own, 'accept-secrets': folder, rights: file = null, law = null } = values
+  const { 'secret-file': own, 'accept-secrets': folder, rights: file = null, law = null, charter = null } = values
   if (own === null && folder === null && file === null) return null
   if (own === null)
     throw usage(
       `without a secret anybody may do everything, so ${file === null ? '--accept-secrets' : '--rights'} would protect nothing: give --secret-file FILE too`,
     )
+  const [accepted, prefix] = folder === null ? [charter, 'accepted-'] : [folder, '']
   return await Reread.start<SecretFiles>('the secrets', async (files, before) => {
     const secret = await orAsBefore(files, before?.secrets.secret, ownSecretAt(files, own))
-    const ofFolder = folder === null ? {} : await orAsBefore(files, before?.ofFolder, folderAt(files, folder, before))
+    const ofFolder =
+      accepted === null ? {} : await orAsBefore(files, before?.ofFolder, folderAt(files, accepted, prefix, before))
     const shared = { secret, acceptSecrets: Object.values(ofFolder) }
     if (file === null) return { secrets: shared, ofFolder, ofEntries: {} }
     const joined = ({ rights, ofEntries }: Rights): SecretFiles => {
@@ -78,8 +82,9 @@ async function orAsBefore<T>(files: Files, before: T | undefined, reading: Promi
   }
 }
 
-async function folderAt(files: Files, folder: string, before: SecretFiles | null): Promise<Texts> {
-  const names = await files.namesIn('', folder).catch((error: Error) => Promise.reject(unusableFolder(error)))
+async function folderAt(files: Files, folder: string, prefix: string, before: SecretFiles | null): Promise<Texts> {
+  const all = await files.namesIn('', folder).catch((error: Error) => Promise.reject(unusableFolder(error)))
+  const names = all.filter((name) => name.startsWith(prefix))
   if (names.length > ACCEPTED_SECRETS_MAX)
     throw usage(
       `the folder of accepted secrets ${folder} has ${names.length} files, and may have ${ACCEPTED_SECRETS_MAX}: remove old ones`,

@@ -1,0 +1,99 @@
+import { statSync } from 'node:fs'
+import { join } from 'node:path'
+import { certificatesIn, PEM_BYTES_MAX } from '@paxon/messenger'
+import { ParliamentError, quoted } from '@paxon/wire'
+import { inputJson } from '../settings/json-input.js'
+import { SECRET_BYTES_MAX, secretIn } from '../settings/shared-flags.js'
+import { fileBytes, shownPath } from '../settings/value-parsers.js'
+import { type Founder, foundersFrom } from './hosts.js'
+
+// A charter is a folder with all that the machines of a parliament share. It needs no folder within it, and its files
+// may be links, so that it can be a Secret of Kubernetes.
+
+/** The files of a charter. Each but the authority's key is one that a flag takes too. */
+export const charterFiles = (dir: string) => ({
+  secret: join(dir, 'secret'),
+  ca: join(dir, 'ca.crt'),
+  caKey: join(dir, 'ca.key'),
+  rights: join(dir, 'rights.json'),
+  config: join(dir, 'config.json'),
+})
+
+/** A charter as it was when it was read. */
+export interface Charter {
+  readonly dir: string
+  readonly files: ReturnType<typeof charterFiles>
+  readonly founders: readonly Founder[]
+  readonly secret: string
+  /** Every certificate of `ca.crt`, as clean PEM. */
+  readonly authorities: readonly string[]
+}
+
+const CONFIG_BYTES_MAX = 65_536
+
+/**
+ * Reads what it takes to connect. The rights and the authority's key are read where they are used, by priests.
+ * @throws ParliamentError USAGE, which names the file and shows nothing secret
+ */
+export function readCharter(dir: string): Charter {
+  if (!isFolder(dir))
+    throw new ParliamentError(
+      'USAGE',
+      `there is no charter in ${shownPath(dir)}: name the folder that "parliament init" has written, or a copy of it`,
+    )
+  const files = charterFiles(dir)
+  return {
+    dir,
+    files,
+    founders: charterFile(files.config, CONFIG_BYTES_MAX, (bytes) => foundersIn(inputJson(bytes))),
+    secret: charterFile(files.secret, SECRET_BYTES_MAX, secretIn),
+    authorities: charterFile(files.ca, PEM_BYTES_MAX, (bytes) => certificatesIn(bytes, files.ca)).map(String),
+  }
+}
+
+/** A folder that cannot be looked at counts too, so that the error names the file that is not readable. */
+function isFolder(dir: string): boolean {
+  try {
+    return statSync(dir).isDirectory()
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EACCES'
+  }
+}
+
+/**
+ * @param make may throw a RangeError that ends a sentence which begins with the path
+ * @throws ParliamentError USAGE
+ */
+export function charterFile<T>(path: string, bytesMax: number, make: (bytes: Uint8Array) => T): T {
+  try {
+    return make(fileBytes(path, bytesMax))
+  } catch (error) {
+    const { code, syscall, message } = error as NodeJS.ErrnoException
+    if (!(error instanceof RangeError) && syscall === undefined) throw error
+    const unread =
+      code === 'ENOENT'
+        ? 'is missing: copy the whole charter again'
+        : `cannot be read (${code}): give the charter to the user that runs this`
+    throw new ParliamentError('USAGE', `the charter's file ${path} ${syscall === undefined ? message : unread}`)
+  }
+}
+
+/** The content of `config.json`: the settings `--priests` and `--at`, in the same order. */
+export const configOf = (founders: readonly Founder[]) => ({
+  priests: founders.map(({ name }) => name),
+  at: founders.map(({ url }) => url),
+})
+
+function foundersIn(json: unknown): readonly Founder[] {
+  const { priests, at, ...others } = Object(json) as Record<string, unknown>
+  if (!Array.isArray(priests) || !Array.isArray(at) || priests.length !== at.length)
+    throw new RangeError('does not name the founders: write their names as "priests", and as many addresses as "at"')
+  const [other] = Object.keys(others)
+  if (other !== undefined)
+    throw new RangeError(`has ${quoted(other)}, and may only name the founders: give other settings with --config`)
+  try {
+    return foundersFrom(priests.map((name, index) => `${name}=${String(at[index]).replace(/^wss:\/\/|\/$/g, '')}`))
+  } catch (error) {
+    throw error instanceof ParliamentError ? new RangeError(`has a mistake, since ${error.message}`) : error
+  }
+}

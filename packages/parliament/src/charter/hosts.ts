@@ -1,0 +1,91 @@
+import { isIP } from 'node:net'
+import { isLoopback } from '@paxon/messenger'
+import { ISLAND_NAMES, type Name, SEATS_MAX } from '@paxon/synod'
+import { cleanText, hideCredentials, listOf, ParliamentError, quoted } from '@paxon/wire'
+import { hostPortText, isWildcard, name as nameFrom } from '../settings/value-parsers.js'
+
+// Hosts as users write them for `init` and `serve`: `[NAME=]HOST[:PORT]`.
+
+export const DEFAULT_PORT = 4_701
+
+/** What was left out is null. */
+export interface Host {
+  readonly name: Name | null
+  /** In small letters; an IPv6 address in its shortest form, without brackets. */
+  readonly host: string
+  readonly port: number | null
+}
+
+/** A priest that a charter names. */
+export interface Founder {
+  readonly name: Name
+  readonly host: string
+  readonly port: number
+  /** `wss://HOST:PORT` */
+  readonly url: string
+}
+
+/** `a.example.org`, `delta=10.0.0.4:4711`, `fd00::4`, `[fd00::4]:4711`. @throws RangeError which says what to write */
+export function hostFrom(given: string): Host {
+  const text = cleanText(given)
+  const at = text.indexOf('=')
+  const address = text.slice(at + 1).toLowerCase()
+  const [, inBrackets, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(address) ?? []
+  const host = isIP(address) === 6 ? ipv6From(address) : (ipv6From(inBrackets) ?? nameOrIpv4From(plain))
+  if (host === null) throw new RangeError('write a name or an IP address, such as a.example.org or delta=10.0.0.4:4711')
+  if (isWildcard(host)) throw new RangeError('write the address that others dial, and not that for all addresses')
+  if (port !== undefined && (Number(port) < 1 || Number(port) > 65_535))
+    throw new RangeError('write a port from 1 to 65535')
+  return { name: at < 0 ? null : nameFrom(text.slice(0, at)), host, port: port === undefined ? null : Number(port) }
+}
+
+const ipv6From = (text = ''): string | null =>
+  isIP(text) === 6 && !text.includes('%') ? new URL(`wss://[${text}]`).hostname.slice(1, -1) : null
+
+/** `URL` reads `10.1` as 10.0.0.1, so a host counts only if it stays as it is written. */
+function nameOrIpv4From(text = ''): string | null {
+  const hasLabels = text.length <= 253 && text.split('.').every((label) => /^\w[\w-]{0,62}$/.test(label))
+  return hasLabels && URL.canParse(`wss://${text}`) && new URL(`wss://${text}`).hostname === text ? text : null
+}
+
+export const founderAt = (name: Name, { host, port }: Pick<Host, 'host' | 'port'>): Founder => {
+  const address = { host, port: port ?? DEFAULT_PORT }
+  return { name, ...address, url: `wss://${hostPortText(address)}` }
+}
+
+/** The shortest text by which `serve --host` finds this founder. */
+export const hostText = (founder: Founder, all: readonly Founder[]): string =>
+  all.some((other) => other !== founder && other.host === founder.host) ? hostPortText(founder) : founder.host
+
+/**
+ * Hosts without a name get the first Greek letters that no other has.
+ * @throws ParliamentError USAGE
+ */
+export function foundersFrom(texts: readonly string[]): readonly Founder[] {
+  const all = texts.flatMap(listOf)
+  if (all.length === 0 || all.length > SEATS_MAX)
+    throw usage(`there are ${all.length} hosts: name from 1 to ${SEATS_MAX}, usually three or five`)
+  const hosts = all.map(hostOrRefuse)
+  const free = ISLAND_NAMES.filter((name) => hosts.every((host) => host.name !== name))
+  const founders = hosts.map((host, at) => founderAt(host.name ?? free.shift() ?? nameFrom(`priest-${at + 1}`), host))
+  for (const founder of founders) {
+    const others = founders.filter((other) => other !== founder)
+    if (others.some(({ name }) => name === founder.name))
+      throw usage(`the name ${founder.name} stands twice: give each priest its own`)
+    if (others.some(({ url }) => url === founder.url))
+      throw usage(`${hostPortText(founder)} stands twice: give each priest a host or a port of its own`)
+    if (isLoopback(founder.host) && others.some(({ host }) => !isLoopback(host)))
+      throw usage(`other machines cannot dial ${founder.host}: write the name or address that they know this one by`)
+  }
+  return founders
+}
+
+function hostOrRefuse(text: string): Host {
+  try {
+    return hostFrom(text)
+  } catch (error) {
+    throw error instanceof RangeError ? usage(`${quoted(hideCredentials(text))} is no host: ${error.message}`) : error
+  }
+}
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)

@@ -1,0 +1,74 @@
+import {
+  type Clock,
+  certificatesIn,
+  PEM_BYTES_MAX,
+  privateKeyIn,
+  systemClock,
+  type TlsCertificates,
+} from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import { refuseUnaccepted, type TlsFiles } from '../reloading/certificates.js'
+import { type Files, Reread } from '../reloading/reread.js'
+import { charterFiles } from './charter.js'
+import type { Authority } from './x509.js'
+
+export const CERTIFICATE_MS = 90 * 86_400_000
+
+export interface OwnCertificateOptions {
+  /** The folder of the charter. */
+  readonly charter: string
+  /** The names and addresses that others dial, without ports or brackets. Those of loopback are added. */
+  readonly hosts: readonly string[]
+  readonly allowPlain?: boolean | undefined
+  /** The next certificate is issued after a third of it. Default: {@link CERTIFICATE_MS} */
+  readonly lifetimeMs?: number | undefined
+  readonly clock?: Clock | undefined
+}
+
+/** For commands and probes on the priest's own machine, and for a port that is forwarded. */
+const LOOPBACK = ['localhost', '127.0.0.1', '::1']
+
+/**
+ * Issues a priest's certificate from the authority of a charter, in memory. While it is followed, it is issued again
+ * long before it ends and when the authority's key changes, and `ca.crt` is read again.
+ * @throws ParliamentError USAGE
+ */
+export async function ownCertificate(options: OwnCertificateOptions): Promise<TlsFiles> {
+  const { allowPlain, lifetimeMs = CERTIFICATE_MS, clock = systemClock } = options
+  const { newCertificate } = await import('./x509.js')
+  const paths = charterFiles(options.charter)
+  const hosts = [...new Set([...options.hosts, ...LOOPBACK])]
+  const origins = { cert: `the certificate from ${paths.caKey}`, key: paths.caKey, ca: paths.ca }
+  let last: { readonly at: number; readonly pems: Buffer; readonly tls: TlsCertificates } | null = null
+
+  const read = async (files: Files): Promise<TlsCertificates> => {
+    const bytesOf = (path: string) => files.read("the charter's file", path, PEM_BYTES_MAX, (bytes) => bytes)
+    const [ca, caKey] = [await bytesOf(paths.ca), await bytesOf(paths.caKey)]
+    const [at, pems] = [clock.wallNow?.() ?? Date.now(), Buffer.concat([ca, caKey])]
+    // A clock that is put back may leave the certificate in the future.
+    const isFresh = last !== null && at - last.at < lifetimeMs / 3 && last.at - at < SET_BACK_MS
+    if (isFresh && last?.pems.equals(pems)) return last.tls
+    const tls = { ...newCertificate(authorityIn(ca, caKey, paths), hosts, at, lifetimeMs), ca }
+    if (!last?.pems.equals(pems)) await refuseUnaccepted({ ...tls, origins }, null)
+    last = { at, pems, tls }
+    return tls
+  }
+  const reread = await Reread.start('the certificates', read)
+  return { tls: { ...reread.value, allowPlain, origins }, follow: (log, use) => reread.follow(log, use, clock) }
+}
+
+const SET_BACK_MS = 3_600_000
+
+/** `ca.crt` may have several authorities, and the key says which of them issues. */
+function authorityIn(ca: Uint8Array, caKey: Uint8Array, paths: ReturnType<typeof charterFiles>): Authority {
+  const key = privateKeyIn(caKey, paths.caKey)
+  const certificate = certificatesIn(ca, paths.ca).find((each) => each.checkPrivateKey(key))
+  if (certificate === undefined)
+    throw new ParliamentError('USAGE', `${paths.caKey} fits no authority in ${paths.ca}: copy both from one charter`)
+  if (key.asymmetricKeyType !== 'ec')
+    throw new ParliamentError(
+      'USAGE',
+      `${paths.caKey} is no key of a charter: give certificates of another authority with --tls-cert and --tls-key`,
+    )
+  return { certificate, key }
+}

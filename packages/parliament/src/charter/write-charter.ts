@@ -1,0 +1,72 @@
+import { randomBytes } from 'node:crypto'
+import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
+import { checkOptionsOf, secretWeakness } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import { charterFiles, configOf } from './charter.js'
+import { type Founder, foundersFrom } from './hosts.js'
+
+/** The options of {@link writeCharter}. */
+export interface WriteCharterOptions {
+  /** The folder for it. It is made if it does not exist. */
+  readonly charter: string
+  /** Where the founders will run, each as `HOST` or `NAME=HOST:PORT`. Default names: alpha, beta…; default port: 4701. */
+  readonly hosts: readonly string[]
+  /** The secret of a parliament that runs already. Default: a random one. */
+  readonly secret?: string | undefined
+}
+
+/**
+ * Writes a new charter, as `parliament init` does: a secret, an authority for certificates, and the founders. It never
+ * overwrites one, and only their owner can read the files.
+ * @returns the founders, each with its `name`, `host`, `port` and `url`
+ * @throws ParliamentError `USAGE`; no file is written then
+ */
+export async function writeCharter(options: WriteCharterOptions): Promise<readonly Founder[]> {
+  checkOptionsOf('writeCharter', options, { charter: true, hosts: true, secret: true })
+  const { charter: dir, hosts, secret = newSecret() } = options
+  if (typeof dir !== 'string' || !Array.isArray(hosts) || typeof secret !== 'string')
+    throw usage('writeCharter needs "charter", the path of a folder, and "hosts", a list; "secret" is a text')
+  const founders = foundersFrom(hosts.map(String))
+  const weakness = secret === secret.trim() ? secretWeakness(secret) : 'has white space around it'
+  if (weakness !== null) throw usage(`the secret ${weakness}: give another, or leave it out for a random one`)
+  const authority = (await import('./x509.js')).newAuthority(Date.now())
+  const files = charterFiles(dir)
+  const advice = 'and a charter is never overwritten: use that one, or name another folder with --charter'
+  await writeAllOrNone(dir, advice, {
+    [files.secret]: `${secret}\n`,
+    [files.ca]: authority.cert,
+    [files.caKey]: authority.key,
+    [files.rights]: '{}\n',
+    [files.config]: `${JSON.stringify(configOf(founders), null, 2)}\n`,
+  })
+  return founders
+}
+
+export const newSecret = (): string => randomBytes(32).toString('hex')
+
+/**
+ * Writes new files for their owner alone.
+ * @param ifExists ends the sentence for a file that exists already
+ * @throws ParliamentError USAGE
+ */
+export async function writeAllOrNone(dir: string, ifExists: string, texts: Record<string, string>): Promise<void> {
+  const made = new Map<string, FileHandle>()
+  try {
+    await mkdir(dir, { recursive: true, mode: 0o700 })
+    for (const [path, text] of Object.entries(texts)) {
+      const file = await open(path, 'wx', 0o600)
+      made.set(path, file)
+      await file.writeFile(text)
+      await file.sync()
+    }
+  } catch (error) {
+    for (const path of made.keys()) await rm(path, { force: true })
+    const { code, syscall, path } = error as NodeJS.ErrnoException
+    if (code === 'EEXIST' && syscall === 'open') throw usage(`${path} exists already, ${ifExists}`)
+    throw usage(`cannot write into ${dir} (${code}): name a folder that this user may write with --charter`)
+  } finally {
+    for (const file of made.values()) await file.close()
+  }
+}
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)

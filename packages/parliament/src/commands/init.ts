@@ -1,0 +1,41 @@
+import { shellWord } from '@paxon/wire'
+import { hostText } from '../charter/hosts.js'
+import { writeCharter } from '../charter/write-charter.js'
+import { command } from '../define-command.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { charterDir } from '../settings/charter.js'
+import { secretFile, secretFrom } from '../settings/shared-flags.js'
+
+const CHARTER = 'charter'
+
+export const init = command({
+  usage: 'init <host...>',
+  describe: 'write the charter of a new parliament: its founders, a secret, and an authority for TLS',
+  settings: {
+    charter: { ...charterDir, describe: 'the folder to write', defaultText: `./${CHARTER}` },
+    'secret-file': { ...secretFile, describe: 'keep the secret of a parliament that runs', defaultText: 'a new one' },
+  },
+  args: { host: 'where each founder will run: HOST, or NAME=HOST:PORT; by default alpha, beta… at port 4701' },
+  examples: [
+    ['init a.example.org b.example.org c.example.org', 'three machines'],
+    ['init 127.0.0.1:4701 127.0.0.1:4702 127.0.0.1:4703', 'three priests on this machine'],
+    ['init ada=10.0.0.1 bob=10.0.0.2 eve=10.0.0.3 --secret-file secret', 'for a parliament that runs already'],
+  ],
+  run: async ({ values, all, json }) => {
+    const charter = values.charter ?? CHARTER
+    const founders = await writeCharter({ charter, hosts: all, ...secretFrom(values['secret-file']) })
+    const flag = `--charter ${shellWord(charter)}`
+    print(
+      json,
+      { charter, founders: founders.map(({ name, url }) => ({ name, url })) },
+      [
+        `The charter is in ${charter}. It has the secret and the authority's key, so keep it private.`,
+        'Copy it to each machine, and start the priest there, with the same line at every start:',
+        ...founders.map((each) => `  parliament serve ${flag} --host ${shellWord(hostText(each, founders))}`),
+        'Then found the parliament, once and from anywhere:',
+        `  parliament found ${flag}`,
+      ].join('\n'),
+    )
+    return EXIT.DONE
+  },
+})
