@@ -2,17 +2,23 @@ import type { Citizen } from '@paxon/citizen'
 import { BackupCheck, type BackupHead } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { addBackup, makeBackupFolder } from '../output/backup-folder.js'
 import { writeBackupFile } from '../output/backup-target.js'
 import { EXIT, printPieces, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { type Settings, value } from '../settings/settings.js'
-import { path } from '../settings/value-parsers.js'
+import { orNull, type Settings, value } from '../settings/settings.js'
+import { path, wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   to: value<string | null>('the file to write, which is replaced only by a whole backup; FILE.gz is compressed', path, {
     defaultText: 'stdout',
     default: null,
   }),
+  keep: orNull(
+    'take --to as a folder, add a file to it, and then delete all but so many backups of this parliament',
+    wholeNumber(1, 100_000),
+    'one file',
+  ),
   ...citizenSettings,
 } satisfies Settings
 
@@ -22,25 +28,44 @@ export const backup = command({
   settings,
   examples: [
     ['backup --to island.backup', 'the parliament of ./island, without risk for the last backup'],
+    ['backup --to backups --keep 7', 'on a schedule: the folder has the last seven'],
     ['backup --at ws://10.0.0.2:4701 | zstd > island.backup.zst', 'through another program'],
   ],
   run: async ({ values, json }) => {
     const file = values.to === '-' ? null : values.to
+    const { keep } = values
+    if (keep !== null) {
+      if (file === null) throw new ParliamentError('USAGE', '--keep needs a folder: give it one, such as --to backups')
+      await makeBackupFolder(file)
+    }
     if (file === null && process.stdout.isTTY)
       throw new ParliamentError('USAGE', 'a backup is no text for a terminal: write it to a file, --to island.backup')
     // If the reader stops before the end, the process ends with this code: what it has is no backup.
     process.exitCode = EXIT.NOT_DONE
-    const { parliament, decree, bytes, digest } = await asCitizen(values, async (citizen, signal) => {
+    const { parliament, decree, bytes, digest, added } = await asCitizen(values, async (citizen, signal) => {
       const check = new BackupCheck()
       const pieces = checkedPieces(citizen, signal, check, progressLine(json))
-      await (file === null ? printPieces(pieces) : writeBackupFile(file, pieces))
-      return check.finish()
+      let added: string | undefined
+      if (file === null) await printPieces(pieces)
+      else if (keep === null) await writeBackupFile(file, pieces)
+      else {
+        // The first piece tells the parliament, after which the file is named.
+        const first = await pieces.next()
+        const { parliament } = check.head ?? check.finish()
+        added = await addBackup({ folder: file, keep, parliament }, startingWith(first.value, pieces))
+      }
+      return { ...check.finish(), added }
     })
-    const line = `backed up parliament ${parliament} as of decree ${decree}, ${bytes} bytes, digest ${digest}`
-    process.stderr.write(`${json ? JSON.stringify({ parliament, decree, bytes, digest }) : line}\n`)
+    const line = `backed up parliament ${parliament} as of decree ${decree}, ${bytes} bytes, digest ${digest}${added ? `, to ${added}` : ''}`
+    process.stderr.write(`${json ? JSON.stringify({ parliament, decree, bytes, digest, file: added }) : line}\n`)
     return EXIT.DONE
   },
 })
+
+async function* startingWith(first: Uint8Array | undefined, rest: AsyncIterable<Uint8Array>) {
+  if (first !== undefined) yield first
+  yield* rest
+}
 
 /** @throws ParliamentError LEDGER_FAILED, at the latest after the last piece, if they are no intact backup */
 async function* checkedPieces(

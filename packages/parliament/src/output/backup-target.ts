@@ -48,7 +48,10 @@ async function openBeside(file: string) {
   try {
     const before = await stat(file).catch((error) => (asErrno(error).code === 'ENOENT' ? null : Promise.reject(error)))
     if (before?.isFile() === false || /[/\\]$/.test(file))
-      throw new ParliamentError('USAGE', `${file} is no plain file: give --to the name of one, or write to stdout`)
+      throw new ParliamentError(
+        'USAGE',
+        `${file} is no plain file: give --to the name of one, add --keep for a folder, or write to stdout`,
+      )
     const path = await behindLinks(file)
     // Two commands at once must not write into the same file.
     const unfinished = `${path}.${randomBytes(4).toString('hex')}.unfinished`

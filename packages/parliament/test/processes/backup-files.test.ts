@@ -1,4 +1,5 @@
 import { chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { basename } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { ISLAND_PORT } from '@paxon/god'
 import { eventually } from '../../../../testing/eventually.js'
@@ -68,6 +69,25 @@ test('--to shows progress on a terminal, and a disk that fills does not cost the
   expect(readdirSync(terminal.path('backups'))).toEqual(['last'])
   expect(readFileSync(terminal.path('backups/last')).equals(last)).toBe(true)
   expect(await terminal.run(['restore', 'backups/last', '--dir', 'again'])).toMatchObject({ code: 0 })
+})
+
+test('--keep deletes only earlier backups of its own parliament, and only after a whole new one', async () => {
+  const words = ['backup', '--to', 'kept', '--keep', '2', '--json']
+  const add = async () => basename(JSON.parse((await terminal.run(words)).stderr).file)
+  const files = () => readdirSync(terminal.path('kept')).sort()
+  const first = await add()
+  const dated = (year: number) => first.replace(/-\d{4}(?=\d{4}T)/, `-${year}`)
+  const others = ['notes.txt', `${dated(2001)}.copy`, dated(2001).replace(/-\w{8}-/, '-00000000-'), dated(2999)]
+  for (const name of [...others, dated(2001), dated(2002), `${dated(2003)}.0123abcd.unfinished`])
+    writeFileSync(terminal.path(`kept/${name}`), '')
+  const before = files()
+  expect(await terminal.run(words, { shell: FILLING })).toMatchObject({ code: 1 })
+  expect(files()).toEqual(before)
+  const second = await add()
+  expect(files()).toEqual([...others, first, second].sort())
+  expect(await terminal.run(['restore', `kept/${second}`, '--dir', 'from-kept'])).toMatchObject({ code: 0 })
+  for (const to of [[], ['--to', 'kept/notes.txt'], ['--to', 'not/mounted']])
+    expect(await terminal.run(['backup', '--keep', '2', ...to])).toMatchObject({ code: 2, stdout: '' })
 })
 
 test('a restore onto a disk that fills leaves nothing', async () => {
