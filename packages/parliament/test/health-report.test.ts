@@ -99,3 +99,11 @@ test('without a decree it is unavailable however the priests look, and the line 
   const { text } = judgeHealth({ ...refused, code: 'NO_PRESIDENT' }, [alpha, dead('beta'), dead('gamma')])
   expect(text).toMatch(/1 of 3.* 2.*beta.*gamma/)
 })
+
+test.each([
+  [4, /stays 4 .* alpha$/],
+  [5, /risen to 5 .* alpha$/],
+])('a hold on the feature level is explained at level %d, and is no problem', (level, text) => {
+  const lines = NAMES.map((name) => line(name, { level, latestLevel: 5, ...(name === 'alpha' && { holdLevel: 4 }) }))
+  expect(judgeHealth(PASSED, lines)).toMatchObject({ health: 'healthy', text: expect.stringMatching(text) })
+})

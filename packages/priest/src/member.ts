@@ -36,7 +36,7 @@ import { restoreLaw } from './law/restore-law.js'
 import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll-conversions.js'
 import { FaultLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
-import { logNotice, PresidentLog, StallLog } from './logging/notices-and-stalls-log.js'
+import { logHold, logNotice, PresidentLog, StallLog } from './logging/notices-and-stalls-log.js'
 import { ProtocolLog } from './logging/protocol-log.js'
 import { logRoll } from './logging/roll-log.js'
 import { type LoopListener, PriestLoop } from './loop.js'
@@ -75,6 +75,8 @@ export interface MemberOptions {
   readonly requestLimits: Partial<RequestLimits>
   /** The highest feature level that this priest supports. */
   readonly latestLevel: number
+  /** It lets the parliament rise no higher, but follows one that has risen. */
+  readonly holdLevel: number
   /** Opens the messagebook; returns null where none is kept. */
   readonly openBook: (core: LegislatorCore, durableState: DurableState) => Messagebook | null
   /** Whether the priest still wants to take part. It may have left or stopped while its ledger was read. */
@@ -189,7 +191,7 @@ export class Member implements LoopListener, MemberFacts {
       rollChanges: { plan: rollPlanOf(executor.membership, executor.level), encode: encodeEnvelope },
       featureLevel: {
         now: executor.level,
-        latest: options.latestLevel,
+        latest: Math.min(options.latestLevel, options.holdLevel),
         encodeRaise: (level) => encodeEnvelope({ kind: 'raise', level }),
       },
       now: clock.now(),
@@ -327,6 +329,7 @@ export class Member implements LoopListener, MemberFacts {
 
   /** From here on older programs must neither open this ledger nor take part: they would go on wrongly. */
   private levelReached(level: number): void {
+    logHold(this.options.log, level, this.options)
     if (level === FIRST_LEVEL) return
     this.options.ledger.raiseFormat(level)
     this.options.messenger.endOlderThan(level)

@@ -6,6 +6,7 @@ import { CLOSE, type PeerHello } from '@paxon/wire'
 export interface HelloFacts {
   /** The feature level that the parliament has reached, and the highest one that this priest supports. */
   readonly versions: readonly [number, number]
+  readonly holdLevel?: number | undefined
   readonly opened: Opened
   /** As the law knows this priest. */
   readonly me: Identity
@@ -23,7 +24,8 @@ export interface HelloFacts {
 
 /** What a priest says of itself at the beginning of each connection with a peer. */
 export function helloOf({
-  versions,
+  versions: [level, latest],
+  holdLevel = latest,
   opened,
   me,
   life,
@@ -37,7 +39,9 @@ export function helloOf({
   const { start } = opened
   return {
     type: 'hello',
-    versions: [...versions],
+    // A president of any release raises the level only as far as the second number says.
+    versions: [level, Math.min(latest, Math.max(level, holdLevel))],
+    ...(holdLevel < latest ? { supports: latest } : {}),
     name: me.name,
     incarnation: me.incarnation,
     birth: me.birth,

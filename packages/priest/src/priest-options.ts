@@ -1,4 +1,4 @@
-import { KeyValueLaw, type Law } from '@paxon/law'
+import { FIRST_LEVEL, KeyValueLaw, type Law } from '@paxon/law'
 import { checkOptionsOf, type OptionNames, type Secret, type TlsOptions } from '@paxon/messenger'
 import type { Bounds, Timing } from '@paxon/synod'
 import { badRequest, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
@@ -60,6 +60,16 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   readonly log?: Log | undefined
   /** Start although a STOPPED.json says that this priest has stopped by itself. */
   readonly resume?: boolean | undefined
+  /**
+   * This priest is meant to stay a learner: while its name has no seat, it is {@link Priest.ready} once it has caught
+   * up. A change of the roll that names it still gives it a seat.
+   */
+  readonly noSeat?: boolean | undefined
+  /**
+   * While this priest has a seat, the feature level does not rise above this one, so that an upgrade can be taken back.
+   * A level that is higher already stays. Default: it rises once all priests support the next one.
+   */
+  readonly holdLevel?: number | undefined
   /** Record all messages in a messagebook, with decrees whole or as digests; none unless given. */
   readonly messagebook?: BookForm | undefined
   /**
@@ -111,6 +121,8 @@ const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   law: 'rare',
   log: 'rare',
   resume: true,
+  noSeat: 'rare',
+  holdLevel: true,
   environment: 'rare',
   pageBytes: 'rare',
   stoppedNote: 'rare',
@@ -133,7 +145,7 @@ export function priestOptionsFrom(options: PriestOptions): PriestOptions {
   checkOptionsOf('a Priest', options, typeof options?.http === 'function' ? { ...OPTIONS, http: 'rare' } : OPTIONS)
   const { http, ...others } = options
   const usable = typeof http === 'function' ? options : others
-  const { name, dir, listen, messagebook, history } = options
+  const { name, dir, listen, messagebook, history, holdLevel } = options
   const god: unknown = options.god ?? []
   if (typeof name !== 'string') throw badRequest(`name is ${nameValue(name)}: give this priest's name, such as alpha.`)
   if (typeof dir !== 'string') throw badRequest(`dir is ${nameValue(dir)}: give the path of a folder.`)
@@ -143,6 +155,8 @@ export function priestOptionsFrom(options: PriestOptions): PriestOptions {
     throw badRequest(`messagebook is ${nameValue(messagebook)}: write "whole" or "digest", or leave it out.`)
   if (history !== undefined && history !== 'all' && !(Number.isSafeInteger(history) && history >= 0))
     throw badRequest(`history is ${nameValue(history)}: give a number of bytes, or "all".`)
+  if (holdLevel !== undefined && !(Number.isSafeInteger(holdLevel) && holdLevel >= FIRST_LEVEL))
+    throw badRequest(`holdLevel is ${nameValue(holdLevel)}: give the feature level that the parliament has, such as 4.`)
   const gods = (Array.isArray(god) ? god : [god]).flatMap((text: unknown) => {
     if (typeof text === 'string') return listOf(text)
     throw badRequest(`god has ${nameValue(text)}: give addresses such as ws://god:4700.`)

@@ -230,8 +230,8 @@ export class Priest {
   }
 
   /**
-   * Waits until this priest is of use to others: it belongs to a parliament, has a vote, has caught up and hears a
-   * president. `GET /ready` tells the same.
+   * Waits until this priest is of use to others: it belongs to a parliament, has a vote unless it was given
+   * `noSeat`, has caught up and hears a president. `GET /ready` tells the same.
    * @param options `deadlineMs`: by default it waits for as long as the priest runs
    * @throws ParliamentError NO_PRESIDENT after the deadline, with the reason why it is not ready; CLOSED when the
    * priest has left; what `done` rejects with when it has stopped
@@ -374,6 +374,7 @@ export class Priest {
       member: this.member,
       openingText: this.openingText(),
       latestLevel: this.latestLevel,
+      ...definedOf({ holdLevel: this.options.holdLevel }),
       ledgerBytes: this.parts?.ledger.bytes ?? 0,
       snapshots: this.parts?.snapshots.status ?? {},
       onOtherSecrets: this.access.connectionsOnOthers,
@@ -424,7 +425,8 @@ export class Priest {
     const syncingMs = since === null ? null : this.environment.clock.now() - since
     const { name, state, present, member } = this
     const isOpen = state === 'open' || state === 'opening'
-    const notReady = notReadyReason({ name, isOpen, openingText: this.openingText(), present, member })
+    const noSeat = this.options.noSeat === true
+    const notReady = notReadyReason({ name, isOpen, openingText: this.openingText(), present, member, noSeat })
     return { syncingMs, notReady }
   }
 
@@ -465,7 +467,7 @@ export class Priest {
       times: this.times,
       address: this.address,
       law: { name: this.law.name, version: this.law.version },
-      versions: [FIRST_LEVEL, this.latestLevel],
+      versions: [FIRST_LEVEL, Math.min(this.latestLevel, this.options.holdLevel ?? this.latestLevel)],
       environment: this.environment,
       write: (records) => this.write(ledger, records),
       onAddresses: (book) => {
@@ -551,6 +553,7 @@ export class Priest {
         bounds: definedOf(this.options.bounds),
         requestLimits: definedOf(this.options.requestLimits),
         latestLevel: this.latestLevel,
+        holdLevel: this.options.holdLevel ?? Number.POSITIVE_INFINITY,
         openBook: openMessagebook(this.options, { founding, ledger, disk }, this.log, isWanted),
         isWanted,
         onBroken: (error) => this.broken(error),
@@ -585,6 +588,7 @@ export class Priest {
   private hello({ ledger: { opened }, messenger, godClient }: Parts): PeerHello {
     return helloOf({
       versions: [this.member?.lawKeeper.level ?? opened.format, this.latestLevel],
+      holdLevel: this.options.holdLevel,
       opened,
       me: this.identity ?? opened.me,
       life: this.life,

@@ -15,6 +15,7 @@ export interface StatusFacts {
   readonly openingText: string | null
   /** The highest feature level that it supports. */
   readonly latestLevel: number
+  readonly holdLevel?: number
   readonly ledgerBytes: number
   readonly snapshots: Pick<PriestStatus, 'keptFrom' | 'snapshot'>
   /** Null where the priest has no secret. */
@@ -105,16 +106,22 @@ interface ReadyFacts {
   readonly openingText: string | null
   readonly present: boolean
   readonly member: Member | null
+  /** It is meant to stay a learner. */
+  readonly noSeat: boolean
 }
 
-/** Why a priest cannot replace another yet, as during an upgrade; null when it can: it votes and keeps up. */
-export function notReadyReason({ name, isOpen, openingText, present, member }: ReadyFacts): string | null {
+/**
+ * Why a priest cannot replace another yet, as during an upgrade; null when it can: it votes and keeps up. One that is
+ * meant to stay a learner needs no vote, unless its name has a seat all the same: a majority then counts on it.
+ */
+export function notReadyReason({ name, isOpen, openingText, present, member, noSeat }: ReadyFacts): string | null {
   if (!isOpen) return `${name} is not open`
   if (!present) return `${name} is absent`
   if (member === null) return notMemberReason(name, openingText)
   const { core, isCatchingUp } = member
   if (core.presidentName === null) return `${name} hears no president`
-  if (core.state !== 'legislator')
+  const needsVote = !noSeat || core.roll.some((seat) => seat.name === name)
+  if (needsVote && core.state !== 'legislator')
     return `${name} has no vote${core.isRemoved ? '' : ' yet'}: ${core.learnerReason ?? 'its seat counts from a later decree on'}`
   return isCatchingUp ? `${name} is catching up` : null
 }

@@ -38,3 +38,30 @@ test('ready rejects when the priest leaves meanwhile', async () => {
   await island.pass(50)
   expect(await waiting).toBe('CLOSED')
 })
+
+test('a priest that is meant to stay a learner is ready while it keeps up, and warns of nothing', async () => {
+  const island = await Island.founded('alpha')
+  const [delta, newcomer] = [island.host('delta'), island.host('epsilon')]
+  void delta.start({ noSeat: true })
+  void newcomer.start()
+  await island.until(() => delta.get('/ready')?.status === 200)
+  expect(delta.status).toMatchObject({ role: 'learner', applied: island.president.status.applied })
+  await island.pass(11_000)
+  expect(await codeOf(delta.priest.ready())).toBe('ready')
+  expect(newcomer.get('/ready')).toMatchObject({ status: 503 })
+  expect(
+    [...delta.lines, ...island.president.lines].filter(({ level }) => level !== 'info' && level !== 'debug'),
+  ).toEqual([])
+  island.president.kill()
+  await island.until(() => delta.get('/ready')?.status === 503)
+})
+
+test('if its name has a seat all the same, it is ready only with its vote', async () => {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const { follower } = island
+  follower.kill()
+  follower.wipe()
+  void follower.start({ noSeat: true })
+  await island.until(() => follower.get('/ready')?.status === 200)
+  expect(follower.status.state).toBe('legislator')
+})

@@ -195,6 +195,8 @@ export const statusSchema = object({
   level: numberSchema.optional(),
   /** The highest feature level that the program of this priest supports; not named by the first release either. */
   latestLevel: numberSchema.optional(),
+  /** The level above which this priest lets no parliament rise; named only where it was given one. */
+  holdLevel: numberSchema.optional(),
   lag: numberSchema,
   /** The first decree that the ledger still has. Older releases do not name it, nor the last snapshot. */
   keptFrom: numberSchema.optional(),

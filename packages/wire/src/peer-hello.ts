@@ -19,7 +19,10 @@ const lifeSchema = z.string().regex(/^[0-9a-f]{16}$/)
 /** The first frame that each of two priests sends the other: who it is, and what it needs to be told. */
 export const peerHelloSchema = object({
   type: z.literal('hello'),
+  /** The feature level that the sender has reached, and the highest one to which it lets the parliament rise. */
   versions: versionsSchema,
+  /** The highest level that it supports, where it holds the level lower. It follows a parliament that has risen. */
+  supports: numberSchema.optional(),
   name: nameSchema,
   /** Whom the sender has dialled. Another priest may listen at that address by now. */
   to: nameSchema.optional(),
@@ -46,6 +49,12 @@ export const peerHelloSchema = object({
   reaches: z.array(nameSchema).max(64).optional(),
 })
 export type PeerHello = z.infer<typeof peerHelloSchema>
+
+/** The lowest and the highest version that the sender of a hello speaks. */
+export const versionsSpoken = ({ versions, supports }: PeerHello): [number, number] => [
+  versions[0],
+  supports ?? versions[1],
+]
 
 export const encodeHello = (hello: PeerHello): FrameParts => encodeFrame(hello, [])
 

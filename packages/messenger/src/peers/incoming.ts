@@ -10,6 +10,7 @@ import {
   type PeerFrame,
   type PeerHello,
   tryDecode,
+  versionsSpoken,
 } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, Connection, Door } from '../network.js'
@@ -114,7 +115,7 @@ export class IncomingPeers implements Door {
   /** Closes the connections of peers that speak only lower versions than this one. */
   closeOlderThan(version: number, reason: CloseReason): void {
     for (const [name, peer] of this.peers) {
-      if (peer.hello.versions[1] >= version) continue
+      if (versionsSpoken(peer.hello)[1] >= version) continue
       this.peers.delete(name)
       this.close(peer.connection, reason)
     }

@@ -1,5 +1,5 @@
 import type { Identity, Message, Name } from '@paxon/synod'
-import { CLOSE, commonVersion, type PeerFrame, type PeerHello } from '@paxon/wire'
+import { CLOSE, commonVersion, type PeerFrame, type PeerHello, versionsSpoken } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, DialFailure, Door, Network } from '../network.js'
 import type { Fault } from './faults.js'
@@ -253,9 +253,9 @@ export class Messenger {
 /** Why the hello of a peer is refused by the messenger itself, before the priest is asked; null when it is not. */
 function helloRefusal(hello: PeerHello, ours: PeerHello): CloseReason | null {
   const { name: me } = ours
-  if (commonVersion(hello.versions, ours.versions) === null) {
-    const [older, newer] = hello.versions[1] < ours.versions[0] ? [hello, ours] : [ours, hello]
-    const what = `${older.name} speaks versions up to ${older.versions[1]}, and ${newer.name} needs ${newer.versions[0]}`
+  if (commonVersion(versionsSpoken(hello), versionsSpoken(ours)) === null) {
+    const [older, newer] = versionsSpoken(hello)[1] < ours.versions[0] ? [hello, ours] : [ours, hello]
+    const what = `${older.name} speaks versions up to ${versionsSpoken(older)[1]}, and ${newer.name} needs ${newer.versions[0]}`
     return { code: CLOSE.VERSION, reason: `${what}: start ${older.name} with a newer release` }
   }
   if (hello.name === me) return { code: CLOSE.WRONG_PARLIAMENT, reason: `${me} is the name of this priest` }

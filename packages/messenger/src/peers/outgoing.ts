@@ -1,5 +1,14 @@
 import type { Name } from '@paxon/synod'
-import { BadFrame, CLOSE, decodeHello, encodeHello, HELLO_BYTES_MAX, type PeerHello, tryDecode } from '@paxon/wire'
+import {
+  BadFrame,
+  CLOSE,
+  decodeHello,
+  encodeHello,
+  HELLO_BYTES_MAX,
+  type PeerHello,
+  tryDecode,
+  versionsSpoken,
+} from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, Connection, DialFailure, Network } from '../network.js'
 import { Redialer } from '../reconnect-backoff.js'
@@ -90,7 +99,7 @@ export class OutgoingPeer {
 
   /** The highest version that the peer speaks; null while it is not connected. */
   get version(): number | null {
-    return this.state.kind === 'connected' ? this.state.hello.versions[1] : null
+    return this.state.kind === 'connected' ? versionsSpoken(this.state.hello)[1] : null
   }
 
   /**

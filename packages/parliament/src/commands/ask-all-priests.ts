@@ -108,6 +108,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   law: null,
   level: null,
   latestLevel: null,
+  holdLevel: null,
   parliament: null,
   lag: null,
   keptFrom: null,

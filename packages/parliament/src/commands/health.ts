@@ -3,7 +3,7 @@ import { DISK_RESERVE_BYTES } from '@paxon/ledger'
 import { type ErrorCode, type PriestStatus, STORE_WARN_PERCENT } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { changeOf, rollOf } from '../output/roll-standing.js'
+import { changeOf, holdTexts, rollOf } from '../output/roll-standing.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
 import { at, dir, type PriestAddresses, priestAddresses, sayGuessed } from '../settings/priests.js'
@@ -215,7 +215,7 @@ export function judgeHealth(trial: Trial, all: readonly StatusLine[]): HealthRep
     : `no write can pass: ${isFounded && present < majority ? `${count}, and a majority needs ${majority}` : trial.why}`
   const change = changeOf(rollOf(told))
   const notes = [head, ...problems.map(({ text }) => text), ...(change === null ? [] : [`a ${change.text}`])]
-  const text = `${health}: ${notes.join('; ')}`
+  const text = `${health}: ${[...notes, ...holdTexts(told).map((hold) => `the ${hold}`)].join('; ')}`
   return { health, code, president, seats: seats.length, present, problems, rollChange: change?.state ?? null, text }
 }
 

@@ -1,6 +1,6 @@
 import { command } from '../define-command.js'
 import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-codes.js'
-import { standingOf } from '../output/roll-standing.js'
+import { holdTexts, standingOf } from '../output/roll-standing.js'
 import {
   changeText,
   disputeText,
@@ -69,6 +69,7 @@ export const status = command({
       const notes = [
         changeText(lines),
         releaseText(lines),
+        ...holdTexts(lines).map((text) => `The ${text}.`),
         disputeText(lines),
         fullStoreText(lines),
         otherSecretsText(lines),

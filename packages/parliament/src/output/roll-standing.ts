@@ -1,7 +1,8 @@
+import { FIRST_LEVEL } from '@paxon/law'
 import { isChangeWaiting, type RollState } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 
-// What the statuses of several priests say of the roll, for `status` and `health`.
+// What the statuses of several priests say of the roll and of its hold on the feature level, for `status` and `health`.
 
 /** `still needed`: it was removed by a change that is not settled. `no seat`: it only learns, and is not wanted. */
 export type Standing = 'seat' | 'to be added' | 'to be removed' | 'still needed' | 'removed' | 'no seat'
@@ -25,6 +26,22 @@ export function standingOf({ name }: StatusLine, all: readonly StatusLine[]): St
   const until = roll.former.find((former) => former.name === name)?.until
   if (until === undefined) return 'no seat'
   return !roll.isSettled && until >= roll.changedAt ? 'still needed' : 'removed'
+}
+
+/** What `--hold-level` does to the parliament, as parts of sentences; none where it has no effect. */
+export function holdTexts(lines: readonly StatusLine[]): string[] {
+  const level = Math.max(...lines.map((line) => line.level ?? FIRST_LEVEL))
+  const namesOf = (some: readonly StatusLine[]) => some.map(({ name }) => name).join(', ')
+  const late = lines.filter(({ holdLevel }) => (holdLevel ?? level) < level)
+  const holding = lines.filter(
+    (line) => line.holdLevel === level && level < (line.latestLevel ?? level) && line.role === 'legislator',
+  )
+  return [
+    ...(late.length > 0
+      ? [`feature level has risen to ${level} and never falls, so --hold-level comes too late at ${namesOf(late)}`]
+      : []),
+    ...(holding.length > 0 ? [`feature level stays ${level} while --hold-level is given at ${namesOf(holding)}`] : []),
+  ]
 }
 
 /** A change of the roll that has not ended; null where there is none. */

@@ -85,6 +85,19 @@ export const priestSettings = {
     }),
     { up: true, option: (decrees) => ({ snapshotIntervals: { decrees } }) },
   ),
+  'no-seat': row(
+    { ...flag('it is meant to stay a learner, and is ready once it has caught up'), env: 'PARLIAMENT_NO_SEAT' },
+    { option: (noSeat) => ({ noSeat }) },
+  ),
+  'hold-level': row(
+    orNull(
+      'keep the feature level from rising above this one, so that an upgrade can be taken back',
+      wholeNumber(1, 1_000),
+      'none',
+      'PARLIAMENT_HOLD_LEVEL',
+    ),
+    { up: true, option: (holdLevel) => ({ holdLevel }) },
+  ),
   'secret-file': row(secretFile, { up: true }),
   insecure: row(insecure, { option: (insecure) => ({ insecure }) }),
   'round-trip': row(roundTrip, { up: true, option: (roundTripMs) => ({ roundTripMs }) }),

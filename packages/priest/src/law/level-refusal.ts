@@ -20,7 +20,7 @@ export function refusalBelow(level: number, { me, core, loop, law }: LevelFacts)
   }
   const older = core.olderThanLevel(level)
   if (older.length > 0) {
-    const who = `while ${older.join(', ')} ${older.length === 1 ? 'runs' : 'run'} an older release`
+    const who = `while ${older.join(', ')} ${older.length === 1 ? 'runs' : 'run'} an older release, or with --hold-level`
     const what = `${needs}, and the parliament stays at level ${law.level} ${who}`
     return new ParliamentError('BAD_REQUEST', `${what}; see docs/DEPLOYMENT.md, "Upgrading"`)
   }

@@ -42,6 +42,20 @@ export function logMember(log: Log, { parliament }: Founding, core: LegislatorCo
   if (why !== null) log[level]({ event: 'learner', why }, `copies decrees and does not vote: ${whyText(why)}`)
 }
 
+/** Says what a priest's hold does at the feature level that it has reached. */
+export function logHold(
+  log: Log,
+  reached: number,
+  { holdLevel, latestLevel }: Record<'holdLevel' | 'latestLevel', number>,
+): void {
+  const fields = { reached, holdLevel }
+  if (reached > holdLevel) {
+    const text = `cannot hold the feature level at ${holdLevel}: it has risen to ${reached}, and never falls`
+    log.warn({ event: 'hold too late', ...fields }, text)
+  } else if (holdLevel < latestLevel)
+    log.info({ event: 'holds level', ...fields }, `holds the feature level at ${holdLevel} while it has a seat`)
+}
+
 export function logPresence(log: Log, present: boolean): void {
   if (present) log.info({ event: 'back' }, 'is present again')
   else log.info({ event: 'cut off' }, 'is absent: it is cut off from the other priests and from citizens')
