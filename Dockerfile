@@ -3,7 +3,7 @@ FROM node:24-bookworm-slim AS build
 WORKDIR /app
 ENV NPM_CONFIG_AUDIT=false NPM_CONFIG_FUND=false NPM_CONFIG_LOGLEVEL=error
 COPY package.json package-lock.json .npmrc tsconfig.json ./
-COPY scripts/build-chamber.js scripts/
+COPY scripts/build-chamber.js scripts/link-package.js scripts/
 COPY packages packages
 RUN --mount=type=cache,target=/npm-cache npm ci --ignore-scripts --cache /npm-cache \
   && npm run --silent build \

@@ -18,6 +18,8 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
     ],
   },
   moduleNameMapper: {
+    '^paxon$': '<rootDir>/packages/parliament/src/library.ts',
+    '^paxon/([a-z-]+)$': '<rootDir>/packages/parliament/src/entries/$1.ts',
     '^@paxon/([a-z]+)$': '<rootDir>/packages/$1/src/index.ts',
     '^(\\.{1,2}/.*)\\.js$': '$1',
   },

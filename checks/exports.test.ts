@@ -82,7 +82,8 @@ test('paxon offers what the manual and the examples import from it, or from a pa
     readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path))
   const readmes = ['citizen', 'priest', 'god', 'law', 'messenger'].map((name) => `packages/${name}/README.md`)
   const files = ['README.md', ...readmes, ...filesIn('docs'), ...filesIn('examples')]
-  const imports = /import (?:type )?\{([^}]*)\} from '(?:paxon|@paxon\/(?:citizen|priest|god|law|messenger))'/g
+  const imports =
+    /import (?:type )?\{([^}]*)\} from '(?:paxon(?:\/client|\/testing)?|@paxon\/(?:citizen|priest|god|law|messenger))'/g
   const names = files
     .filter((path) => /\.(?:md|[jt]s)$/.test(path))
     .flatMap((path) => [...read(path).matchAll(imports)].flatMap(([, list = '']) => namesIn(list)))

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { BROWSER, Site } from '../testing/browser.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
@@ -102,6 +102,10 @@ const ENTER = `async function enter() {
 
 /** The same program, with types. */
 const TYPED = `${IMPORT.replace('{ Citizen', '{ type CitizenOptions, Citizen').replace('(at)', "(at: CitizenOptions['at']): Promise<string | null>")}
+import { Citizen as Client } from 'paxon/client'
+import type { TestParliament } from 'paxon/testing'
+Client satisfies typeof Citizen
+export const client = (parliament: TestParliament): Promise<Client> => parliament.connect()
 main(process.argv[2] ?? '').then((value: string | null) => console.log(value, typeof Priest))
 `
 
@@ -131,18 +135,52 @@ test('the package is built without a warning', () => {
 
 test('publint and attw find no errors in the package', async () => {
   await sandbox.run(ROOT, tool('.bin/publint'), tarball, '--strict')
+  const entries = readdirSync(join(ROOT, 'packages/parliament/src/entries')).map((file) => basename(file, '.ts'))
   // The resolution of Node 10 does not support `exports`.
-  await sandbox.run(ROOT, tool('.bin/attw'), tarball, '--profile', 'node16', '--no-definitely-typed')
+  const flags = ['--profile', 'node16', '--no-definitely-typed', '--entrypoints', '.', ...entries]
+  await sandbox.run(ROOT, tool('.bin/attw'), tarball, ...flags)
 })
 
-test('a program with embedded priests can import everything from paxon', async () => {
-  const example = join(fromTarball, 'own-law')
-  const [, promised] =
-    /^node examples\/own-law\/main\.js\n```\n+```text\n(.*?)^```/ms.exec(read('examples/README.md')) ?? []
-  for (const file of ['main.js', 'bank.js'])
-    sandbox.write(example, { [file]: read(`examples/own-law/${file}`).replace(/@paxon\/\w+/g, 'paxon') })
-  sandbox.write(example, { 'package.json': '{ "type": "module" }' })
-  expect((await sandbox.run(example, node(), 'main.js')).stdout).toBe(promised)
+/** The commands of examples/README.md with the output that the page shows. */
+const EXAMPLES = [...read('examples/README.md').matchAll(/^```sh\n(node .*)\n```\n+```text\n([^`]*)^```/gm)]
+
+test.each(EXAMPLES.map(([, command = '', prints]) => ({ command, prints })))(
+  '$command prints in the installed package what examples/README.md says',
+  async ({ command, prints }) => {
+    const [, ...args] = parliament.withAddress(command).split(' ')
+    sandbox.write(fromTarball, { 'late-answers.mjs': read('checks/packed/late-answers.js') })
+    const late = ['--import', '../../late-answers.mjs']
+    expect((await sandbox.run(join(fromTarball, 'node_modules/paxon'), node(), ...late, ...args)).stdout).toBe(prints)
+  },
+)
+
+const SAME_CLASSES = `console.log(
+  ['Citizen', 'ParliamentError'].every((name) => client[name] && client[name] === paxon[name]),
+  typeof testing.TestParliament === 'function' && testing.TestParliament === paxon.TestParliament,
+)`
+
+test('the entries have the classes of paxon, as ES modules and as CommonJS', async () => {
+  const entries = Object.entries({ paxon: 'paxon', client: 'paxon/client', testing: 'paxon/testing' })
+  sandbox.write(fromTarball, {
+    'entries.mjs': entries.map(([name, from]) => `import * as ${name} from '${from}'\n`).join('') + SAME_CLASSES,
+    'entries.cjs': entries.map(([name, from]) => `const ${name} = require('${from}')\n`).join('') + SAME_CLASSES,
+  })
+  for (const args of [['entries.mjs'], ['entries.cjs'], ['--no-experimental-require-module', 'entries.cjs']])
+    expect((await sandbox.run(fromTarball, node(), ...args)).stdout).toBe('true true\n')
+})
+
+test.each([
+  ['node', "import * as client from 'paxon/client'"],
+  ['node', "const client = require('paxon/client')"],
+  ['browser', "import * as client from 'paxon/client'"],
+  ['browser', "const client = require('paxon/client')"],
+])('for %s, %s loads only the client', async (platform, line) => {
+  const folder = join(fromTarball, 'client-only')
+  sandbox.write(folder, { 'main.js': `${line}\nconsole.log(client)\n` })
+  const flags = ['--bundle', `--platform=${platform}`, '--outfile=bundle.js']
+  await sandbox.run(folder, tool('.bin/esbuild'), 'main.js', ...flags)
+  const classes = readFileSync(join(folder, 'bundle.js'), 'utf8').match(/\b(?:Citizen|Priest|God)(?=\d* = class)/g)
+  expect(classes).toEqual(['Citizen'])
 })
 
 test.each([

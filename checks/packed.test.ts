@@ -1,4 +1,4 @@
-import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ORIGIN, type Parliament, startParliament } from './packed/parliament.js'
 import { publicPackages, Registry } from './packed/registry.js'
@@ -9,9 +9,6 @@ const ROOT = join(__dirname, '..')
 const names = publicPackages(ROOT)
 const bin = (name: string) => join(ROOT, 'node_modules', '.bin', name)
 const page = (name: string) => readFileSync(join(ROOT, 'packages', name, 'README.md'), 'utf8')
-
-/** The commands of examples/README.md with the output that the page shows. */
-const examples = commandsOf(examplesOf(readFileSync(join(ROOT, 'examples', 'README.md'), 'utf8')))
 
 jest.setTimeout(300_000)
 
@@ -111,14 +108,6 @@ describe('in one folder', () => {
       const { stdout } = await sandbox.run(elsewhere, program, ...args, '--dir', join(folder, 'island'))
       if (output !== undefined) expect(withoutVariableParts(stdout)).toBe(withoutVariableParts(output))
     }
-  })
-
-  test.each(examples)('$command prints what examples/README.md says', async ({ command, prints }) => {
-    cpSync(join(ROOT, 'examples'), join(folder, 'examples'), { recursive: true })
-    cpSync(join(__dirname, 'packed', 'late-answers.js'), join(folder, 'late-answers.mjs'))
-    const [program = '', ...args] = parliament.withAddress(command).split(' ')
-    const { stdout } = await sandbox.run(folder, program, '--import', './late-answers.mjs', ...args)
-    expect(stdout).toBe(prints)
   })
 
   test('TypeScript compiles programs that import or require every package, and they run', async () => {
@@ -226,11 +215,3 @@ function examplesOf(page: string): Example[] {
 /** The output that an example promises in its comments `// → …`. */
 const promisedOutput = ({ text }: Example): string =>
   [...text.matchAll(/\/\/ → (.*)$/gm)].map(([, line]) => `${line}\n`).join('')
-
-/** The commands of a page that are followed by a block with their output. */
-function commandsOf(blocks: readonly Example[]): { command: string; prints: string }[] {
-  return blocks.flatMap(({ language, text }, at) => {
-    const next = blocks[at + 1]
-    return language === 'sh' && next?.language === 'text' ? [{ command: text.trim(), prints: next.text }] : []
-  })
-}

@@ -69,7 +69,7 @@ function writeProject(): NodeJS.ProcessEnv {
   write('compiler/tsc.js', '#!/usr/bin/env node\n')
   for (const path of ['tsconfig.json', 'packages/parliament/tsconfig.json', 'packages/parliament/package.json'])
     write(path, '{}')
-  write('scripts/build-chamber.js', '')
+  for (const script of ['build-chamber.js', 'link-package.js']) write(`scripts/${script}`, '')
   write('packages/parliament/src/index.ts', '')
   write('packages/parliament/dist/index.js', '')
   // Nothing listens at this address, so npm can only install from this folder.

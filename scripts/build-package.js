@@ -10,8 +10,11 @@ import { fileURLToPath } from 'node:url'
  * - `dist/NAME` is `packages/NAME`, but the packages import each other by relative paths.
  * - `dist/types` has the declarations. They are marked as CommonJS, which every kind of TypeScript project may import.
  * - `dist/chamber/dist/site` is the chamber page.
- * - `dist/index.cjs` is for programs that cannot `require` ES modules, such as Jest.
- * - `dist/browser.js` and `dist/browser.cjs` are for pages.
+ * - `dist/cjs` is for programs that cannot `require` ES modules, such as Jest.
+ * - `dist/browser` is for pages, as ES modules and as CommonJS.
+ *
+ * Each file NAME.ts in `packages/parliament/src/entries` becomes the entry `paxon/NAME`. Only `client` is also built
+ * for pages.
  */
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const DIST = join(ROOT, 'dist')
@@ -31,7 +34,7 @@ if (!existsSync(COMPILER)) {
   process.exit(1)
 }
 
-const { build } = await import('esbuild')
+const { build, transform } = await import('esbuild')
 execFileSync(process.execPath, [COMPILER, '-b', ROOT], { stdio: 'inherit' })
 rmSync(DIST, { recursive: true, force: true })
 
@@ -52,26 +55,46 @@ execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js'), join(DIS
   stdio: 'inherit',
 })
 writeFileSync(join(DIST, 'types/package.json'), '{ "type": "commonjs" }\n')
-writeFileSync(join(DIST, 'index.d.mts'), "export * from './types/parliament/library.js'\n")
+write(join(DIST, 'index.d.mts'), "export * from './types/parliament/library.js'\n")
+const entries = readdirSync(join(ROOT, 'packages/parliament/src/entries')).map((file) => `entries/${file.slice(0, -3)}`)
+for (const entry of entries) write(join(DIST, `${entry}.d.mts`), `export * from '../types/parliament/${entry}.js'\n`)
 
-const library = join(ROOT, 'packages/parliament/dist/library')
-// Only packages that others have written stay outside of the bundles.
-const external = Object.keys(readJson('package.json').dependencies)
-const options = { bundle: true, target: 'es2023', logLevel: 'warning', external }
-// CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled as CommonJS too.
-const commonJs = { format: 'cjs', define: { 'import.meta.url': 'undefined' } }
-const forPages = { ...options, entryPoints: [`${library}-browser.js`], platform: 'browser' }
 await Promise.all([
-  build({
-    ...options,
-    ...commonJs,
-    entryPoints: [`${library}.js`],
-    platform: 'node',
-    outfile: join(DIST, 'index.cjs'),
-  }),
-  build({ ...forPages, format: 'esm', outfile: join(DIST, 'browser.js') }),
-  build({ ...forPages, ...commonJs, outfile: join(DIST, 'browser.cjs') }),
+  bundle('cjs', 'node', 'cjs', 'library', entries),
+  bundle('browser', 'browser', 'esm', 'library-browser', ['entries/client']),
+  bundle('browser', 'browser', 'cjs', 'library-browser', ['entries/client']),
 ])
+
+/**
+ * Bundles the index and some entries. What they share goes into files of its own, so that each class exists once and
+ * `instanceof` holds between them. esbuild splits only ES modules, so these are turned into CommonJS afterwards.
+ */
+async function bundle(folder, platform, format, index, others) {
+  const built = (name) => join(ROOT, 'packages/parliament/dist', `${name}.js`)
+  const common = { platform, target: 'es2023', logLevel: 'warning' }
+  const { outputFiles } = await build({
+    ...common,
+    entryPoints: { index: built(index), ...Object.fromEntries(others.map((name) => [name, built(name)])) },
+    bundle: true,
+    splitting: true,
+    format: 'esm',
+    // Only packages that others have written stay outside of the bundles.
+    external: Object.keys(readJson('package.json').dependencies),
+    outdir: join(DIST, folder),
+    write: false,
+    // CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled so too.
+    ...(format === 'cjs' && { outExtension: { '.js': '.cjs' }, define: { 'import.meta.url': 'undefined' } }),
+  })
+  // Jest has no `import()` unless it is started with a flag.
+  const asCommonJs = { ...common, format, sourcefile: 'bundle.mjs', supported: { 'dynamic-import': false } }
+  for (const { path, text } of outputFiles)
+    write(path, format === 'cjs' ? (await transform(text, asCommonJs)).code : text)
+}
+
+function write(path, text) {
+  mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(path, text)
+}
 
 /**
  * Copies a module without the link to its source map.
@@ -84,6 +107,5 @@ function copyModule(from, to, index) {
       const path = relative(dirname(to), join(DIST, index.replace('NAME', name)))
       return `${before}${quote}${path.split(sep).join('/')}${quote}`
     })
-  mkdirSync(dirname(to), { recursive: true })
-  writeFileSync(to, text)
+  write(to, text)
 }

@@ -130,3 +130,4 @@ async function build() {
 
 await install()
 await build()
+await import('./link-package.js')

@@ -1,7 +1,7 @@
 // For `node --import`: the answers to writes come late, after the events of these writes, as they may through a
 // follower. A program that closes its citizen before then fails, as it would now and then without this file.
 import { setTimeout as pause } from 'node:timers/promises'
-import { Citizen, ParliamentError } from '@paxon/citizen'
+import { Citizen, ParliamentError } from 'paxon/client'
 
 const LATE_MS = 100
 const closed = new WeakSet()

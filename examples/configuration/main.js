@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { Citizen } from 'paxon/client'
 
 /** What an operator does while the service runs. Each change is made when the service has the last one. */
 const CHANGES = [

@@ -1,5 +1,4 @@
-import { Citizen } from '@paxon/citizen'
-import { Priest } from '@paxon/priest'
+import { Citizen, Priest } from 'paxon'
 
 /**
  * One of several programs that share state without a server: each has a priest inside. Start god once, to found the

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { Citizen } from '@paxon/citizen'
+import { Citizen } from 'paxon/client'
 
 const DAY_MS = 86_400_000
 

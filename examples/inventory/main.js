@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { Citizen } from 'paxon/client'
 import { order } from './order.js'
 
 async function main(at) {

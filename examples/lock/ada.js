@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads'
-import { Citizen } from '@paxon/citizen'
+import { Citizen } from 'paxon/client'
 
 const TTL_MS = 1_000
 const { at, coins } = workerData

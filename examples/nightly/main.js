@@ -1,5 +1,5 @@
-import { Citizen } from '@paxon/citizen'
 import cron from 'node-cron'
+import { Citizen } from 'paxon/client'
 import { runNightly } from './nightly.js'
 
 const [, , ...at] = process.argv

@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { Citizen } from 'paxon/client'
 
 const PER_MINUTE = 3
 

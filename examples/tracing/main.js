@@ -1,5 +1,5 @@
 import { ConsoleSpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node'
-import { Citizen } from '@paxon/citizen'
+import { Citizen } from 'paxon/client'
 import { traceCalls } from './spans.js'
 
 // A service would send its spans to a collector instead.

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url'
 /** The examples of docs/CLIENT.md and of docstrings, and the public types, as a strict TypeScript project sees them. */
 
 const ROOT = resolve(__dirname, '../../../..')
-const LIBRARY = join(ROOT, 'packages/parliament/dist/library.js')
+const BUILT = join(ROOT, 'packages/parliament/dist')
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 const COMPILES_MS = 120_000
 
@@ -106,7 +106,7 @@ beforeAll(async () => {
     target: 'es2023',
     module: 'nodenext',
     types: ['node'],
-    paths: { paxon: [LIBRARY.replace(/js$/, 'd.ts')] },
+    paths: { paxon: [join(BUILT, 'library.d.ts')], 'paxon/*': [join(BUILT, 'entries/*.d.ts')] },
   }
   const files = {
     ...examples,
@@ -138,7 +138,9 @@ test(
   'the examples of the page print what it says, and no warning',
   async () => {
     const program = readFileSync(join(folder, 'client.js'), 'utf8')
-    writeFileSync(join(folder, 'run.js'), program.replaceAll("'paxon'", `'${pathToFileURL(LIBRARY)}'`))
+    const built = (_: string, entry = '') =>
+      `'${pathToFileURL(join(BUILT, entry ? `entries${entry}.js` : 'library.js'))}'`
+    writeFileSync(join(folder, 'run.js'), program.replace(/'paxon(\/[a-z-]+)?'/g, built))
     const said = [...CLIENT.matchAll(/\/\/ → (.*)/g)].map(([, line]) => `${line}\n`)
     expect(await node('run.js')).toEqual({ isDone: true, stdout: said.join(''), stderr: '' })
   },

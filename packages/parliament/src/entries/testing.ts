@@ -1,0 +1,3 @@
+/** What tests import as `paxon/testing`. */
+
+export { TestParliament, type TestParliamentOptions } from '@paxon/simulator'
