@@ -33,6 +33,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/init.js')).init,
   },
   {
+    usage: 'authority',
+    describe: 'write a new authority for TLS into a charter',
+    load: async () => (await import('./commands/authority.js')).authority,
+  },
+  {
     usage: 'god',
     describe: 'found a parliament of priests that are started elsewhere',
     load: async () => (await import('./commands/god.js')).god,

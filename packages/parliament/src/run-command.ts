@@ -24,6 +24,10 @@ export async function runCommand(
   const reader = file === undefined ? null : await import('./settings/config-file.js')
   const config = (await reader?.readConfig(String(file), command.settings)) ?? null
   const resolved = resolveSettings(command.settings, { flags, env: process.env, config })
+  for (const [name, { supply }] of Object.entries(command.settings)) {
+    const value = resolved.values[name] ?? null
+    if (value !== null) Object.assign(resolved.values, await supply?.(value, resolved))
+  }
   const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
     const arg = args[index]
     return arg === undefined ? [] : [[name, arg] as const]

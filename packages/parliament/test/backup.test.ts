@@ -86,7 +86,7 @@ test.each([
   ['bank', null, 'parliament up --dir ./island2 --law FILE'],
   ['bank', './my bank.js', "parliament up --dir ./island2 --law './my bank.js'"],
 ])('a founded island with the law %s, whose module is %s, is started with %s', (name, file, command) => {
-  const text = howToStart({ decree: 7, law: { name, version: 1 } }, './island2', file)
+  const text = howToStart({ decree: 7, law: { name, version: 1 } }, './island2', file, null)
   expect(text).toBe(`Its decrees have numbers above 7. Start it with "${command}".`)
 })
 

@@ -152,8 +152,9 @@ describe('a citizen that reaches no priest', () => {
   })
 
   const outcomeOf = (at: readonly string[] | null, error: ParliamentError) =>
-    asCitizen({ at, dir: null, 'secret-file': null, 'tls-ca': null, 'round-trip': 300, deadline: 1_000 }, () =>
-      Promise.reject(error),
+    asCitizen(
+      { at, dir: null, 'secret-file': null, 'tls-ca': null, charter: null, 'round-trip': 300, deadline: 1_000 },
+      () => Promise.reject(error),
     )
 
   test('is told how to start a parliament or to name a priest, if it named none', async () => {
@@ -166,7 +167,7 @@ describe('a citizen that reaches no priest', () => {
   })
 
   test('is told who was asked, if it named no priest and there is no island', async () => {
-    const values = { dir: null, 'secret-file': null, 'tls-ca': null, 'round-trip': 300, deadline: 1_000 }
+    const values = { dir: null, 'secret-file': null, 'tls-ca': null, charter: null, 'round-trip': 300, deadline: 1_000 }
     await asCitizen({ ...values, at: ['ws://127.0.0.1:1'] }, async () => 'an answer')
     expect(told).not.toHaveBeenCalled()
     await asCitizen({ ...values, at: null }, async () => 'an answer')

@@ -52,6 +52,6 @@ export function tlsFailureText({ code = '', reason, message }: TlsError, socket?
 }
 
 const NAME_THE_AUTHORITY =
-  'name the root with --tls-ca FILE, the option tls.ca, or NODE_EXTRA_CA_CERTS=FILE, and put intermediates into its --tls-cert'
+  'use the charter or the URL of this parliament, or name the root with --tls-ca FILE, the option tls.ca, or NODE_EXTRA_CA_CERTS=FILE, and put intermediates into its --tls-cert'
 
 const openSslReason = (message: string): string | undefined => /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1]

@@ -51,6 +51,22 @@ export function readCharter(dir: string): Charter {
   }
 }
 
+/**
+ * The charter and the priests for which `restore` and `refound` write folders. Other names than the founders' would
+ * leave each founder with an empty folder.
+ * @throws ParliamentError USAGE
+ */
+export function restoredFor(values: { readonly charter: string | null; readonly priests: readonly string[] | null }) {
+  const charter = values.charter === null ? null : readCharter(values.charter)
+  const priests = charter?.founders.map(({ name }) => name) ?? values.priests
+  if (values.priests !== null && String(values.priests) !== String(priests))
+    throw new ParliamentError(
+      'USAGE',
+      `the founders of the charter are ${priests?.join(', ')}: leave --priests out, or change them in ${charter?.files.config}`,
+    )
+  return { charter, priests: priests ?? undefined }
+}
+
 /** A folder that cannot be looked at counts too, so that the error names the file that is not readable. */
 function isFolder(dir: string): boolean {
   try {
@@ -64,7 +80,7 @@ function isFolder(dir: string): boolean {
  * @param make may throw a RangeError that ends a sentence which begins with the path
  * @throws ParliamentError USAGE
  */
-export function charterFile<T>(path: string, bytesMax: number, make: (bytes: Uint8Array) => T): T {
+function charterFile<T>(path: string, bytesMax: number, make: (bytes: Uint8Array) => T): T {
   try {
     return make(fileBytes(path, bytesMax))
   } catch (error) {

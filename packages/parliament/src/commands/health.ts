@@ -6,6 +6,7 @@ import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { changeOf, holdTexts, rollOf } from '../output/roll-standing.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
+import { charter } from '../settings/charter.js'
 import { at, dir, type PriestAddresses, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { type Settings, value } from '../settings/settings.js'
 import { countdown, networkDefault, roundTrip, secretFile } from '../settings/shared-flags.js'
@@ -21,6 +22,7 @@ const ASK_AGAIN_MS = 100
 const EXIT_OF = { healthy: EXIT.DONE, degraded: EXIT.DEGRADED, unavailable: EXIT.NOT_DONE } as const
 
 const settings = {
+  charter,
   at,
   dir,
   'secret-file': secretFile,

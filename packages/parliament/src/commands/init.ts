@@ -1,7 +1,7 @@
 import { shellWord } from '@paxon/wire'
-import { hostText } from '../charter/hosts.js'
 import { writeCharter } from '../charter/write-charter.js'
 import { command } from '../define-command.js'
+import { serveLines } from '../output/how-to-start.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { charterDir } from '../settings/charter.js'
 import { secretFile, secretFrom } from '../settings/shared-flags.js'
@@ -24,16 +24,15 @@ export const init = command({
   run: async ({ values, all, json }) => {
     const charter = values.charter ?? CHARTER
     const founders = await writeCharter({ charter, hosts: all, ...secretFrom(values['secret-file']) })
-    const flag = `--charter ${shellWord(charter)}`
     print(
       json,
       { charter, founders: founders.map(({ name, url }) => ({ name, url })) },
       [
         `The charter is in ${charter}. It has the secret and the authority's key, so keep it private.`,
         'Copy it to each machine, and start the priest there, with the same line at every start:',
-        ...founders.map((each) => `  parliament serve ${flag} --host ${shellWord(hostText(each, founders))}`),
+        ...serveLines({ dir: charter, founders }),
         'Then found the parliament, once and from anywhere:',
-        `  parliament found ${flag}`,
+        `  parliament found --charter ${shellWord(charter)}`,
       ].join('\n'),
     )
     return EXIT.DONE

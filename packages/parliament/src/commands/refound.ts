@@ -1,9 +1,11 @@
 import { type Refounded, refound as refoundIsland } from '@paxon/god'
+import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { howToStart } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
+import { restoredCharter } from '../settings/charter.js'
 import { lawFrom } from '../settings/law-module.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import { type Settings, value } from '../settings/settings.js'
@@ -12,6 +14,7 @@ import { tlsCa } from '../settings/tls.js'
 import { path } from '../settings/value-parsers.js'
 
 const settings = {
+  charter: restoredCharter,
   dir: islandDir,
   priests: priestNames,
   'end-leases': endLeases,
@@ -29,18 +32,20 @@ export const refound = command({
   settings,
   args: { folder: 'the folders of all priests that are left, each DIR/NAME; they are only read' },
   examples: [
+    ['refound ./saved/alpha --charter charter --dir restored', 'a folder for each founder, for "serve --dir"'],
     ['refound ./saved/alpha ./saved/delta --dir ./island2', 'from two of five; says which decrees may be missing'],
     ['refound ./saved/alpha --priests ada,bob,eve --dir ./island2', 'with other priests'],
   ],
   run: async ({ values, all, json }) => {
-    const { dir, priests } = values
+    const { dir } = values
+    const { charter, priests } = restoredFor(values)
     const refounded = await refoundIsland({
-      ...secretFrom(values['secret-file']),
-      tls: (await tlsFilesFrom(values)).tls,
+      ...secretFrom(values['secret-file'] ?? charter?.files.secret ?? null),
+      tls: (await tlsFilesFrom({ 'tls-ca': values['tls-ca'] ?? charter?.files.ca ?? null })).tls,
       folders: all,
       dir,
       endLeases: values['end-leases'],
-      ...(priests === null ? {} : { priests }),
+      priests,
       ...(values.law === null ? {} : { law: await lawFrom(values.law) }),
     })
     const { parliament, decree, from, running, leases } = refounded
@@ -55,7 +60,7 @@ export const refound = command({
             `${name} of the old parliament still runs: end it, and run this again with its folder too and another --dir.`,
         ),
         ...oldLeasesText(leases),
-        howToStart(refounded, dir, values.law),
+        howToStart(refounded, dir, values.law, charter),
       ].join('\n'),
     )
     return EXIT.DONE

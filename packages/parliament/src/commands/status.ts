@@ -17,6 +17,7 @@ import {
 } from '../output/status-table.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { timesOf } from '../scaled-timeouts.js'
+import { charter } from '../settings/charter.js'
 import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'
@@ -29,6 +30,7 @@ const WATCH_MS = 1_000
 const CLEAR = '\u001b[2J'
 
 const settings = {
+  charter,
   at,
   dir,
   'secret-file': secretFile,

@@ -2,17 +2,21 @@ import { httpToken } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { charter } from '../settings/charter.js'
 import { secretFile, secretFrom } from '../settings/shared-flags.js'
 
 export const token = command({
   usage: 'token',
   describe: 'print the token that requests over HTTP show instead of the secret',
-  settings: { 'secret-file': secretFile },
+  settings: { charter, 'secret-file': secretFile },
   examples: [['token --secret-file ./secret', 'for the header "Authorization: Bearer TOKEN"']],
   run: async ({ values, json }) => {
     const { secret } = secretFrom(values['secret-file'])
     if (secret === undefined)
-      throw new ParliamentError('USAGE', 'a token is made from a secret: name its file with --secret-file FILE')
+      throw new ParliamentError(
+        'USAGE',
+        'a token is made from a secret: name its file with --secret-file FILE, or give --charter',
+      )
     const token = httpToken(secret)
     print(json, { token }, token)
     return EXIT.DONE

@@ -1,7 +1,17 @@
 import { statSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Restored } from '@paxon/god'
 import { KeyValueLaw } from '@paxon/law'
 import { shellWord } from '@paxon/wire'
+import type { Charter } from '../charter/charter.js'
+import { hostText } from '../charter/hosts.js'
+
+/** The command that starts each founder. */
+export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>, more = (_name: string) => '') =>
+  founders.map(
+    (each) =>
+      `  parliament serve --charter ${shellWord(dir)} --host ${shellWord(hostText(each, founders))}${more(each.name)}`,
+  )
 
 /**
  * Says how an island that was written is started.
@@ -11,9 +21,17 @@ export function howToStart(
   { decree, law }: Pick<Restored, 'decree' | 'law'>,
   dir: string,
   lawFile: string | null,
+  charter: Charter | null,
 ): string {
   const lawFlag = law.name === KeyValueLaw.NAME ? '' : ` --law ${lawFile === null ? 'FILE' : shellWord(lawFile)}`
-  return `Its decrees have numbers above ${decree}. Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
+  const numbers = `Its decrees have numbers above ${decree}.`
+  if (charter === null)
+    return `${numbers} Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
+  return [
+    `${numbers}${ownerAdvice(dir)}`,
+    'End the old priests. Copy each folder to the machine of its priest and start it there; "found" is not needed:',
+    ...serveLines(charter, (name) => ` --dir ${shellWord(join(dir, name))}${lawFlag}`),
+  ].join('\n')
 }
 
 /** A folder that was there keeps its owner, who cannot write the files that another user has made in it. */

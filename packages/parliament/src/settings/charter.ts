@@ -1,4 +1,5 @@
-import { orNull, value } from './settings.js'
+import { withTls } from '@paxon/messenger'
+import { orNull, type Setting, value } from './settings.js'
 import { keyTtl, secretPath } from './value-parsers.js'
 
 /** `--charter` where a command does nothing else with it than to read the path. */
@@ -7,6 +8,27 @@ export const charterDir = value<string | null>('the folder that "parliament init
   default: null,
   isSecret: true,
 })
+
+/** `--charter` of every command that connects. It stands for the addresses, the secret and the authority. */
+export const charter: Setting<string | null> = {
+  ...charterDir,
+  describe: 'the folder that "parliament init" has written, for addresses, secret and authority',
+  async supply(dir, { values, origins }) {
+    // A flag that names an island wins over the variable.
+    if (origins.dir === '--dir' && origins.charter !== '--charter') return { charter: null }
+    const { files, founders } = (await import('../charter/charter.js')).readCharter(dir)
+    // With a charter no connection is plain, however its address is written.
+    const urls = ((values.at ?? values.god) as readonly string[] | null)?.map(withTls) ?? founders.map(({ url }) => url)
+    return {
+      ['at' in values ? 'at' : 'god']: urls,
+      'secret-file': values['secret-file'] ?? files.secret,
+      'tls-ca': values['tls-ca'] ?? files.ca,
+    }
+  },
+}
+
+/** `--charter` of commands that write a new island. */
+export const restoredCharter = { ...charterDir, describe: 'a charter, whose founders are its priests' }
 
 /** Files are read again every 2 s, so a shorter certificate could end before the next is issued. */
 const LIFETIME_MS_MIN = 6_000

@@ -2,6 +2,7 @@ import { nodeRandomHex } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
+import { charter } from './charter.js'
 import { islandDir } from './priests.js'
 import { list, type Resolved, type Settings } from './settings.js'
 import { countdown, deadline, roundTrip, secretFile } from './shared-flags.js'
@@ -19,6 +20,7 @@ export const godEnvironment = () => ({
 
 /** The flags of every command that god carries out. */
 export const godSettings = {
+  charter,
   dir: islandDir,
   god: list<readonly string[] | null>('the address of god, instead of a folder; repeatable', urls, {
     env: 'PARLIAMENT_GOD',
@@ -35,7 +37,7 @@ export const godSettings = {
  * @returns null: the god of the folder is meant
  */
 export const givenGods = ({ values, origins }: Resolved<typeof godSettings>): readonly string[] | null =>
-  origins.dir === '--dir' && origins.god !== '--god' ? null : values.god
+  origins.dir === '--dir' && origins.god !== '--god' && values.charter === null ? null : values.god
 
 /** `reachMs` is the part of `deadlineMs` in which god must be reached. */
 type Deadlines = { readonly deadlineMs: number; readonly reachMs: number }

@@ -7,6 +7,7 @@ import { ParliamentError, shellWord } from '@paxon/wire'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { type Times, timesOf } from '../scaled-timeouts.js'
 import { onSignals } from '../signals.js'
+import { charter } from './charter.js'
 import { flag, list, orNull, type Setting, type Settings, type Values, value } from './settings.js'
 import { deadline, roundTrip, secretFile, secretFrom } from './shared-flags.js'
 import { tlsCa } from './tls.js'
@@ -44,7 +45,7 @@ export const at: Setting<readonly string[] | null> = list<readonly string[] | nu
   urls,
   {
     env: 'PARLIAMENT_AT',
-    defaultText: `those of --dir, else ws://127.0.0.1:${FIRST_PORT}-${FIRST_PORT + PORTS - 1}`,
+    defaultText: `those of --charter or --dir, else ws://127.0.0.1:${FIRST_PORT}-${FIRST_PORT + PORTS - 1}`,
     default: null,
   },
 )
@@ -122,6 +123,7 @@ export async function priestAddresses(values: {
 
 /** The flags of every command that acts as a citizen. */
 export const citizenSettings = {
+  charter,
   at,
   dir,
   'secret-file': secretFile,

@@ -30,6 +30,8 @@ export interface Setting<T> {
   readonly read: (texts: readonly string[]) => T
   /** The text that `read` takes for a value, where that is not the value itself: `300ms` for 300. */
   write?(value: T): string
+  /** For a setting that stands for several others: the values that replace theirs. It is not called for null. */
+  supply?(value: NonNullable<T>, resolved: Resolved<Settings>): Promise<Readonly<Record<string, unknown>>>
 }
 
 export type Settings = Readonly<Record<string, Setting<unknown>>>
