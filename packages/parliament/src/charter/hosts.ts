@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { isLoopback } from '@paxon/messenger'
 import { ISLAND_NAMES, type Name, SEATS_MAX } from '@paxon/synod'
-import { cleanText, hideCredentials, listOf, ParliamentError, quoted } from '@paxon/wire'
+import { cleanText, hideCredentials, ParliamentError, quoted } from '@paxon/wire'
 import { hostPortText, isWildcard, name as nameFrom } from '../settings/value-parsers.js'
 
 // Hosts as users write them for `init` and `serve`: `[NAME=]HOST[:PORT]`.
@@ -62,10 +62,9 @@ export const hostText = (founder: Founder, all: readonly Founder[]): string =>
  * @throws ParliamentError USAGE
  */
 export function foundersFrom(texts: readonly string[]): readonly Founder[] {
-  const all = texts.flatMap(listOf)
-  if (all.length === 0 || all.length > SEATS_MAX)
-    throw usage(`there are ${all.length} hosts: name from 1 to ${SEATS_MAX}, usually three or five`)
-  const hosts = all.map(hostOrRefuse)
+  if (texts.length === 0 || texts.length > SEATS_MAX)
+    throw usage(`there are ${texts.length} hosts: name from 1 to ${SEATS_MAX}, usually three or five`)
+  const hosts = texts.map(hostOrRefuse)
   const free = ISLAND_NAMES.filter((name) => hosts.every((host) => host.name !== name))
   const founders = hosts.map((host, at) => founderAt(host.name ?? free.shift() ?? nameFrom(`priest-${at + 1}`), host))
   for (const founder of founders) {

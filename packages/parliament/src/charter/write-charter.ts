@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { checkOptionsOf, secretWeakness } from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
+import { listOf, ParliamentError } from '@paxon/wire'
 import { charterFiles, configOf } from './charter.js'
 import { type Founder, foundersFrom } from './hosts.js'
 
@@ -26,7 +26,7 @@ export async function writeCharter(options: WriteCharterOptions): Promise<readon
   const { charter: dir, hosts, secret = newSecret() } = options
   if (typeof dir !== 'string' || !Array.isArray(hosts) || typeof secret !== 'string')
     throw usage('writeCharter needs "charter", the path of a folder, and "hosts", a list; "secret" is a text')
-  const founders = foundersFrom(hosts.map(String))
+  const founders = foundersFrom(hosts.map(String).flatMap(listOf))
   const weakness = secret === secret.trim() ? secretWeakness(secret) : 'has white space around it'
   if (weakness !== null) throw usage(`the secret ${weakness}: give another, or leave it out for a random one`)
   const authority = (await import('./x509.js')).newAuthority(Date.now())

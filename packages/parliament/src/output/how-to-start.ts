@@ -7,10 +7,9 @@ import type { Charter } from '../charter/charter.js'
 import { hostText } from '../charter/hosts.js'
 
 /** The command that starts each founder. */
-export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>, more = (_name: string) => '') =>
+export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>, more = '') =>
   founders.map(
-    (each) =>
-      `  parliament serve --charter ${shellWord(dir)} --host ${shellWord(hostText(each, founders))}${more(each.name)}`,
+    (each) => `  parliament serve --charter ${shellWord(dir)} --host ${shellWord(hostText(each, founders))}${more}`,
   )
 
 /**
@@ -29,8 +28,8 @@ export function howToStart(
     return `${numbers} Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
   return [
     `${numbers}${ownerAdvice(dir)}`,
-    'End the old priests. Copy each folder to the machine of its priest and start it there; "found" is not needed:',
-    ...serveLines(charter, (name) => ` --dir ${shellWord(join(dir, name))}${lawFlag}`),
+    `End the old priests, copy each ${join(dir, 'NAME')} to the machine of its priest, and start them. "found" is not needed:`,
+    ...serveLines(charter, ` --dir ${shellWord(dir)}${lawFlag}`),
   ].join('\n')
 }
 
