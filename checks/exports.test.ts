@@ -21,7 +21,7 @@ const OFFERED = `
   WatchEvent WatchOptions Watched WebSocketNetwork WebSocketSettings addressesFrom commandGod endIsland getQuestion
   httpDoor nodeEnvironment
   WriteCharterOptions writeCharter
-  PrefixDeleted PutAll PutAllOptions
+  PrefixDeleted PrefixLimited PutAll PutAllOptions
   putBody readGetAnswer readIsland refound restore setPresence systemClock
   TlsCertificates TlsOptions TlsTrust
 `

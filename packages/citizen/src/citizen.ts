@@ -14,7 +14,7 @@ import {
   type PageOptions,
   page,
 } from './keys/list.js'
-import { limitMemory, type MemoryLimited } from './keys/memory-limit.js'
+import { limitMemory, limitPrefix, type MemoryLimited, type PrefixLimited } from './keys/memory-limit.js'
 import {
   deletePrefix,
   type PrefixDeleted,
@@ -410,6 +410,19 @@ export class Citizen {
    */
   limitMemory(bytes: number, options?: CallOptions): Promise<MemoryLimited> {
     return limitMemory(this.#calls, this.#parts.search, bytes, options)
+  }
+
+  /**
+   * Sets how much memory the keys with a prefix may take, so that they cannot fill the store. A write that would grow
+   * them beyond that is `REFUSED_BY_LAW`; one that does not grow them always works. Up to 64 prefixes can have a limit,
+   * and a key counts for each that covers it.
+   * @param bytes as docs/LIMITS.md counts them; null removes the limit
+   * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `BAD_REQUEST` below feature level 5, `FORBIDDEN` without
+   * the parliament's own secret; others as {@link put}
+   * @example await citizen.limitPrefix('logins/', 16 * 1024 * 1024)
+   */
+  limitPrefix(prefix: string, bytes: number | null, options?: CallOptions): Promise<PrefixLimited> {
+    return limitPrefix(this.#calls, prefix, bytes, options)
   }
 
   /**

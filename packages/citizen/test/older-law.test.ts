@@ -9,6 +9,7 @@ test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
   ['page', (citizen) => citizen.page({})],
   ['transact', (citizen) => citizen.transact({ then: [{ delete: 'a' }] })],
   ['a long transact', (citizen) => citizen.transact({ then: many })],
+  ['limitPrefix', (citizen) => citizen.limitPrefix('a/', 2 ** 20)],
   ['limitMemory', (citizen) => citizen.limitMemory(2 ** 28)],
   ['lease', (citizen) => citizen.lease()],
   ['acquire', (citizen) => citizen.acquire('jobs')],

@@ -18,6 +18,8 @@ export const RENEWED_MAX = 1_000
 
 /** The smallest memory limit: with less, hardly a value would fit. */
 export const MEMORY_MAX_LEAST = 1024 * 1024
+/** The most prefixes that may have a memory limit of their own. */
+export const PREFIX_LIMITS_MAX = 64
 
 /**
  * The memory limit of a parliament that is founded at feature level 2 or above. If the heap of V8 were full, each

@@ -43,6 +43,7 @@ export {
   type PageOptions,
   ParliamentError,
   type PrefixDeleted,
+  type PrefixLimited,
   type PriestHere,
   type PriestStatus,
   type Proposed,

@@ -81,7 +81,11 @@ export class TurnBudget {
 /** Roughly what a reply takes besides its body. */
 const REPLY_HEAD_BYTES = 128
 
-export const replyBytes = (reply: CitizenReply): number => REPLY_HEAD_BYTES + ('body' in reply ? reply.body.length : 0)
+export function replyBytes(reply: CitizenReply): number {
+  if ('body' in reply) return REPLY_HEAD_BYTES + reply.body.length
+  const prefixes = reply.type === 'status' ? reply.status.store?.prefixes : undefined
+  return REPLY_HEAD_BYTES + (prefixes === undefined ? 0 : JSON.stringify(prefixes).length)
+}
 
 export const tooManyWaiting = (priest: string): ParliamentError =>
   new ParliamentError('OVERLOADED', `${priest} has too many requests waiting; try again after a pause`)

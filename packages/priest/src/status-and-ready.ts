@@ -1,3 +1,4 @@
+import type { KeyValueLaw } from '@paxon/law'
 import { ballotJson, type LegislatorCore, type Name } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import type { Environment } from './environment.js'
@@ -45,7 +46,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     applied,
     law: member === null ? null : member.lawKeeper.status,
     ...(member === null ? {} : { roll: member.lawKeeper.roll, level: member.lawKeeper.level }),
-    ...(member?.store ? { store: member.store.law.use } : {}),
+    ...(member?.store ? { store: storeOf(member.store.law) } : {}),
     ...(member === null ? {} : { held: member.core.heldTo, seats: seatsOf(member) }),
     ...(Number.isSafeInteger(diskFreeBytes) ? { diskFreeBytes } : {}),
     ...(onOtherSecrets === null ? {} : { onOtherSecrets }),
@@ -55,6 +56,8 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     pid: environment.pid,
   }
 }
+
+const storeOf = ({ use, prefixUse: prefixes }: KeyValueLaw) => (prefixes.length > 0 ? { ...use, prefixes } : use)
 
 function seatsOf({ core: { roll }, attendance }: Member): NonNullable<PriestStatus['seats']> {
   const { absent } = attendance.rollCall

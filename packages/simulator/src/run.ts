@@ -8,6 +8,7 @@ import { LeaseChecker } from './checkers/leases.js'
 import { keyIsLinearizable } from './checkers/linearizability.js'
 import { Messagebooks } from './checkers/messagebooks.js'
 import { Monitor } from './checkers/monitor.js'
+import { checkPrefixLimits } from './checkers/prefix-limits.js'
 import { checkIdentities, checkToldRolls } from './checkers/seats.js'
 import { checkWatches } from './checkers/watches.js'
 import { Faults, LastingFaults } from './faults/faults.js'
@@ -21,6 +22,7 @@ import { SimulatedHolder } from './world/holders.js'
 import { GodHost, PriestHost, type World } from './world/hosts.js'
 import { LargeValues, SimulatedLaw } from './world/law.js'
 import { LibraryHolder } from './world/library-holders.js'
+import { PrefixLimiter } from './world/limiters.js'
 import { Links } from './world/link-delays.js'
 import { SimulatedOperator } from './world/operator.js'
 import { forbidRealTime, Scheduler } from './world/scheduler.js'
@@ -97,6 +99,7 @@ class SeedRun {
   private readonly citizens: readonly SimulatedCitizen[]
   private readonly holders: readonly (SimulatedHolder | LibraryHolder)[]
   private readonly writers: readonly ExpiringWriter[]
+  private readonly limiters: readonly PrefixLimiter[]
   private readonly watchers: readonly SimulatedWatcher[]
   /** Makes the calls that must succeed after the end of the faults. It knows the addresses of all priests. */
   private readonly lastCitizen: SimulatedCitizen
@@ -159,6 +162,10 @@ class SeedRun {
     this.writers = (plan.leases === null ? [] : plan.writers).map(
       (writer) => new ExpiringWriter(this.world, writer, urlsOf(writer.at, writer.learn), chance.split(writer.name)),
     )
+    // Only the parliament's own secret sets a limit.
+    this.limiters = (plan.leases === null ? [] : plan.limiters).map(
+      (of) => new PrefixLimiter(this.world, of, urlsOf(of.at, of.learn), chance.split(of.name), plan.secret),
+    )
     this.watchers = (plan.leases?.holders ?? []).slice(0, WATCHERS).map((like, i) => {
       const name = `w${i + 1}`
       const at = urlsOf(like.at, false)
@@ -176,7 +183,7 @@ class SeedRun {
   }
 
   private get users() {
-    return [...this.citizens, ...this.holders, ...this.watchers, ...this.writers]
+    return [...this.citizens, ...this.holders, ...this.watchers, ...this.writers, ...this.limiters]
   }
 
   private get hosts(): readonly PriestHost[] {
@@ -452,6 +459,8 @@ class SeedRun {
     answers.check(this.history.calls, verdict)
     if (this.plan.leases !== null) this.world.leases.check(decrees, monitor.founding?.format ?? 1)
     if (this.writers.length > 0) this.world.expiry.check(decrees, monitor.founding?.format ?? 1)
+    const told = this.limiters.flatMap((limiter) => limiter.told)
+    if (told.length > 0) checkPrefixLimits(told, decrees, monitor.founding?.format ?? 1, verdict)
     checkWatches(this.watchers, decrees, monitor.founding?.format ?? 1, verdict)
     this.checkLinearizability(answers.executedAs)
   }

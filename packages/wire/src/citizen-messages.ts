@@ -212,6 +212,12 @@ export const statusSchema = object({
     usedBytes: numberSchema,
     limitBytes: numberSchema.nullable(),
     usedPercent: numberSchema,
+    /** The prefixes that have a memory limit, if any has. An entry of the rights gets those that it may read. */
+    prefixes: z
+      .array(
+        object({ prefix: z.string(), usedBytes: numberSchema, limitBytes: numberSchema, usedPercent: numberSchema }),
+      )
+      .optional(),
   }).optional(),
   /** Its synced ledger has all decrees up to here. Older releases tell neither this nor the next two. */
   held: numberSchema.optional(),

@@ -1,7 +1,7 @@
-import { limitBody, readLimitAnswer } from '@paxon/law'
+import { limitBody, limitPrefixBody, readLimitAnswer, readPrefixLimitAnswer } from '@paxon/law'
 import { warn } from '@paxon/messenger'
-import type { PriestStatus } from '@paxon/wire'
-import { decode, encode, type LawCalls } from '../calls/law-calls.js'
+import { badRequest, ParliamentError, type PriestStatus, quoted } from '@paxon/wire'
+import { checkKeys, checkText, decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { type CallLimits, PendingCalls } from '../calls/sending-and-retries.js'
 import { AddressBook } from '../connection/addresses.js'
 import type { SearchOptions } from '../connection/priest-search.js'
@@ -19,6 +19,41 @@ export interface MemoryLimited {
   readonly warning?: string
 }
 
+/** The result of `limitPrefix`. */
+export interface PrefixLimited {
+  /** The number of the decree that set or removed the limit. */
+  readonly decree: number
+  /** The limit that is in force, in bytes; null if there is none. */
+  readonly limit: number | null
+  /** The limit before this decree; null if there was none. */
+  readonly previous: number | null
+  /** The memory that the keys with the prefix take, in bytes. It may be above the limit. */
+  readonly used: number
+}
+
+export async function limitPrefix(
+  calls: LawCalls,
+  prefix: string,
+  bytes: number | null,
+  options?: CallOptions,
+): Promise<PrefixLimited> {
+  checkCall('limitPrefix', options)
+  checkText('prefix', prefix)
+  try {
+    checkKeys('the prefix', { prefix }, ['prefix'])
+    return await calls.petition(
+      () => encode(() => limitPrefixBody(prefix, bytes), {}),
+      options,
+      ({ decree, body }) => ({ decree, ...decode(readPrefixLimitAnswer, body, 'unknown') }),
+    )
+  } catch (error) {
+    if (!(error instanceof ParliamentError) || error.outcome !== 'none' || error.code === 'ABORTED') throw error
+    // A priest that refuses the call for its feature level has not read the prefix.
+    const message = `${error.message.replace(/\.$/, '')}. The limit of the prefix ${quoted(prefix)} was not changed.`
+    throw new ParliamentError(error.code, message, 'none', { cause: error })
+  }
+}
+
 /** Sets the limit. The law must answer alike on all priests, so it is the client that compares it with their heaps. */
 export async function limitMemory(
   calls: LawCalls,
@@ -26,6 +61,8 @@ export async function limitMemory(
   bytes: number,
   options?: CallOptions,
 ): Promise<MemoryLimited> {
+  if (Object(options).prefix !== undefined)
+    throw badRequest('limitMemory limits the whole store, and takes no prefix: call limitPrefix(prefix, bytes).')
   checkCall('limitMemory', options)
   const { book, clock, times } = search
   const endsAt = clock.now() + calls.deadlineMs(options?.deadlineMs)

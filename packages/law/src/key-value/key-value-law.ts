@@ -30,6 +30,7 @@ import { readingOf, swept, UNSWEPT } from './key-clock.js'
 import { Leases, leaseBytes } from './leases.js'
 import { type Moment, placeBytes } from './locks.js'
 import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
+import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
 import { linesOf, notASnapshot, piecesOf } from './snapshot-lines.js'
 
 /** What V8 needs for an entry beside the characters of its key and value, measured with bench/state-memory.js. */
@@ -77,6 +78,7 @@ export class KeyValueLaw implements Law {
   private level = FIRST_LEVEL
   /** The most memory that everything may take; null where the limits of the constructor hold. */
   private bytesMax: number | null = null
+  private prefixes = new PrefixLimits()
   private leases = new Leases()
   private clock = UNSWEPT
   /** The keys that the present decree has written; null while nobody needs them. */
@@ -151,6 +153,8 @@ export class KeyValueLaw implements Law {
       case 'limit':
         this.bytesMax = operation.bytes
         return { limit: operation.bytes, used: this.bytes + this.leases.bytes }
+      case 'limitPrefix':
+        return this.prefixes.set(operation.prefix, operation.bytes, this.entries)
       case 'lease': {
         const refusal = this.refusalForLeases(leaseBytes(asker))
         if (refusal !== null) return refusal
@@ -201,7 +205,8 @@ export class KeyValueLaw implements Law {
     const more = value.length + (entry === undefined ? key.length : -entry.value.length)
     const bytes = bytesOf(key, value, 0)
     const moreBytes = bytes - (entry?.bytes ?? 0)
-    const refusal = this.refusalForSize(this.units, more, this.bytes, moreBytes)
+    const refusal =
+      this.prefixes.refusalFor(key, moreBytes) ?? this.refusalForSize(this.units, more, this.bytes, moreBytes)
     if (refusal !== null) return refusal
     this.write(key, entry, value, version, bytes, lease, 0)
     return null
@@ -250,10 +255,16 @@ export class KeyValueLaw implements Law {
     if (this.written !== null) this.written.push({ key, before: entry && { ...entry } })
     const leaseBefore = entry === undefined ? 0 : entry.lease
     this.units += value.length + (entry === undefined ? key.length : -entry.value.length)
-    this.bytes += bytes - (entry === undefined ? 0 : entry.bytes)
+    this.count(key, bytes - (entry === undefined ? 0 : entry.bytes))
     this.entries.set(key, entry, value, version, bytes, lease, endsAt)
     if (lease !== leaseBefore) this.changeLease(key, leaseBefore, lease)
     this.checkMemory()
+  }
+
+  private count(key: string, moreBytes: number): void {
+    if (moreBytes === 0) return
+    this.bytes += moreBytes
+    this.prefixes.count(key, moreBytes)
   }
 
   /**
@@ -278,7 +289,7 @@ export class KeyValueLaw implements Law {
     if (entry === undefined) return false
     if (this.written !== null) this.written.push({ key, before: { ...entry } })
     this.units -= key.length + entry.value.length
-    this.bytes -= entry.bytes
+    this.count(key, -entry.bytes)
     if (entry.lease !== 0) this.leases.disown(entry.lease, entry.sortKey)
     this.entries.delete(key, entry)
     this.checkMemory()
@@ -320,6 +331,7 @@ export class KeyValueLaw implements Law {
   private transact({ if: conditions, then, else: otherwise }: Transact, now: Moment): TransactAnswer | Reason {
     const ok = conditions.every((condition) => this.holds(condition))
     const { units, bytes } = this
+    const { totals } = this.prefixes
     const keys = this.entries.size
     const writtenBefore = this.written
     const written: Written[] = []
@@ -329,6 +341,7 @@ export class KeyValueLaw implements Law {
       typeof results === 'string'
         ? results
         : ((this.entries.size > keys ? this.refusalForKeys(this.entries.size) : null) ??
+          this.prefixes.refusalSince(totals) ??
           this.refusalForSize(units, this.units - units, bytes, this.bytes - bytes))
     if (refusal !== null) this.undo(written)
     else writtenBefore?.push(...written)
@@ -561,6 +574,11 @@ export class KeyValueLaw implements Law {
     return { keys: entries.size, usedBytes, limitBytes: bytesMax, usedPercent }
   }
 
+  /** How full each prefix is that has a limit. */
+  get prefixUse(): (PrefixUse & { readonly usedPercent: number })[] {
+    return this.prefixes.uses.map((use) => ({ ...use, usedPercent: percentOf(use.usedBytes, use.limitBytes) }))
+  }
+
   /**
    * A running total of the memory that decrees have replaced. Its growth since a copy was taken bounds, roughly, what
    * only that copy retains.
@@ -593,14 +611,16 @@ export class KeyValueLaw implements Law {
     copy.clock = this.clock
     copy.level = this.level
     copy.bytesMax = this.bytesMax
+    copy.prefixes = new PrefixLimits(this.prefixes.uses)
     return copy
   }
 
   /**
    * A line with the name and version of the law, and from feature level 2 on the level and the memory limit, and after
-   * the first sweep the clock of the keys. Then the lines of {@link Leases.lines}, and a line `[key,value,version]` for
-   * each key, in the order of their bytes in UTF-8. A key with a lease or a time to live has the lease, or 0, as a
-   * fourth value, and one with a time to live has its end as a fifth.
+   * the first sweep the clock of the keys. If prefixes have limits, the clock is always there, and `[prefix,bytes]`
+   * follows for each. Then the lines of {@link Leases.lines}, and a line `[key,value,version]` for each key, in the
+   * order of their bytes in UTF-8. A key with a lease or a time to live has the lease, or 0, as a fourth value, and one
+   * with a time to live has its end as a fifth.
    */
   snapshot(): Uint8Array {
     return joined(piecesOf(this.lines()))
@@ -614,8 +634,9 @@ export class KeyValueLaw implements Law {
   private *lines(): Generator<readonly unknown[], undefined> {
     const { name, version, level, bytesMax } = this
     const { at, sweptAt } = this.clock
-    const clock = at + sweptAt === 0 ? [] : [at, sweptAt]
-    yield level === FIRST_LEVEL ? [name, version] : [name, version, level, bytesMax, ...clock]
+    const limits = this.prefixes.uses.map(({ prefix, limitBytes }) => [prefix, limitBytes])
+    const clock = at + sweptAt + limits.length === 0 ? [] : [at, sweptAt]
+    yield level === FIRST_LEVEL ? [name, version] : [name, version, level, bytesMax, ...clock, ...limits]
     yield* this.leases.lines()
     for (const [key, { value, version, lease, expiry }] of this.entries.inOrder())
       if (expiry !== null) yield [key, value, version, lease, expiry.endsAt]
@@ -630,10 +651,12 @@ export class KeyValueLaw implements Law {
     let units = 0
     let allBytes = 0
     const lines = linesOf(snapshot)
-    const [name, lawVersion, level = FIRST_LEVEL, bytesMax = null, at = 0, sweptAt = 0] = lines.next().value ?? []
+    const [name, lawVersion, level = FIRST_LEVEL, bytesMax = null, at = 0, sweptAt = 0, ...limits] =
+      lines.next().value ?? []
     if (name !== this.name || lawVersion !== this.version) throw notASnapshot('its head is another')
     if (!isVersion(level) || (bytesMax !== null && !isVersion(bytesMax)) || !isWhole(at) || !isWhole(sweptAt))
       throw notASnapshot('its head has another form')
+    const prefixes = new PrefixLimits(limits.map(prefixLimitOf))
     for (const json of lines) {
       const [key, value, version, lease = 0, endsAt = 0] = json
       if (count === 0 && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
@@ -649,10 +672,12 @@ export class KeyValueLaw implements Law {
       if (lease !== 0) leases.own(lease, entries.get(key)?.sortKey ?? '')
       units += key.length + value.length
       allBytes += bytes
+      prefixes.count(key, bytes)
       last = key
       count += 1
     }
     if (entries.size !== count) throw notASnapshot('a key stands twice')
+    this.prefixes = prefixes
     this.leases = leases
     this.entries = entries
     this.clock = { at, sweptAt }
@@ -661,6 +686,13 @@ export class KeyValueLaw implements Law {
     this.level = level
     this.bytesMax = bytesMax
   }
+}
+
+/** Reads a limit from the head of a snapshot. Its keys are counted while they are read. */
+function prefixLimitOf(json: unknown): PrefixUse {
+  const [prefix, limitBytes]: readonly unknown[] = Array.isArray(json) ? json : []
+  if (!isKey(prefix) || !isVersion(limitBytes)) throw notASnapshot('the limit of a prefix has another form')
+  return { prefix, limitBytes, usedBytes: 0 }
 }
 
 /** The memory that an entry takes. @param endsAt 0 without a time to live */

@@ -42,6 +42,12 @@ export interface LimitAnswer {
   readonly limit: number
   readonly used: number
 }
+/** The limit of a prefix after the decree and before it, each null for none, and the memory that its keys take. */
+export interface PrefixLimitAnswer {
+  readonly limit: number | null
+  readonly previous: number | null
+  readonly used: number
+}
 /** Null where the key has no value. */
 export interface GetAnswer {
   readonly value: string | null
@@ -56,6 +62,7 @@ export type Answer =
   | DeleteAnswer
   | CasAnswer
   | LimitAnswer
+  | PrefixLimitAnswer
   | GetAnswer
   | TransactAnswer
   | LeaseAnswer
@@ -77,6 +84,8 @@ export const readPutAnswer = (answer: Uint8Array): PutAnswer | Refusal => readAn
 export const readDeleteAnswer = (answer: Uint8Array): DeleteAnswer | Refusal => readAnswer(answer, isDeleteAnswer)
 export const readCasAnswer = (answer: Uint8Array): CasAnswer | Refusal => readAnswer(answer, isCasAnswer)
 export const readLimitAnswer = (answer: Uint8Array): LimitAnswer | Refusal => readAnswer(answer, isLimitAnswer)
+export const readPrefixLimitAnswer = (answer: Uint8Array): PrefixLimitAnswer | Refusal =>
+  readAnswer(answer, isPrefixLimitAnswer)
 export const readGetAnswer = (answer: Uint8Array): GetAnswer | Refusal => readAnswer(answer, isGetAnswer)
 export const readTransactAnswer = (answer: Uint8Array): TransactAnswer | Refusal => readAnswer(answer, isTransactAnswer)
 export const readLeaseAnswer = (answer: Uint8Array): LeaseAnswer | Refusal => readAnswer(answer, isLeaseAnswer)
@@ -101,6 +110,8 @@ function readAnswer<T extends Answer>(answer: Uint8Array, isForm: (fields: Field
 const isPutAnswer = (fields: Fields<PutAnswer>): boolean => isVersion(fields.version)
 const isDeleteAnswer = (fields: Fields<DeleteAnswer>): boolean => typeof fields.deleted === 'boolean'
 const isLimitAnswer = (fields: Fields<LimitAnswer>): boolean => isVersion(fields.limit) && isWhole(fields.used)
+const isPrefixLimitAnswer = ({ limit, previous, used }: Fields<PrefixLimitAnswer>): boolean =>
+  [limit, previous].every((bytes) => bytes === null || isVersion(bytes)) && isWhole(used)
 const isGetAnswer = ({ value, version }: Fields<GetAnswer>): boolean =>
   (isValue(value) && isVersion(version)) || (value === null && version === null)
 const isCasAnswer = (fields: Fields<CasAnswer>): boolean => typeof fields.ok === 'boolean' && isGetAnswer(fields)

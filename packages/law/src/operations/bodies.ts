@@ -36,6 +36,10 @@ export function casBody(key: string, change: { readonly to: string } & CasCondit
 /** @throws RangeError unless the limit is a whole number from `MEMORY_MAX_LEAST` on */
 export const limitBody = (bytes: number): Uint8Array => bodyOf({ op: 'limit', bytes })
 
+/** @param bytes null removes the limit. @throws RangeError unless the prefix could be a key, and `bytes` is from 1 */
+export const limitPrefixBody = (prefix: string, bytes: number | null): Uint8Array =>
+  bodyOf({ op: 'limitPrefix', prefix, bytes })
+
 /** @throws RangeError if there are too many conditions and operations, or one is malformed or over a limit */
 export const transactBody = (transaction: Transaction): Uint8Array =>
   encodeChecked(OPERATIONS[opFor(transaction)].read(transaction, LATEST_LEVEL))

@@ -6,8 +6,9 @@ import {
   LEASES_LEVEL,
   LOCK_MODES_LEVEL,
   MEMORY_LIMIT_LEVEL,
+  PREFIX_LIMITS_LEVEL,
 } from '../feature-level.js'
-import { MEMORY_MAX_LEAST } from '../limits.js'
+import { KEY_BYTES_MAX, MEMORY_MAX_LEAST } from '../limits.js'
 import type { Answer } from './answers.js'
 import {
   BAD_KEY,
@@ -36,6 +37,7 @@ export type Operation =
   | { readonly op: 'delete'; readonly key: string }
   | ({ readonly op: 'cas'; readonly key: string; readonly to: string } & CasCondition)
   | Limit
+  | LimitPrefix
   | Transact
   | LeaseOperation
 
@@ -54,6 +56,16 @@ export interface LeasedPut extends Put {
 export interface Limit {
   readonly op: 'limit'
   readonly bytes: number
+}
+
+/**
+ * Sets how much memory the keys with a prefix may take, from feature level 5 on; null removes the limit. It is no field
+ * of `limit`, since an older law would ignore that field and limit the whole store.
+ */
+export interface LimitPrefix {
+  readonly op: 'limitPrefix'
+  readonly prefix: string
+  readonly bytes: number | null
 }
 
 export interface OperationRow<T> extends Row<T> {
@@ -129,6 +141,14 @@ export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<
     // It names the lease of a holder, which may be anybody's. The right to write the lock allows it.
     ifForeignLease: null,
   },
+  limitPrefix: {
+    level: PREFIX_LIMITS_LEVEL,
+    read: ({ prefix, bytes }) =>
+      isKey(prefix) && (bytes === null || isVersion(bytes)) ? { op: 'limitPrefix', prefix, bytes } : BAD_PREFIX_LIMIT,
+    accesses: () => [{ kind: 'govern', what: 'set the memory limit of a prefix' }],
+    shown: { prefix: 'string' },
+    text: ({ prefix, bytes }) => `limitPrefix ${prefix} ${JSON.stringify(bytes)}`,
+  },
 }
 
 function transactionRow(op: Transact['op']): OperationRow<Transact> {
@@ -173,6 +193,7 @@ const NO_OPERATION = 'not an operation of this law'
 const BAD_CONDITION =
   'a cas has one condition: "if" with a value, "ifVersion" with a whole number from 1, or "ifAbsent":true'
 const BAD_LIMIT = `a limit has "bytes", a whole number from ${MEMORY_MAX_LEAST}`
+const BAD_PREFIX_LIMIT = `the limit of a prefix has "prefix", a string of 1 to ${KEY_BYTES_MAX} bytes in UTF-8, and "bytes", a whole number from 1, or null to remove the limit`
 
 export const rowOfOperation = ({ op }: Operation): OperationRow<Operation> => OPERATIONS[op]
 

@@ -183,22 +183,54 @@ const propose = command({
 
 const limit = command({
   usage: 'limit <size>',
-  describe: 'set how much memory all keys and values may take, on every priest',
-  settings: citizenSettings,
-  args: { size: 'such as 512MiB or 2GiB; at most half of the heap of the smallest priest' },
-  examples: [['decree limit 512MiB', 'for priests with 2 GiB of memory']],
+  describe: 'set how much memory all keys and values may take, or those with a prefix, on every priest',
+  settings: {
+    ...citizenSettings,
+    // A config file may have a `prefix` for `watch`, which must not change what is limited.
+    prefix: value<string | null>('limit only the keys that begin with this', (given) => given, {
+      default: null,
+      isFlagOnly: true,
+    }),
+  },
+  args: {
+    size: 'such as 512MiB or 2GiB; at most half of the heap of the smallest priest. With --prefix, none removes the limit',
+  },
+  examples: [
+    ['decree limit 512MiB', 'for priests with 2 GiB of memory'],
+    ['decree limit 16MiB --prefix logins/', 'so that these keys cannot fill the store'],
+    ['decree limit none --prefix logins/', 'remove that limit'],
+  ],
   run: async ({ values, args: { size: given = '' }, json }) => {
+    if (values.prefix !== null) return await limitPrefix(values, values.prefix, given, json)
     const bytes = memoryArgument(given)
     // Node would print the library's warning too, in a form for programmers.
     process.removeAllListeners('warning')
     const { decree, ...result } = await asCitizen(values, (citizen, signal) => citizen.limitMemory(bytes, { signal }))
     if (result.warning !== undefined) process.stderr.write(`parliament: ${result.warning}\n`)
-    const inMiB = (count: number) => `${(count / 2 ** 20).toFixed(1)} MiB`
     const line = `decree ${decree}: keys and values may take ${inMiB(result.limit)}, and take ${inMiB(result.used)}`
     print(json, { decree, result }, line)
     return EXIT.DONE
   },
 })
+
+async function limitPrefix(values: Values<typeof citizenSettings>, word: string, given: string, json: boolean) {
+  if (word === '') throw new ParliamentError('USAGE', '--prefix is empty: see whether a variable is not set')
+  const prefix = keyArgument(word)
+  const bytes = given === 'none' ? null : memoryArgument(given, 'none')
+  const { decree, ...result } = await asCitizen(values, (citizen, signal) =>
+    citizen.limitPrefix(prefix, bytes, { signal }),
+  )
+  const removed = result.previous === null ? 'had no limit' : 'have no limit any more'
+  const what = bytes === null ? removed : `may take ${inMiB(bytes)}`
+  print(
+    json,
+    { decree, result },
+    `decree ${decree}: keys that begin with ${shown(prefix)} ${what}, and take ${inMiB(result.used)}`,
+  )
+  return EXIT.DONE
+}
+
+const inMiB = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 const transact = command({
   usage: 'transact',
@@ -229,9 +261,9 @@ async function transactionFrom(bytes: Uint8Array) {
   }
 }
 
-function memoryArgument(given: string): number {
+function memoryArgument(given: string, or?: string): number {
   try {
-    return size(MEMORY_MAX_LEAST)(given)
+    return size(MEMORY_MAX_LEAST, or)(given)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     throw new ParliamentError('USAGE', `${shown(given)} is no size: ${error.message}`)

@@ -7,6 +7,7 @@ import {
   fullStoreText,
   levelOf,
   otherSecretsText,
+  prefixTexts,
   redrawn,
   releaseText,
   roleText,
@@ -74,6 +75,7 @@ export const status = command({
         ...holdTexts(lines).map((text) => `The ${text}.`),
         disputeText(lines),
         fullStoreText(lines),
+        ...prefixTexts(lines),
         otherSecretsText(lines),
         ...lines.map(unresolvedText),
       ].filter((note) => note !== null)

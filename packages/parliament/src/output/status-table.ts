@@ -1,6 +1,6 @@
 import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
-import { STORE_WARN_PERCENT } from '@paxon/wire'
+import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 import { changeOf, rollOf, standingOf } from './roll-standing.js'
 
@@ -148,9 +148,22 @@ export const snapshotOf = ({ snapshot }: StatusLine): string => (snapshot ? `${s
 /** How full its key-value store is. */
 export const storeOf = ({ store }: StatusLine): string => (store ? `${store.usedPercent}%` : '-')
 
-/** Says that the store is nearly full, as the priest knows it that has got furthest; null while it has room. */
+/** The store as the priest knows it that has got furthest. */
+const latestStoreOf = (lines: readonly StatusLine[]) =>
+  lines.filter((line) => line.store).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))[0]?.store
+
+/** A line for each prefix that has a limit. */
+export const prefixTexts = (lines: readonly StatusLine[]): string[] =>
+  (latestStoreOf(lines)?.prefixes ?? []).map(
+    ({ prefix, usedBytes, limitBytes, usedPercent }) =>
+      `The prefix "${showInvisible(prefix)}" is ${usedPercent}% full (${sizeText(usedBytes)} of ${sizeText(limitBytes)}).`,
+  )
+
+const sizeText = (bytes: number): string => (bytes < 2 ** 20 ? `${(bytes / 2 ** 10).toFixed(1)} KiB` : megabytes(bytes))
+
+/** Says that the store is nearly full; null while it has room. */
 export function fullStoreText(lines: readonly StatusLine[]): string | null {
-  const store = lines.filter((line) => line.store).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))[0]?.store
+  const store = latestStoreOf(lines)
   if (!store || store.usedPercent < STORE_WARN_PERCENT) return null
   const bytes = store.limitBytes === null ? '' : ` (${megabytes(store.usedBytes)} of ${megabytes(store.limitBytes)})`
   return `The store is ${store.usedPercent}% full${bytes}. At 100% writes and locks are refused: delete keys, or raise the limit with "parliament decree limit".`

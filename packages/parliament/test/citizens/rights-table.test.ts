@@ -129,6 +129,7 @@ const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls
   inquire: atEachLevel((c, options) => c.inquire(getQuestion('a/k'), options)),
   status: [['of a priest', 'nothing', (c) => c.status()]],
   roll: [['as it is', 'nothing', (c) => c.roll()]],
+  limitPrefix: [['of its own prefix', 'the shared secret', (c) => c.limitPrefix('a/', 2 ** 24)]],
   limitMemory: [['to 64 MiB', 'the shared secret', (c) => c.limitMemory(2 ** 26)]],
   backup: [['of everything', 'the shared secret', (c) => first(c.backup())]],
   changeRoll: [['add', 'the shared secret', (c) => wantDelta(c).finally(() => shared.cancelRollChange())]],

@@ -11,7 +11,7 @@ import {
   TIMING,
   whyText,
 } from '@paxon/synod'
-import { STORE_WARN_PERCENT } from '@paxon/wire'
+import { quoted, STORE_WARN_PERCENT } from '@paxon/wire'
 import { TICK_MS } from '../loop.js'
 import type { Log } from './log.js'
 
@@ -152,23 +152,30 @@ const STORE_STEPS = [STORE_WARN_PERCENT, 90, 99]
 /** A step counts as left only so far below it, so that a store that hovers there does not fill the log. */
 const STORE_STEP_SLACK = 5
 
-/** Logs that the key-value store fills up, and that it has room again. */
+/** How many of the steps count as reached now. @param before as many did at the last look */
+function stepsReached(usedPercent: number, before: number): number {
+  const stepsAt = (percent: number) => STORE_STEPS.filter((step) => step <= percent).length
+  return Math.max(stepsAt(usedPercent), Math.min(before, stepsAt(usedPercent + STORE_STEP_SLACK)))
+}
+
+/** Logs that the key-value store or a prefix with a limit fills up, and that it has room again. */
 export class StoreLog {
   private readonly log: Log
-  private readonly store: Pick<KeyValueLaw, 'use'>
+  private readonly store: Pick<KeyValueLaw, 'use' | 'prefixUse'>
   /** How many of the steps were reached. */
   private reached = 0
+  /** The same for each prefix that has reached any. */
+  private reachedBy: ReadonlyMap<string, number> = new Map()
 
-  constructor(log: Log, store: Pick<KeyValueLaw, 'use'>) {
+  constructor(log: Log, store: Pick<KeyValueLaw, 'use' | 'prefixUse'>) {
     this.log = log
     this.store = store
   }
 
   tick(): void {
     const { use } = this.store
-    const stepsAt = (percent: number) => STORE_STEPS.filter((step) => step <= percent).length
     const before = this.reached
-    this.reached = Math.max(stepsAt(use.usedPercent), Math.min(before, stepsAt(use.usedPercent + STORE_STEP_SLACK)))
+    this.reached = stepsReached(use.usedPercent, before)
     if (this.reached > before)
       this.log.warn(
         { event: 'store nearly full', ...use },
@@ -176,5 +183,23 @@ export class StoreLog {
       )
     else if (this.reached === 0 && before > 0)
       this.log.info({ event: 'store has room', ...use }, `the store has room again: it is ${use.usedPercent}% full`)
+    this.tickPrefixes()
+  }
+
+  private tickPrefixes(): void {
+    const reachedBy = new Map<string, number>()
+    for (const use of this.store.prefixUse) {
+      const before = this.reachedBy.get(use.prefix) ?? 0
+      const reached = stepsReached(use.usedPercent, before)
+      if (reached > 0) reachedBy.set(use.prefix, reached)
+      if (reached > before)
+        this.log.warn(
+          { event: 'prefix nearly full', ...use },
+          `the prefix ${quoted(use.prefix)} is ${use.usedPercent}% full, and refuses writes that do not fit: delete keys, or raise its limit with "parliament decree limit SIZE --prefix PREFIX"`,
+        )
+      else if (reached === 0 && before > 0)
+        this.log.info({ event: 'prefix has room', ...use }, `the prefix ${quoted(use.prefix)} has room again`)
+    }
+    this.reachedBy = reachedBy
   }
 }

@@ -15,11 +15,11 @@ import type { Carrier } from '../carrier.js'
 import type { LastDecrees } from '../law/last-decrees.js'
 import type { Refusal } from '../logging/fault-log.js'
 import type { Counts } from '../metrics/counts.js'
-import { ALL_REPLIES_BYTES_MAX, OPEN_REQUESTS_MAX, tooManyOpen } from '../request-limits.js'
+import { ALL_REPLIES_BYTES_MAX, OPEN_REQUESTS_MAX, repliesUnread, tooManyOpen } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
 import type { Rights } from '../rights/rights.js'
-import { forbidden, objectionTo, type Request } from '../rights/rules.js'
+import { forbidden, objectionTo, type Request, statusFor } from '../rights/rules.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Store } from '../store/store.js'
@@ -292,8 +292,10 @@ export class CitizensDoor implements Door {
     const { rights } = citizen
     if (asked.type === 'status') {
       this.status ??= status()
-      // An entry does not get the digests of the law, since it could guess short values of others from them.
-      const shown = rights === null ? this.status : { ...this.status, law: null, entry: rights.name }
+      // Prefixes can make a status long, so those of one turn could fill the memory.
+      if (this.status.store?.prefixes && citizen.isCongested)
+        return refuse(citizen, asked, errorReply(asked.id, repliesUnread(me)))
+      const shown = rights === null ? this.status : statusFor(rights, this.status)
       const ledger = asked.decrees && rights === null ? { decrees: member?.lastDecrees.lines ?? [] } : {}
       return citizen.reply({ type: 'status', id: asked.id, status: shown, ...ledger })
     }

@@ -151,6 +151,13 @@ export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(message
   let frame: T[] = []
   let bodyBytes = 0
   for (const message of messages) {
+    // The prefixes in a status can take a third of the longest head.
+    if ('status' in message && message.status.store?.prefixes) {
+      frames.push([message])
+      frame = []
+      bodyBytes = 0
+      continue
+    }
     if (frame.length === 0) frames.push(frame)
     frame.push(message)
     if ('body' in message) bodyBytes += message.body.length

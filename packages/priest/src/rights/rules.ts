@@ -8,7 +8,7 @@ import {
   rowOfOperation,
   rowOfQuestion,
 } from '@paxon/law'
-import { type CitizenRequest, FORBIDDEN_VERSION, ParliamentError, type Topic } from '@paxon/wire'
+import { type CitizenRequest, FORBIDDEN_VERSION, ParliamentError, type PriestStatus, type Topic } from '@paxon/wire'
 import type { Objection, Rights } from './rights.js'
 
 /*
@@ -62,6 +62,18 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
 export function forbidden({ type }: Request, { name }: Rights, objection: string, version: number): ParliamentError {
   const older = type === 'inquiry' ? 'REFUSED_BY_LAW' : 'BAD_REQUEST'
   return new ParliamentError(version >= FORBIDDEN_VERSION ? 'FORBIDDEN' : older, `the entry ${name} ${objection}`)
+}
+
+/**
+ * What an entry sees of a status. It could guess short values of others from the digests of the law, and the prefixes
+ * that it may not read would tell it the names of their keys.
+ */
+export function statusFor(rights: Rights, status: PriestStatus): PriestStatus {
+  const shown = { ...status, law: null, entry: rights.name }
+  if (status.store?.prefixes === undefined) return shown
+  const { prefixes: all, ...store } = status.store
+  const prefixes = all.filter(({ prefix }) => rights.toRead('the keys with the prefix', prefix) === null)
+  return { ...shown, store: prefixes.length > 0 ? { ...store, prefixes } : store }
 }
 
 const onlyShared = (what: string): string => `may not ${what}: that needs the secret of the parliament itself`

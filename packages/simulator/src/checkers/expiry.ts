@@ -3,6 +3,7 @@ import type { Decree } from '@paxon/synod'
 import { CLOCK_RATES } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
 import { readJson } from '../world/law.js'
+import { LIMITED } from './prefix-limits.js'
 
 /** A put of its id, or an increment by it. So the ledgers show which call a decree is. */
 export interface Write {
@@ -93,6 +94,7 @@ export class ExpiryChecker {
   }
 
   private ended(decree: number, key: string): void {
+    if (key.startsWith(LIMITED)) return
     const write = this.keys.get(key)?.timedBy
     this.keys.delete(key)
     if (write?.ttlMs === undefined) return this.verdict.wrong(`decree ${decree} sweeps ${key}, which has no TTL`)

@@ -30,6 +30,8 @@ export interface Plan {
    * Programs that write keys that expire, and counters. Only runs with leases have any, and nothing depends on them.
    */
   readonly writers: readonly WriterPlan[]
+  /** Programs that limit prefixes, and write keys there. Only runs with leases have any. */
+  readonly limiters: readonly WriterPlan[]
   /** More holders of the same locks, which also share, steal and free them. Only runs with leases have any. */
   readonly sharers: readonly HolderPlan[]
   /** Null if all laws answer alike. */
@@ -313,6 +315,7 @@ const PURPOSES = {
   snapshots: 'snapshots',
   rollChanges: 'roll',
   writers: 'writers',
+  limiters: 'limiters',
   sharers: 'sharers',
   addresses: 'old hosts',
 } as const
@@ -367,7 +370,8 @@ export function drawPlan(seed: number): Plan {
   return {
     ...special,
     ...drawRollChanges(special, chance),
-    writers: drawWriters(special, chance),
+    writers: drawWriters(special, chance.split(PURPOSES.writers), 'e'),
+    limiters: drawWriters(special, chance.split(PURPOSES.limiters), 'p'),
     sharers: drawSharers(special, chance),
   }
 }
@@ -396,6 +400,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     limits: null,
     leases: null,
     writers: [],
+    limiters: [],
     sharers: [],
     lawError: null,
     snapshots: null,
@@ -662,12 +667,11 @@ function drawLeases({ citizens, registers, faults, rival, largeValues }: Plan, o
 }
 
 /** They are like holders, and their keys live no longer than those ones' leases, for whose end a run waits. */
-function drawWriters({ leases }: Plan, of: Chance): readonly WriterPlan[] {
-  const chance = of.split(PURPOSES.writers)
+function drawWriters({ leases }: Plan, chance: Chance, initial: string): readonly WriterPlan[] {
   return (leases?.holders ?? []).slice(0, chance.pick([0, 1, 2, 2])).map((like, i) => {
     const { at, learn, clockRate, freezeEveryMs, freezeMs, ttlMs: ttlMsMax } = like
     return {
-      name: `e${i + 1}`,
+      name: `${initial}${i + 1}`,
       at,
       learn,
       clockRate,

@@ -3,6 +3,7 @@ import { LegislatorCore, noEffects, OwnSeat } from '@paxon/synod'
 import { type Holder, KeyValueLaw } from '../../../law/src/index.js'
 import { Leases } from '../../../law/src/key-value/leases.js'
 import { Locks } from '../../../law/src/key-value/locks.js'
+import { PrefixLimits } from '../../../law/src/key-value/prefix-limits.js'
 import { RequestTable } from '../../../priest/src/requests/request-table.js'
 import { Sweeper } from '../../../priest/src/store/key-expiry-sweeper.js'
 import { LeaseKeeper } from '../../../priest/src/store/lease-keeper.js'
@@ -24,6 +25,7 @@ const only =
     faultsFrom: 'founding',
     lastingFaults: null,
     rollChanges: null,
+    limiters: [],
     rival: null,
     godCalls: null,
     safetyMs: 3_000,
@@ -94,6 +96,25 @@ describe('a planted bug is found:', () => {
   it('a president does not sweep', async () => {
     jest.spyOn(Sweeper.prototype, 'advance').mockImplementation(() => {})
     expect((await simulate({ seed: withWriters, changePlan: only({}) })).why).toContain('has not ended')
+  })
+
+  function withLimiters() {
+    const seed = Array.from({ length: 100 }, (_, i) => i).find((each) => drawPlan(each).limiters.length > 1) ?? 0
+    const limiters = drawPlan(seed).limiters.map((one) => ({ ...one, thinkMs: 30, freezeEveryMs: null }))
+    return simulate({ seed, changePlan: (plan) => ({ ...only({})(plan), olderReleaseShare: 0, limiters }) })
+  }
+
+  it('a transaction may exceed the limit of a prefix', async () => {
+    jest.spyOn(PrefixLimits.prototype, 'refusalSince').mockReturnValue(null)
+    expect((await withLimiters()).why).toContain('written; by the limits of prefixes: refused')
+  })
+
+  it('a prefix does not get back the memory of its keys', async () => {
+    const { count } = PrefixLimits.prototype
+    jest.spyOn(PrefixLimits.prototype, 'count').mockImplementation(function (this: PrefixLimits, key, moreBytes) {
+      count.call(this, key, Math.max(0, moreBytes))
+    })
+    expect((await withLimiters()).why).toContain('by the limits of prefixes')
   })
 
   /** One lock, and programs that meet there often. */

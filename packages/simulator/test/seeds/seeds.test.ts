@@ -16,7 +16,7 @@ it.each(Array.from({ length: 8 }, (_, i) => i + 1))('seed %i is clean', async (s
   if (plan.rival === null) expect(decrees).toBeGreaterThan(3)
 })
 
-const withFixedRoll = (plan: Plan): Plan => ({ ...plan, rollChanges: null, writers: [], sharers: [] })
+const withFixedRoll = (plan: Plan): Plan => ({ ...plan, rollChanges: null, writers: [], limiters: [], sharers: [] })
 
 describe('seeds that found bugs of the product or of the simulator are clean', () => {
   it.each<[string, number]>([

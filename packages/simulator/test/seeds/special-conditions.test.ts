@@ -19,6 +19,7 @@ describe.each<[string, (plan: Plan) => boolean]>([
   ['low limits, so that queues are often full', ({ limits }) => limits !== null],
   ['programs that hold locks under leases', ({ leases }) => leases !== null],
   ['programs that write keys that expire, and counters', ({ writers }) => writers.length > 0],
+  ['programs that limit prefixes', ({ limiters }) => limiters.length > 0],
   ['programs that share, steal and free locks', ({ sharers }) => sharers.length > 0],
   ['lasting faults of a minority', ({ lastingFaults }) => lastingFaults !== null],
 ])('a parliament with %s', (_, isWanted) => {

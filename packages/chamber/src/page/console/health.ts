@@ -3,7 +3,7 @@ import type { Follower } from '../../live/follower.js'
 import { SAMPLES_MAX, type Sample, storeOf } from '../../live/history.js'
 import { attendanceOf, type LivePriest, pauseOf } from '../../live/live-scene.js'
 import { rollOf, stateOf } from '../../live/priest-rows.js'
-import { bytesText, countText, timeText } from '../../live/value-texts.js'
+import { bytesText, countText, oneLine, timeText } from '../../live/value-texts.js'
 import { byId, html, patch, remark, svg, table } from '../elements.js'
 
 // The panels of the live page that only show how the parliament is.
@@ -60,12 +60,18 @@ export function showPlots({ history: { samples }, priests }: Follower): void {
       remark(top !== null ? `limit ${text(top)}` : field === 'usedBytes' ? 'no limit set' : `peak ${text(most)}`),
     )
   }
+  const prefixes = (store?.prefixes ?? []).map(({ prefix, usedBytes, limitBytes, usedPercent }) => ({
+    id: prefix,
+    cells: [oneLine(prefix), `${bytesText(usedBytes)} (${usedPercent}%)`, bytesText(limitBytes)],
+    attributes: { class: usedPercent >= STORE_WARN_PERCENT ? 'bad' : null },
+  }))
   patch(
     byId('plots'),
     html('h2', {}, 'The last minute'),
     plot('decreesPerSecond', 'decrees/s', countText),
     plot('latencyMs', 'read latency', (ms) => `${countText(ms)} ms`),
     plot('usedBytes', 'memory of keys', bytesText, limit),
+    ...(prefixes.length > 0 ? [html('div', { class: 'prefixes' }, table(['prefix', 'used', 'limit'], prefixes))] : []),
   )
 }
 

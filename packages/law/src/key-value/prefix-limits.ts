@@ -1,0 +1,107 @@
+import { PREFIX_LIMITS_MAX } from '../limits.js'
+import type { PrefixLimitAnswer } from '../operations/answers.js'
+import type { Reason } from '../operations/fields.js'
+import { compare, type Entries } from './entries.js'
+
+/** A prefix with a limit, and the memory that its keys take. */
+export interface PrefixUse {
+  readonly prefix: string
+  readonly usedBytes: number
+  readonly limitBytes: number
+}
+
+interface Counted extends PrefixUse {
+  usedBytes: number
+  /** The limit of the longest other prefix that covers this one. */
+  readonly outer: Counted | undefined
+}
+
+/**
+ * The memory limits of prefixes. A key counts for each that covers it. Only the limits are state of the law: what the
+ * keys take is a running total, which a restored priest counts anew.
+ */
+export class PrefixLimits {
+  /** In the order of the prefixes, so each comes after all that cover it. */
+  private limits: Counted[] = []
+
+  constructor(uses: readonly PrefixUse[] = []) {
+    this.arrange(uses)
+  }
+
+  /** As of now, in the order of the prefixes. */
+  get uses(): PrefixUse[] {
+    return this.limits.map(({ prefix, usedBytes, limitBytes }) => ({ prefix, usedBytes, limitBytes }))
+  }
+
+  /** What the keys of each prefix take now, for {@link refusalSince}. */
+  get totals(): readonly number[] {
+    return this.limits.map(({ usedBytes }) => usedBytes)
+  }
+
+  /** @param limitBytes null removes the limit. @param entries all keys. Those of a new prefix are counted. */
+  set(prefix: string, limitBytes: number | null, entries: Entries): PrefixLimitAnswer | Reason {
+    const before = this.limits.find((limit) => limit.prefix === prefix)
+    const others = this.limits.filter((limit) => limit !== before)
+    if (limitBytes !== null && others.length >= PREFIX_LIMITS_MAX)
+      return `${PREFIX_LIMITS_MAX} prefixes have a limit already: remove one before you set another`
+    const usedBytes = before?.usedBytes ?? bytesWith(prefix, entries)
+    this.arrange(limitBytes === null ? others : [...others, { prefix, usedBytes, limitBytes }])
+    return { limit: limitBytes, previous: before?.limitBytes ?? null, used: usedBytes }
+  }
+
+  /** Notes that a key takes so many bytes more, or fewer. */
+  count(key: string, moreBytes: number): void {
+    for (let limit = this.innermost(key); limit !== undefined; limit = limit.outer) limit.usedBytes += moreBytes
+  }
+
+  /** Before a key is written. A write that adds nothing is allowed, so that a prefix above its limit can shrink. */
+  refusalFor(key: string, moreBytes: number): Reason | null {
+    if (moreBytes <= 0) return null
+    for (let limit = this.innermost(key); limit !== undefined; limit = limit.outer)
+      if (limit.usedBytes + moreBytes > limit.limitBytes) return exceeded(limit)
+    return null
+  }
+
+  /** The same after the steps of a transaction, which count together. @param totals from before its first step */
+  refusalSince(totals: readonly number[]): Reason | null {
+    const limit = this.limits.findLast(
+      ({ usedBytes, limitBytes }, at) => usedBytes > Math.max(limitBytes, totals[at] ?? 0),
+    )
+    return limit === undefined ? null : exceeded(limit)
+  }
+
+  /** Each prefix of the key also covers the last prefix that is not after the key, so the search begins there. */
+  private innermost(key: string): Counted | undefined {
+    const { limits } = this
+    let last: Counted | undefined
+    for (let from = 0, to = limits.length; from < to; ) {
+      const middle = (from + to) >> 1
+      const limit = limits[middle]
+      if (limit === undefined || limit.prefix > key) to = middle
+      else {
+        last = limit
+        from = middle + 1
+      }
+    }
+    while (last !== undefined && !key.startsWith(last.prefix)) last = last.outer
+    return last
+  }
+
+  private arrange(uses: readonly PrefixUse[]): void {
+    this.limits = []
+    for (const { prefix, usedBytes, limitBytes } of uses.toSorted((a, b) => compare(a.prefix, b.prefix)))
+      this.limits.push({ prefix, usedBytes, limitBytes, outer: this.innermost(prefix) })
+  }
+}
+
+function bytesWith(prefix: string, entries: Entries): number {
+  let bytes = 0
+  for (const [key, entry] of entries.inOrder(prefix)) {
+    if (!key.startsWith(prefix)) break
+    bytes += entry.bytes
+  }
+  return bytes
+}
+
+const exceeded = ({ prefix, limitBytes }: PrefixUse): Reason =>
+  `the keys with the prefix ${JSON.stringify(prefix)} may take ${limitBytes} bytes of memory, and this would exceed it: delete some, or set a higher limit`

@@ -1,0 +1,77 @@
+import { ParliamentError } from '@paxon/wire'
+import { type Asked, LIMITED, type Step, type Told } from '../checkers/prefix-limits.js'
+import type { WriterPlan } from '../faults/plan.js'
+import { bodyOf } from './law.js'
+import { SimulatedProgram } from './programs.js'
+
+/** Some cover others, and `ab/` lies between a prefix and keys that it does not cover. */
+const PREFIXES = ['', 'a', 'a/', 'ab/', 'b/'].map((end) => LIMITED + end)
+/** From less than one key to about ten. */
+const LIMIT_BYTES = [150, 3_000] as const
+const DEADLINE_MS = 2_000
+
+/** A program that sets and removes limits of prefixes, and writes keys there until they are full. */
+export class PrefixLimiter extends SimulatedProgram<WriterPlan> {
+  /** For `checkPrefixLimits`. */
+  readonly told: Told[] = []
+  private values = 0
+
+  override begin(): void {
+    this.askLater()
+    super.begin()
+  }
+
+  override finish(): void {
+    super.finish()
+    this.close()
+  }
+
+  private askLater(): void {
+    this.process.clock.after(this.chance.waitMs(this.plan.thinkMs), () => {
+      if (this.isFinished) return
+      void this.ask(this.draw())
+      this.askLater()
+    })
+  }
+
+  /** It proposes the JSON itself, since the library's error for a refusal does not name the decree. */
+  private async ask(asked: Asked): Promise<void> {
+    const { scheduler, trace } = this.world
+    try {
+      const { decree, answer } = await this.citizen.propose(bodyOf(asked), { deadlineMs: DEADLINE_MS })
+      this.told.push({ decree, asked, answer })
+      trace.log(scheduler.now, this.plan.name, `${asked.op}, decree ${decree} → ${new TextDecoder().decode(answer)}`)
+    } catch (error) {
+      if (!(error instanceof ParliamentError)) throw error
+    }
+  }
+
+  private draw(): Asked {
+    const { chance } = this
+    if (chance.happens(0.2)) {
+      const bytes = chance.happens(0.2) ? null : chance.integer(...LIMIT_BYTES)
+      return { op: 'limitPrefix', prefix: chance.pick(PREFIXES), bytes }
+    }
+    if (chance.happens(0.5)) return { op: 'put', key: this.key(), value: this.value() }
+    return { op: 'transact2', if: [], then: Array.from({ length: chance.integer(1, 3) }, () => this.step()), else: [] }
+  }
+
+  private step(): Step {
+    const { chance } = this
+    if (chance.happens(0.05)) return { deletePrefix: chance.pick(PREFIXES) }
+    if (chance.happens(0.3)) return { delete: this.key() }
+    if (chance.happens(0.2)) return { increment: `${chance.pick(PREFIXES)}n` }
+    const put = { put: this.key(), value: this.value() }
+    return chance.happens(0.5) ? put : { ...put, ttlMs: chance.integer(1, this.plan.ttlMsMax) }
+  }
+
+  private key(): string {
+    return this.chance.pick(PREFIXES) + this.chance.pick(['', '1', 'z'])
+  }
+
+  /** No two are equal, since the monitor knows a petition by its value. */
+  private value(): string {
+    this.values += 1
+    return `${this.plan.name}-${this.values}${'x'.repeat(this.chance.integer(0, 100))}`
+  }
+}
