@@ -9,7 +9,7 @@ const OFFERED = `
   AuthenticatedNetwork AuthenticationOptions BODY_BYTES_MAX BookForm CallEvent CallOptions CasChange CasCondition
   ChangeRollOptions RollStatus RollWish
   Freed ListedLock LockHolder LockMode LockWaiter WebLock WebLockInfo WebLockOptions WebLocks WhoseLock
-  RightsEntry Secrets
+  RightsEntry Secrets UrlOptions
   Incremented IncrementOptions KeyTtl
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener
   GodOptions Got HeldLock Here Holder ISLAND_NAMES Inquired InquiryOptions Island IslandOptions IslandPriest

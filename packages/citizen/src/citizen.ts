@@ -57,6 +57,8 @@ import {
   checkSignal,
   type InquiryOptions,
   OF_CITIZEN,
+  optionsFrom,
+  type UrlOptions,
 } from './options.js'
 import { handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
 import {
@@ -78,7 +80,7 @@ import type { WatchEvent } from './watches/watch-event.js'
  * A call rejects with a `ParliamentError`, whose `code` says what went wrong. Its `outcome` is `none` if the call has
  * changed nothing and never will, and `unknown` if its decree may have passed or may still pass. A wrong argument, a
  * misspelt option, and a condition outside of `cas` and `transact` are `BAD_REQUEST`.
- * @example const citizen = await Citizen.connect({ at: ['ws://127.0.0.1:4701', 'ws://127.0.0.1:4702'] })
+ * @example const citizen = await Citizen.connect(process.env.PARLIAMENT_URL)
  * await citizen.put('colour', 'green')
  * console.log((await citizen.get('colour')).value) // → green
  * citizen.close()
@@ -92,24 +94,34 @@ export class Citizen {
   /**
    * Creates a citizen without connecting: the first call does that. Use {@link Citizen.connect} to find out at once
    * whether the parliament can be reached.
-   * @throws ParliamentError `USAGE` for an invalid address or parliament id, a secret that is too short, or a page that
-   * cannot prove a secret; `BAD_REQUEST` for any other invalid or misspelt option
+   * @throws ParliamentError `USAGE` for a missing or invalid URL, address or parliament id, a secret that is too short,
+   * or a page that cannot prove a secret; `BAD_REQUEST` for any other invalid or misspelt option
    */
-  constructor(given: CitizenOptions) {
-    this.#parts = partsFor(this, given)
+  constructor(url: string | undefined, options?: UrlOptions)
+  constructor(options: CitizenOptions)
+  constructor(first: string | undefined | CitizenOptions, options?: UrlOptions) {
+    this.#parts = partsFor(this, optionsFrom(first, options))
     this.#calls = this.#parts.calls
   }
 
   /**
    * Creates a citizen and waits until a priest has let it in.
+   * @param url what `parliament url` prints, or addresses such as `ws://127.0.0.1:4701`. A browser ignores the
+   * authorities in it, and trusts its own.
    * @param options `signal` ends only the connecting; `deadlineMs` holds for this and for later calls
    * @returns a citizen that is ready for calls
    * @throws ParliamentError `UNREACHABLE` when no priest answers before the deadline; at once `WRONG_SECRET`,
    * `WRONG_PARLIAMENT` if `parliament` is given, and `OVERLOADED` (in a browser `UNREACHABLE`) if the priests have no
-   * room for another client; `USAGE` and `BAD_REQUEST` for invalid options
-   * @example const citizen = await Citizen.connect({ at: 'ws://127.0.0.1:4701' })
+   * room for another client; `USAGE` and `BAD_REQUEST` for a missing or invalid URL and for invalid options
+   * @example const citizen = await Citizen.connect(process.env.PARLIAMENT_URL)
    */
-  static async connect(options: CitizenOptions & CallOptions): Promise<Citizen> {
+  static connect(url: string | undefined, options?: UrlOptions & CallOptions): Promise<Citizen>
+  static connect(options: CitizenOptions & CallOptions): Promise<Citizen>
+  static async connect(
+    first: string | undefined | (CitizenOptions & CallOptions),
+    more?: UrlOptions & CallOptions,
+  ): Promise<Citizen> {
+    const options = optionsFrom(first, more)
     checkOptionsOf('a Citizen', options, { ...OF_CITIZEN, signal: true })
     const { signal, ...ofCitizen } = options
     checkSignal(signal)
@@ -538,7 +550,7 @@ export class Citizen {
   /**
    * Gives all locks back, ends all leases, and closes, at the end of a block with `await using`. The signals of locks
    * and leases abort first. It never rejects, and waits no longer than `deadlineMs` or 10 s.
-   * @example await using client = await Citizen.connect({ at: 'ws://127.0.0.1:4701' })
+   * @example await using client = await Citizen.connect(process.env.PARLIAMENT_URL)
    * await client.acquire('jobs/nightly')
    */
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,15 +1,19 @@
-import { type Clock, checkOptionsOf, type Network, type Secret, type TlsTrust } from '@paxon/messenger'
+import { type Clock, checkOptionsOf, type Network, type Secret, type TlsTrust, withTls } from '@paxon/messenger'
 import {
   badRequest,
   checkMs,
+  cleanText,
   LEVELS,
   type Level,
   nameValue,
   type OptionNames,
   type OptionRules,
   ParliamentError,
+  type ParliamentUrl,
   parliamentSchema,
+  readUrl,
 } from '@paxon/wire'
+import { addressesFrom } from './connection/addresses.js'
 import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
 
 /** A priest in the same program, such as an embedded `Priest`. */
@@ -75,6 +79,12 @@ export interface CitizenOptions {
   readonly randomHex?: ((bytes: number) => string) | undefined
 }
 
+/** Options beside a URL. `secret` and `tls` replace what the URL has. */
+export interface UrlOptions extends Omit<CitizenOptions, 'at'> {
+  /** Other addresses than those of the URL, as behind a port forwarding. If the URL has TLS, so have they. */
+  readonly at?: string | readonly string[] | undefined
+}
+
 /** Options of every call. */
 export interface CallOptions {
   /** Rejects the call with `ABORTED` when it aborts. That does not take back a decree that is on its way. */
@@ -124,6 +134,39 @@ export function checkCitizenOptions(options: CitizenOptions): void {
     const given: unknown = options[name]
     if (typeof given === 'string' && given !== 'true')
       throw badRequest(`${name} is ${nameValue(given)}: write true or false, without quotation marks.`)
+  }
+}
+
+/**
+ * Makes one object of the two ways to call `new Citizen` and `Citizen.connect`.
+ * @throws ParliamentError USAGE, which shows no part of the URL; BAD_REQUEST
+ */
+export function optionsFrom(
+  first: string | undefined | (CitizenOptions & CallOptions),
+  options: UrlOptions & CallOptions = {},
+): CitizenOptions & CallOptions {
+  if (typeof first !== 'string' && first !== undefined && first !== null) return first
+  const { at, secret, ca } = urlFrom(first ?? '')
+  checkOptionsOf('a Citizen', options, { ...OF_CITIZEN, signal: true })
+  const addresses = addressesFrom(options.at ?? at)
+  return {
+    ...options,
+    at: at.every((address) => address.startsWith('wss:')) ? addresses.map(withTls) : addresses,
+    secret: options.secret ?? secret,
+    tls: ca === undefined ? options.tls : { ...options.tls, ca: options.tls?.ca ?? ca },
+  }
+}
+
+function urlFrom(text: string): ParliamentUrl {
+  if (cleanText(text) === '')
+    throw new ParliamentError(
+      'USAGE',
+      'No URL was given, so its variable, such as PARLIAMENT_URL, is probably not set: set it to what "parliament url" prints.',
+    )
+  try {
+    return readUrl(text)
+  } catch (error) {
+    throw error instanceof RangeError ? new ParliamentError('USAGE', `The URL ${error.message}.`) : error
   }
 }
 

@@ -61,6 +61,7 @@ export {
   type TransactRequest,
   type TransactStep,
   type Updated,
+  type UrlOptions,
   type WatchEvent,
   type Watched,
   type WatchOptions,

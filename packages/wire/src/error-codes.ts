@@ -120,7 +120,11 @@ export const CLOSE = {
  */
 export const hideCredentials = (given: string): string => showInvisible(withoutCredentials(given))
 
-function withoutCredentials(given: string): string {
+/** Hides each URL of a parliament in a text, also one that is cut off before its `@`, or was taken for a path. */
+export const withoutUrls = (text: string): string => text.replace(/paxon:[/\\]{1,2}\w[^\s"']*/gi, 'paxon://********')
+
+function withoutCredentials(text: string): string {
+  const given = withoutUrls(text)
   const at = given.lastIndexOf('@')
   const slashes = given.indexOf('//')
   const scheme = slashes >= 0 && slashes < at ? given.slice(0, slashes + 2) : ''

@@ -13,8 +13,11 @@ export function addressesFrom(list: string | readonly string[]): readonly string
   // In a program without types this may be anything, such as a variable that is not set.
   const given: unknown = list ?? []
   const texts = (Array.isArray(given) ? given : [given]).flatMap((text: unknown) => {
-    if (typeof text === 'string') return listOf(text)
-    throw wrong(`An address is ${nameValue(text)} instead of a string: write it as ws://host:port.`)
+    if (typeof text !== 'string')
+      throw wrong(`An address is ${nameValue(text)} instead of a string: write it as ws://host:port.`)
+    if (text.includes('paxon://'))
+      throw wrong('The URL of a parliament is no address: give it as --url, PARLIAMENT_URL or Citizen.connect(url).')
+    return listOf(text)
   })
   if (texts.length === 0) throw wrong('No address was given: name at least one priest, such as ws://127.0.0.1:4701.')
   return [...new Set(texts.map(addressFrom))]

@@ -4,7 +4,7 @@ import type { Law } from '@paxon/law'
 import { checkOptionsOf, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { type Log, silentLog } from '@paxon/priest'
 import { isName, type Name } from '@paxon/synod'
-import { badRequest, nameValue, type OptionNames, ParliamentError, type PriestStatus } from '@paxon/wire'
+import { badRequest, nameValue, type OptionNames, ParliamentError, type PriestStatus, writeUrl } from '@paxon/wire'
 import { Cuts } from './cuts.js'
 import { TestPriest, type TestPriestOptions } from './test-priest.js'
 
@@ -72,6 +72,11 @@ export class TestParliament {
   /** The addresses of all priests, also of those that are dead, for `Citizen` and for programs. */
   get at(): readonly string[] {
     return [...this.priests.values()].map(({ url }) => url)
+  }
+
+  /** The URL with these addresses, for `Citizen.connect`, and for programs as `PARLIAMENT_URL`. */
+  get url(): string {
+    return writeUrl({ at: this.at })
   }
 
   get names(): readonly string[] {
