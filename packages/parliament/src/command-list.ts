@@ -113,6 +113,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/locks.js')).unlock,
   },
   {
+    usage: 'url',
+    describe: 'print the URL with which programs connect',
+    load: async () => (await import('./commands/url.js')).url,
+  },
+  {
     usage: 'token',
     describe: 'print the token for requests over HTTP',
     load: async () => (await import('./commands/token.js')).token,

@@ -91,7 +91,7 @@ describe('a variable that no command reads', () => {
     ['PARLIAMENT_SECRET', 'PARLIAMENT_SECRET_FILE'],
     ['PARLIAMENT_LOGLEVEL', 'PARLIAMENT_LOG_LEVEL'],
     ['PARLIAMENT_CHAMBRE_TOKEN', 'PARLIAMENT_CHAMBER_TOKEN'],
-    ['PARLIAMENT_URL', 'PARLIAMENT_AT'],
+    ['PARLIAMENT_URLS', 'PARLIAMENT_AT'],
     ['parliament_dir', 'PARLIAMENT_DIR'],
     ['PARLIAMENT_LOG_FILE', '--log-file'],
     ['PARLIAMENT_PORT', '--help'],

@@ -15,7 +15,7 @@ const presence = (what: 'absent' | 'present', describe: string) =>
     args: { name: 'the priest' },
     examples: [[`${what} beta`, `make beta ${what}`]],
     run: async ({ values, origins, args: { name = '' }, json }) => {
-      const secret = secretFrom(values['secret-file'])
+      const secret = secretFrom(values['secret-file'], values.url)
       const { tls } = await tlsFilesFrom(values)
       const priest = priestArgument(name)
       const gods = givenGods({ values, origins }) ?? [godOf(values.dir)]

@@ -1,6 +1,6 @@
 import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
 import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
-import { ParliamentError, type PriestStatus } from '@paxon/wire'
+import { ParliamentError, type ParliamentUrl, type PriestStatus } from '@paxon/wire'
 import { warningsOnStderr } from '../reloading/certificates.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
@@ -136,10 +136,14 @@ export interface StatusAnswer {
 }
 
 /** If TLS fails, stderr says why: the line of such a priest only says that it cannot be reached. */
-export function accessWith(secretFile: string | null, tls: TlsOptions): Access & { readonly network: TlsNetwork } {
+export function accessWith(
+  secretFile: string | null,
+  tls: TlsOptions,
+  url?: ParliamentUrl | null,
+): Access & { readonly network: TlsNetwork } {
   const environment = godEnvironment()
   const network = new TlsNetwork(environment.network, tls, { clock: systemClock, warn: warningsOnStderr.warn })
-  return { ...environment, network, ...secretFrom(secretFile) }
+  return { ...environment, network, ...secretFrom(secretFile, url) }
 }
 
 /** @param parliament priests of any other parliament refuse to answer; null: any may answer */

@@ -16,7 +16,7 @@ export const down = command({
   ],
   run: async ({ values, origins, json }) => {
     const log = await openStderrLog({ 'log-level': 'warn', 'log-format': null })
-    const environment = { ...godEnvironment(), ...secretFrom(values['secret-file']) }
+    const environment = { ...godEnvironment(), ...secretFrom(values['secret-file'], values.url) }
     const gods = givenGods({ values, origins })
     if (gods !== null) {
       const { tls } = await tlsFilesFrom(values)

@@ -11,6 +11,7 @@ import { at, dir, type PriestAddresses, priestAddresses, sayGuessed } from '../s
 import { type Settings, value } from '../settings/settings.js'
 import { countdown, networkDefault, roundTrip, secretFile } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
+import { parliamentUrl } from '../settings/url.js'
 import { duration } from '../settings/value-parsers.js'
 import { accessWith, askStatus, isOver, persist, type StatusLine, statusIn, surveyPriests } from './ask-all-priests.js'
 
@@ -22,6 +23,7 @@ const ASK_AGAIN_MS = 100
 const EXIT_OF = { healthy: EXIT.DONE, degraded: EXIT.DEGRADED, unavailable: EXIT.NOT_DONE } as const
 
 const settings = {
+  url: parliamentUrl,
   charter,
   at,
   dir,
@@ -46,7 +48,7 @@ export const health = command({
   run: async ({ values, json }) => {
     const leftMs = countdown(values.deadline)
     const addresses = await priestAddresses(values)
-    const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls)
+    const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls, values.url)
     const report = await examine(addresses, access, leftMs)
     if (addresses.guessed) sayGuessed()
     print(json, report, report.text)

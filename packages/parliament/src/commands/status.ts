@@ -23,6 +23,7 @@ import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
+import { parliamentUrl } from '../settings/url.js'
 import { duration } from '../settings/value-parsers.js'
 import { accessWith, askStatus, type StatusLine, surveyPriests } from './ask-all-priests.js'
 
@@ -31,6 +32,7 @@ const WATCH_MS = 1_000
 const CLEAR = '\u001b[2J'
 
 const settings = {
+  url: parliamentUrl,
   charter,
   at,
   dir,
@@ -56,7 +58,7 @@ export const status = command({
   run: async ({ values, json }) => {
     const addresses = await priestAddresses(values)
     const tlsFiles = await tlsFilesFrom(values)
-    const access = accessWith(values['secret-file'], tlsFiles.tls)
+    const access = accessWith(values['secret-file'], tlsFiles.tls, values.url)
     if (values.watch) tlsFiles.follow(warningsOnStderr, (tls) => access.network.set(tls))
     const times = timesOf(values)
     const answerMs = values.watch ? times.watchedStatusMs : times.statusMs

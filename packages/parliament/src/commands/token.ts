@@ -4,14 +4,15 @@ import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { charter } from '../settings/charter.js'
 import { secretFile, secretFrom } from '../settings/shared-flags.js'
+import { parliamentUrl } from '../settings/url.js'
 
 export const token = command({
   usage: 'token',
   describe: 'print the token that requests over HTTP show instead of the secret',
-  settings: { charter, 'secret-file': secretFile },
+  settings: { url: parliamentUrl, charter, 'secret-file': secretFile },
   examples: [['token --secret-file ./secret', 'for the header "Authorization: Bearer TOKEN"']],
   run: async ({ values, json }) => {
-    const { secret } = secretFrom(values['secret-file'])
+    const { secret } = secretFrom(values['secret-file'], values.url)
     if (secret === undefined)
       throw new ParliamentError(
         'USAGE',

@@ -1,6 +1,6 @@
 import { fsyncSync, writeSync } from 'node:fs'
 import { ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
-import { type ErrorCode, ParliamentError, showInvisible } from '@paxon/wire'
+import { type ErrorCode, ParliamentError, showInvisible, withoutUrls } from '@paxon/wire'
 import { statOf } from '../stat-of.js'
 import { forCommandLine } from './advice.js'
 import { WAITING_MAX } from './log-writer.js'
@@ -199,7 +199,7 @@ const drained = (): Promise<void> => new Promise((resolve) => process.stdout.onc
  */
 export function printFailure(error: unknown, json: boolean): number {
   const { code, message: said, outcome } = asParliamentError(error)
-  const message = forCommandLine(said)
+  const message = forCommandLine(withoutUrls(said))
   if (json) print(true, { error: { code, message, outcome } }, '')
   // What a message quotes may have come with a line end, as from a script that was saved on Windows.
   else

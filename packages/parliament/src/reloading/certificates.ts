@@ -8,7 +8,7 @@ import {
   tryCertificates,
 } from '@paxon/messenger'
 import type { Log } from '@paxon/priest'
-import { definedOf, ParliamentError } from '@paxon/wire'
+import { definedOf, ParliamentError, type ParliamentUrl } from '@paxon/wire'
 import type { Values } from '../settings/settings.js'
 import type { tlsSettings } from '../settings/tls.js'
 import { type Files, Reread } from './reread.js'
@@ -25,11 +25,13 @@ const KEY_TRIES = 13
 const KEY_PAUSE_MS = 250
 
 /** @throws ParliamentError USAGE */
-export async function tlsFilesFrom(values: Partial<Values<typeof tlsSettings>>): Promise<TlsFiles> {
+export async function tlsFilesFrom(
+  values: Partial<Values<typeof tlsSettings> & { readonly url: ParliamentUrl | null }>,
+): Promise<TlsFiles> {
   const { 'tls-cert': cert = null, 'tls-key': key = null, 'tls-ca': ca = null, 'allow-plain': allowPlain } = values
   if ((cert === null) !== (key === null))
     throw new ParliamentError('USAGE', '--tls-cert and --tls-key belong together: give both')
-  if (cert === null && ca === null) return { tls: {}, follow: () => () => {} }
+  if (cert === null && ca === null) return { tls: definedOf({ ca: values.url?.ca }), follow: () => () => {} }
   const origins = { cert: `--tls-cert ${cert}`, key: `--tls-key ${key}`, ca: `--tls-ca ${ca}` }
   const readAll = async (files: Files, before: TlsCertificates | null, tries = KEY_TRIES): Promise<TlsCertificates> => {
     const read = (name: string, file: string | null) =>

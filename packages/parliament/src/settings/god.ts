@@ -7,6 +7,7 @@ import { islandDir } from './priests.js'
 import { list, type Resolved, type Settings } from './settings.js'
 import { countdown, deadline, roundTrip, secretFile } from './shared-flags.js'
 import { tlsCa } from './tls.js'
+import { parliamentUrl } from './url.js'
 import { urls } from './value-parsers.js'
 
 /** What god, and commands to god, need of this machine. */
@@ -20,6 +21,7 @@ export const godEnvironment = () => ({
 
 /** The flags of every command that god carries out. */
 export const godSettings = {
+  url: parliamentUrl,
   charter,
   dir: islandDir,
   god: list<readonly string[] | null>('the address of god, instead of a folder; repeatable', urls, {
@@ -37,7 +39,9 @@ export const godSettings = {
  * @returns null: the god of the folder is meant
  */
 export const givenGods = ({ values, origins }: Resolved<typeof godSettings>): readonly string[] | null =>
-  origins.dir === '--dir' && origins.god !== '--god' && values.charter === null ? null : values.god
+  origins.dir === '--dir' && origins.god !== '--god' && values.charter === null && values.url === null
+    ? null
+    : values.god
 
 /** `reachMs` is the part of `deadlineMs` in which god must be reached. */
 type Deadlines = { readonly deadlineMs: number; readonly reachMs: number }

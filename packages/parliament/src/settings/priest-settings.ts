@@ -7,9 +7,9 @@ import { logFormat, logLevel } from '../output/logger.js'
 import { lawFrom } from './law-module.js'
 import { islandDir } from './priests.js'
 import { flag, list, orNull, type Setting, switchWord, textsFor, type Values, value } from './settings.js'
-import { acceptSecrets, insecure, originFrom, roundTrip, secretFile } from './shared-flags.js'
+import { acceptSecrets, insecure, originFrom, rightsFile, roundTrip, secretFile } from './shared-flags.js'
 import { tlsSettings } from './tls.js'
-import { type HostPort, hostPort, name, path, secretPath, size, url, urls, wholeNumber } from './value-parsers.js'
+import { type HostPort, hostPort, name, path, size, url, urls, wholeNumber } from './value-parsers.js'
 
 type Options = Partial<PriestOptions>
 
@@ -102,15 +102,7 @@ export const priestSettings = {
   insecure: row(insecure, { option: (insecure) => ({ insecure }) }),
   'round-trip': row(roundTrip, { up: true, option: (roundTripMs) => ({ roundTripMs }) }),
   'accept-secrets': row(acceptSecrets, { up: true }),
-  rights: row(
-    value<string | null>('a JSON file with secrets for clients that may only use some keys and locks', secretPath, {
-      env: 'PARLIAMENT_RIGHTS',
-      defaultText: 'none',
-      default: null,
-      isSecret: true,
-    }),
-    { up: true },
-  ),
+  rights: row(rightsFile, { up: true }),
   ...tlsSettings,
   'allow-origin': row(
     list<readonly string[]>(

@@ -11,6 +11,7 @@ import { charter } from './charter.js'
 import { flag, list, orNull, type Setting, type Settings, type Values, value } from './settings.js'
 import { deadline, roundTrip, secretFile, secretFrom } from './shared-flags.js'
 import { tlsCa } from './tls.js'
+import { parliamentUrl } from './url.js'
 import { names, path, urls } from './value-parsers.js'
 
 // Where a command finds the priests, and how it talks to them as a citizen.
@@ -45,7 +46,7 @@ export const at: Setting<readonly string[] | null> = list<readonly string[] | nu
   urls,
   {
     env: 'PARLIAMENT_AT',
-    defaultText: `those of --charter or --dir, else ws://127.0.0.1:${FIRST_PORT}-${FIRST_PORT + PORTS - 1}`,
+    defaultText: `those of --url, --charter or --dir, else ws://127.0.0.1:${FIRST_PORT}-${FIRST_PORT + PORTS - 1}`,
     default: null,
   },
 )
@@ -123,6 +124,7 @@ export async function priestAddresses(values: {
 
 /** The flags of every command that acts as a citizen. */
 export const citizenSettings = {
+  url: parliamentUrl,
   charter,
   at,
   dir,
@@ -144,7 +146,7 @@ export async function asCitizen<T>(
   const { urls, guessed, folder, parliament } = await priestAddresses(values)
   const tlsFiles = await tlsFilesFrom(values)
   const options = {
-    ...secretFrom(values['secret-file']),
+    ...secretFrom(values['secret-file'], values.url),
     ...(parliament === null ? {} : { parliament }),
     tls: tlsFiles.tls,
     at: urls,

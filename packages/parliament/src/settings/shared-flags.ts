@@ -1,5 +1,5 @@
 import { isLoopback, secretWeakness } from '@paxon/messenger'
-import { cleanText, fileText, ParliamentError, ROUND_TRIP_MS, stretch } from '@paxon/wire'
+import { cleanText, fileText, ParliamentError, type ParliamentUrl, ROUND_TRIP_MS, stretch } from '@paxon/wire'
 import { flag, type Setting, value } from './settings.js'
 import { duration, fileBytes, type HostPort, roundTripTime, secretPath, shownPath } from './value-parsers.js'
 
@@ -46,17 +46,29 @@ export const acceptSecrets = value<string | null>(
   { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null, isSecret: true },
 )
 
+/** `--rights` of `priest`, `up` and `url`. */
+export const rightsFile = value<string | null>(
+  'a JSON file with secrets for clients that may only use some keys and locks',
+  secretPath,
+  {
+    env: 'PARLIAMENT_RIGHTS',
+    defaultText: 'none',
+    default: null,
+    isSecret: true,
+  },
+)
+
 /** No secret is longer. A larger file is not the one that the user meant. */
 export const SECRET_BYTES_MAX = 4_096
 
 /**
  * Reads the secret, without white space before and after it.
- * @param path null: there is no secret
+ * @param path null: there is no secret, or that of the URL
  * @returns to be spread into options
  * @throws ParliamentError USAGE, which never shows what is in the file
  */
-export function secretFrom(path: string | null): { readonly secret?: string } {
-  if (path === null) return {}
+export function secretFrom(path: string | null, url?: ParliamentUrl | null): { readonly secret?: string } {
+  if (path === null) return url?.secret === undefined ? {} : { secret: url.secret }
   try {
     return { secret: secretIn(fileBytes(path, SECRET_BYTES_MAX)) }
   } catch (error) {

@@ -11,7 +11,8 @@ const FOR_COMMANDS: readonly string[] = ['PARLIAMENT_TOKEN', 'PARLIAMENT_DECREE'
 
 /** What other programs call a setting. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
-  AT: ['URL', 'URLS', 'ADDR', 'ADDRESS', 'ADDRESSES', 'ENDPOINT', 'ENDPOINTS', 'HOST', 'HOSTS', 'SERVER', 'SERVERS'],
+  URL: ['URI', 'DSN'],
+  AT: ['URLS', 'ADDR', 'ADDRESS', 'ADDRESSES', 'ENDPOINT', 'ENDPOINTS', 'HOST', 'HOSTS', 'SERVER', 'SERVERS'],
   DIR: ['DATA', 'DATA_DIR', 'FOLDER', 'HOME', 'ISLAND'],
   SECRET_FILE: ['PASSWORD', 'PASSWORD_FILE', 'KEY', 'KEY_FILE'],
 }

@@ -1,0 +1,51 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { withTls } from '@paxon/messenger'
+import { ParliamentError, type ParliamentUrl, readUrl } from '@paxon/wire'
+import { type Origin, type Setting, value } from './settings.js'
+import { urls } from './value-parsers.js'
+
+function urlFrom(text: string): ParliamentUrl {
+  let read: ParliamentUrl
+  try {
+    read = readUrl(text)
+  } catch (error) {
+    throw error instanceof RangeError ? new RangeError(`it ${error.message}`) : error
+  }
+  return { ...read, at: urls(read.at) }
+}
+
+/** A flag counts more than a variable, and that more than a config file. */
+function rankOf(origin: Origin = 'default'): number {
+  if (origin === 'default') return 0
+  return origin.startsWith('--') ? 3 : origin.startsWith('PARLIAMENT_') ? 2 : 1
+}
+
+/**
+ * `--url` of every command that connects. It must stand before `charter` in their settings. A setting for the addresses,
+ * the secret or the authorities replaces that part of it, unless it comes from a place that counts less.
+ */
+export const parliamentUrl: Setting<ParliamentUrl | null> = {
+  ...value<ParliamentUrl | null>('what "parliament url" prints, for addresses, secret and authority', urlFrom, {
+    env: 'PARLIAMENT_URL',
+    default: null,
+    isSecret: true,
+  }),
+  async supply(url, { values, origins }) {
+    const lead = (name: string) => rankOf(origins[name]) - rankOf(origins.url)
+    if (lead('dir') > 0 || lead('charter') > 0) return { url: null }
+    if (lead('charter') === 0)
+      throw new ParliamentError('USAGE', `${origins.url} and ${origins.charter} both name a parliament: give only one`)
+    const unlessOutranked = (name: string, own: unknown) => (own === undefined || lead(name) >= 0 ? values[name] : null)
+    const name = 'god' in values ? 'god' : 'at'
+    // The god of an island has a port of its own, which no URL names.
+    const isForIsland = name === 'god' && origins.url !== '--url' && existsSync(join(String(values.dir), 'island.json'))
+    const addresses = (isForIsland || lead(name) >= 0 ? values[name] : url.at) as readonly string[] | null
+    return {
+      charter: null,
+      [name]: url.at.every((address) => address.startsWith('wss:')) ? (addresses?.map(withTls) ?? null) : addresses,
+      'secret-file': unlessOutranked('secret-file', url.secret),
+      'tls-ca': unlessOutranked('tls-ca', url.ca),
+    }
+  },
+}

@@ -1,0 +1,171 @@
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { Citizen } from '@paxon/citizen'
+import { TestParliament } from '@paxon/simulator'
+import { type ParliamentUrl, readUrl } from '@paxon/wire'
+import { temporaryFolder } from '../../../testing/folder.js'
+import { Authority } from '../../../testing/messenger/authority.js'
+import { COMMANDS } from '../src/command-list.js'
+import type { Command } from '../src/define-command.js'
+import { run } from '../src/index.js'
+import { runCommand } from '../src/run-command.js'
+import { godSettings } from '../src/settings/god.js'
+import { citizenSettings } from '../src/settings/priests.js'
+
+// `parliament url`, and how commands take a URL. No command here gets as far as a connection.
+
+const [here, env] = [process.cwd(), process.env]
+const folder = temporaryFolder()
+const read = (path: string) => readFileSync(join('charter', path), 'utf8')
+const FOUNDERS = ['wss://127.0.0.1:1', 'wss://[::1]:2']
+const BILLING = 'Sesame of billing, the new one'
+const other = new Authority()
+
+type Variables = Readonly<Record<string, string>>
+
+async function parliament(line: string, variables: Variables = {}) {
+  const printed = { stdout: '', stderr: '' }
+  for (const name of ['stdout', 'stderr'] as const)
+    jest.spyOn(process[name], 'write').mockImplementation((text) => {
+      printed[name] += String(text)
+      return true
+    })
+  process.env = { ...variables }
+  return { code: await run(line.split(' ')), ...printed }
+}
+
+const writeRights = (...secretFiles: string[]) =>
+  writeFileSync('charter/rights.json', JSON.stringify({ billing: { secretFiles, write: ['billing/'] } }))
+
+beforeAll(async () => {
+  process.chdir(folder)
+  await parliament('init 127.0.0.1:1 [::1]:2')
+  appendFileSync('charter/ca.crt', other.cert)
+  writeFileSync('charter/old', 'Sesame of billing, the old one')
+  writeFileSync('charter/new', `${BILLING}\r\n`)
+  writeFileSync('charter/accepted-old', 'Sesame of the parliament, the old one')
+})
+afterEach(() => {
+  process.env = env
+  jest.restoreAllMocks()
+})
+afterAll(() => process.chdir(here))
+
+describe('parliament url', () => {
+  test('has the founders, the secret and every certificate of a charter, and no key that is among them', async () => {
+    const ca = read('ca.crt')
+    writeFileSync('with-key.pem', read('ca.key') + ca)
+    for (const flags of ['', ' --tls-ca with-key.pem']) {
+      const { stdout } = await parliament(`url --charter charter${flags}`)
+      expect(readUrl(stdout)).toEqual({ at: FOUNDERS, secret: read('secret').trim(), ca })
+    }
+  })
+
+  test('gives an entry its last secret', async () => {
+    writeRights('old', 'new')
+    const { stdout } = await parliament('url --charter charter --for billing')
+    expect(readUrl(stdout).secret).toBe(BILLING)
+    expect(stdout).not.toContain(read('secret').trim())
+  })
+
+  test.each([
+    ['--charter charter --for billing', ['secret'], /billing/],
+    ['--charter charter --for billing', ['accepted-old'], /billing/],
+    ['--charter charter --for billing', [], /has no secret/],
+    ['--charter charter --for biling', ['new'], /did you mean billing/],
+    ['--charter charter --for constructor', ['new'], /has no entry/],
+    ['--charter charter --for=', ['new'], /has no entry ""/],
+    ['--at ws://a:1 --secret-file charter/secret --for billing', ['new'], /give --charter, or --rights/],
+    ['--secret-file charter/secret', [], /there is no parliament/],
+  ])("%s, with the files %j, prints no URL rather than one with the parliament's secret", async (flags, files, why) => {
+    writeRights(...files)
+    expect(await parliament(`url ${flags}`)).toEqual({ code: 2, stdout: '', stderr: expect.stringMatching(why) })
+  })
+})
+
+const WHOLE = 'paxon://citizen:Sesame0123456789@127.0.0.1:1/END'
+
+test.each([
+  'get a --at URL',
+  'get a --dir URL',
+  'get a --charter URL',
+  'get a --secret-file URL',
+  'get a --config URL',
+  'get a --deadline URL',
+  'get a --url URL.',
+  'get a --url URL --url URL',
+  'get a --urk=URL',
+  'get a URL',
+  'get a --json --dir URL',
+  'down --god URL',
+  'audit URL',
+  'URL',
+  'get --help',
+  'priest --print-config',
+])('"parliament %s" does not show the secret of a URL, nor of one that is cut off', async (line) => {
+  for (const url of [WHOLE, WHOLE.slice(0, WHOLE.indexOf('@'))]) {
+    const variables = /help|print/.test(line) ? { PARLIAMENT_URL: url } : {}
+    const { stdout, stderr } = await parliament(line.replaceAll('URL', url), variables)
+    expect(stdout + stderr).not.toBe('')
+    expect(stdout + stderr).not.toContain('Sesame')
+  }
+})
+
+test('every command that takes a charter to connect takes a URL before it', async () => {
+  const commands = (await Promise.all(COMMANDS.map(({ load }) => load()))).flat()
+  const without = commands.filter(({ settings }) => {
+    const names = Object.keys(settings)
+    return settings.charter?.supply !== undefined && !names.slice(0, names.indexOf('charter')).includes('url')
+  })
+  expect(without.map(({ usage }) => usage)).toEqual(['url'])
+})
+
+describe('beside a URL', () => {
+  async function valuesOf(settings: Command['settings'], flags: Variables, variables: Variables) {
+    let found: unknown
+    process.env = { ...variables }
+    const note: Command['run'] = async ({ values }) => {
+      found = values
+      return 0
+    }
+    await runCommand({ usage: 'try', describe: '', examples: [], settings, run: note }, flags)
+    return found
+  }
+  const url: ParliamentUrl = { at: ['wss://127.0.0.1:1'], secret: 'Sesame0123456789' }
+  const set = { PARLIAMENT_URL: WHOLE }
+
+  test.each<[Variables, Variables, object]>([
+    [{}, { PARLIAMENT_URL: `"${WHOLE}"\r` }, { url, at: url.at }],
+    [{ at: 'ws://near:2' }, set, { url, at: ['wss://near:2'] }],
+    [{ 'secret-file': 'mine' }, set, { 'secret-file': 'mine' }],
+    [{ dir: 'island' }, set, { url: null, at: null }],
+    [{ charter: 'charter' }, set, { url: null, at: FOUNDERS }],
+    [{ url: WHOLE }, { PARLIAMENT_AT: 'ws://b:2', PARLIAMENT_SECRET_FILE: 'all' }, { at: url.at, 'secret-file': null }],
+    [{ url: WHOLE }, { PARLIAMENT_CHARTER: 'charter' }, { at: url.at, 'secret-file': null, 'tls-ca': null }],
+  ])('a flag counts more than a variable: %j with %j', async (flags, variables, values) => {
+    expect(await valuesOf(citizenSettings, flags, variables)).toMatchObject(values)
+  })
+
+  test('a charter from the same place is refused, since it may be of another parliament', async () => {
+    const both = valuesOf(citizenSettings, {}, { ...set, PARLIAMENT_CHARTER: 'charter' })
+    await expect(both).rejects.toThrow('PARLIAMENT_URL and PARLIAMENT_CHARTER both name a parliament')
+  })
+
+  test('the god of an island that is there gets the commands to god, unless the URL is a flag', async () => {
+    expect(await valuesOf(godSettings, {}, set)).toMatchObject({ god: url.at })
+    writeFileSync('island.json', '{}')
+    expect(await valuesOf(godSettings, {}, { ...set, PARLIAMENT_DIR: '.' })).toMatchObject({ god: null, url })
+    expect(await valuesOf(godSettings, { url: WHOLE }, { PARLIAMENT_DIR: '.' })).toMatchObject({ god: url.at })
+  })
+})
+
+test('a TestParliament has a URL', async () => {
+  const tested = await TestParliament.start({ priests: 1 })
+  const citizen = new Citizen(tested.url)
+  try {
+    expect(await citizen.status()).toMatchObject({ name: 'alpha' })
+  } finally {
+    citizen.close()
+    await tested.stop()
+  }
+})
