@@ -153,7 +153,16 @@ describe('a citizen that reaches no priest', () => {
 
   const outcomeOf = (at: readonly string[] | null, error: ParliamentError) =>
     asCitizen(
-      { at, dir: null, 'secret-file': null, 'tls-ca': null, charter: null, 'round-trip': 300, deadline: 1_000 },
+      {
+        at,
+        dir: null,
+        'secret-file': null,
+        'tls-ca': null,
+        charter: null,
+        url: null,
+        'round-trip': 300,
+        deadline: 1_000,
+      },
       () => Promise.reject(error),
     )
 
@@ -167,7 +176,15 @@ describe('a citizen that reaches no priest', () => {
   })
 
   test('is told who was asked, if it named no priest and there is no island', async () => {
-    const values = { dir: null, 'secret-file': null, 'tls-ca': null, charter: null, 'round-trip': 300, deadline: 1_000 }
+    const values = {
+      dir: null,
+      'secret-file': null,
+      'tls-ca': null,
+      charter: null,
+      url: null,
+      'round-trip': 300,
+      deadline: 1_000,
+    }
     await asCitizen({ ...values, at: ['ws://127.0.0.1:1'] }, async () => 'an answer')
     expect(told).not.toHaveBeenCalled()
     await asCitizen({ ...values, at: null }, async () => 'an answer')

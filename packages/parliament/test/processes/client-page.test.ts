@@ -20,6 +20,7 @@ const CLIENT = `${BLOCKS.flatMap((code) => code.match(IMPORT) ?? []).join('')}
 import { TestParliament } from 'paxon'
 await using parliament = await TestParliament.start()
 const citizen = await parliament.connect()
+process.env.PARLIAMENT_URL = parliament.url
 ${BLOCKS.map((code) => `{\n${code.replace(IMPORT, '')}}\n`).join('')}`.replace(
   /'ws:\/\/127\.0\.0\.1:470(\d)'/g,
   (_, digit) => `String(parliament.at[${Number(digit) - 1}])`,

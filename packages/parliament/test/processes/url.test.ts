@@ -63,12 +63,28 @@ test('a priest is trusted only if its certificate is from an authority of the UR
   const authority = new Authority()
   const { cert, key } = authority.issue()
   write({ cert, key, ours: authority.cert, theirs: new Authority().cert })
-  const files = Object.entries({ 'tls-cert': 'cert', 'tls-key': 'key', 'tls-ca': 'ours', 'secret-file': 'secret', dir: 'data' })
+  const files = Object.entries({
+    'tls-cert': 'cert',
+    'tls-key': 'key',
+    'tls-ca': 'ours',
+    'secret-file': 'secret',
+    dir: 'data',
+  })
   const flags = files.flatMap(([name, file]) => [`--${name}`, join(cwd, file)])
-  const priest = new Command(['priest', '--name', 'alpha', '--listen', '127.0.0.1:0', '--god', 'wss://127.0.0.1:1', ...flags])
+  const priest = new Command([
+    'priest',
+    '--name',
+    'alpha',
+    '--listen',
+    '127.0.0.1:0',
+    '--god',
+    'wss://127.0.0.1:1',
+    ...flags,
+  ])
   try {
-    const { url: at } = await priest.line('logged', ({ url }) => typeof url === 'string')
-    const urlWith = async (ca: string) => (await parliament(`url --at ${at} --secret-file secret --tls-ca ${ca}`)).stdout
+    const { peer: at } = await priest.line('said', ({ event }) => event === 'listening')
+    const urlWith = async (ca: string) =>
+      (await parliament(`url --at ${at} --secret-file secret --tls-ca ${ca}`)).stdout
     const [ours, theirs] = [await urlWith('ours'), await urlWith('theirs')]
     const citizen = new Citizen(ours)
     expect(await citizen.status().finally(() => citizen.close())).toMatchObject({ name: 'alpha' })
