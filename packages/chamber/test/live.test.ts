@@ -137,6 +137,20 @@ describe('the history', () => {
     expect(history.electedAt).toBe(5)
   })
 
+  test('has the death of a president before its successor, whom the page hears of first', () => {
+    const history = new PageHistory()
+    const next = { ...ALL, president: 'gamma', ballot: [4, 'gamma'] } satisfies Partial<PriestStatus>
+    const around = (beta: LivePriest) => [priest('alpha', next), beta, priest('gamma', next)]
+    history.add(0, healthy())
+    history.add(600, around(priest('beta', ALL)))
+    history.add(1_300, around({ ...priest('beta', ALL, 'silent'), askedAt: 250 }))
+    expect(history.happenings.map(({ text }) => text).reverse()).toEqual([
+      'Beta presides in ballot 3:beta.',
+      'Beta is not there: no answer.',
+      'Gamma presides in ballot 4:gamma.',
+    ])
+  })
+
   test('has a sample a second, a gap where nobody looked, and no more than a minute', () => {
     const history = new PageHistory()
     history.latencyMs = 3

@@ -31,6 +31,11 @@ export interface Passed {
   readonly text: string
 }
 
+interface Question {
+  readonly askedAt: number
+  readonly ended: Promise<unknown>
+}
+
 export interface FollowerOptions {
   readonly priests: readonly { readonly name: string; readonly url: string }[]
   readonly secret: string | null
@@ -98,15 +103,15 @@ export class Follower {
   }
 
   private async askAll(citizens: ReadonlyMap<string, Citizen>): Promise<void> {
-    const open = new Map<string, Promise<unknown>>()
+    const open = new Map<string, Question>()
     while (!this.isOver) {
       for (const [name, citizen] of citizens) {
         if (open.has(name)) continue
-        const asked = this.ask(name, citizen).then(() => open.delete(name))
-        open.set(name, asked)
+        const askedAt = systemClock.now()
+        open.set(name, { askedAt, ended: this.ask(name, citizen, askedAt).then(() => open.delete(name)) })
       }
       if (systemClock.now() >= this.nextRollAt) void this.askRoll()
-      await Promise.race([Promise.all(open.values()), pause(ROUND_MS)])
+      await Promise.race([Promise.all([...open.values()].map(({ ended }) => ended)), pause(ROUND_MS)])
       if (this.isOver) break
       this.endRound(open)
       await pause(ASK_MS)
@@ -115,7 +120,7 @@ export class Follower {
     for (const citizen of citizens.values()) citizen.close()
   }
 
-  private async ask(name: string, citizen: Citizen): Promise<void> {
+  private async ask(name: string, citizen: Citizen, askedAt: number): Promise<void> {
     const { status: before = null, ledger = [] } = this.known.get(name) ?? {}
     try {
       const { status, decrees } = await Citizen.glance(citizen, { deadlineMs: ANSWER_MS })
@@ -125,17 +130,18 @@ export class Follower {
     } catch (error) {
       if (this.isOver) return
       if (error instanceof ParliamentError && error.code === 'WRONG_SECRET') this.options.onWrongSecret()
-      this.known.set(name, { name, status: before, silence: whyOf(error), ledger })
+      this.known.set(name, { name, status: before, silence: whyOf(error), askedAt, ledger })
     }
   }
 
   /** @param open the questions that have no answer yet, by priest */
-  private endRound(open: ReadonlyMap<string, unknown>): void {
+  private endRound(open: ReadonlyMap<string, Question>): void {
     this.priests = [...this.known.values()].map((priest) => {
       const trouble = this.troubles[priest.name]
       // A question fails only at its deadline. Until then a killed president would be shown beside its successor.
-      const isSilent = trouble !== undefined && open.has(priest.name)
-      return { ...priest, trouble, silence: priest.silence ?? (isSilent ? `Its process is ${trouble}.` : null) }
+      const askedAt = open.get(priest.name)?.askedAt
+      if (trouble === undefined || askedAt === undefined || priest.silence !== null) return { ...priest, trouble }
+      return { ...priest, trouble, askedAt, silence: `Its process is ${trouble}.` }
     })
     this.history.add(systemClock.now(), this.priests)
     this.options.onChange()

@@ -42,7 +42,9 @@ export class PageHistory {
       const absence = absenceOf(priest)
       const back = `${priest.name} is back.`
       const text = absence === null ? back : `${priest.name} is not there: ${absence}.`
-      this.note(`priest ${priest.name}`, { at, kind: absence === null ? 'return' : 'absence', text }, back)
+      // The page misses a priest only at the deadline of its question. By then the others may have elected a successor.
+      const kind = absence === null ? 'return' : 'absence'
+      this.note(`priest ${priest.name}`, { at: priest.askedAt ?? at, kind, text }, back)
     }
     const pause = pauseOf(priests)
     const back = 'A majority is there again.'
@@ -65,10 +67,9 @@ export class PageHistory {
     const isNews = happening.text !== (this.said.get(subject) ?? usual)
     this.said.set(subject, happening.text)
     if (isNews)
-      this.happenings = [{ ...happening, text: asSentence(happening.text) }, ...this.happenings].slice(
-        0,
-        HAPPENINGS_MAX,
-      )
+      this.happenings = [{ ...happening, text: asSentence(happening.text) }, ...this.happenings]
+        .sort((a, b) => b.at - a.at)
+        .slice(0, HAPPENINGS_MAX)
     return isNews
   }
 

@@ -10,6 +10,8 @@ export interface LivePriest {
   readonly status: PriestStatus | null
   /** Why it does not answer; null while it does. */
   readonly silence: string | null
+  /** When it was asked the question that it has not answered. */
+  readonly askedAt?: number | undefined
   /** What god says of its process. */
   readonly trouble?: Absence | undefined
   /** The last decrees in its ledger, as far as they were heard of. */

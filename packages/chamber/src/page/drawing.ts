@@ -259,7 +259,8 @@ export class Drawing {
         tabindex: 0,
         role: 'button',
         'data-priest': name,
-        'aria-label': priestText(priest),
+        // Its name is the text that it shows, so that whoever controls the browser by voice can say it.
+        'aria-description': priestText(priest),
       },
       svg('circle', { class: 'halo', r: MEDALLION + 6 }),
       // The ring has the colour of the priest whose ballot was promised.
@@ -269,7 +270,7 @@ export class Drawing {
       }),
       svg('circle', { class: 'face', r: MEDALLION - 2 }),
       sign === undefined
-        ? svg('text', { class: 'initial', dy: '0.34em' }, initialOf(name))
+        ? svg('text', { class: 'initial', dy: '0.34em', 'aria-hidden': true }, initialOf(name))
         : svg('path', { class: 'sign', d: sign }),
       ...(role === 'none' ? [] : [wreath(role)]),
       svg('text', { class: 'name', y: MEDALLION + 27 }, name),
@@ -446,7 +447,7 @@ export class Drawing {
         tabindex: 0,
         role: 'button',
         'data-letter': letter.id,
-        'aria-label': `Letter from ${letter.from} to ${letter.to}: ${letter.text}`,
+        'aria-label': `${label}, letter from ${letter.from} to ${letter.to}: ${letter.text}`,
       },
       svg('title', {}, `${letter.from} → ${letter.to}: ${letter.text}`),
       svg('rect', { class: 'paper', x: -width / 2, y: -LETTER_HEIGHT / 2, width, height: LETTER_HEIGHT, rx: 3 }),
@@ -522,7 +523,8 @@ function onEnter(element: Element, act: () => void): void {
 
 const authorOf = ({ by }: Ballot): string => (by.incarnation === 1 ? by.name : `${by.name}.${by.incarnation}`)
 
-const initialOf = (name: string): string => GREEK[GREEK_NAMES.indexOf(name)] ?? name.slice(0, 1)
+/** A readmitted priest, such as `alpha.2`, keeps its letter. */
+const initialOf = (name: string): string => GREEK[GREEK_NAMES.indexOf(name.split('.')[0] ?? '')] ?? name.slice(0, 1)
 
 const pen = document.createElement('canvas').getContext('2d')
 

@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib'
 import type { BrowserContextOptions, Page } from 'playwright-core'
 import { perform, TOURS, type TourName } from '../../src/index.js'
 import { HOSTILE, hostileBook } from '../book.js'
-import { inBrowser } from './in-browser.js'
+import { accessibilityFaults, inBrowser } from './in-browser.js'
 
 const ROOT = join(__dirname, '../../../..')
 const TOUR_MS_MAX = 120_000
@@ -201,6 +201,12 @@ inBrowser('the page', isFile, (newPage) => {
       expect(covered).toEqual([])
     },
   )
+
+  test('axe finds no fault with priests and letters', async () => {
+    await open('#tour=minority&step=16', { reducedMotion: 'reduce' })
+    await page.locator('.letter').first().waitFor()
+    expect(await accessibilityFaults(page)).toEqual([])
+  })
 
   test('on a phone a step brings what the tour says above the timeline', async () => {
     await open('#tour=minority', { viewport: { width: 360, height: 740 }, reducedMotion: 'reduce' })

@@ -1,3 +1,4 @@
+import axe from 'axe-core'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { BROWSER, launchBrowser } from '../../../../testing/browser.js'
 
@@ -6,6 +7,14 @@ export type NewPage = (options?: BrowserContextOptions) => Promise<Page>
 
 /** What the browser says about priests that are away, and about refused requests. */
 const EXPECTED = /WebSocket connection|Failed to load resource/
+
+/** What axe finds wrong with the page as it is now, by its usual rules and the one for labels that hide visible text. */
+export async function accessibilityFaults(page: Page): Promise<string[]> {
+  await page.evaluate(axe.source)
+  const options = { rules: { 'label-content-name-mismatch': { enabled: true } }, resultTypes: ['violations'] }
+  const { violations } = await page.evaluate<axe.AxeResults>(`axe.run(${JSON.stringify(options)})`)
+  return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))
+}
 
 /**
  * Tests pages in Chromium, if it is there. A test fails if a page has an error, or loads something from elsewhere.

@@ -11,7 +11,7 @@ import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { PROGRAM } from '../../../../testing/processes/command.js'
 import { Island } from '../../../../testing/processes/island.js'
 import { HOSTILE } from '../book.js'
-import { inBrowser } from './in-browser.js'
+import { accessibilityFaults, inBrowser } from './in-browser.js'
 
 const ROOT = join(__dirname, '../../../..')
 const ILLEGIBLE = readFileSync(join(__dirname, 'illegible.js'), 'utf8')
@@ -84,6 +84,7 @@ inBrowser('the live page', isHere, (newPage) => {
       expect(await page.evaluate(widths)).toEqual([width, width])
     }
     expect(await page.locator('img, [onerror]').count()).toBe(0)
+    expect(await accessibilityFaults(page)).toEqual([])
   }
   /** Waits until the page says of each priest what the priest says of itself. */
   const agrees = async () =>

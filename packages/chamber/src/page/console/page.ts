@@ -49,6 +49,8 @@ class LivePage {
     onLetter: (letter, at) => this.shown && showMenu(at, contents(letter, this.shown), []),
   })
   private follower: Follower | null = null
+  /** From the link of `parliament chamber`. The tab keeps it out of sight, since the page reloads itself. */
+  private linkedSecret = typeof history.state === 'string' ? history.state : null
   private shown: Scene | null = null
   private isDrawn = true
   /**
@@ -66,8 +68,7 @@ class LivePage {
   }
 
   start(): void {
-    window.addEventListener('hashchange', () => this.showView())
-    this.showView()
+    window.addEventListener('hashchange', () => (addressFields().has('secret') ? this.open() : this.showView()))
     void this.followGod()
     byId('drawing').append(this.drawing.element)
     this.drawing.element.addEventListener('pointerdown', () => {
@@ -80,8 +81,23 @@ class LivePage {
           this.changed()
         }),
       )
-    if (this.facts.hasSecret) this.askSecret('This parliament has a secret. The page keeps it until you close it.')
-    else this.follow(null)
+    this.open()
+  }
+
+  private open(): void {
+    const secret = addressFields().get('secret') ?? this.linkedSecret
+    this.linkedSecret = secret
+    if (!this.facts.hasSecret) this.follow(null)
+    else if (secret === null) this.askSecret('This parliament has a secret.')
+    else this.trySecret(secret)
+  }
+
+  private trySecret(secret: string): void {
+    try {
+      this.follow(secret)
+    } catch (error) {
+      this.askSecret(textOf(error))
+    }
   }
 
   /** The page may talk only to the priests that were known when it was loaded, so it loads again for others. */
@@ -102,6 +118,8 @@ class LivePage {
   /** Shows the view that the address names. The form for the secret is in the first one. */
   private showView(): void {
     const fields = addressFields()
+    fields.delete('secret')
+    history.replaceState(this.linkedSecret, '', `#${fields}`)
     const wanted = fields.get('view') ?? ''
     this.view = this.follower !== null && Object.hasOwn(VIEWS, wanted) ? wanted : 'overview'
     const links = Object.entries(VIEWS).map(([id, title]) => {
@@ -114,13 +132,14 @@ class LivePage {
   }
 
   private follow(secret: string | null): void {
+    this.follower?.close()
     const onChange = () => this.changed()
     const follower = new Follower({
       priests: this.facts.priests,
       secret,
       whenSeen,
       onChange,
-      onWrongSecret: () => this.askSecret('The parliament has another secret. Try again.'),
+      onWrongSecret: () => this.askSecret('The parliament has another secret.'),
     })
     this.follower = follower
     follower.troubles = this.facts.troubles ?? {}
@@ -132,15 +151,12 @@ class LivePage {
   private askSecret(why: string): void {
     this.follower?.close()
     this.follower = null
+    this.linkedSecret = null
     const input = html('input', { type: 'password', required: true, autocomplete: 'off', 'aria-label': 'Secret' })
-    const form = html('form', { id: 'secret' }, html('p', {}, why), input, html('button', {}, 'Open'))
+    const form = html('form', { id: 'secret' }, ...secretAdvice(why), input, html('button', {}, 'Open'))
     form.addEventListener('submit', (event) => {
       event.preventDefault()
-      try {
-        this.follow(input.value)
-      } catch (error) {
-        this.askSecret(textOf(error))
-      }
+      this.trySecret(input.value)
     })
     byId('caption').replaceChildren(form)
     byId('write').replaceChildren()
@@ -253,6 +269,19 @@ const readFacts = async (): Promise<Facts> => (await fetch('parliament.json')).j
 
 /** The part of the address after `#`, which browsers send to no server. */
 const addressFields = (): URLSearchParams => new URLSearchParams(location.hash.slice(1))
+
+const secretAdvice = (why: string): HTMLElement[] => [
+  html('p', { class: 'said' }, why),
+  html('p', {}, 'With Docker, this command prints a link that opens the page:'),
+  html('p', {}, html('code', {}, 'docker compose exec god parliament chamber')),
+  html(
+    'p',
+    {},
+    'Elsewhere, run ',
+    html('code', {}, 'parliament chamber'),
+    ' with your --charter or --secret-file, or paste the secret from that file:',
+  ),
+]
 
 export async function startLive(): Promise<void> {
   new LivePage(await readFacts()).start()
