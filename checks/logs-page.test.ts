@@ -8,24 +8,27 @@ const page = `${read('LOGS.md')}${/^## The steps in the log$.*?^## /ms.exec(read
 /** Events that commands print with `--json` and that are not logged. */
 const PRINTED = ['down', 'ready', 'simulated']
 
-/** All events that the sources name. */
-function eventsInSources(): Set<string> {
-  const found = new Set<string>()
-  for (const name of ['synod', 'priest', 'god', 'parliament']) {
+/** What the first group of the pattern finds in the sources of these packages. */
+function inSources(names: readonly string[], pattern: RegExp): string[] {
+  return names.flatMap((name) => {
     const folder = join(root, 'packages', name, 'src')
-    for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((path) =>
-      path.endsWith('.ts'),
-    ))
-      for (const [, event = ''] of readFileSync(join(folder, file), 'utf8').matchAll(
-        /\bevent: (?:\w+ \? )?'([a-z ]+)'/g,
-      ))
-        found.add(event)
-  }
-  return found
+    const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.ts'))
+    return files.flatMap((file) =>
+      [...readFileSync(join(folder, file), 'utf8').matchAll(pattern)].map(([, found = '']) => found),
+    )
+  })
 }
 
 test('docs/LOGS.md lists every event that is logged', () => {
-  const events = [...eventsInSources()].filter((event) => !PRINTED.includes(event))
+  const named = inSources(['synod', 'priest', 'god', 'parliament'], /\bevent: (?:\w+ \? )?'([a-z ]+)'/g)
+  const events = [...new Set(named)].filter((event) => !PRINTED.includes(event))
   expect(events.length).toBeGreaterThan(30)
   expect(events.filter((event) => !page.includes(`\`${event}\``))).toEqual([])
+})
+
+test('the messages of a priest begin with a verb, since people read them after its name', () => {
+  const messages = inSources(['priest', 'messenger'], /\{ event: [^{}]{1,200} \},\s{1,20}['`](.{1,40})/g)
+  expect(messages.length).toBeGreaterThan(30)
+  const verb = /^(is|has|could|cannot|got|lost|[a-z]{2,20}(ed|s))\b/
+  expect(messages.filter((text) => !verb.test(text) || /^(its|this)\b/.test(text))).toEqual([])
 })

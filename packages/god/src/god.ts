@@ -338,7 +338,10 @@ export class God {
   private turnAway({ hello, connection }: Link, reason = this.founder.strangerReason(hello)): boolean {
     if (reason === null) return false
     if (this.turnedAway.get(hello.name) !== reason)
-      this.options.logger.warn({ event: 'turned away', priest: hello.name, remote: connection.remote }, reason)
+      this.options.logger.warn(
+        { event: 'turned away', priest: hello.name, remote: connection.remote },
+        `is turned away: ${reason}`,
+      )
     if (this.turnedAway.size >= REMEMBERED_MAX) this.turnedAway.clear()
     this.turnedAway.set(hello.name, reason)
     connection.close(CLOSE.WRONG_PARLIAMENT, reason)
@@ -593,9 +596,9 @@ function statusText(status: FoundingStatus, names: readonly Name[], roll: RollSt
         ? 'all named priests are connected: a founding ballot begins unless they, or others, turn out to have a parliament'
         : `waiting for ${status.missing.join(', ')}: a new parliament needs all of them, and one that exists goes on without them`
     case 'trying':
-      return `founding ballot ${foundingBallotText(status.ballot)}: asking all priests for their last votes`
+      return `founding ballot ${foundingBallotText(status.ballot)}: asking all priests for their last votes (NextBallot)`
     case 'polling':
-      return `founding ballot ${foundingBallotText(status.ballot)}: asking all priests to vote`
+      return `founding ballot ${foundingBallotText(status.ballot)}: asking all priests to vote (BeginBallot)`
     case 'founded':
       return `parliament ${status.founding.parliament} has the priests ${(roll?.seats ?? status.founding.roll).map((seat) => seat.name).join(', ')}`
     case 'lost':

@@ -41,9 +41,9 @@ export class DiskSpace {
     if (isFull)
       log.warn(
         { event: 'disk nearly full', freeBytes },
-        'its disk is nearly full: it hands the presidency over if another priest has room, and stops when nothing is left',
+        'finds its disk nearly full: it hands the presidency over if another priest has room, and stops when nothing is left',
       )
-    else log.info({ event: 'disk has room', freeBytes }, 'its disk has room again')
+    else log.info({ event: 'disk has room', freeBytes }, 'finds that its disk has room again')
     onChange(isFull)
   }
 }

@@ -36,7 +36,7 @@ import { restoreLaw } from './law/restore-law.js'
 import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll-conversions.js'
 import { FaultLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
-import { logHold, logNotice, PresidentLog, StallLog } from './logging/notices-and-stalls-log.js'
+import { LostLedgerLog, logHold, logNotice, PresidentLog, StallLog } from './logging/notices-and-stalls-log.js'
 import { ProtocolLog } from './logging/protocol-log.js'
 import { logRoll } from './logging/roll-log.js'
 import { type LoopListener, PriestLoop } from './loop.js'
@@ -116,6 +116,7 @@ export class Member implements LoopListener, MemberFacts {
   private readonly time: ParliamentTime
   private readonly stallLog: StallLog
   private readonly presidentLog: PresidentLog
+  private readonly lostLedgerLog: LostLedgerLog
   private readonly faultLog: FaultLog
   readonly diskSpace: DiskSpace
   private expiredAt = 0
@@ -277,6 +278,7 @@ export class Member implements LoopListener, MemberFacts {
       clock.now(),
     )
     this.faultLog = new FaultLog(log, clock)
+    this.lostLedgerLog = new LostLedgerLog(log, this.core)
     this.presidentLog = new PresidentLog(log, core)
     this.stallLog = new StallLog(log, ledger, clock.now(), timing.electionMs)
     this.levelReached(executor.level)
@@ -407,6 +409,7 @@ export class Member implements LoopListener, MemberFacts {
 
   onTurnEnds(): void {
     this.followRoll()
+    this.lostLedgerLog.check(this.knowsRoll)
     this.saveIfDue()
     this.store?.proposeDue()
     this.requestTable.dispatch()
@@ -454,16 +457,18 @@ export class Member implements LoopListener, MemberFacts {
     this.presidentLog.tick()
     this.diskSpace.check()
     this.rememberPeers(now)
-    const hearsPresident = this.core.presidentName !== null
-    // A ledger that has never had a seat may be empty, and cannot tell by itself how much it lacks.
-    const knowsRoll = !this.isCatchingUp && (hearsPresident || !this.core.wantsSeat)
-    this.options.onTick(now, knowsRoll ? this.lawKeeper.roll : null, hearsPresident)
+    this.options.onTick(now, this.knowsRoll ? this.lawKeeper.roll : null, this.core.presidentName !== null)
     if (now - this.expiredAt < EXPIRE_MS) return
     this.expiredAt = now
     this.requestTable.expire(now)
     this.backups.tick(now)
     this.store?.tick(now)
     this.options.door.disconnectSlowest()
+  }
+
+  /** A ledger that has never had a seat may be empty, and cannot tell by itself how much it lacks. */
+  private get knowsRoll(): boolean {
+    return !this.isCatchingUp && (this.core.presidentName !== null || !this.core.wantsSeat)
   }
 
   /** Writes only after decrees have passed. Otherwise idle priests would answer each other's batches for ever. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { isTemporaryError, type Ledger, type Opened, type OpenOptions, openLedger } from '@paxon/ledger'
-import { birthOf, type Name } from '@paxon/synod'
+import { birthOf, isWantedAgain, type Name, whyText } from '@paxon/synod'
 import type { Environment } from './environment.js'
 import type { Log } from './logging/log.js'
 import type { PriestOptions } from './priest-options.js'
@@ -8,8 +8,11 @@ import type { PriestOptions } from './priest-options.js'
 /** Logs in which state the ledger was, and what was repaired. */
 export function logOpened(log: Log, opened: Opened, port: number): void {
   const { case: found, me, start, findings } = opened
-  log.info({ event: 'entered', case: found, birth: me.birth, start, port }, `started; its ledger was ${found}`)
-  for (const finding of findings) log.warn({ event: 'ledger', case: found }, finding)
+  const text = findings.some(isWantedAgain) ? 'started with a new ledger' : `started; its ledger was ${found}`
+  log.info({ event: 'entered', case: found, birth: me.birth, start, port }, text)
+  for (const finding of findings)
+    if (isWantedAgain(finding)) log.info({ event: 'ledger', case: found }, 'has put its old ledger aside')
+    else log.warn({ event: 'ledger', case: found }, `reports on its ledger: ${whyText(finding)}`)
 }
 
 /** The pause before a ledger that got no file descriptor is opened again, ms. A leaving priest can wait so long. */

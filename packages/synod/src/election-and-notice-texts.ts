@@ -1,6 +1,6 @@
 import { ballotText } from './ballot.js'
 import type { Notice, ResignReason } from './effects.js'
-import { NOT_ON_ROLL } from './membership/own-seat.js'
+import { IS_WANTED_AGAIN, NOT_ON_ROLL } from './membership/own-seat.js'
 
 /** Reasons that nobody would understand without the code. */
 const PLAIN_REASONS: ReadonlyMap<string, string> = new Map<ResignReason | typeof NOT_ON_ROLL, string>([
@@ -12,7 +12,16 @@ const PLAIN_REASONS: ReadonlyMap<string, string> = new Map<ResignReason | typeof
 ])
 
 /** A reason as people are told it. In the field `why` of logs and of `status --json` it stays as it is. */
-export const whyText = (why: string): string => PLAIN_REASONS.get(why) ?? why
+export function whyText(why: string): string {
+  if (isWantedAgain(why)) return 'it was removed, and begins a new ledger because it is added again'
+  return PLAIN_REASONS.get(why) ?? why.replace(/^of birth (\w+): /, 'it has given up its ledger $1: ')
+}
+
+/** The one reason to give up a ledger that is no fault. The next ledger has it with the birth of the old one before it. */
+export const isWantedAgain = (why: string): boolean => why.endsWith(IS_WANTED_AGAIN)
+
+/** For this reason a new ledger has no vote, whether its priest has lost the old one or was removed and comes back. */
+export const isNewLedger = (why: string): boolean => why === NOT_ON_ROLL || isWantedAgain(why)
 
 export function noticeText(notice: Notice): string {
   switch (notice.event) {
@@ -27,6 +36,7 @@ export function noticeText(notice: Notice): string {
     case 'caught up':
       return `has caught up: it has all decrees up to ${notice.heldTo}`
     case 'in doubt':
+      if (isWantedAgain(notice.why)) return 'is added again after its removal, and begins a new ledger for that'
       return `doubts its ledger, and stops voting: ${notice.why}`
     case 'readmits':
       return `proposes as decree ${notice.number} to give ${notice.name} its vote back, with its new ledger ${notice.birth}`

@@ -499,7 +499,7 @@ export class Island {
       throw new ParliamentError('BAD_REQUEST', `${name} cannot be changed: the parliament is ending`)
     this.options.logger.info(
       { event: 'command', command: change, priest: name },
-      `the chamber page asks for "${change}"`,
+      `gets "${change}" from the chamber page`,
     )
     if (change === 'absent') return this.god.setPresence(name, false)
     if (change === 'freeze') return priest.signal('SIGSTOP')

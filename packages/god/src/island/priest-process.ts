@@ -135,7 +135,9 @@ export class PriestProcess {
     const child = spawnPriest(folder, command, lock)
     const since = clock.now()
     this.become({ state: 'child', child, since })
-    child.once('error', (error) => logger.error({ event: 'priest not started', priest: this.name }, error.message))
+    child.once('error', (error) =>
+      logger.error({ event: 'priest not started', priest: this.name }, `cannot be started: ${error.message}`),
+    )
     child.once('close', (code) => this.ended(code, since))
     onPid(child.pid ?? null)
     logger.info({ event: 'priest started', priest: this.name, pid: child.pid }, 'started')
@@ -197,7 +199,7 @@ export class PriestProcess {
     try {
       process.kill(pid, signal)
     } catch (error) {
-      this.options.logger.warn({ event: 'signal failed', priest: this.name, pid }, String(error))
+      this.options.logger.warn({ event: 'signal failed', priest: this.name, pid }, `cannot be sent a signal: ${error}`)
     }
   }
 
@@ -215,7 +217,7 @@ export class PriestProcess {
     try {
       return this.options.isLocked()
     } catch (error) {
-      this.options.logger.warn({ event: 'not looked at', priest: this.name }, String(error))
+      this.options.logger.warn({ event: 'not looked at', priest: this.name }, `cannot be looked at: ${error}`)
       return false
     }
   }
@@ -260,7 +262,7 @@ export class PriestProcess {
     try {
       this.start()
     } catch (error) {
-      this.options.logger.error({ event: 'priest not started', priest: this.name }, String(error))
+      this.options.logger.error({ event: 'priest not started', priest: this.name }, `cannot be started: ${error}`)
       this.ended(null, this.options.clock.now())
     }
   }
@@ -306,7 +308,7 @@ export function isProcessRunning(pid: number): boolean {
 export const logFileIn = (folder: string): string => join(folder, LOG_FILE)
 
 /**
- * The last message in the log of a priest that did not start: the text of a JSON line, else the line without the
+ * The last message in the log of a priest that did not start: the reason in a JSON line, else the line without the
  * program's name.
  */
 export function lastLogMessage(folder: string): string | null {
@@ -314,7 +316,7 @@ export function lastLogMessage(folder: string): string | null {
   if (line === undefined) return null
   try {
     const json: unknown = JSON.parse(line)
-    return typeof json === 'object' && json !== null && 'msg' in json ? String(json.msg) : line
+    return typeof json === 'object' && json !== null && 'msg' in json ? String(json.msg).replace(/^ends: /, '') : line
   } catch {
     return line.replace(/^parliament: /, '')
   }

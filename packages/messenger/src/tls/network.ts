@@ -87,7 +87,10 @@ export class TlsNetwork implements Network {
       allowsPlain: !this.isRequired,
       onFailure: (remote: string, why: string) => {
         if (this.#failedArrivals.take(this.#owner.clock.now(), `${remote.replace(/:\d+$/, '')} ${why}`) > 0)
-          this.#owner.warn?.({ event: 'tls failed', remote, why }, `a connection from ${remote} has failed: ${why}`)
+          this.#owner.warn?.(
+            { event: 'tls failed', remote, why },
+            `could not accept a connection from ${remote}: ${why}`,
+          )
       },
     }
     this.#inner.listen({ ...options, tls }, (listener, error) => done(listener && this.#watchingEnd(listener), error))
@@ -117,7 +120,10 @@ export class TlsNetwork implements Network {
     this.#warnedOfEndAt = now
     const end = new Date(endsAt).toISOString()
     const what = `its certificate, or that of its authority, ${now > endsAt ? 'has ended' : 'ends'} on ${end}`
-    this.#owner.warn?.({ event: 'certificate ends', end }, `${what}: renew it, since nobody can connect after that`)
+    this.#owner.warn?.(
+      { event: 'certificate ends', end },
+      `finds that ${what}: renew it, since nobody can connect after that`,
+    )
   }
 
   async #warnOfRefusal(): Promise<void> {
@@ -126,7 +132,7 @@ export class TlsNetwork implements Network {
     if (why !== null && credentials === this.#credentials)
       this.#owner.warn?.(
         { event: 'certificate refused', why },
-        `whoever trusts the same authorities as this process cannot connect to it, since ${why}`,
+        `finds that whoever trusts the same authorities cannot connect to it, since ${why}`,
       )
   }
 

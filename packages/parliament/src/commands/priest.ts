@@ -48,7 +48,7 @@ async function runPriest(values: Values<typeof settings>): Promise<number> {
   }
   const stoppedNote = stoppedFile(resolve(dir, name))
   const broken = (error: unknown): never => {
-    log.fatal({ event: 'broken', err: error }, `unexpected error, the priest stops: ${messageOf(error)}`)
+    log.fatal({ event: 'broken', err: error }, `stops because of an unexpected error: ${messageOf(error)}`)
     if (!isTemporaryError(error)) stoppedNote.leave({ exit: EXIT_INVARIANT, why: messageOf(error) })
     return stop(EXIT_INVARIANT)
   }
@@ -81,7 +81,7 @@ async function runPriest(values: Values<typeof settings>): Promise<number> {
     const code = exitCodeOf(error)
     if (code === null) throw asUsageError(error)
     const why = forCommandLine(messageOf(error))
-    log.fatal({ event: 'ended', exit: code }, why.includes('--resume') ? why : `${why}: ${adviceFor(code)}`)
+    log.fatal({ event: 'ended', exit: code }, `ends: ${why}${why.includes('--resume') ? '' : `: ${adviceFor(code)}`}`)
     return code
   } finally {
     stopRereadingTls()

@@ -65,7 +65,10 @@ export class Reread<T> {
         if (!isDeepStrictEqual(value, this.#value)) {
           use(value)
           this.#value = value
-          log.info({ event: 'files changed', what: this.#what }, `${this.#what} have changed, and are in force`)
+          log.info(
+            { event: 'files changed', what: this.#what },
+            `finds that ${this.#what} have changed, and are in force`,
+          )
         }
       } catch (error) {
         complaints.push((error as Error).message)
@@ -84,7 +87,10 @@ export class Reread<T> {
   #complain(log: Log, complaints: readonly string[]): void {
     for (const why of new Set(complaints))
       if (!this.#complaints.includes(why))
-        log.warn({ event: 'files unusable', what: this.#what, why }, `${why}; what was in force stays in force`)
+        log.warn(
+          { event: 'files unusable', what: this.#what, why },
+          `cannot use a file: ${why}; what was in force stays in force`,
+        )
     this.#complaints = complaints
   }
 }

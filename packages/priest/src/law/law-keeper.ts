@@ -275,7 +275,10 @@ export class LawKeeper {
 
   private notDeterministic(why: string): void {
     const { lawName, log } = this.options
-    log.error({ event: 'law not deterministic', law: lawName, why }, `the law ${lawName} is not deterministic: ${why}`)
+    log.error(
+      { event: 'law not deterministic', law: lawName, why },
+      `finds that the law ${lawName} is not deterministic: ${why}`,
+    )
     this.setState('not deterministic')
   }
 
@@ -328,7 +331,7 @@ export class LawKeeper {
       const { lawName, log, executor } = this.options
       log.info(
         { event: 'law is back', law: lawName },
-        `the law ${lawName} was rebuilt up to decree ${executor.number} and answers again`,
+        `has rebuilt the law ${lawName} up to decree ${executor.number}, and answers again`,
       )
       this.setState('good')
     }

@@ -43,7 +43,7 @@ export function restoreLaw(options: RestoreOptions, done: (error: Error | null) 
       const why = unreadable?.message ?? 'it ends too early'
       log.warn(
         { event: 'snapshot unreadable', number, why },
-        `the snapshot of the law as of decree ${number} cannot be read, and an older one is used: ${why}`,
+        `cannot read the snapshot of the law as of decree ${number}, and uses an older one: ${why}`,
       )
       snapshots.remove(number)
       return restoreLaw(options, done)

@@ -46,7 +46,7 @@ export class DecreeDebugLog {
     const number = this.numbers.get(tag)
     if (number === undefined) return
     this.forget(number, tag)
-    this.log.debug({ event: 'failed', decree: number, why }, `decree ${number}: ${why}`)
+    this.log.debug({ event: 'failed', decree: number, why }, `gives up decree ${number}: ${why}`)
   }
 
   private passed(number: number): void {
@@ -67,7 +67,7 @@ export class DecreeDebugLog {
   }
 
   private write(event: DecreeEvent, decree: number, ballot: string | null): void {
-    const text = `decree ${decree}: ${TEXTS[event]}${ballot === null ? '' : ` in ${ballot}`}`
+    const text = `${TEXTS[event]} decree ${decree}${ballot === null ? '' : ` in ${ballot}`}`
     this.log.debug({ event, decree, ...(ballot === null ? {} : { ballot }) }, text)
   }
 }
@@ -75,10 +75,10 @@ export class DecreeDebugLog {
 type DecreeEvent = keyof typeof TEXTS
 
 const TEXTS = {
-  proposed: 'proposed for a citizen',
-  begun: 'all are asked to vote',
-  voted: 'voted for',
-  learnt: 'learnt after it had passed',
-  passed: 'passed',
-  answered: 'its citizen is answered',
+  proposed: "proposes a citizen's request as",
+  begun: 'asks all to vote for',
+  voted: 'votes for',
+  learnt: 'learns from another priest of the passed',
+  passed: 'notes the passing of',
+  answered: 'answers the citizen of',
 } as const

@@ -38,10 +38,14 @@ export class FaultLog {
   add(fault: Fault): void {
     const { by, code, peer, remote, reason } = fault
     this.connections.count(this.clock, `${by} ${code} ${peer ?? remote.replace(/:\d+$/, '')}`, (count, isOther) => {
-      const text = `connection with ${peer ?? remote} ended: ${reason}`
+      const text = `with ${peer ?? remote}: ${reason}`
       const kinds = isOther ? 'other kinds' : 'the same kind'
-      if (count === 0) this.log.warn({ event: 'fault', ...fault }, text)
-      else this.log.warn({ event: 'fault', ...fault, count }, `${count} more of ${kinds}, the last: ${text}`)
+      if (count === 0) this.log.warn({ event: 'fault', ...fault }, `lost a connection ${text}`)
+      else
+        this.log.warn(
+          { event: 'fault', ...fault, count },
+          `lost ${count} more connections of ${kinds}, the last ${text}`,
+        )
     })
   }
 
@@ -50,7 +54,7 @@ export class FaultLog {
     this.refusals.count(this.clock, entry, (more) => {
       const count = Math.max(1, more)
       const what = count === 1 ? 'a request' : `${count} requests, the last`
-      const text = `the rights of the entry ${entry} do not allow ${what}: ${request} from ${remote}`
+      const text = `finds that the rights of the entry ${entry} do not allow ${what}: ${request} from ${remote}`
       this.log.warn({ event: 'forbidden', ...refusal, count }, text)
     })
   }
@@ -61,13 +65,16 @@ export class FaultLog {
     if (count === 0) return
     const where = placeOf(error)
     const what = count === 1 ? 'a question' : `${count} questions, the last one`
-    this.log.warn({ event: 'unanswered', law, count, where }, `the law ${law} gave no answer to ${what}: ${where}`)
+    this.log.warn(
+      { event: 'unanswered', law, count, where },
+      `finds that the law ${law} gave no answer to ${what}: ${where}`,
+    )
   }
 
   /** A decree of the ledger cannot be read. Each is logged once. */
   unreadable({ message }: Error): void {
     if (this.decrees.take(this.clock.now(), message) === 0) return
-    const text = `a page of the ledger cannot be read, and another priest is asked for its decrees: ${message}`
+    const text = `cannot read a page of its ledger, and asks another priest for its decrees: ${message}`
     this.log.error({ event: 'unreadable', why: message }, text)
   }
 

@@ -17,7 +17,7 @@ export function httpLog(log: Log, clock: Clock): Pick<HttpHost, 'onTurnedAway' |
     },
     onBroken(error) {
       if (!failures.take(clock.now())) return
-      log.error({ event: 'request failed', err: error }, `a request over HTTP has failed, which is a bug: ${error}`)
+      log.error({ event: 'request failed', err: error }, `failed at a request over HTTP, which is a bug: ${error}`)
     },
   }
 }

@@ -4,6 +4,8 @@ import {
   type Ballot,
   ballotText,
   type Founding,
+  isNewLedger,
+  isWantedAgain,
   type LegislatorCore,
   type Notice,
   noticeText,
@@ -28,8 +30,8 @@ export function logNotice(log: Log, notice: Notice): void {
   if ('from' in notice) fields.from = notice.from
   if ('ballot' in notice) fields.ballot = ballotText(notice.ballot)
   if ('promised' in notice) fields.promised = ballotText(notice.promised)
-  if (notice.event === 'in doubt') log.error(fields, noticeText(notice))
-  else log.info(fields, noticeText(notice))
+  const level = notice.event === 'in doubt' && !isWantedAgain(notice.why) ? 'error' : 'info'
+  log[level](fields, `${noticeText(notice)}${notice.event === 'stood' ? ', and sends NextBallot to all' : ''}`)
 }
 
 /** Logs which parliament a priest belongs to, and if it does not vote there, why. */
@@ -37,9 +39,41 @@ export function logMember(log: Log, { parliament }: Founding, core: LegislatorCo
   const names = core.roll.map(({ name }) => name)
   log.info({ event: 'founded', parliament, roll: names }, `belongs to parliament ${parliament}`)
   const why = core.learnerReason
+  if (why === null) return
   // A newcomer or a removed priest leaves no seat empty.
-  const level = names.includes(core.me.name) ? 'warn' : 'info'
-  if (why !== null) log[level]({ event: 'learner', why }, `copies decrees and does not vote: ${whyText(why)}`)
+  const level = names.includes(core.me.name) && !isNewLedger(why) ? 'warn' : 'info'
+  log[level]({ event: 'learner', why }, `copies decrees and does not vote: ${whyText(why)}`)
+}
+
+/**
+ * Warns that a new ledger stands for a lost one. That shows only once it has the present roll: it begins with that of
+ * the founding, from which its name may have been removed since.
+ */
+export class LostLedgerLog {
+  private readonly log: Log
+  private readonly core: Pick<LegislatorCore, 'learnerReason' | 'roll' | 'me'>
+  /** Why it has no vote; null once there is nothing left to tell. */
+  private why: string | null
+  private isSeatEmpty = false
+
+  constructor(log: Log, core: LostLedgerLog['core']) {
+    this.log = log
+    this.core = core
+    const why = core.learnerReason
+    this.why = why !== null && isNewLedger(why) ? why : null
+  }
+
+  check(knowsRoll: boolean): void {
+    const { why, core } = this
+    if (why === null) return
+    // Under load it may get the vote before it has quite caught up.
+    if (core.learnerReason !== null) {
+      this.isSeatEmpty = core.roll.some(({ name }) => name === core.me.name)
+      if (!knowsRoll) return
+    }
+    this.why = null
+    if (this.isSeatEmpty) this.log.warn({ event: 'learner', why }, 'has lost the ledger that had its vote')
+  }
 }
 
 /** Says what a priest's hold does at the feature level that it has reached. */
@@ -67,11 +101,11 @@ export const logStopped = (log: Log, exit: number, why: string): void =>
 export const logExtendedStore = (log: Log): void =>
   log.warn(
     { event: 'law extends store' },
-    'its law extends KeyValueLaw, and counts as a law of your own: it has no transactions, lists, leases, locks or memory limit',
+    'has a law that extends KeyValueLaw, and counts as a law of your own: it has no transactions, lists, leases, locks or memory limit',
   )
 
 export const logWrongSecret = (log: Log, why: string): void =>
-  log.warn({ event: 'god unproved' }, `god and this priest do not have the same secret: ${why}`)
+  log.warn({ event: 'god unproved' }, `does not have the same secret as god: ${why}`)
 
 /** @param gods whether one is connected, or has another secret; otherwise the addresses at which none answers */
 export function logUnfounded(log: Log, gods: 'reached' | 'unproved' | readonly string[]): void {
@@ -179,10 +213,13 @@ export class StoreLog {
     if (this.reached > before)
       this.log.warn(
         { event: 'store nearly full', ...use },
-        `the store is ${use.usedPercent}% full, and refuses writes and locks that do not fit: delete keys, or raise the limit with "parliament decree limit"`,
+        `finds the store ${use.usedPercent}% full, and refuses writes and locks that do not fit: delete keys, or raise the limit with "parliament decree limit"`,
       )
     else if (this.reached === 0 && before > 0)
-      this.log.info({ event: 'store has room', ...use }, `the store has room again: it is ${use.usedPercent}% full`)
+      this.log.info(
+        { event: 'store has room', ...use },
+        `finds that the store has room again: it is ${use.usedPercent}% full`,
+      )
     this.tickPrefixes()
   }
 
@@ -195,10 +232,13 @@ export class StoreLog {
       if (reached > before)
         this.log.warn(
           { event: 'prefix nearly full', ...use },
-          `the prefix ${quoted(use.prefix)} is ${use.usedPercent}% full, and refuses writes that do not fit: delete keys, or raise its limit with "parliament decree limit SIZE --prefix PREFIX"`,
+          `finds that the prefix ${quoted(use.prefix)} is ${use.usedPercent}% full, and refuses writes that do not fit: delete keys, or raise its limit with "parliament decree limit SIZE --prefix PREFIX"`,
         )
       else if (reached === 0 && before > 0)
-        this.log.info({ event: 'prefix has room', ...use }, `the prefix ${quoted(use.prefix)} has room again`)
+        this.log.info(
+          { event: 'prefix has room', ...use },
+          `finds that the prefix ${quoted(use.prefix)} has room again`,
+        )
     }
     this.reachedBy = reachedBy
   }

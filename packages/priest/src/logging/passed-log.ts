@@ -29,6 +29,9 @@ const QUIET_MS = 1_000
 /** A decree passes with the first majority. Its line waits this long for the votes of the others who are present, ms. */
 const LATE_VOTES_MS = 250
 
+/** Without this, a reader wonders why the numbers of decrees jump by thousands. */
+const OLIVE_DAYS = 'these empty decrees fill a gap in the numbers, as when a new roll counts only thousands later'
+
 /** What becomes one line: a decree, olive-days that follow one another, or a summary. */
 interface Line {
   readonly from: number
@@ -176,12 +179,15 @@ export class PassedLog {
     const notVoted = votes.filter(([, given]) => given === 0).map(([name]) => name)
     const ballot = ballotText(this.ballot)
     const what = `${count === 1 ? 'decree' : 'decrees'} ${numbersText(from, to)}`
-    const others = notVoted.length === 0 ? '' : `; ${notVoted.join(', ')} did not`
+    const others = notVoted.length === 0 ? '' : ` (not from ${notVoted.join(', ')})`
+    const steps = (voters: readonly string[]) =>
+      `sent BeginBallot, got Voted from ${voters.join(', ')}${others}, sent Success`
+    const filling = kind === 'olive-day' && count > 1 ? `; ${OLIVE_DAYS}` : ''
     if (kind !== null)
       // While any key has a TTL there is a sweep each second, which would drown all else.
       return this.log[kind === 'sweep' ? 'debug' : 'info'](
         { event: 'decree passed', decree: from, count, kind, ballot, voted, notVoted },
-        `passes ${what} (${kind}) in ballot ${ballot}: ${voted.join(', ')} voted${others}`,
+        `passes ${what} (${kind}) in ballot ${ballot}: ${steps(voted)}${filling}`,
       )
     const ms = Math.round(line.extendedAt - line.begunAt)
     const voters = votes.flatMap(([name, given]) =>
@@ -189,7 +195,7 @@ export class PassedLog {
     )
     this.log.info(
       { event: 'decrees passed', from, to, count, ms, ballot, voted, notVoted, votes: Object.fromEntries(votes) },
-      `passes ${what} (${count} in ${(ms / 1000).toFixed(1)} s) in ballot ${ballot}: ${voters.join(', ')} voted${others}`,
+      `passes ${what} (${count} in ${(ms / 1000).toFixed(1)} s) in ballot ${ballot}: ${steps(voters)}`,
     )
   }
 

@@ -82,7 +82,7 @@ export class ElectionLog {
     const later = voted.length === 0 ? 'no vote for a later one' : `voted for ${voted.join(', ')}${more ? ', …' : ''}`
     this.log.info(
       { event: 'promises', ballot: ballotText(ballot), peer: ballot.by.name, passedTo, votes },
-      `promises to vote in no ballot below ${ballotText(ballot)}; its LastVote: decrees up to ${passedTo} have passed, ${later}`,
+      `gets NextBallot, and promises to vote in no ballot below ${ballotText(ballot)}; its LastVote: decrees up to ${passedTo} have passed, ${later}`,
     )
   }
 
@@ -92,7 +92,7 @@ export class ElectionLog {
     if (peer === this.core.me.name || sameBallot(ballot, this.refused.get(peer) ?? null)) return
     this.refused.set(peer, ballot)
     const fields = { event: 'refuses', ballot: ballotText(ballot), promised: ballotText(promised), peer, of }
-    this.log.info(fields, `refuses ballot ${fields.ballot}: it has promised the higher ballot ${fields.promised}`)
+    this.log.info(fields, `refuses ${of} ${fields.ballot}: it has promised the higher ballot ${fields.promised}`)
   }
 
   /** A ballot names its quorum again whenever a later LastVote has made it larger. */
@@ -104,7 +104,7 @@ export class ElectionLog {
     const seats = this.core.rollOf(from).seats.length
     this.log.info(
       { event: 'quorum', ballot: ballotText(ballot), quorum, seats },
-      `has a quorum for ballot ${ballotText(ballot)}: ${quorum.join(', ')} have promised, ${quorum.length} of ${seats}`,
+      `has a quorum for ballot ${ballotText(ballot)}: ${quorum.join(', ')} have sent LastVote, ${quorum.length} of ${seats}`,
     )
   }
 

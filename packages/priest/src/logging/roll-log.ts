@@ -9,13 +9,13 @@ export function logRoll(log: Log, me: Name, before: RollState, now: RollState): 
   const isChanged = added.length + removed.length > 0
   if (isChanged) {
     const from = Math.max(...now.seats.map(({ since }) => since), ...now.former.map(({ until }) => until + 1))
-    const text = `the roll is ${seats.join(', ')} from decree ${from} on: ${changeText(added, removed)}`
+    const text = `notes that the roll is ${seats.join(', ')} from decree ${from} on: ${changeText(added, removed)}`
     log.info({ event: 'roll changed', seats, added, removed, from }, text)
   }
   if (now.isSettled && (isChanged || !before.isSettled)) {
     const isRemoved = now.former.some(({ name }) => name === me)
     const text = isRemoved ? 'does not need this priest' : 'needs no removed priest any more'
-    log.info({ event: 'roll settled', seats }, `the change is settled: the roll ${seats.join(', ')} ${text}`)
+    log.info({ event: 'roll settled', seats }, `notes that the change is settled: the roll ${seats.join(', ')} ${text}`)
   }
   const { wanted } = now
   if (without(wanted, before.wanted).length + without(before.wanted, wanted).length === 0) return
@@ -23,9 +23,10 @@ export function logRoll(log: Log, me: Name, before: RollState, now: RollState): 
   if (add.length + remove.length > 0)
     log.info(
       { event: 'roll wanted', wanted },
-      `a change of the roll waits until all are ready: ${changeText(add, remove)}`,
+      `notes that a change of the roll waits until all are ready: ${changeText(add, remove)}`,
     )
-  else if (!isChanged) log.info({ event: 'roll change cancelled', seats }, `the roll stays ${seats.join(', ')}`)
+  else if (!isChanged)
+    log.info({ event: 'roll change cancelled', seats }, `notes that the roll stays ${seats.join(', ')}`)
 }
 
 const namesOf = ({ seats }: RollState): Name[] => seats.map(({ name }) => name)

@@ -65,7 +65,7 @@ export function openMessagebook(
   const onFailed = (error: unknown) =>
     log.error(
       { event: 'messagebook failed' },
-      `The messagebook ${path} cannot be written, and ends here. The priest goes on without it: ${String(error)}`,
+      `cannot write the messagebook ${path}, which ends here, and goes on without it: ${String(error)}`,
     )
   const checkRoom = (bytes: number): void => {
     const reserve = BOOK_RESERVE_BYTES + (ledger.snapshots.all.at(-1)?.bytes ?? 0)

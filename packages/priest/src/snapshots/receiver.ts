@@ -200,7 +200,7 @@ export class SnapshotReceiver {
     const why = error instanceof Error ? error.message : String(error)
     this.options.log.warn(
       { event: 'snapshot not received', number, why },
-      `the snapshot as of decree ${number} could not be received: ${why}; it is tried again`,
+      `could not receive the snapshot as of decree ${number}, and tries again: ${why}`,
     )
     this.cancelTimer()
     this.cancelTimer = this.options.clock.after(RETRY_MS, () => this.beginAgain())

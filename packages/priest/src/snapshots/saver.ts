@@ -134,7 +134,7 @@ export class SnapshotSaver {
   private failed(number: number, error: unknown, isOfLaw = false): void {
     this.lastFailure = { number, isOfLaw, error, at: this.options.clock.now() }
     const why = error instanceof Error ? error.message : String(error)
-    const text = `the snapshot of the law as of decree ${number} could not be saved: ${why}; the next one is tried again`
+    const text = `could not save the snapshot of the law as of decree ${number}, and will try the next one: ${why}`
     this.options.log.warn({ event: 'snapshot not saved', number, why }, text)
     if (this.current?.number === number) {
       this.current.writer.abandon()

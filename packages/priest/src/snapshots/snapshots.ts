@@ -283,7 +283,7 @@ export class Snapshots {
 
   private dispute(number: number, why: string): void {
     this.disputed.add(number)
-    const text = `${why} as of decree ${number}: this ledger keeps its decrees until the states are the same again`
+    const text = `finds that ${why} as of decree ${number}: its ledger keeps its decrees until the states are the same again`
     this.options.log.error({ event: 'snapshot disputed', number, why }, text)
   }
 

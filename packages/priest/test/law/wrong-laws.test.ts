@@ -95,7 +95,9 @@ test('a law that is not deterministic is named in the log, and answers nothing a
   await putter.put('k', 'v')
   await island.until(() => hosts(island).every((host) => lawOf(host)?.state === 'not deterministic'))
   for (const host of hosts(island)) {
-    const named = host.log.filter((line) => line.startsWith('law not deterministic: the law key-value is not determ'))
+    const named = host.log.filter((line) =>
+      line.startsWith('law not deterministic: finds that the law key-value is not'),
+    )
     expect(named).toHaveLength(1)
     const near = await island.citizen(host.name)
     near.hello()
@@ -297,7 +299,9 @@ test('a law that is wrong on one priest also after a rebuild is named there, and
   await putter.put('k', 'v')
   await island.until(() => lawOf(bad)?.state === 'not deterministic')
   expect(bad.log.filter((line) => line.startsWith('law rebuilt'))).toHaveLength(1)
-  expect(bad.log.filter((line) => line.startsWith('law not deterministic: the law key-value'))).toHaveLength(1)
+  expect(bad.log.filter((line) => line.startsWith('law not deterministic: finds that the law key-value'))).toHaveLength(
+    1,
+  )
   expect(bad.status.role).toBe('legislator')
   expect(await putter.put('k', 'w')).toMatchObject({ type: 'answer' })
   expect(await putter.get('linearizable')).toMatchObject({ type: 'answer' })

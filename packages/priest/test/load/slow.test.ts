@@ -127,7 +127,7 @@ test('a peer that reads nothing costs a bounded buffer, then it is disconnected,
   expect(unread()).toBeGreaterThan(MIB)
   expect(unread()).toBeLessThan(9 * MIB)
   await island.pass(11_000)
-  expect(president.log).toContainEqual(expect.stringContaining(`fault: connection with ${one.name}`))
+  expect(president.log).toContainEqual(expect.stringContaining(`fault: lost a connection with ${one.name}`))
   island.hub.mend(president.name, one.name)
   await island.until(() => one.status.applied === president.status.applied)
 })

@@ -171,16 +171,16 @@ function faults() {
 test('the first fault is logged at once, and those of the same kind after it as a count every 10 s', () => {
   const { clock, lines, log } = faults()
   for (let port = 1; port <= 500; port++) log.add(fault({ remote: `10.0.0.9:${port}`, reason: `the ${port}th` }))
-  expect(lines).toEqual(['connection with 10.0.0.9:1 ended: the 1th'])
+  expect(lines).toEqual(['lost a connection with 10.0.0.9:1: the 1th'])
   clock.advance(9_999)
   expect(lines).toHaveLength(1)
   clock.advance(1)
-  const count = '499 more of the same kind, the last: connection with 10.0.0.9:500 ended: the 500th'
-  expect(lines.splice(0)).toEqual(['connection with 10.0.0.9:1 ended: the 1th', count])
+  const count = 'lost 499 more connections of the same kind, the last with 10.0.0.9:500: the 500th'
+  expect(lines.splice(0)).toEqual(['lost a connection with 10.0.0.9:1: the 1th', count])
   log.add(fault())
   expect(lines).toEqual([])
   clock.advance(10_000)
-  expect(lines.splice(0)).toEqual([expect.stringMatching(/^1 more of the same kind/)])
+  expect(lines.splice(0)).toEqual([expect.stringMatching(/ 1 more .* the same kind/)])
   clock.advance(10_000)
   expect(clock.pending).toBe(0)
   log.add(fault())
@@ -200,7 +200,7 @@ test('at most 256 kinds of faults are counted apart, and all others as one', () 
   expect(lines).toHaveLength(257)
   expect(clock.pending).toBe(257)
   clock.advance(10_000)
-  expect(lines.slice(257)).toEqual([expect.stringMatching(/^9743 more of other kinds, the last: /)])
+  expect(lines.slice(257)).toEqual([expect.stringMatching(/ 9743 more .* other kinds, the last /)])
   log.close()
   expect(clock.pending).toBe(0)
 })
@@ -210,7 +210,10 @@ test('a closed log of faults logs what it has counted, and has no timer left', (
   for (let i = 0; i < 3; i++) log.add(fault())
   log.close()
   log.add(fault({ peer: 'gamma' }))
-  expect(lines).toEqual([expect.stringMatching(/^connection with/), expect.stringMatching(/^2 more of the same kind/)])
+  expect(lines).toEqual([
+    expect.stringMatching(/ a connection with/),
+    expect.stringMatching(/ 2 more .* the same kind/),
+  ])
   expect(clock.pending).toBe(0)
 })
 

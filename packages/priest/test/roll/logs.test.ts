@@ -1,3 +1,4 @@
+import type { Host } from '../../../../testing/priest/host.js'
 import { logged, RollIsland } from '../../../../testing/priest/roll-island.js'
 
 /** For a busy machine. */
@@ -32,6 +33,42 @@ test('each step of a change has a line, and nobody is missed who comes or goes i
     expect(host.lines.filter(({ level, time }) => time >= since && level !== 'info' && level !== 'debug')).toEqual([])
   }
   citizen.close()
+})
+
+const alarmsOf = ({ lines }: Host) => lines.filter(({ level }) => level !== 'info' && level !== 'debug')
+
+test.each([
+  ['with its old ledger', (_: Host) => {}],
+  ['with an empty folder', (host: Host) => host.wipe()],
+])('a removed priest that is added again %s raises no alarm', async (_, prepare) => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma', 'delta'])
+  const [citizen, delta] = [island.client('alpha'), island.host('delta')]
+  await island.done(citizen.changeRoll({ remove: ['delta'] }))
+  await island.pass(100)
+  delta.kill()
+  prepare(delta)
+  for (const name of island.names) island.host(name).lines.length = 0
+  await island.start(['delta'])
+  await island.done(citizen.changeRoll({ add: ['delta'] }))
+  await island.pass(5_000)
+  expect(delta.status.state).toBe('legislator')
+  expect(island.names.flatMap((name) => alarmsOf(island.host(name)))).toEqual([])
+  expect(delta.lines.filter(({ msg }) => /doubt|birth/.test(msg))).toEqual([])
+  expect(logged(island.host('alpha'), 'decree passed').map(({ msg }) => msg)).toContainEqual(
+    expect.stringMatching(/olive-day.*BeginBallot.*Voted.*Success; .*new roll/),
+  )
+  citizen.close()
+})
+
+test('a priest with a seat that has lost its ledger warns of that once', async () => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+  const gamma = island.host('gamma')
+  gamma.kill()
+  gamma.wipe()
+  gamma.lines.length = 0
+  await island.start(['gamma'])
+  await island.until(() => gamma.status.state === 'legislator')
+  expect(alarmsOf(gamma)).toMatchObject([{ event: 'learner', level: 'warn' }])
 })
 
 test('a newcomer that is slow to catch up does not miss the priests of earlier rolls', async () => {
