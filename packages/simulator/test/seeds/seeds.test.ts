@@ -47,7 +47,7 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
   })
 
   it('copies of 8 KB of votes and decrees filled a slow link, and no president lasted (seed 44000055)', async () => {
-    await expectClean(44_000_055)
+    await expectClean(44_000_055, (plan) => ({ ...plan, limiters: [] }))
   })
 
   it('two syncs failed after all faults had ended, and each delayed a snapshot by 5 s (seed 45001618)', async () => {

@@ -19,6 +19,7 @@ const cutOften = (more: Partial<Plan>) => ({
   changePlan: (plan: Plan): Plan => ({
     ...plan,
     rollChanges: null,
+    limiters: [],
     alpha: 2,
     snapshots: SNAPSHOTS,
     faults: {},

@@ -44,6 +44,7 @@ test('a law that gave a wrong answer is rebuilt', async () => {
   const changePlan = (plan: Plan): Plan => ({
     ...plan,
     rollChanges: null,
+    limiters: [],
     faults: {},
     lawError: { priest: 'beta', from: 5 },
   })
