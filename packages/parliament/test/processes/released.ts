@@ -17,7 +17,7 @@ export class Release {
   readonly citizen: string
   protected readonly folder = mkdtempSync(join(tmpdir(), 'released-'))
 
-  constructor(commit: '2527c30' | '1718b970') {
+  constructor(commit: '2527c30' | '1718b970' | '86f9fde1') {
     // Packages that others have written come from this repository.
     symlinkSync(join(ROOT, 'node_modules'), join(this.folder, 'node_modules'))
     const packages = join(this.folder, commit, 'node_modules/@paxon')
