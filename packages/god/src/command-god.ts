@@ -19,6 +19,7 @@ import {
   checkMs,
   cleanText,
   decodeGodMessage,
+  definedOf,
   encodeGodMessage,
   GOD_FRAME_BYTES_MAX,
   type GodMessage,
@@ -33,8 +34,13 @@ import { nodeRandomHex } from './random-hex.js'
 export interface GodCommand {
   /** God's address, `ws://host:port`. */
   readonly url: string
-  /** `down` ends all priests; `absent` cuts one off from peers and citizens; `present` ends that. */
-  readonly command: 'down' | 'absent' | 'present'
+  /**
+   * `down` ends all priests; `absent` cuts one off from peers and citizens; `present` ends that. `found` is for a god
+   * that founds on command.
+   */
+  readonly command: 'down' | 'absent' | 'present' | 'found'
+  /** The founders, for `found`. */
+  readonly names?: readonly Name[] | undefined
   /** The priest, for `absent` and `present`. */
   readonly name?: Name | undefined
   /** How long the whole call may take. */
@@ -85,7 +91,7 @@ export async function commandGod(options: GodCommand): Promise<void> {
 
 function sendCommand(
   connection: Connection,
-  { command, name, deadlineMs, clock }: GodCommand,
+  { command, name, names, deadlineMs, clock }: GodCommand,
   leftMs: number,
   { resolve, reject }: { readonly resolve: () => void; readonly reject: (error: ParliamentError) => void },
 ): void {
@@ -103,11 +109,12 @@ function sendCommand(
     const done = readDone(frame)
     if (done === null) return
     if (done.error === null) resolve()
+    else if (done.isEarly) reject(new ParliamentError('UNREACHABLE', done.error))
     else reject(new ParliamentError(done.isDoubtful ? 'OUTCOME_UNKNOWN' : 'BAD_REQUEST', done.error))
     cancelTimeout()
     connection.close(1000, 'done')
   }
-  connection.send(encodeGodMessage({ type: 'command', command, ...(name === undefined ? {} : { name }) }))
+  connection.send(encodeGodMessage({ type: 'command', command, ...definedOf({ name, names: names && [...names] }) }))
 }
 
 const wrongSecret = (why: string) => new ParliamentError('WRONG_SECRET', why)

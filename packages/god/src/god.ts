@@ -2,10 +2,13 @@ import {
   type AuthenticatedNetwork,
   type Clock,
   type Connection,
+  type Door,
   type Listener,
+  systemClock,
   type TlsCertificates,
   TlsNetwork,
   type TlsOptions,
+  WebSocketNetwork,
 } from '@paxon/messenger'
 import {
   type Address,
@@ -23,19 +26,22 @@ import {
   CLOSE,
   commonVersion,
   decodeGodMessage,
+  definedOf,
   encodeGodMessage,
   GOD_FRAME_BYTES_MAX,
   type GodHello,
   type GodMessage,
   isAddress,
   neededNames,
+  type Optional,
   ParliamentError,
   PEER_VERSIONS,
   type RollState,
   roundTripFrom,
   VERSIONS,
 } from '@paxon/wire'
-import { type GodAddress, type GodSecrets, godNetwork, listenAsGod, replaceSecrets } from './listen.js'
+import { type GodAddress, type GodSecrets, godDoor, godNetwork, listenAsGod, replaceSecrets } from './listen.js'
+import { nodeRandomHex } from './random-hex.js'
 import { timesFor } from './scaled-timeouts.js'
 import { waitUntil } from './wait.js'
 
@@ -65,10 +71,12 @@ export interface GodListener {
   onDown(): Promise<void>
 }
 
-/** Options of a `God`. `examples/own-law/main.js` gives all that are required. */
+/** Options of a `God`. */
 export interface GodOptions extends GodAddress {
   /** The priests to found a parliament of. Without any, god founds nothing and only passes addresses on. */
   readonly names: readonly Name[]
+  /** It founds only while the command `found` is connected, and until then only passes addresses on. */
+  readonly foundsOnCommand?: boolean | undefined
   /**
    * For a god that may be started again with the names of long ago. If their priests have lost their disks, it would
    * found a second parliament. So it first gives other priests time to connect, and warns while the roll has other names.
@@ -80,7 +88,7 @@ export interface GodOptions extends GodAddress {
   readonly urls?: readonly string[] | undefined
   /** The most decrees that may be in progress at once. It is fixed at the founding. */
   readonly alpha?: number | undefined
-  /** Gives random numbers from [0, 1), as `Math.random` does. */
+  /** Gives random numbers from [0, 1); default `Math.random`. */
   readonly chance: () => number
   /**
    * Decides on each priest that connects, before anything that it says counts: why it is turned away, or null to let it
@@ -90,6 +98,26 @@ export interface GodOptions extends GodAddress {
   /** It is told who comes and goes, and when the parliament is founded. */
   readonly listener: GodListener
 }
+
+/** Each option has a default, and the listener may have any of its calls. Without `onDown`, `down` is refused. */
+type GivenOptions = Optional<Omit<GodOptions, 'listener'>> & { readonly listener?: Partial<GodListener> | undefined }
+
+const nothing = () => {}
+
+const withDefaults = (given: GivenOptions): Omit<GodOptions, 'listener'> & { listener: Partial<GodListener> } => ({
+  names: [],
+  host: '127.0.0.1',
+  port: 0,
+  network: new WebSocketNetwork(),
+  clock: systemClock,
+  chance: Math.random,
+  randomHex: nodeRandomHex,
+  logger: { info: nothing, warn: nothing, error: nothing },
+  listener: {},
+  ...definedOf(given),
+})
+
+type Done = Omit<Extract<GodMessage, { type: 'done' }>, 'type'>
 
 /** A priest that is connected. */
 interface Link {
@@ -103,12 +131,16 @@ interface Link {
  * be replaced at any time.
  */
 export class God {
-  private readonly options: GodOptions
+  private readonly options: ReturnType<typeof withDefaults>
   private readonly times: ReturnType<typeof timesFor>
   /** Random for each start, so that priests can tell two gods apart. */
   private readonly id: string
   private readonly tls: TlsNetwork
-  private readonly founder: Founder
+  private founder: Founder
+  /** Those that `founder` founds a parliament of. None while god waits for the command `found`. */
+  private names: readonly Name[]
+  /** The connections of the commands `found` that have no answer yet. */
+  private readonly foundCommands = new Set<Connection>()
   private readonly presence: PresenceRequests
   private readonly links = new Map<Name, Link>()
   /** Also those of priests that have disconnected: they usually come back on the same address. */
@@ -119,7 +151,8 @@ export class God {
   private readonly turnedAway = new Map<Name, string>()
   private authenticated: AuthenticatedNetwork | null = null
   private listening: Listener | null = null
-  private cancelBeat: () => void = () => {}
+  /** Null unless god runs. */
+  private cancelBeat: (() => void) | null = null
   /** How often another god had begun a higher ballot. */
   private refusals = 0
   /** The status that was logged last. */
@@ -133,21 +166,16 @@ export class God {
   /** What was last logged of names that are not those of the roll, and when. */
   private warned = { text: '', at: 0 }
 
-  constructor(options: GodOptions) {
-    const { names, randomHex, alpha = ALPHA_DEFAULT } = options
+  /** @param given {@link GodOptions}, each of which may be left out, as may the calls of the listener */
+  constructor(given: GivenOptions = {}) {
+    const options = withDefaults(given)
     this.options = options
     this.times = timesFor(roundTripFrom(options.roundTripMs))
     const { network, tls, clock, urls = [], logger } = options
     this.tls = new TlsNetwork(network, tls, { clock, urls, warn: (fields, text) => logger.warn(fields, text) })
-    this.id = randomHex(8)
-    this.founder = new Founder({
-      names,
-      god: this.id,
-      parliament: randomHex(16),
-      alpha,
-      latestLevel: PEER_VERSIONS[1],
-      mayFound: () => options.clock.now() >= this.foundsFromMs,
-    })
+    this.id = options.randomHex(8)
+    this.names = options.foundsOnCommand === true ? [] : options.names
+    this.founder = this.newFounder(this.id)
     const { presenceMs } = this.times
     this.presence = new PresenceRequests(options.clock, presenceMs, (name) => this.links.get(name)?.connection)
   }
@@ -155,6 +183,20 @@ export class God {
   /** Begins to listen, and to found a parliament. @throws ParliamentError USAGE when the port is not available */
   async enter(port = this.options.port): Promise<void> {
     this.listening = await listenAsGod({ ...this.options, network: this.network, port }, this.greet)
+    this.begin()
+  }
+
+  /**
+   * Begins without a port of its own, in place of `enter`.
+   * @returns its door, for the port of a priest, which checks certificates and secrets
+   * @internal
+   */
+  enterAsGuest(): Door {
+    this.begin()
+    return godDoor(this.greet)
+  }
+
+  private begin(): void {
     if (this.options.isCautious === true) this.foundsFromMs = this.options.clock.now() + this.times.cautionMs
     this.scheduleBeat()
     this.reportStatus()
@@ -248,7 +290,8 @@ export class God {
 
   /** Ends god. The priests go on without it. */
   async close(): Promise<void> {
-    this.cancelBeat()
+    this.cancelBeat?.()
+    this.cancelBeat = null
     const { listening } = this
     this.listening = null
     if (listening !== null) await new Promise<void>((resolve) => listening.close(resolve))
@@ -290,7 +333,9 @@ export class God {
       this.founder.priestDisconnected(name)
       this.presence.disconnected(name)
       this.options.logger.info({ event: 'priest lost', priest: name, code, reason }, 'disconnected from god')
-      this.options.listener.onLost(name)
+      this.options.listener.onLost?.(name)
+      if (this.names.includes(name))
+        this.answerFound({ error: `${name} disconnected during the founding`, isDoubtful: true })
       this.reportStatus()
     }
     this.options.logger.info(
@@ -299,7 +344,7 @@ export class God {
     )
     send(connection, { type: 'god', id: this.id, hearsAgain: true })
     this.shareAddress(name, hello.address)
-    this.options.listener.onMet(hello)
+    this.options.listener.onMet?.(hello)
     this.heard(hello)
   }
 
@@ -374,19 +419,71 @@ export class God {
   }
 
   /** Carries out what a command line asks for, and answers once. */
-  private obey(connection: Connection, { command, name }: Extract<GodMessage, { type: 'command' }>): void {
+  private obey(connection: Connection, { command, name, names = [] }: Extract<GodMessage, { type: 'command' }>): void {
     connection.onFrame = () => connection.close(CLOSE.BAD_FRAME, 'one command a connection')
     connection.onClose = () => {}
+    if (command === 'found') return this.found(connection, names)
     const answer = (error: string | null, isDoubtful = false) =>
       send(connection, { type: 'done', error, ...(isDoubtful ? { isDoubtful } : {}) })
     this.options.logger.info({ event: 'command', command, priest: name }, this.commandText(command, name))
     if (command === 'down') {
-      this.options.listener.onDown().then(
+      const { listener } = this.options
+      if (listener.onDown === undefined) return answer('this god ends no priests: send each of them SIGTERM')
+      listener.onDown().then(
         () => answer(null),
         (error: unknown) => answer(error instanceof Error ? error.message : String(error), true),
       )
     } else if (name === undefined) answer(`${command} needs the name of a priest`)
     else this.presence.request(name, command, answer)
+  }
+
+  /**
+   * Founds while this connection lasts. It does not wait for priests: if the command's machine lost its network
+   * meanwhile, god would not notice, and might found days later.
+   */
+  private found(connection: Connection, expected: readonly Name[]): void {
+    const refusal = this.refusalToFound(expected)
+    if (refusal !== null) return send(connection, { type: 'done', ...refusal })
+    this.foundCommands.add(connection)
+    connection.onClose = () => {
+      if (this.foundCommands.delete(connection) && this.foundCommands.size === 0) this.replaceFounder([])
+    }
+    if (this.foundCommands.size === 1 && !('founding' in this.status)) this.replaceFounder(this.options.names)
+    this.reportStatus()
+  }
+
+  private refusalToFound(expected: readonly Name[]): Done | null {
+    const { names, foundsOnCommand } = this.options
+    if (foundsOnCommand !== true) return { error: 'this god founds no parliament on command: use "parliament serve"' }
+    if (String([...names].sort()) !== String([...expected].sort()))
+      return { error: `its charter names ${names.join(', ')}: give every machine the same charter, and restart it` }
+    const missing = names.filter((name) => !this.links.has(name))
+    if (missing.length === 0 || 'founding' in this.status) return null
+    return { error: `${missing.join(', ')} did not connect to it: see the log there`, isEarly: true }
+  }
+
+  /** A founding that has not passed ends with its commands. By B3 the next one carries on with its votes. */
+  private answerFound(done: Done): void {
+    if (this.foundCommands.size === 0) return
+    for (const connection of this.foundCommands) send(connection, { type: 'done', ...done })
+    this.foundCommands.clear()
+    if (done.error !== null) this.replaceFounder([])
+  }
+
+  /** The new one has an id of its own, so that it never begins a ballot of the one before. */
+  private replaceFounder(names: readonly Name[]): void {
+    this.names = names
+    this.refusals = 0
+    this.founder = this.newFounder(this.options.randomHex(8))
+    for (const { hello } of this.links.values()) this.founder.toldParliament(hello)
+    this.sendAll([...this.links.values()].flatMap(({ hello }) => this.founder.priestConnected(hello)))
+  }
+
+  private newFounder(god: string): Founder {
+    const { randomHex, clock, alpha = ALPHA_DEFAULT } = this.options
+    const mayFound = () => clock.now() >= this.foundsFromMs
+    const latestLevel = PEER_VERSIONS[1]
+    return new Founder({ names: this.names, god, parliament: randomHex(16), alpha, latestLevel, mayFound })
   }
 
   /** For the log, which shows the name before it. A priest that is not connected may not even exist. */
@@ -443,7 +540,9 @@ export class God {
    */
   private reportStatus(): void {
     const { status } = this.founder
-    const text = statusText(status, this.options.names, this.roll)
+    const text = statusText(status, this.names, this.roll)
+    if (status.state === 'founded') this.answerFound({ error: null })
+    else if (status.state === 'stopped' || status.state === 'lost') this.answerFound({ error: text })
     if (status.state === 'founded') this.warnOfNames(this.roll?.seats ?? status.founding.roll)
     if (text === this.loggedStatus) return this.remind(status)
     this.loggedStatus = text
@@ -453,14 +552,14 @@ export class God {
     else if (status.state === 'lost') logger.error({ event: 'parliament lost' }, text)
     else logger.info({ event: 'founding', state: status.state }, text)
     if (status.state === 'founded' && status.founding.parliament !== this.reportedParliament)
-      listener.onFounded(status.founding)
+      listener.onFounded?.(status.founding)
     this.reportedParliament = status.state === 'founded' ? status.founding.parliament : null
-    if (status.state === 'stopped') listener.onStopped(status.why)
+    if (status.state === 'stopped') listener.onStopped?.(status.why)
   }
 
   private warnOfNames(seats: readonly { readonly name: Name }[]): void {
-    const { names, isCautious, clock, logger } = this.options
-    if (isCautious !== true || names.length === 0) return
+    const { names, isCautious, foundsOnCommand, clock, logger } = this.options
+    if (isCautious !== true || foundsOnCommand === true || names.length === 0) return
     const unnamed = seats.map(({ name }) => name).filter((name) => !names.includes(name))
     const unseated = names.filter((name) => !seats.some((seat) => seat.name === name))
     const text = [
@@ -493,8 +592,8 @@ export class God {
    */
   private backOff(): void {
     this.refusals = Math.min(REFUSALS_MAX, this.refusals + 1)
-    this.cancelBeat()
-    if (this.listening !== null) this.scheduleBeat(2 ** (this.refusals - 1))
+    this.cancelBeat?.()
+    if (this.cancelBeat !== null) this.scheduleBeat(2 ** (this.refusals - 1))
   }
 
   private scheduleBeat(beats = 1): void {

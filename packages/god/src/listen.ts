@@ -2,6 +2,7 @@ import {
   AuthenticatedNetwork,
   type Clock,
   type Connection,
+  type Door,
   type Listener,
   type ListenOptions,
   type Network,
@@ -11,19 +12,20 @@ import {
 } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { GOD_FRAME_BYTES_MAX, ParliamentError } from '@paxon/wire'
-import type { Logger } from 'pino'
 import { pause } from './wait.js'
 
 /** Connections of priests and command lines at once. */
 export const CONNECTIONS_MAX = 128
 
+type LogLine = (fields: Readonly<Record<string, unknown>>, text: string) => void
+
 /** Where god listens, and whom it lets in. */
 export interface GodAddress {
-  /** `new WebSocketNetwork()`, unless a test has another. */
+  /** Default: `new WebSocketNetwork()`. */
   readonly network: Network
-  /** The address to listen on, such as 127.0.0.1. */
+  /** The address to listen on; default 127.0.0.1. */
   readonly host: string
-  /** The port to listen on; 0 stands for a free one. */
+  /** The port to listen on; default 0, which stands for a free one. */
   readonly port: number
   /** The secret that priests and command lines must prove; none unless given. */
   readonly secret?: Secret | undefined
@@ -31,12 +33,12 @@ export interface GodAddress {
   readonly acceptSecrets?: readonly Secret[] | undefined
   /** The longest round trip to expect to priests and command lines, in ms; default 300, at most 2,000. */
   readonly roundTripMs?: number | undefined
-  /** `systemClock`, unless a test has another. */
+  /** Default: `systemClock`. */
   readonly clock: Clock
-  /** Gives that many random bytes, as hex digits. */
+  /** Gives that many random bytes, as hex digits; by default those of Node. */
   readonly randomHex: (bytes: number) => string
-  /** A logger of pino, which gets the events of docs/LOGS.md. */
-  readonly logger: Logger
+  /** A logger such as pino, which gets the events of docs/LOGS.md. By default nothing is logged. */
+  readonly logger: Readonly<Record<'info' | 'warn' | 'error', LogLine>>
   /** What god's port answers to browsers besides `/live`; nothing unless given. */
   readonly pages?: Pages | undefined
 }
@@ -84,7 +86,7 @@ export async function listenAsGod(
   onConnection: (connection: Connection) => void,
 ): Promise<Listener> {
   const { network, host, port, pages } = address
-  const god = { maxFrameBytes: GOD_FRAME_BYTES_MAX, maxConnections: CONNECTIONS_MAX, onConnection }
+  const god = godDoor(onConnection)
   /** For health checks: `GET /live` answers 200 while god runs. */
   const onGet = (path: string) => (path === '/live' ? { status: 200, body: 'god\n' } : (pages?.onGet(path) ?? null))
   return new Promise((resolve, reject) => {
@@ -94,6 +96,12 @@ export async function listenAsGod(
     })
   })
 }
+
+export const godDoor = (onConnection: Door['onConnection']): Door => ({
+  maxFrameBytes: GOD_FRAME_BYTES_MAX,
+  maxConnections: CONNECTIONS_MAX,
+  onConnection,
+})
 
 function godPortError(host: string, port: number, error: NodeJS.ErrnoException | null): ParliamentError {
   const where = `god's port ${host}:${port}`

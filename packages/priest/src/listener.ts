@@ -70,10 +70,11 @@ export class PriestListener {
         connection.close(CLOSE.GOING, `${me} is not open`)
       },
     }
-    const onGet = (path: string) => answerHealth(path, this.options.health())
+    const onGet = (path: string) => answerHealth(path, this.options.health()) ?? options.ownGod?.onGet(path) ?? null
     const onGetLater = (path: string) => (path === '/metrics' ? this.options.metrics() : null)
+    const doors = { peer, citizen, ...(options.ownGod && { god: options.ownGod.door }) }
     this.listener = await new Promise((resolve, reject) => {
-      network.listen({ host, port, doors: { peer, citizen }, onGet, onGetLater, http }, (listener, error) => {
+      network.listen({ host, port, doors, onGet, onGetLater, http }, (listener, error) => {
         if (listener !== null) resolve(listener)
         else reject(portError(host, port, error))
       })

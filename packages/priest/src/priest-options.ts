@@ -1,6 +1,6 @@
 import { FIRST_LEVEL, KeyValueLaw, type Law } from '@paxon/law'
-import { checkOptionsOf, type OptionNames, type Secret, type TlsOptions } from '@paxon/messenger'
-import type { Bounds, Timing } from '@paxon/synod'
+import { checkOptionsOf, type Door, type ListenOptions, type OptionNames, type Secret, type TlsOptions } from '@paxon/messenger'
+import type { Bounds, Name, Timing } from '@paxon/synod'
 import { badRequest, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import type { Environment } from './environment.js'
 import type { HttpDoor, HttpHost } from './http-host.js'
@@ -102,6 +102,17 @@ interface PriestTuning {
   readonly stoppedNote?: StoppedNote | undefined
   /** Default: `messagebook.jsonl` in the priest's folder. */
   readonly openBookFile?: ((path: string) => BookFile) | undefined
+  /** @internal */
+  readonly ownGod?: OwnGod | undefined
+}
+
+/** A god at a priest's port, behind the priest's certificate and secrets. It founds only on command. */
+export interface OwnGod {
+  readonly door: Door
+  /** Answers the GET requests that are not the priest's. */
+  readonly onGet: ListenOptions['onGet']
+  /** The priest has learnt where citizens find the others. */
+  readonly onAddresses: (urls: ReadonlyMap<Name, string>) => void
 }
 
 /** A misspelling is refused where a priest without the option would go wrong in silence. */
@@ -128,6 +139,7 @@ const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   stoppedNote: 'rare',
   messagebook: true,
   openBookFile: 'rare',
+  ownGod: 'rare',
   history: true,
   snapshotIntervals: 'rare',
   timing: 'rare',

@@ -464,6 +464,7 @@ export class Priest {
     const godClient = new GodClient({
       ledger,
       god: this.options.god ?? [],
+      hasOwnGod: this.options.ownGod !== undefined,
       times: this.times,
       address: this.address,
       law: { name: this.law.name, version: this.law.version },
@@ -473,6 +474,7 @@ export class Priest {
       onAddresses: (book) => {
         messenger.setAddresses(book.peerUrls)
         this.door.welcomeAgain()
+        this.options.ownGod?.onAddresses(book.citizensUrls)
       },
       onForgotten: (name) => this.peerLost(parts, name, false),
       onFounded: (founding, doubted) => this.becomeMember(parts, founding, doubted),

@@ -71,13 +71,23 @@ export const godMessageSchema = z.discriminatedUnion('type', [
   object({ type: z.literal('present') }),
   /** A priest's answer to `absent` and `present`, also sent whenever it changes. */
   object({ type: z.literal('presence'), present: z.boolean() }),
-  /** The first frame of a command line. */
-  object({ type: z.literal('command'), command: z.enum(['down', 'absent', 'present']), name: nameSchema.optional() }),
+  /** The first frame of a command line. With `found`, `names` are the founders that it expects. */
+  object({
+    type: z.literal('command'),
+    command: z.enum(['down', 'absent', 'present', 'found']),
+    name: nameSchema.optional(),
+    names: z.array(nameSchema).optional(),
+  }),
   /**
    * God's answer to a command. `error` is null when it was carried out; with `isDoubtful` it may have been, or may
-   * still be.
+   * still be. With `isEarly` nothing was done, since priests are missing.
    */
-  object({ type: z.literal('done'), error: z.string().nullable(), isDoubtful: z.literal(true).optional() }),
+  object({
+    type: z.literal('done'),
+    error: z.string().nullable(),
+    isDoubtful: z.literal(true).optional(),
+    isEarly: z.literal(true).optional(),
+  }),
 ])
 export type GodMessage = z.infer<typeof godMessageSchema>
 export type GodHello = Extract<GodMessage, { type: 'hello' }>

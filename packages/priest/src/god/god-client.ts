@@ -23,6 +23,8 @@ export interface GodClientOptions {
   readonly ledger: Ledger
   /** The addresses of all gods. */
   readonly god: readonly string[]
+  /** One of them is in this process, and founds only on command. */
+  readonly hasOwnGod?: boolean
   readonly times: Times
   /** Where others find this priest. */
   readonly address: Address
@@ -205,11 +207,12 @@ export class GodClient {
   }
 
   private remindAfter(ms: number): void {
-    const { environment, god, log } = this.options
+    const { environment, god, hasOwnGod, log } = this.options
     this.cancelReminder = environment.clock.after(ms, () => {
       const links = [...this.links.keys()]
       const isReached = links.some(({ isUp }) => isUp)
-      logUnfounded(log, isReached ? 'reached' : links.some(({ hasWrongSecret }) => hasWrongSecret) ? 'unproved' : god)
+      const gods = isReached ? 'reached' : links.some(({ hasWrongSecret }) => hasWrongSecret) ? 'unproved' : god
+      logUnfounded(log, hasOwnGod === true ? 'own' : gods)
       this.remindAfter(UNFOUNDED_AGAIN_MS)
     })
   }

@@ -108,11 +108,16 @@ export const logWrongSecret = (log: Log, why: string): void =>
   log.warn({ event: 'god unproved' }, `does not have the same secret as god: ${why}`)
 
 /** @param gods whether one is connected, or has another secret; otherwise the addresses at which none answers */
-export function logUnfounded(log: Log, gods: 'reached' | 'unproved' | readonly string[]): void {
+export function logUnfounded(log: Log, gods: 'own' | 'reached' | 'unproved' | readonly string[]): void {
   log.warn({ event: 'unfounded' }, `belongs to no parliament yet: ${unfoundedReason(gods)}`)
 }
 
-function unfoundedReason(gods: 'reached' | 'unproved' | readonly string[]): string {
+function unfoundedReason(gods: 'own' | 'reached' | 'unproved' | readonly string[]): string {
+  if (gods === 'own')
+    return (
+      'its folder is empty, and it finds none. If the parliament is new, run "parliament found" once; if it has lost its ' +
+      'disks, restore a backup with "parliament restore"; if it runs elsewhere, name one of its priests with --at'
+    )
   if (gods === 'unproved') return 'god has another secret: give god and all priests the same --secret-file'
   if (gods === 'reached')
     return (
