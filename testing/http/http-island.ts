@@ -52,7 +52,7 @@ export class HttpIsland {
       clock: systemClock,
       chance: Math.random,
       randomHex: (bytes) => randomBytes(bytes).toString('hex'),
-      logger: silentLog as unknown as ConstructorParameters<typeof God>[0]['logger'],
+      logger: silentLog,
       listener: { onMet: nothing, onLost: nothing, onFounded: nothing, onStopped: nothing, onDown: async () => {} },
       ...(secret === undefined ? {} : { secret }),
     })

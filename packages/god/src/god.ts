@@ -167,7 +167,7 @@ export class God {
   private warned = { text: '', at: 0 }
 
   /** @param given {@link GodOptions}, each of which may be left out, as may the calls of the listener */
-  constructor(given: GivenOptions = {}) {
+  constructor(given: GivenOptions) {
     const options = withDefaults(given)
     this.options = options
     this.times = timesFor(roundTripFrom(options.roundTripMs))
@@ -187,16 +187,15 @@ export class God {
   }
 
   /**
-   * Begins without a port of its own, in place of `enter`.
-   * @returns its door, for the port of a priest, which checks certificates and secrets
+   * For the port of a priest, which checks certificates and secrets. `begin` then takes the place of `enter`.
    * @internal
    */
-  enterAsGuest(): Door {
-    this.begin()
+  get door(): Door {
     return godDoor(this.greet)
   }
 
-  private begin(): void {
+  /** @internal */
+  begin(): void {
     if (this.options.isCautious === true) this.foundsFromMs = this.options.clock.now() + this.times.cautionMs
     this.scheduleBeat()
     this.reportStatus()

@@ -38,6 +38,16 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/authority.js')).authority,
   },
   {
+    usage: 'serve',
+    describe: 'run a priest of a charter',
+    load: async () => (await import('./commands/serve.js')).serve,
+  },
+  {
+    usage: 'found',
+    describe: 'found the parliament of a charter, once',
+    load: async () => (await import('./commands/found.js')).found,
+  },
+  {
     usage: 'god',
     describe: 'found a parliament of priests that are started elsewhere',
     load: async () => (await import('./commands/god.js')).god,
@@ -246,7 +256,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   list: ['ls', 'keys', 'scan', 'range'],
   watch: ['follow', 'subscribe', 'on'],
   ledger: ['dump', 'history'],
-  up: ['start', 'run', 'serve'],
+  up: ['start', 'run'],
   down: ['stop', 'shutdown', 'kill', 'quit', 'exit'],
   health: ['ping', 'ready', 'healthcheck'],
   status: ['info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],

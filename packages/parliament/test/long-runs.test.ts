@@ -68,7 +68,7 @@ describe('at a door', () => {
       clock: systemClock,
       chance: Math.random,
       randomHex: (bytes) => randomBytes(bytes).toString('hex'),
-      logger: silentLog as unknown as ConstructorParameters<typeof God>[0]['logger'],
+      logger: silentLog,
       listener: { onMet: nothing, onLost: nothing, onFounded: nothing, onStopped: nothing, onDown: async () => {} },
       pages: chamberPages({
         site: __dirname,

@@ -1,5 +1,12 @@
 import { FIRST_LEVEL, KeyValueLaw, type Law } from '@paxon/law'
-import { checkOptionsOf, type Door, type ListenOptions, type OptionNames, type Secret, type TlsOptions } from '@paxon/messenger'
+import {
+  checkOptionsOf,
+  type Door,
+  type ListenOptions,
+  type OptionNames,
+  type Secret,
+  type TlsOptions,
+} from '@paxon/messenger'
 import type { Bounds, Name, Timing } from '@paxon/synod'
 import { badRequest, lawSchema, listOf, nameValue, type Optional, ParliamentError } from '@paxon/wire'
 import type { Environment } from './environment.js'
@@ -116,7 +123,7 @@ export interface OwnGod {
 }
 
 /** A misspelling is refused where a priest without the option would go wrong in silence. */
-const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
+export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   name: 'rare',
   dir: 'rare',
   god: true,

@@ -1,17 +1,18 @@
 import { resolve } from 'node:path'
 import { httpDoor } from '@paxon/http'
 import { isTemporaryError } from '@paxon/ledger'
-import { EXIT_INVARIANT, EXIT_LEDGER, Priest, stoppedFile } from '@paxon/priest'
+import { EXIT_INVARIANT, EXIT_LEDGER, type Log, Priest, type StoppedNote, stoppedFile } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
 import { forCommandLine } from '../output/advice.js'
 import { openLog } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
+import { followFiles } from '../reloading/follow-files.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { timesOf } from '../scaled-timeouts.js'
 import { optionsOf, priestSettings as settings } from '../settings/priest-settings.js'
-import { type Setting, textsFor, type Values } from '../settings/settings.js'
+import { type Setting, type Settings, textsFor, type Values } from '../settings/settings.js'
 import { refuseExposure } from '../settings/shared-flags.js'
 import { isWildcard, shownPath } from '../settings/value-parsers.js'
 import { onSignals } from '../signals.js'
@@ -28,17 +29,36 @@ export const priest = command({
     ],
     ['priest --name alpha --print-config', 'what it would run with'],
   ],
-  run: (call) => (call.values['print-config'] ? printConfig(call) : runPriest(call.values)),
+  run: (call) => (call.values['print-config'] ? printConfig(settings, call) : run(call.values)),
 })
 
-/** Runs a priest until it has left. @returns the exit code. @throws ParliamentError USAGE when it could not enter */
-async function runPriest(values: Values<typeof settings>): Promise<number> {
+async function run(values: Values<typeof settings>): Promise<number> {
   const { name, dir } = values
   if (name === null) throw new ParliamentError('USAGE', 'this priest has no name: give it one, such as --name alpha')
   refuseExposure(values)
   refuseUnreachable(values)
   const secrets = await readSecrets(values)
   const tlsFiles = await tlsFilesFrom(values)
+  return await runPriest(values, name, async (own) => {
+    const given = { ...(await optionsOf(values)), ...secrets?.value.secrets }
+    const priest = new Priest({ ...given, ...own, name, dir, tls: tlsFiles.tls, http: httpDoor })
+    followFiles(priest, own.log, secrets, tlsFiles)
+    return { priest, enter: () => priest.enter(), done: priest.done }
+  })
+}
+
+type Prepared = { readonly priest: Priest } & Pick<Priest, 'enter' | 'done'>
+
+/**
+ * Gives this process to a priest until it has left: the log, the signals and the exit code.
+ * @returns the exit code
+ * @throws ParliamentError USAGE when it could not enter
+ */
+export async function runPriest(
+  values: Pick<Values<typeof settings>, 'dir' | 'round-trip' | 'log-level' | 'log-format' | 'log-file'>,
+  name: string,
+  prepare: (own: { readonly log: Log; readonly stoppedNote: StoppedNote }) => Promise<Prepared>,
+): Promise<number> {
   const { log, flush } = await openLog(values, { priest: name }, values['log-file'])
   // Only the log and a law write to stdout, so the priest goes on if nobody reads it.
   outliveReaders()
@@ -46,36 +66,25 @@ async function runPriest(values: Values<typeof settings>): Promise<number> {
     flush()
     process.exit(code)
   }
-  const stoppedNote = stoppedFile(resolve(dir, name))
+  const stoppedNote = stoppedFile(resolve(values.dir, name))
   const broken = (error: unknown): never => {
     log.fatal({ event: 'broken', err: error }, `stops because of an unexpected error: ${messageOf(error)}`)
     if (!isTemporaryError(error)) stoppedNote.leave({ exit: EXIT_INVARIANT, why: messageOf(error) })
     return stop(EXIT_INVARIANT)
   }
   process.on('uncaughtException', broken).on('unhandledRejection', broken)
-  const priest = new Priest({
-    ...(await optionsOf(values)),
-    ...secrets?.value.secrets,
-    name,
-    dir,
-    tls: tlsFiles.tls,
-    log,
-    stoppedNote,
-    http: httpDoor,
-  })
+  const { priest, enter, done } = await prepare({ log, stoppedNote })
   const ignoreSignals = onSignals((count) => {
     if (count > 1) stop(EXIT.DONE)
     setTimeout(stop, timesOf(values).exitAfterMs, EXIT.DONE)
     void priest.leave() // `priest.done` settles then.
   })
-  const stopReadingSecrets = secrets?.follow(log, (files) => priest.setSecrets(files.secrets))
-  const stopRereadingTls = tlsFiles.follow(log, (certificates) => priest.setTls(certificates))
   const togglePresence = () => priest.setPresent(!priest.status().present)
   process.on('SIGUSR2', togglePresence)
   try {
-    await priest.enter()
+    await enter()
     log.info({ event: 'listening', ...priest.address, pid: process.pid }, `listens at ${priest.address.peer}`)
-    await priest.done
+    await done
     return EXIT.DONE
   } catch (error) {
     const code = exitCodeOf(error)
@@ -84,10 +93,8 @@ async function runPriest(values: Values<typeof settings>): Promise<number> {
     log.fatal({ event: 'ended', exit: code }, `ends: ${why}${why.includes('--resume') ? '' : `: ${adviceFor(code)}`}`)
     return code
   } finally {
-    stopRereadingTls()
     flush()
     ignoreSignals()
-    stopReadingSecrets?.()
     process.off('SIGUSR2', togglePresence)
   }
 }
@@ -111,9 +118,13 @@ const adviceFor = (exit: number): string =>
     ? 'check the disk first, then start it with --resume'
     : 'keep its folder and its log, and report this; --resume starts it all the same'
 
-async function printConfig({ values, origins, json }: Call<typeof settings>): Promise<number> {
-  for (const setting of Object.keys(settings) as (keyof typeof settings)[]) {
-    const shown = shownValue(settings[setting], values[setting])
+/** `--print-config` of a command with these settings. */
+export async function printConfig(
+  table: Settings,
+  { values, origins, json }: Call<Settings> & { readonly values: Parameters<typeof readSecrets>[0] },
+): Promise<number> {
+  for (const [setting, row] of Object.entries(table)) {
+    const shown = shownValue(row, values[setting])
     const from = origins[setting]
     print(
       json,

@@ -4,6 +4,8 @@
  */
 export const forCommandLine = (message: string): string =>
   message
-    .replace(/the option `(\w+)`/g, (_, option: string) => (option === 'secret' ? '--secret-file' : `--${option}`))
+    .replace(/the option `(\w+)`/g, (_, option: string) =>
+      option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
+    )
     .replace('give god another port', '$& with --port of "up" or --listen of "god"')
     .replace('propose() and inquire()', '"parliament decree propose" and "parliament inquire --raw"')

@@ -1,4 +1,5 @@
 import { withTls } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
 import { orNull, type Setting, value } from './settings.js'
 import { keyTtl, secretPath } from './value-parsers.js'
 
@@ -46,3 +47,9 @@ export const certificateLifetime = orNull(
   '90d',
   'PARLIAMENT_CERTIFICATE_LIFETIME',
 )
+
+/** @throws ParliamentError USAGE */
+export function requiredCharter({ charter }: { readonly charter: string | null }): string {
+  if (charter !== null) return charter
+  throw new ParliamentError('USAGE', 'no charter is named: write one with "parliament init", and give it as --charter')
+}

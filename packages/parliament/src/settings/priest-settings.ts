@@ -139,10 +139,10 @@ export const flagsToPassOn = (values: Values<UpTable>): string[] =>
   })
 
 /** The options of `Priest` that the rows give. A later row wins. @throws ParliamentError USAGE */
-export async function optionsOf(values: Values<Table>): Promise<Options> {
+export async function optionsOf(values: Partial<Omit<Values<Table>, 'listen'>>): Promise<Options> {
   const options: Options = {}
   for (const [name, { option }] of rows) {
-    const given: NonNullable<unknown> | null = Reflect.get(values, name)
+    const given: NonNullable<unknown> | null = Reflect.get(values, name) ?? null
     if (given !== null) Object.assign(options, await option?.(given))
   }
   return options

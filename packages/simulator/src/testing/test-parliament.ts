@@ -213,7 +213,7 @@ async function foundingGod(names: readonly Name[]): Promise<{ god: God; founded:
     chance: Math.random,
     randomHex: nodeRandomHex,
     // God uses only the four methods of a Log, though its option has the type of a pino logger.
-    logger: silentLog as unknown as ConstructorParameters<typeof God>[0]['logger'],
+    logger: silentLog,
     listener: { onMet: () => {}, onLost: () => {}, onFounded, onStopped, onDown: async () => {} },
   })
   await god.enter()

@@ -581,7 +581,7 @@ export class GodHost {
       chance: chance.next,
       randomHex: chance.split('hex').hex,
       // God uses only the four methods of a Log, though its option has the type of a pino logger.
-      logger: traceLog(this.world, host) as unknown as ConstructorParameters<typeof God>[0]['logger'],
+      logger: traceLog(this.world, host),
       listener: {
         onMet: () => {},
         onLost: () => {},

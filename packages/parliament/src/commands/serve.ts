@@ -1,0 +1,89 @@
+import { readCharter } from '../charter/charter.js'
+import { command } from '../define-command.js'
+import { placeOf } from '../serving/place.js'
+import { DATA, prepareServing } from '../serving/serve.js'
+import { certificateLifetime, charterDir, requiredCharter } from '../settings/charter.js'
+import { optionsOf, priestSettings } from '../settings/priest-settings.js'
+import { at } from '../settings/priests.js'
+import { orNull, type Values } from '../settings/settings.js'
+import { hostPort } from '../settings/value-parsers.js'
+import { printConfig, runPriest } from './priest.js'
+
+const { name: _name, advertise: _advertise, insecure: _insecure, ...rows } = priestSettings
+const ofCharter = { defaultText: 'that of the charter' }
+
+const settings = {
+  charter: charterDir,
+  host: orNull(
+    'what others dial: the host of a founder, or NAME=HOST:PORT for a machine that the charter does not name',
+    (text) => text,
+    "the founder with this machine's name or address",
+    'PARLIAMENT_HOST',
+  ),
+  at: { ...at, describe: 'a priest to ask, where the founders have been replaced; repeatable', defaultText: 'none' },
+  'certificate-lifetime': certificateLifetime,
+  ...rows,
+  god: { ...rows.god, describe: 'a god of its own process, while a parliament changes over; repeatable' },
+  dir: {
+    ...rows.dir,
+    describe: 'a folder for this priest alone, which writes DIR/NAME',
+    default: DATA,
+    defaultText: DATA,
+  },
+  listen: orNull(
+    'HOST:PORT to listen on',
+    hostPort,
+    'all addresses, unless --host is one of loopback',
+    'PARLIAMENT_LISTEN',
+  ),
+  'secret-file': { ...rows['secret-file'], ...ofCharter },
+  'accept-secrets': { ...rows['accept-secrets'], defaultText: 'the files accepted-* of the charter' },
+  rights: { ...rows.rights, ...ofCharter },
+  'tls-cert': {
+    ...rows['tls-cert'],
+    describe: 'a PEM file with a certificate from elsewhere',
+    defaultText: 'it issues one',
+  },
+  'tls-key': { ...rows['tls-key'], defaultText: 'none' },
+  'tls-ca': { ...rows['tls-ca'], describe: 'a PEM file with the authorities of such certificates', ...ofCharter },
+}
+
+export const serve = command({
+  usage: 'serve',
+  describe:
+    'run a priest of a charter, with TLS, HTTP and the chamber at one port. It logs on stdout, leaves at SIGTERM, and never founds a parliament',
+  settings,
+  examples: [
+    ['serve --charter charter --host a.example.org', 'a founder, with its ledger in ./data'],
+    ['serve --charter charter --host delta=d.example.org', 'a newcomer, which "roll add delta" gives a seat'],
+  ],
+  run: (call) => (call.values['print-config'] ? printConfig(settings, call) : run(call.values)),
+})
+
+function run(values: Values<typeof settings>): Promise<number> {
+  const charter = requiredCharter(values)
+  const host = values.host ?? undefined
+  const { name } = placeOf(readCharter(charter).founders, host)
+  return runPriest(values, name, async (own) => {
+    const { environment: _, ...options } = await optionsOf(values)
+    return prepareServing({
+      ...options,
+      ...own,
+      charter,
+      host,
+      dir: values.dir,
+      at: values.at ?? [],
+      allowPlain: values['allow-plain'],
+      allowOrigins: values['allow-origin'],
+      certificateLifetimeMs: values['certificate-lifetime'] ?? undefined,
+      files: {
+        secret: values['secret-file'] ?? undefined,
+        acceptSecrets: values['accept-secrets'] ?? undefined,
+        rights: values.rights ?? undefined,
+        cert: values['tls-cert'] ?? undefined,
+        key: values['tls-key'] ?? undefined,
+        ca: values['tls-ca'] ?? undefined,
+      },
+    })
+  })
+}

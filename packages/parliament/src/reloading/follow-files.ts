@@ -1,0 +1,16 @@
+import type { Log, Priest } from '@paxon/priest'
+import type { TlsFiles } from './certificates.js'
+import type { Reread } from './reread.js'
+import type { SecretFiles } from './secrets.js'
+
+/** Gives a priest its secrets and certificates whenever their files change, until it has ended. */
+export function followFiles(priest: Priest, log: Log, secrets: Reread<SecretFiles> | null, tlsFiles: TlsFiles): void {
+  const stops = [
+    secrets?.follow(log, (files) => priest.setSecrets(files.secrets)),
+    tlsFiles.follow(log, (certificates) => priest.setTls(certificates)),
+  ]
+  const end = () => {
+    for (const stop of stops) stop?.()
+  }
+  priest.done.then(end, end)
+}

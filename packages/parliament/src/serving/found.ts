@@ -1,0 +1,187 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { addressesFrom } from '@paxon/citizen'
+import { type Access, commandGod, type PriestAnswer } from '@paxon/god'
+import { checkOptionsOf, type OptionNames, TlsNetwork, type TlsTrust } from '@paxon/messenger'
+import { badRequest, checkMs, nameValue, ParliamentError, roundTripFrom, stretch } from '@paxon/wire'
+import { readCharter } from '../charter/charter.js'
+import type { Founder } from '../charter/hosts.js'
+import { askStatus, statusIn } from '../commands/ask-all-priests.js'
+import { examine } from '../commands/health.js'
+import { timesOf } from '../scaled-timeouts.js'
+import { godEnvironment } from '../settings/god.js'
+import { countdown } from '../settings/shared-flags.js'
+import { charterError } from './start-checks.js'
+
+/** The options of {@link found}. */
+export interface FoundOptions {
+  /** The folder that `parliament init` has written. */
+  readonly charter: string
+  /** Addresses of more priests that may have a parliament already. Nothing is founded unless all of them answer. */
+  readonly at?: string | readonly string[] | undefined
+  /** The authorities to trust; default: those of the charter. */
+  readonly tls?: TlsTrust | undefined
+  /** How long to wait for the founders, and for the parliament to be healthy; default 60,000. */
+  readonly deadlineMs?: number | undefined
+  /** The longest round trip to expect, in ms; default 300. */
+  readonly roundTripMs?: number | undefined
+  /** It is told what is waited for, whenever that changes. */
+  readonly onWaiting?: ((text: string) => void) | undefined
+}
+
+const OPTIONS: OptionNames<FoundOptions> = {
+  charter: true,
+  at: 'rare',
+  tls: 'rare',
+  deadlineMs: true,
+  roundTripMs: 'rare',
+  onWaiting: true,
+}
+
+/** What {@link found} has found. */
+export interface Founded {
+  /** The id of the parliament. */
+  readonly parliament: string
+  /** False if a priest had it already when it was first asked. */
+  readonly isNew: boolean
+  /** What `parliament health` says of it. */
+  readonly text: string
+}
+
+export const FOUND_MS = 60_000
+const DEADLINE_MS_MAX = 2 ** 31 - 1
+const PAUSE_MS = 250
+
+/**
+ * Founds the parliament of a charter, as `parliament found` does, and resolves when it is healthy. All founders must
+ * run, with empty folders. If one of them has a parliament, nothing is founded. Call it once, and never at each start:
+ * after a loss of all disks that would give an empty parliament, and no error.
+ * @throws ParliamentError `UNREACHABLE`: a founder is missing, and nothing was founded
+ * @throws ParliamentError `USAGE`: the priests have another charter, different laws, or folders that are not empty
+ * @throws ParliamentError `NO_MAJORITY`: there is a parliament, and it is not healthy
+ * @throws ParliamentError `OUTCOME_UNKNOWN`: the founding was interrupted, and the next call finishes it
+ */
+export async function found(options: FoundOptions): Promise<Founded> {
+  checkOptionsOf('found', options, OPTIONS)
+  const { charter: folder, deadlineMs = stretch(FOUND_MS, options.roundTripMs), onWaiting } = options
+  if (typeof folder !== 'string') throw badRequest(`charter is ${nameValue(folder)}: give the path of its folder.`)
+  checkMs('deadlineMs', deadlineMs, DEADLINE_MS_MAX)
+  const { statusMs } = timesOf({ 'round-trip': roundTripFrom(options.roundTripMs) })
+  const { founders, secret, authorities } = readCharter(folder)
+  const given = [options.at ?? []].flat()
+  const at = given.length === 0 ? [] : addressesFrom(given).map((url) => url.replace(/^ws:/, 'wss:'))
+  const tls = { ca: options.tls?.ca ?? authorities }
+  const environment = godEnvironment()
+  const access = { ...environment, network: new TlsNetwork(environment.network, tls, environment), secret }
+  const leftMs = countdown(deadlineMs)
+  const urls = [...new Set([...at, ...founders.map(({ url }) => url)])]
+  let isNew = false
+  let told = ''
+  for (;;) {
+    // A round is not cut short by the deadline, since it would then blame priests that are well.
+    const answers = await askAll(urls, access, statusMs)
+    const parliaments = [...new Set(answers.flatMap(({ welcome }) => welcome?.parliament ?? []))]
+    const [parliament, second] = parliaments
+    let obstacle: ParliamentError | null
+    if (second !== undefined) throw twoParliaments(answers)
+    if (parliament === undefined) {
+      obstacle = missingIn(answers, founders, at)
+      obstacle ??= await askGod(answers, founders, { ...access, tls }, Math.max(leftMs(), statusMs))
+      isNew ||= obstacle === null || obstacle.code === 'OUTCOME_UNKNOWN'
+    } else {
+      const reached = answers.filter(({ welcome }) => welcome?.parliament === parliament).map(({ url }) => url)
+      const addresses = { urls: reached, names: new Map(), guessed: false, folder: null, parliament }
+      const { health, text } = await examine(addresses, access, countdown(statusMs))
+      if (health === 'healthy') return { parliament, isNew, text }
+      const what = isNew ? 'was founded' : 'exists, so nothing was founded'
+      obstacle = new ParliamentError('NO_MAJORITY', `parliament ${parliament} ${what}, but it is ${text}`)
+    }
+    if (obstacle !== null && leftMs() <= PAUSE_MS) throw lastWord(obstacle, isNew)
+    // A new parliament needs a moment to elect its president, which is nothing to tell of.
+    const isExpected = isNew && parliament !== undefined
+    if (obstacle !== null && !isExpected && obstacle.message !== told) onWaiting?.(obstacle.message)
+    told = obstacle?.message ?? ''
+    await sleep(PAUSE_MS)
+  }
+}
+
+type Answer = PriestAnswer & { readonly url: string }
+
+/** Asks these addresses, and those that the priests there know. */
+async function askAll(urls: readonly string[], access: Access, ms: number): Promise<Answer[]> {
+  const ask = async (url: string) => ({ url, ...(await askStatus(url, null, access, countdown(ms))) })
+  const first = await Promise.all(urls.map(ask))
+  if (first.some(({ welcome }) => welcome?.parliament != null)) return first
+  const known = new Set(first.flatMap(({ welcome }) => Object.values(welcome?.priests ?? {})))
+  return [...first, ...(await Promise.all([...known].filter((url) => !urls.includes(url)).map(ask)))]
+}
+
+/**
+ * Why nothing can be founded yet; null if it can.
+ * @throws ParliamentError USAGE where waiting does not help
+ */
+function missingIn(answers: readonly Answer[], founders: readonly Founder[], at: readonly string[]) {
+  const isThere = (name: string) => answers.some((answer) => statusIn(answer)?.name === name)
+  const silent = answers.filter((answer) => at.includes(answer.url) && statusIn(answer) === null)
+  const missing = founders.filter(({ name }) => !isThere(name))
+  const awaited = new Map([
+    ...silent.map(({ url }) => [url, url] as const),
+    ...missing.map(({ name, url }) => [url, `${name} at ${url}`] as const),
+  ])
+  for (const answer of answers) {
+    const error = awaited.has(answer.url) ? charterError(answer.url, answer) : null
+    if (error !== null) throw error
+    // It may have the ledger of a parliament, and does not know yet.
+    if (statusIn(answer)?.state === 'catching up' || answer.isAbsent) awaited.set(answer.url, answer.url)
+  }
+  return awaited.size === 0
+    ? null
+    : new ParliamentError('UNREACHABLE', `waiting for ${[...awaited.values()].join(', ')}`)
+}
+
+/**
+ * Lets the god of the first founder found. Every command chooses the same one, but others would do no harm: a founding
+ * is a ballot like any other.
+ * @returns what is worth another try; null when there is a parliament
+ */
+async function askGod(
+  answers: readonly Answer[],
+  founders: readonly Founder[],
+  access: Access & { readonly tls: TlsTrust },
+  deadlineMs: number,
+): Promise<ParliamentError | null> {
+  const names = founders.map(({ name }) => name)
+  const url = answers.find((answer) => statusIn(answer)?.name === names[0])?.url ?? ''
+  try {
+    await commandGod({ ...access, network: godEnvironment().network, url, command: 'found', names, deadlineMs })
+    return null
+  } catch (error) {
+    if (!(error instanceof ParliamentError)) throw error
+    if (error.code === 'OUTCOME_UNKNOWN') return error
+    if (error.code === 'UNREACHABLE')
+      return new ParliamentError('UNREACHABLE', `waiting for ${names[0]}: ${error.message}`)
+    throw new ParliamentError('USAGE', `${names[0]} founds nothing: ${error.message}`)
+  }
+}
+
+function lastWord({ code, message }: ParliamentError, mayHaveBegun: boolean): ParliamentError {
+  if (code === 'NO_MAJORITY') return new ParliamentError(code, `${message}: see "parliament status"`)
+  if (mayHaveBegun)
+    return new ParliamentError(
+      'OUTCOME_UNKNOWN',
+      `the founding was interrupted (${message}): run "parliament found" again, which finishes it`,
+    )
+  return new ParliamentError(
+    code,
+    `nothing was founded, since all founders must take part, and time ran out while ${message}: see that "parliament serve" runs there and can be reached, and try again`,
+  )
+}
+
+function twoParliaments(answers: readonly Answer[]): ParliamentError {
+  const all = answers.flatMap(({ url, welcome }) =>
+    welcome?.parliament == null ? [] : `${welcome.parliament} at ${url}`,
+  )
+  return new ParliamentError(
+    'WRONG_PARLIAMENT',
+    `nothing was founded, since the priests belong to different parliaments (${all.join(', ')}): start each with the right folder`,
+  )
+}

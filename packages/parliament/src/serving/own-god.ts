@@ -1,0 +1,48 @@
+import { chamberPages, God } from '@paxon/god'
+import { withTls } from '@paxon/messenger'
+import type { Log, OwnGod } from '@paxon/priest'
+import type { Name } from '@paxon/synod'
+import { chamberSite } from '../settings/chamber-site.js'
+
+interface OwnGodOptions {
+  readonly founders: readonly Name[]
+  /** Where citizens find this priest, and browsers the chamber. */
+  readonly url: string
+  /** The origins of other web pages that may connect. */
+  readonly allowOrigins: readonly string[]
+  readonly roundTripMs: number | undefined
+  readonly log: Log | undefined
+}
+
+const originOf = (url: string): string => new URL(withTls(url).replace(/^wss:/, 'https:')).origin
+
+/** The god at the port of a priest of `serve`, and the chamber page. */
+export function ownGod({ founders, url, allowOrigins, roundTripMs, log }: OwnGodOptions) {
+  const logger = log && quieter(log)
+  const god = new God({ names: founders, foundsOnCommand: true, isCautious: true, roundTripMs, logger })
+  const site = chamberSite()
+  let priests: { name: string; url: string }[] = []
+  /** The page of each priest connects to all others, so this list changes with their addresses. */
+  const origins = [...allowOrigins]
+  const facts = () => ({ priests, hasSecret: true, changes: [] })
+  const change = () => Promise.resolve()
+  const pages = site && chamberPages({ site, token: null, origin: () => originOf(url), facts, change })
+  const door: OwnGod = {
+    door: god.door,
+    onGet: (path) => (pages ? pages.onGet(path) : null),
+    onAddresses: (urls) => {
+      priests = [...urls].sort().map(([name, address]) => ({ name, url: withTls(address) }))
+      origins.splice(0, origins.length, ...allowOrigins, ...priests.map((priest) => originOf(priest.url)))
+    },
+  }
+  return { god, door, origins }
+}
+
+/** The priest logs who comes and goes, and what was founded. Its lines have its own name as `priest`. */
+function quieter(log: Log) {
+  const at =
+    (level: 'debug' | 'warn' | 'error') =>
+    ({ priest: peer, ...fields }: Readonly<Record<string, unknown>>, text: string) =>
+      log[level]({ ...fields, peer }, peer === undefined || level !== 'debug' ? `god: ${text}` : `god: ${peer} ${text}`)
+  return { info: log.isLevelEnabled?.('debug') ? at('debug') : () => {}, warn: at('warn'), error: at('error') }
+}

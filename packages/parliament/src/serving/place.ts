@@ -1,0 +1,56 @@
+import { isIP } from 'node:net'
+import { hostname, networkInterfaces } from 'node:os'
+import { hideCredentials, ParliamentError, quoted } from '@paxon/wire'
+import { type Founder, founderAt, type Host, hostFrom, hostText } from '../charter/hosts.js'
+
+/** How a machine knows itself. */
+export interface Machine {
+  readonly name: string
+  readonly addresses: readonly string[]
+}
+
+const thisMachine = (): Machine => ({
+  name: hostname().toLowerCase(),
+  addresses: Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+})
+
+/**
+ * The name of the priest that is to run here, and where others dial it.
+ * @param host `HOST[:PORT]` of a founder, `NAME=HOST[:PORT]` of any priest, or nothing if the machine tells
+ * @throws ParliamentError USAGE
+ */
+export function placeOf(founders: readonly Founder[], host: string | undefined, machine?: Machine): Founder {
+  const given = host === undefined ? null : hostOrRefuse(host)
+  const fitting = given === null ? foundersOn(machine ?? thisMachine(), founders) : founders.filter(fits(given))
+  const [only, second] = fitting
+  if (only !== undefined && second === undefined) return only
+  if (given?.name != null) return founderAt(given.name, given)
+  const hosts = (only === undefined ? founders : fitting).map((each) => hostText(each, founders)).join(', ')
+  const here = host ?? 'this machine'
+  throw new ParliamentError(
+    'USAGE',
+    only === undefined
+      ? `the charter does not name ${here}: give one of ${hosts} as the option \`host\`, or a new name with its host, such as delta=${host ?? 'd.example.org'}`
+      : `the charter has several priests on ${here}: give one of ${hosts} as the option \`host\``,
+  )
+}
+
+const fits =
+  ({ name, host, port }: Host) =>
+  (founder: Founder): boolean =>
+    founder.host === host && founder.port === (port ?? founder.port) && founder.name === (name ?? founder.name)
+
+/** A machine often knows only the first part of its name, as a pod does. */
+const foundersOn = ({ name, addresses }: Machine, founders: readonly Founder[]): Founder[] =>
+  founders.filter(({ host }) =>
+    isIP(host) === 0 ? host === 'localhost' || `${host}.`.startsWith(`${name}.`) : addresses.includes(host),
+  )
+
+function hostOrRefuse(text: string): Host {
+  try {
+    return hostFrom(text)
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    throw new ParliamentError('USAGE', `${quoted(hideCredentials(text))} is no host: ${error.message}`)
+  }
+}

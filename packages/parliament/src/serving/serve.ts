@@ -1,0 +1,192 @@
+import { join } from 'node:path'
+import { addressesFrom, Citizen } from '@paxon/citizen'
+import { httpDoor } from '@paxon/http'
+import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
+import { nodeEnvironment, PRIEST_OPTIONS, Priest, type PriestOptions, silentLog } from '@paxon/priest'
+import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
+import { type Charter, readCharter } from '../charter/charter.js'
+import { ownCertificate } from '../charter/own-certificate.js'
+import { type TlsFiles, tlsFilesFrom } from '../reloading/certificates.js'
+import { followFiles } from '../reloading/follow-files.js'
+import { readSecrets } from '../reloading/secrets.js'
+import { godEnvironment } from '../settings/god.js'
+import { ownGod } from './own-god.js'
+import { placeOf } from './place.js'
+import { addressTaken, isEmpty, refuseWrongFolder, refuseWrongPlace, watchingOwnAddress } from './start-checks.js'
+
+/** The options of a `Priest` that the charter and the host decide. */
+const DECIDED = [
+  'name',
+  'advertise',
+  'secret',
+  'acceptSecrets',
+  'rights',
+  'tls',
+  'insecure',
+  'http',
+  'environment',
+  'ownGod',
+] as const
+
+/** The options of {@link serve}. It also takes those of a `Priest` that a charter leaves open, such as `law` and `log`. */
+export interface ServeOptions extends Omit<PriestOptions, (typeof DECIDED)[number] | 'dir' | 'listen'> {
+  /** The folder that `parliament init` has written. Its secret, rights and authority are read again every 2 s. */
+  readonly charter: string
+  /**
+   * What others dial: the host of a founder, or `delta=d.example.org` for a machine that the charter does not name.
+   * Default: the founder that has this machine's name or one of its addresses.
+   */
+  readonly host?: string | undefined
+  /** A folder for this priest alone, whose ledger is in `DIR/NAME/ledger`. Default: `./data` */
+  readonly dir?: string | undefined
+  /** Default: the host's port at all addresses, or only at the host if that is one of loopback. */
+  readonly listen?: PriestOptions['listen']
+  /** Addresses of priests, for a newcomer that finds none at those of the founders. */
+  readonly at?: string | readonly string[] | undefined
+  /** Accept connections without TLS too, while a parliament that has none changes over. */
+  readonly allowPlain?: boolean | undefined
+  /** The origins of web pages, `https://host`, that may connect as citizens. */
+  readonly allowOrigins?: readonly string[] | undefined
+  /** How long its own certificates last; default 90 days. It issues the next after a third of that. */
+  readonly certificateLifetimeMs?: number | undefined
+  /**
+   * Paths to read in place of the charter's files. With `cert` and `key` it issues no certificate itself, and `ca` or
+   * the charter's `ca.crt` must have their authority. `acceptSecrets` is a folder.
+   */
+  readonly files?:
+    | { readonly [File in 'cert' | 'key' | 'ca' | 'secret' | 'acceptSecrets' | 'rights']?: string | undefined }
+    | undefined
+}
+
+const OPTIONS: OptionNames = {
+  ...Object.fromEntries(Object.entries(PRIEST_OPTIONS).filter(([name]) => !DECIDED.some((each) => each === name))),
+  charter: true,
+  host: true,
+  dir: true,
+  at: 'rare',
+  allowPlain: true,
+  allowOrigins: true,
+  certificateLifetimeMs: true,
+  files: 'rare',
+}
+
+export const DATA = './data'
+
+/** A priest that {@link serve} has started. */
+export interface Serving {
+  /** The priest itself, with its `name`, `status()` and `metrics()`. */
+  readonly priest: Priest
+  /** A client with all rights, which reaches this priest without a socket. Its calls fail once the priest has left. */
+  readonly citizen: Citizen
+  /** Resolves when the priest has left, and rejects when it had to stop. */
+  readonly done: Promise<void>
+  /** Waits until the priest has a vote and has caught up, as {@link Priest.ready} does. */
+  ready(options?: { readonly deadlineMs?: number | undefined }): Promise<void>
+  /** Closes the citizen and leaves in order, as {@link Priest.leave} does. */
+  leave(options?: { readonly all?: boolean | undefined }): Promise<void>
+}
+
+/**
+ * Runs a priest of a charter inside a program, as `parliament serve` does: with TLS, HTTP and the chamber at one port.
+ * Resolves when it listens. It never founds a parliament: `found` does that, once.
+ * @throws ParliamentError `USAGE`: the charter, the host or the folder is wrong, or another process has the address
+ * @throws ParliamentError as {@link Priest.enter}
+ */
+export async function serve(options: ServeOptions): Promise<Serving> {
+  const { priest, enter, done, failure } = await prepareServing(options)
+  await enter()
+  const citizen = new Citizen({ at: priest })
+  const close = () => citizen.close()
+  done.then(close, close)
+  return {
+    priest,
+    citizen,
+    done,
+    ready: (how) => priest.ready(how).catch((error) => Promise.reject(failure() ?? error)),
+    leave: async (how) => {
+      close()
+      await priest.leave(how)
+    },
+  }
+}
+
+/** Reads and checks everything, and makes the priest. Nothing is written, and nothing runs, until `enter` is called. */
+export async function prepareServing(options: ServeOptions) {
+  checkOptionsOf('serve', options, OPTIONS)
+  const { charter: folder, host, dir = DATA, allowOrigins = [], files = {}, log = silentLog, roundTripMs } = options
+  for (const [name, text] of Object.entries({ charter: folder, host: host ?? '', dir }))
+    if (typeof text !== 'string') throw badRequest(`${name} is ${nameValue(text)}: give a text.`)
+  const allowPlain = options.allowPlain === true
+  const charter = readCharter(folder)
+  const me = placeOf(charter.founders, host)
+  refuseWrongFolder(dir, me.name, allowPlain)
+  // A priest that requires TLS makes wss:// of it. Until then others may have no TLS, or not know the authority.
+  const advertise = me.url.replace('wss:', 'ws:')
+  const { advertiseCitizens = advertise } = options
+  const secrets = await readSecrets({
+    'secret-file': files.secret ?? charter.files.secret,
+    'accept-secrets': files.acceptSecrets ?? null,
+    rights: files.rights ?? charter.files.rights,
+    law: options.law === undefined ? null : 'its own',
+    charter: folder,
+  })
+  const tlsFiles = await certificatesOf(charter, [advertise, ...addressesFrom([advertiseCitizens])], options)
+
+  // While some priests have no TLS they have no god either, and the ledger says where they are.
+  const founders = allowPlain ? [] : charter.founders.map(({ url }) => url)
+  const at = [options.at ?? []].flat()
+  const urls = [...new Set([...founders, ...(at.length === 0 ? [] : addressesFrom(at))])].filter(
+    (url) => url !== me.url,
+  )
+  const environment = godEnvironment()
+  const network = new TlsNetwork(environment.network, tlsFiles.tls, environment)
+  const access = { ...environment, network, secret: secrets?.value.secrets.secret }
+  await refuseWrongPlace({ me, urls, isNew: () => isEmpty(join(dir, me.name)), access, roundTripMs })
+
+  const names = charter.founders.map(({ name }) => name)
+  const { god, door, origins } = ownGod({ founders: names, url: advertiseCitizens, allowOrigins, roundTripMs, log })
+  let failure: ParliamentError | null = null
+  const watched = watchingOwnAddress(new WebSocketNetwork({ allowOrigins: origins }), me.url, () => {
+    failure = addressTaken(me)
+    priest.leave().catch(() => {})
+  })
+  const priest = new Priest({
+    ...Object.fromEntries(Object.entries(options).filter(([name]) => name in PRIEST_OPTIONS && name in OPTIONS)),
+    ...secrets?.value.secrets,
+    name: me.name,
+    dir,
+    listen: options.listen ?? { host: isLoopback(me.host) ? me.host : '::', port: me.port },
+    advertise,
+    advertiseCitizens,
+    god: [advertise, ...urls, ...[options.god ?? []].flat()],
+    tls: tlsFiles.tls,
+    http: httpDoor,
+    environment: nodeEnvironment(watched),
+    ownGod: door,
+  })
+  const done = priest.done.then(() => (failure === null ? undefined : Promise.reject(failure)))
+  done.catch(() => {})
+  const enter = () => {
+    const end = () => god.close()
+    god.begin()
+    done.then(end, end)
+    followFiles(priest, log, secrets, tlsFiles)
+    return priest.enter()
+  }
+  return { priest, enter, done, failure: () => failure }
+}
+
+function certificatesOf(charter: Charter, urls: readonly string[], options: ServeOptions): Promise<TlsFiles> {
+  const { allowPlain = false, certificateLifetimeMs: lifetimeMs, files: { cert = null, key = null, ca } = {} } = options
+  if (cert !== null || key !== null)
+    return tlsFilesFrom({
+      'tls-cert': cert,
+      'tls-key': key,
+      'tls-ca': ca ?? charter.files.ca,
+      'allow-plain': allowPlain,
+    })
+  if (ca !== undefined)
+    throw new ParliamentError('USAGE', `without a certificate from elsewhere, add the authority to ${charter.files.ca}`)
+  const hosts = urls.map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ''))
+  return ownCertificate({ charter: charter.dir, hosts, allowPlain, lifetimeMs })
+}

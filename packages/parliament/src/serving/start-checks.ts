@@ -1,0 +1,143 @@
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { type Access, askPriest, type PriestAnswer } from '@paxon/god'
+import { NodeDisk, readLedger } from '@paxon/ledger'
+import { type Network, withTls } from '@paxon/messenger'
+import { isName } from '@paxon/synod'
+import { ParliamentError, stretch } from '@paxon/wire'
+import type { Founder } from '../charter/hosts.js'
+import { statusIn } from '../commands/ask-all-priests.js'
+import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
+import { countdown } from '../settings/shared-flags.js'
+
+// What `serve` makes sure of before it writes anything. A priest with an empty folder is given the seat of its name,
+// or takes part in a founding, so a wrong folder, host or charter would do harm.
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
+
+/** A folder that cannot be listed is reported when the priest opens its ledger. */
+function namesIn(folder: string): string[] {
+  try {
+    return readdirSync(folder)
+  } catch {
+    return []
+  }
+}
+
+const hasPages = (folder: string): boolean => namesIn(join(folder, 'ledger')).some((name) => name.endsWith('.page'))
+
+/** Whether a priest's folder has nothing of any parliament. A start that found none leaves it so. It reads the ledger. */
+export function isEmpty(folder: string): boolean {
+  const reading = hasPages(folder) ? readLedger(new NodeDisk(), folder) : null
+  if (reading === null) return true
+  const { parliament, doubt, durableState } = reading
+  return [parliament, doubt, durableState.doubted, durableState.foundingVote].every((trace) => trace === null)
+}
+
+/** @throws ParliamentError USAGE if this priest's folder is empty, and the user has probably meant another */
+export function refuseWrongFolder(dir: string, name: string, allowPlain: boolean): void {
+  const own = join(dir, name)
+  const others = namesIn(dir).filter((other) => other !== name && isName(other) && hasPages(join(dir, other)))
+  if ((others.length === 0 && !hasPages(dir) && !allowPlain) || !isEmpty(own)) return
+  const other = others.find((each) => !isEmpty(join(dir, each)))
+  if (other !== undefined)
+    throw usage(
+      `${own} is empty, and beside it is the ledger of ${other}: start ${other} here with the option \`host\`, restore a backup for the charter's names, or give ${name} a folder of its own with the option \`dir\``,
+    )
+  if (hasPages(dir)) throw usage(`${dir} is the folder of one priest: give the one above it as the option \`dir\``)
+  if (allowPlain)
+    throw usage(
+      `${own} is empty, and only a priest that ran without TLS may go on without it: give its folder as the option \`dir\`, or leave out the option \`allowPlain\``,
+    )
+}
+
+/** An address that says nothing delays the start by so long. */
+const ANSWER_MS = 1_000
+
+interface Neighbours {
+  readonly me: Founder
+  /** Where the other priests may be. */
+  readonly urls: readonly string[]
+  /** Whether one priest with another charter is reason enough, if none has this one. */
+  readonly isNew: () => boolean
+  readonly access: Access
+  readonly roundTripMs: number | undefined
+}
+
+/** @throws ParliamentError USAGE if another process has this priest's address or name, or the others another charter */
+export async function refuseWrongPlace({ me, urls, isNew, access, roundTripMs }: Neighbours): Promise<void> {
+  const ask = async (url: string) => {
+    const leftMs = countdown(stretch(ANSWER_MS, roundTripMs, STATUS_ROUND_TRIPS))
+    return { url, ...(await askPriest(url, access, { request: { type: 'status', id: 1 }, leftMs })) }
+  }
+  // It becomes wss:// where TLS is required. Otherwise a priest without TLS may be there.
+  const [own, ...others] = await Promise.all([ask(me.url.replace('wss:', 'ws:')), ...urls.map(ask)])
+  if (own.welcome !== null || own.isAbsent || own.secretError !== null) throw addressTaken(me)
+  const known = others
+    .flatMap(({ welcome }) => welcome?.priests[me.name] ?? [])
+    .filter((url) => withTls(url) !== me.url)
+  const twin = [...others, ...(await Promise.all([...new Set(known)].map(ask)))].find(
+    (answer) => statusIn(answer)?.name === me.name,
+  )
+  if (twin !== undefined)
+    throw usage(
+      `${me.name} runs at ${twin.url} already: end that one, or give this one its own name in the option \`host\``,
+    )
+  const [first, ...more] = others.filter((answer) => refusalIn(answer) !== null)
+  if (first === undefined || others.some(({ welcome, isAbsent }) => welcome !== null || isAbsent)) return
+  // A priest that has a parliament must start although the address of a former founder is now another's.
+  if (more.length + 1 === others.length || isNew()) throw otherCharter(first.url, first)
+}
+
+const refusalIn = ({ secretError, tlsError }: PriestAnswer): string | null => secretError ?? tlsError ?? null
+
+/** @returns null unless the answer shows another secret or a failure of TLS */
+export const charterError = (url: string, answer: PriestAnswer): ParliamentError | null =>
+  refusalIn(answer) === null ? null : otherCharter(url, answer)
+
+function otherCharter(url: string, { tlsError }: PriestAnswer): ParliamentError {
+  if (tlsError !== undefined && !tlsError.includes('unknown authority')) return usage(`cannot connect to ${tlsError}`)
+  const what = tlsError === undefined ? 'secret' : 'authority'
+  return usage(
+    `the priest at ${url} has another ${what}, so this is not the charter of its parliament: use a copy of the same charter everywhere`,
+  )
+}
+
+export const addressTaken = ({ name, url }: Founder): ParliamentError =>
+  usage(
+    `another process answers at ${url}, the address of ${name}: end that one, or give this machine's own address as the option \`host\``,
+  )
+
+/**
+ * A network that notices when the priest's dial to its own god ends at another process. That happens with the host of
+ * another machine, if that machine starts later than this one.
+ */
+export function watchingOwnAddress(inner: Network, url: string, onOther: () => void): Network {
+  let dialled: { readonly nonce: string | undefined; hasArrived: boolean } = { nonce: undefined, hasArrived: false }
+  return {
+    dial(options, done) {
+      if (options.door !== 'god' || withTls(options.url) !== url) return inner.dial(options, done)
+      const dial = { nonce: options.nonce, hasArrived: false }
+      dialled = dial
+      return inner.dial(options, (connection, failure) => {
+        done(connection, failure)
+        if (connection !== null && !dial.hasArrived) onOther()
+      })
+    },
+    listen(options, done) {
+      const { god } = options.doors
+      if (god === undefined) return inner.listen(options, done)
+      const watched: typeof god = {
+        maxFrameBytes: god.maxFrameBytes,
+        maxConnections: god.maxConnections,
+        admits: (address) => god.admits?.(address) !== false,
+        onEnded: (connection) => god.onEnded?.(connection),
+        onConnection: (connection) => {
+          if (connection.nonce === dialled.nonce) dialled.hasArrived = true
+          god.onConnection(connection)
+        },
+      }
+      inner.listen({ ...options, doors: { ...options.doors, god: watched } }, done)
+    },
+  }
+}
