@@ -109,7 +109,7 @@ export function* auditProse(report: AuditReport): Generator<string> {
     } else if (!isRollKnown && NEED_ROLL.includes(check) && !broken.has(check))
       yield `  – ${check}: not checked, since the roll is not known`
     else if (check === 'held by a majority' && report.unknownHolders > 0 && !broken.has(check))
-      yield `  – held by a majority: unknown for ${report.unknownHolders} of ${Math.max(checked.decrees, report.unknownHolders)} decrees, since some ledgers are missing, damaged or cut, and those that hold them are no majority`
+      yield `  – held by a majority: unknown for ${report.unknownHolders} of ${Math.max(checked.decrees, report.unknownHolders)} decrees, since ${lackOf(report)}, and those that hold them are no majority`
     else if (!broken.has(check)) yield `  ✓ ${check}: ${MEANINGS[check](rangeOf(report), report)}`
   }
   for (const violation of violations) yield* violationProse(violation)
@@ -118,12 +118,22 @@ export function* auditProse(report: AuditReport): Generator<string> {
 
 const NEED_ROLL: readonly Check[] = ['no gaps', 'B1', 'B2', 'B3', 'held by a majority', 'exactly once', 'invariant']
 
-function* rollsProse({ rolls, membership }: AuditReport): Generator<string> {
+function* rollsProse({ rolls, membership, priests }: AuditReport): Generator<string> {
   if (rolls.some(({ from }) => from > 1)) {
     yield 'The roll has changed, and each decree is checked against its own:'
-    for (const roll of rolls) yield `  ${rollProse(roll)}`
+    const isReplaced = (seat: RollSeat) =>
+      priests.some(({ name, seat: place }) => name === seat.name && place === 'present')
+    for (const roll of rolls) yield `  ${rollProse(roll, roll.missing.filter(isReplaced))}`
   }
   if (membership !== null) yield* changeProse(membership)
+}
+
+/** Why the ledgers do not show everything. That those of earlier rolls are gone is no fault. */
+function lackOf({ missing, unread, priests, rolls }: AuditReport): string {
+  const isSound = priests.every(({ findings, keptFrom }) => findings.length === 0 && keptFrom === 1)
+  return isSound && missing.length + unread.length === 0 && rolls.some((roll) => roll.missing.length > 0)
+    ? 'some ledgers of earlier rolls were replaced or removed, as is usual'
+    : 'some ledgers are missing, damaged or cut'
 }
 
 /** The checked decrees for which the ledgers here do not have the votes of a majority. */
@@ -165,10 +175,10 @@ const MEANINGS: Readonly<Record<Check, (range: string, report: AuditReport) => s
   B2: () => 'the quorums of any two ballots have a priest in common',
   B3: () => 'every ballot has the decree of the latest ballot that its quorum had voted in',
   'never back': () => 'no priest took back a promise, a vote or a ballot of its own',
-  'held by a majority': (_, { rolls }) =>
-    unknownVotersOf(rolls) === 0
+  'held by a majority': (_, report) =>
+    unknownVotersOf(report.rolls) === 0
       ? 'a majority voted for each decree that passed, and holds it'
-      : `a majority holds each decree that passed; whether one voted for it is unknown for ${unknownVotersOf(rolls)}, since some ledgers are missing, damaged or cut`,
+      : `a majority holds each decree that passed; whether one voted for it is unknown for ${unknownVotersOf(report.rolls)}, since ${lackOf(report)}`,
   'exactly once': () => 'no petition was carried out twice',
   invariant: (_, report) =>
     `${report.isInvariantByBooks ? 'I1 to I5 and I7' : 'I1, I2 and I3'} of the appendix hold for ${report.invariantNumbers} decree numbers`,

@@ -50,12 +50,21 @@ export function seatOf(priest: AuditedPriest, decrees: PassedDecrees | null): 'p
   return priest.birth !== null && decrees.hadSeat(priest.birth) ? 'former' : 'none'
 }
 
-export function rollProse({ from, to, seats, missing, decrees, withMajority }: RollReport): string {
+/** @param replaced the seats whose priest is here, with a later ledger than the one that had the seat */
+export function rollProse(report: RollReport, replaced: readonly RollSeat[]): string {
+  const { from, to, seats, missing, decrees, withMajority } = report
   const roll = `${to === null ? `From decree ${from} on` : `Decrees ${from} to ${to}`}: ${seats.map(seatText).join(', ')}`
-  const absent = missing.length === 0 ? '' : ` Not here: ${missing.map(seatText).join(', ')}.`
+  const named = (what: string, some: readonly RollSeat[]) =>
+    some.length === 0 ? '' : ` ${what}: ${some.map(seatText).join(', ')}.`
+  const gone = missing.filter((seat) => !replaced.includes(seat))
+  const absent = named('Begun anew since, without the votes of that time', replaced) + named('Not here', gone)
   if (decrees === 0) return `${roll}. No passed decree of it was checked.${absent}`
-  const shown = withMajority === decrees ? `all ${decrees}` : `${withMajority} of ${decrees}`
-  return `${roll}. The ledgers have the votes of a majority of it for ${shown} checked decrees.${absent}`
+  const uncounted = withMajority === 0 ? 'them' : `${decrees - withMajority} of them`
+  const votes =
+    withMajority === decrees
+      ? 'each has the votes of a majority'
+      : `too few ledgers are left to count votes for ${uncounted}`
+  return `${roll}. Checked decrees: ${decrees}; ${votes}.${absent}`
 }
 
 /** A sentence about a change of the roll that has not ended; none where there is no such change. */

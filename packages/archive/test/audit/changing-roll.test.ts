@@ -127,7 +127,8 @@ describe('after changes of the roll', () => {
       [0, true],
     ])
     expect(unknownHolders).toBe(rolls[1]?.to)
-    expect(heldLine(report)).toMatch(/^ {2}– /)
+    expect(heldLine(report)).toMatch(/^ {2}– .*earlier rolls/)
+    expect([...auditProse(report)].join('\n')).not.toMatch(/ 0 of |damaged/)
   })
 
   test('the ledgers of removed priests alone show that those of the roll are missing', () => {
