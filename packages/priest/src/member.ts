@@ -225,6 +225,7 @@ export class Member implements LoopListener, MemberFacts {
       onBroken: options.onBroken,
     })
     this.diskSpace = new DiskSpace({ ledger, clock, log, onChange: (full) => this.loop.step({ type: 'Disk', full }) })
+    this.presidentLog = new PresidentLog(log, core)
     this.loop = new PriestLoop({
       me,
       core,
@@ -239,6 +240,7 @@ export class Member implements LoopListener, MemberFacts {
       onEffects: (effects, event, now) => {
         if (this.lawKeeper.level === FIRST_LEVEL) this.raiseFormatBefore(effects)
         protocolLog.stepped(effects, event, now)
+        this.presidentLog.stepped(effects, event)
       },
       onBroken: options.onBroken,
     })
@@ -279,7 +281,6 @@ export class Member implements LoopListener, MemberFacts {
     )
     this.faultLog = new FaultLog(log, clock)
     this.lostLedgerLog = new LostLedgerLog(log, this.core)
-    this.presidentLog = new PresidentLog(log, core)
     this.stallLog = new StallLog(log, ledger, clock.now(), timing.electionMs)
     this.levelReached(executor.level)
     this.lastRoll = { state: this.lawKeeper.roll, isRemoved: this.core.isRemoved }

@@ -204,6 +204,11 @@ export class LegislatorCore {
     return this.context.rolls.current.seats
   }
 
+  /** The last roll that this priest's law has made. It may count only from a later decree on. */
+  get latestRoll(): readonly Seat[] {
+    return this.context.rolls.latest.roll.seats
+  }
+
   /** The roll that decides on a decree which is being proposed. */
   rollOf(number: number): Roll {
     return this.context.rolls.of(number)

@@ -3,12 +3,15 @@ import type { Ledger } from '@paxon/ledger'
 import {
   type Ballot,
   ballotText,
+  type Effects,
+  type Event,
   type Founding,
   isNewLedger,
   isWantedAgain,
   type LegislatorCore,
   type Notice,
   noticeText,
+  type ResignReason,
   sameBallot,
   TIMING,
   whyText,
@@ -51,7 +54,7 @@ export function logMember(log: Log, { parliament }: Founding, core: LegislatorCo
  */
 export class LostLedgerLog {
   private readonly log: Log
-  private readonly core: Pick<LegislatorCore, 'learnerReason' | 'roll' | 'me'>
+  private readonly core: Pick<LegislatorCore, 'learnerReason' | 'latestRoll' | 'me'>
   /** Why it has no vote; null once there is nothing left to tell. */
   private why: string | null
   private isSeatEmpty = false
@@ -68,7 +71,7 @@ export class LostLedgerLog {
     if (why === null) return
     // Under load it may get the vote before it has quite caught up.
     if (core.learnerReason !== null) {
-      this.isSeatEmpty = core.roll.some(({ name }) => name === core.me.name)
+      this.isSeatEmpty = core.latestRoll.some(({ name }) => name === core.me.name)
       if (!knowsRoll) return
     }
     this.why = null
@@ -129,22 +132,36 @@ function unfoundedReason(gods: 'own' | 'reached' | 'unproved' | readonly string[
     : `no god answers at ${gods.join(', ')}: start one there, or start this priest with the right address (--god), and with --round-trip if god is far away`
 }
 
+const HANDOVERS: readonly ResignReason[] = ['it leaves', 'it was asked to hand over', 'it was removed from the roll']
+
 /** Logs each change of the president that this priest follows. Its own presidency is a notice of the core. */
 export class PresidentLog {
   private readonly log: Log
-  private readonly core: Pick<LegislatorCore, 'presidingBallot' | 'presides'>
+  private readonly core: Pick<LegislatorCore, 'presidingBallot' | 'presides' | 'me'>
   private logged: Ballot | null = null
+  /** The last ballot that its president has given up in order. */
+  private resigned: Ballot | null = null
 
   constructor(log: Log, core: PresidentLog['core']) {
     this.log = log
     this.core = core
   }
 
+  /** A president that resigns because of a fault warns of that itself, so its followers need not. */
+  stepped({ notices }: Effects, event: Event): void {
+    const message = event.type === 'Received' && event.from.name !== this.core.me.name ? event.message : null
+    if (message?.type === 'Failed' && sameBallot(message.ballot, this.logged)) this.resigned = message.ballot
+    for (const notice of notices)
+      if (notice.event === 'resigned' && HANDOVERS.includes(notice.why)) this.resigned = notice.ballot
+  }
+
   tick(): void {
     const { presidingBallot: ballot, presides } = this.core
     if (sameBallot(ballot, this.logged)) return
+    const hasResigned = sameBallot(this.resigned, this.logged)
     this.logged = ballot
-    if (ballot === null) this.log.warn({ event: 'hears none' }, 'hears no president')
+    if (ballot === null && hasResigned) this.log.info({ event: 'hears none' }, 'waits for the next president')
+    else if (ballot === null) this.log.warn({ event: 'hears none' }, 'hears no president')
     else if (!presides) {
       const { name } = ballot.by
       const text = ballotText(ballot)

@@ -1,5 +1,5 @@
 import { type Fault, ManualClock } from '@paxon/messenger'
-import { type Ballot, nameOf, noEffects } from '@paxon/synod'
+import { type Ballot, birthOf, nameOf, noEffects } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
 import { Island } from '../../../../testing/priest/island.js'
 import { DecreeDebugLog } from '../../src/logging/decree-debug-log.js'
@@ -98,7 +98,11 @@ describe('stalled', () => {
 
 test('each change of the president is logged once, except when this priest itself presides', () => {
   const own: Ballot = { round: 4, by: { name: nameOf('alpha'), incarnation: 1 } }
-  const core = { presidingBallot: null as Ballot | null, presides: false }
+  const core = {
+    presidingBallot: null as Ballot | null,
+    presides: false,
+    me: { ...own.by, birth: birthOf('a'.repeat(16)) },
+  }
   const hearing = new PresidentLog(log, core)
   for (const [ballot, presides] of [
     [null, false],

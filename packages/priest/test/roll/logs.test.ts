@@ -71,6 +71,19 @@ test('a priest with a seat that has lost its ledger warns of that once', async (
   expect(alarmsOf(gamma)).toMatchObject([{ event: 'learner', level: 'warn' }])
 })
 
+test.each([
+  ['is stopped', (host: Host) => void host.priest.leave(), 'info'],
+  ['is killed', (host: Host) => host.kill(), 'warn'],
+])('a follower that is without a president because that %s logs it at its level', async (_, end, level) => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+  // The election takes long enough to be noticed.
+  island.lose((_from, _to, { type }) => type === 'NextBallot')
+  island.host('beta').lines.length = 0
+  end(island.host('alpha'))
+  await island.until(() => logged(island.host('beta'), 'hears none').length > 0)
+  expect(logged(island.host('beta'), 'hears none')).toMatchObject([{ level }])
+})
+
 test('a newcomer that is slow to catch up does not miss the priests of earlier rolls', async () => {
   const island = await RollIsland.of(['alpha', 'beta'])
   const citizen = island.client('alpha')
