@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { missedBounds, summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
-import { testChamber } from './containers/chamber-test.js'
+import { unexpectedAlarms } from './containers/alarms.js'
+import { testChamber, testLink } from './containers/chamber-test.js'
 import { testAudit, testOnePort, testResume, testSignals } from './containers/compose-tests.js'
 import { testCutLedgers } from './containers/cut-ledgers-test.js'
 import { testKubernetes, testThreeHosts } from './containers/deploy-tests.js'
@@ -19,10 +20,10 @@ import { Random } from './random.js'
 
 /**
  * Runs every command of docs/CONTAINERS.md with a real container engine, and waits for all output that the page
- * promises, while citizens read and write. Decrees must keep passing whenever a majority is up, priests that come back
- * must catch up, and every acknowledged decree must be in every ledger. The other parts are the tests in
- * containers/. The arguments `page`, `story`, `compose` and `deploy` run only these parts. Set BUILD_NETWORK=host if
- * image builds have no network of their own on this machine.
+ * promises, while citizens read and write. No alarm may be unexpected, decrees must keep passing whenever a majority
+ * is up, priests that come back must catch up, and every acknowledged decree must be in every ledger. The other
+ * parts are the tests in containers/. The arguments `page`, `story`, `compose` and `deploy` run only these parts. Set
+ * BUILD_NETWORK=host if image builds have no network of their own on this machine.
  */
 const READY_MS_MAX = 15_000
 const SEEN_MS_MAX = 15_000
@@ -54,9 +55,18 @@ let parliament = null
 let load = null
 /** Ends the commands that run in the background. @type {(() => void)[]} */
 const endBackground = []
+/** @type {import('./containers/alarms.js').Walked[]} */
+const walked = []
 
 /** @param {import('./containers/walkthrough.js').Step} step */
-async function runStep({ title, blocks }) {
+async function runStep(step) {
+  const from = Date.now()
+  await runBlocks(step)
+  walked.push({ step, from, to: Date.now() })
+}
+
+/** @param {import('./containers/walkthrough.js').Step} step */
+async function runBlocks({ title, blocks }) {
   const from = shell.output.length
   console.log(`\n${title}`)
   const stopsMajority = /majority/.test(title)
@@ -93,7 +103,7 @@ async function waitForOutput(line, from) {
   const pattern = patternOf(line)
   const found = () => shell.output.slice(from).find((text) => pattern.test(text))
   await eventually(async () => found() !== undefined, SEEN_MS_MAX, `No output like "${line}" appeared`)
-  console.log(`    ${found()}`)
+  console.log(`    ${found().replace(/secret=\w+/, 'secret=…')}`)
 }
 
 async function testPage() {
@@ -106,7 +116,11 @@ async function testPage() {
   await parliament.allCaughtUp(1, BACK_MS_MAX)
   file = new HistoryFile(join(folder, 'history.jsonl'), { test: 'containers', seed, priests: parliament.names })
   load = new Load(parliament.urls, file, new Random(seed), { pauseMs: LOAD_PAUSE_MS, secret })
+  await testLink(shell.output.find((line) => line.includes('#secret=')))
   for (const step of steps) await runStep(step)
+  const alarms = unexpectedAlarms(shell.output, walked)
+  if (alarms.length > 0) throw new Error(`The page does not lead one to expect these lines:\n${alarms.join('\n')}`)
+  if ((await compose(...WITH_CITIZENS, 'logs')).includes(secret)) throw new Error('A log has the secret.')
   await load.stop()
   // The ledgers must come to rest.
   await compose(...WITH_CITIZENS, 'rm', '--stop', '--force', 'ada', 'bob')

@@ -40,6 +40,19 @@ export async function testChamber(secret) {
   }
 }
 
+/** The link that the page's command has printed opens the living parliament, without a question. */
+export async function testLink(link) {
+  if (BROWSER === undefined) return console.log('  chamber: not opened, because there is no Chromium')
+  const browser = await launchBrowser()
+  try {
+    const page = await browser.newPage()
+    await page.goto(link)
+    await page.locator('#caption', { hasText: /presides in ballot \S+\./ }).waitFor({ timeout: SEEN_MS_MAX })
+  } finally {
+    await browser.close()
+  }
+}
+
 /** Gives the page the secret, and waits until it shows who presides. */
 export async function openChamber(browser, address, secret) {
   const page = await (await browser.newContext()).newPage()

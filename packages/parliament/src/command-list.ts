@@ -133,6 +133,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/token.js')).token,
   },
   {
+    usage: 'chamber',
+    describe: 'print a link that opens the chamber page',
+    load: async () => (await import('./commands/chamber.js')).chamber,
+  },
+  {
     usage: 'status',
     describe: 'show each priest: its role, its president, and how many decrees it has',
     load: async () => (await import('./commands/status.js')).status,

@@ -357,6 +357,39 @@ inBrowser('the live page', isHere, (newPage) => {
     }
   })
 
+  test('the link of `chamber` opens a parliament with a secret, which gets into no log and leaves the address', async () => {
+    const secret = `${'f0'.repeat(16)}+&#%`
+    const guarded = new Island()
+    const file = join(mkdtempSync(join(tmpdir(), 'parliament-secret-')), 'secret')
+    writeFileSync(file, secret)
+    try {
+      await guarded.raise('--secret-file', file, '--log-level', 'debug')
+      const words = [PROGRAM, 'chamber', '--dir', guarded.dir, '--secret-file', file]
+      const link = execFileSync(process.execPath, words, { encoding: 'utf8' }).trim()
+      await page.goto(new URL('/', link).href)
+      await page.locator('#secret', { hasText: 'parliament chamber' }).waitFor()
+      expect(await accessibilityFaults(page)).toEqual([])
+      for (const open of [() => page.goto(link), () => page.reload()]) {
+        await open()
+        await page.locator('#caption', { hasText: 'presides' }).waitFor()
+        expect(page.url()).not.toContain('f0f0')
+      }
+      expect(await accessibilityFaults(page)).toEqual([])
+
+      await guarded.signal('beta', 'SIGSTOP')
+      rmSync(join(guarded.dir, 'beta'), { recursive: true })
+      await guarded.signal('beta', 'SIGKILL')
+      await page.locator('[data-priest="beta.2"] .initial', { hasText: 'β' }).waitFor()
+      expect(readFileSync(join(guarded.dir, 'alpha/log.jsonl'), 'utf8')).not.toContain('f0f0f0')
+      expect(JSON.stringify(guarded.up.logged)).not.toContain('f0f0f0')
+    } finally {
+      guarded.up.kill('SIGTERM')
+      await guarded.up.end()
+      await guarded.remove()
+      rmSync(dirname(file), { recursive: true })
+    }
+  })
+
   test('a secret with limited rights is shown the priests, and only the keys and locks within them', async () => {
     const limited = new Island()
     const dir = mkdtempSync(join(tmpdir(), 'parliament-rights-'))

@@ -1,9 +1,8 @@
-import { hasGod, readIsland, setPresence } from '@paxon/god'
-import { ParliamentError, shellWord } from '@paxon/wire'
+import { setPresence } from '@paxon/god'
 import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
-import { givenGods, godEnvironment, godSettings, tryGodsInTurn } from '../settings/god.js'
+import { givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.js'
 import { secretFrom } from '../settings/shared-flags.js'
 import { priestArgument } from '../settings/value-parsers.js'
 
@@ -29,31 +28,3 @@ const presence = (what: 'absent' | 'present', describe: string) =>
 
 export const absent = presence('absent', 'cut a priest off from other priests and from citizens; only god reaches it')
 export const present = presence('present', 'let an absent priest back in')
-
-/**
- * The address of the god of a folder. Whether it lives is checked first, since the god of another island may use its
- * port by now.
- * @throws ParliamentError USAGE where there is no island; UNREACHABLE where its god does not live
- */
-function godOf(dir: string): string {
-  const island = readIsland(dir)
-  if (island === null)
-    throw new ParliamentError(
-      'USAGE',
-      `there is no parliament in ${dir}: name the folder that it was started in with --dir, or the address of god with --god`,
-    )
-  if (!isGodGone(dir)) return island.god
-  throw new ParliamentError(
-    'UNREACHABLE',
-    `god is not running in ${dir}: start it with "parliament up --dir ${shellWord(dir)}", or name another with --god`,
-  )
-}
-
-function isGodGone(dir: string): boolean {
-  try {
-    return !hasGod(godEnvironment().disk, dir)
-  } catch {
-    // Without write access to the folder this cannot be seen. God may live, so it is asked.
-    return false
-  }
-}

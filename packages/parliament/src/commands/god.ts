@@ -1,14 +1,14 @@
 import { chamberPages, God, ISLAND_PORT, type Pages } from '@paxon/god'
 import { withTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
-import { cleanText, ParliamentError } from '@paxon/wire'
+import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { chamberSite } from '../settings/chamber-site.js'
-import { godEnvironment } from '../settings/god.js'
+import { chamberToken, godEnvironment } from '../settings/god.js'
 import { list, orNull, type Settings, type Values, value } from '../settings/settings.js'
 import { acceptSecrets, insecure, originFrom, refuseExposure, roundTrip, secretFile } from '../settings/shared-flags.js'
 import { tlsSettings } from '../settings/tls.js'
@@ -32,11 +32,7 @@ const settings = {
     'no page',
     'PARLIAMENT_CHAMBER',
   ),
-  'chamber-token': value<string | null>(
-    'whoever opens the page with #token=TOKEN may make priests absent; at least 16 letters and digits',
-    tokenFrom,
-    { env: 'PARLIAMENT_CHAMBER_TOKEN', defaultText: 'nobody may', default: null, isSecret: true },
-  ),
+  'chamber-token': chamberToken,
   'secret-file': secretFile,
   insecure,
   'round-trip': roundTrip,
@@ -45,13 +41,6 @@ const settings = {
   'log-level': logLevel,
   'log-format': stderrLogFormat,
 } satisfies Settings
-
-function tokenFrom(given: string): string {
-  const text = cleanText(given)
-  if (!/^[A-Za-z0-9]{16,}$/.test(text))
-    throw new RangeError('write at least 16 letters and digits, such as openssl rand -hex 16 prints')
-  return text
-}
 
 const requiresTls = (values: Values<typeof settings>): boolean => values['tls-cert'] !== null && !values['allow-plain']
 
@@ -134,6 +123,9 @@ export const god = command({
       const printListening = () => {
         const url = `${requiresTls(values) ? 'wss' : 'ws'}://${hostPortText({ host: listen.host, port: god.port })}`
         print(json, { event: 'listening', god: url }, `god listens at ${url}`)
+        const { chamber } = values
+        if (chamber !== null)
+          log.info({ event: 'chamber', chamber }, `the chamber is at ${chamber}: "parliament chamber" prints its link`)
       }
       god.enter().then(printListening, reject)
     })

@@ -1,10 +1,10 @@
-import { nodeRandomHex } from '@paxon/god'
+import { hasGod, nodeRandomHex, readIsland } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, WebSocketNetwork } from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
+import { cleanText, ParliamentError, shellWord } from '@paxon/wire'
 import { charter } from './charter.js'
 import { islandDir } from './priests.js'
-import { list, type Resolved, type Settings } from './settings.js'
+import { list, type Resolved, type Settings, value } from './settings.js'
 import { countdown, deadline, roundTrip, secretFile } from './shared-flags.js'
 import { tlsCa } from './tls.js'
 import { parliamentUrl } from './url.js'
@@ -68,4 +68,45 @@ export async function tryGodsInTurn(
     }
   }
   throw unreached
+}
+
+/**
+ * The address of the god of a folder. Whether it lives is checked first, since the god of another island may use its
+ * port by now.
+ * @throws ParliamentError USAGE where there is no island; UNREACHABLE where its god does not live
+ */
+export function godOf(dir: string): string {
+  const island = readIsland(dir)
+  if (island === null)
+    throw new ParliamentError(
+      'USAGE',
+      `there is no parliament in ${dir}: name the folder that it was started in with --dir, or the address of god with --god`,
+    )
+  if (!isGodGone(dir)) return island.god
+  throw new ParliamentError(
+    'UNREACHABLE',
+    `god is not running in ${dir}: start it with "parliament up --dir ${shellWord(dir)}", or name another with --god`,
+  )
+}
+
+function isGodGone(dir: string): boolean {
+  try {
+    return !hasGod(godEnvironment().disk, dir)
+  } catch {
+    // Without write access to the folder this cannot be seen. God may live, so it is asked.
+    return false
+  }
+}
+
+export const chamberToken = value<string | null>(
+  'whoever opens the page with #token=TOKEN may make priests absent; at least 16 letters and digits',
+  tokenFrom,
+  { env: 'PARLIAMENT_CHAMBER_TOKEN', defaultText: 'nobody may', default: null, isSecret: true },
+)
+
+function tokenFrom(given: string): string {
+  const text = cleanText(given)
+  if (!/^[A-Za-z0-9]{16,}$/.test(text))
+    throw new RangeError('write at least 16 letters and digits, such as openssl rand -hex 16 prints')
+  return text
 }

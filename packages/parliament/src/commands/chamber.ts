@@ -1,0 +1,65 @@
+import { type IncomingMessage, get as plainGet } from 'node:http'
+import { get as secureGet } from 'node:https'
+import { json as jsonOf } from 'node:stream/consumers'
+import { isLoopback, type TlsOptions } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import { command } from '../define-command.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { tlsFilesFrom } from '../reloading/certificates.js'
+import { chamberToken, givenGods, godOf, godSettings, tryGodsInTurn } from '../settings/god.js'
+import { originFrom, secretFrom } from '../settings/shared-flags.js'
+
+export const chamber = command({
+  usage: 'chamber',
+  describe: 'print a link that opens the chamber page. The link has the secret in it, so give it to nobody',
+  settings: { ...godSettings, 'chamber-token': chamberToken },
+  examples: [['chamber --charter charter', 'the page of the first founder that answers']],
+  run: async ({ values, origins, json }) => {
+    const { secret } = secretFrom(values['secret-file'])
+    const { tls } = await tlsFilesFrom(values)
+    const gods = givenGods({ values, origins }) ?? [godOf(values.dir)]
+    await tryGodsInTurn(gods, values.deadline, async (god, { reachMs }) => {
+      const { origin, hasSecret } = await pageOf(god, tls, reachMs)
+      // Browsers send the part after `#` to no server, so it gets into no log.
+      const fields = new URLSearchParams()
+      if (values['chamber-token'] !== null) fields.set('token', values['chamber-token'])
+      if (hasSecret) fields.set('secret', secret ?? refuseWithoutSecret())
+      const link = `${origin}/${fields.size === 0 ? '' : `#${fields}`}`
+      print(json, { chamber: link }, link)
+    })
+    return EXIT.DONE
+  },
+})
+
+function refuseWithoutSecret(): never {
+  throw new ParliamentError('USAGE', 'this parliament has a secret: give --charter, or --secret-file FILE')
+}
+
+/**
+ * Asks a god where browsers find its page, which may be another address than the one at which it is asked.
+ * @throws ParliamentError UNREACHABLE where it does not answer; USAGE where it has no page that may get the secret
+ */
+async function pageOf(god: string, { ca }: TlsOptions, ms: number): Promise<{ origin: string; hasSecret: boolean }> {
+  const url = new URL('/parliament.json', god.replace(/^ws/, 'http'))
+  const isSecure = url.protocol === 'https:'
+  const trusted = ca === undefined ? {} : { ca: [ca].flat().map((pem) => Buffer.from(pem)) }
+  const options = { ...trusted, agent: false, signal: AbortSignal.timeout(ms) }
+  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    const request = isSecure ? secureGet(url, options, resolve) : plainGet(url, options, resolve)
+    request.on('error', ({ name, message }) => {
+      const why = name === 'AbortError' ? `no answer in ${ms} ms` : message
+      reject(new ParliamentError('UNREACHABLE', `no god answers at ${god} (${why}): start it, or name one with --god`))
+    })
+  })
+  const page = await factsIn(answer).catch(() => {
+    throw new ParliamentError('USAGE', `${god} serves no chamber page: name a god that was started with --chamber`)
+  })
+  // Without TLS anybody on the way could name a page of their own, which would get the secret.
+  if (isSecure || isLoopback(new URL(page.origin).hostname.replace(/^\[|\]$/g, ''))) return page
+  throw new ParliamentError('USAGE', `${god} names the page ${page.origin} without TLS: give its address with wss://`)
+}
+
+async function factsIn(answer: IncomingMessage): Promise<{ origin: string; hasSecret: boolean }> {
+  const { origin, hasSecret } = (await jsonOf(answer)) as Readonly<Record<string, unknown>>
+  return { origin: originFrom(String(origin)), hasSecret: hasSecret === true }
+}
