@@ -11,7 +11,9 @@ const EXPECTED = /WebSocket connection|Failed to load resource/
 /** What axe finds wrong with the page as it is now, by its usual rules and the one for labels that hide visible text. */
 export async function accessibilityFaults(page: Page): Promise<string[]> {
   await page.evaluate(axe.source)
-  const options = { rules: { 'label-content-name-mismatch': { enabled: true } }, resultTypes: ['violations'] }
+  const rules = { 'label-content-name-mismatch': { enabled: true } }
+  // The page's policy forbids axe to load the style sheets again.
+  const options = { rules, preload: false, resultTypes: ['violations'] }
   const { violations } = await page.evaluate<axe.AxeResults>(`axe.run(${JSON.stringify(options)})`)
   return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))
 }

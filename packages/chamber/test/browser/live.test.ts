@@ -376,9 +376,10 @@ inBrowser('the live page', isHere, (newPage) => {
       }
       expect(await accessibilityFaults(page)).toEqual([])
 
-      await guarded.signal('beta', 'SIGSTOP')
+      const pid = Number(guarded.ready.priests.find(({ name }) => name === 'beta')?.pid)
+      process.kill(pid, 'SIGSTOP')
       rmSync(join(guarded.dir, 'beta'), { recursive: true })
-      await guarded.signal('beta', 'SIGKILL')
+      process.kill(pid, 'SIGKILL')
       await page.locator('[data-priest="beta.2"] .initial', { hasText: 'β' }).waitFor()
       expect(readFileSync(join(guarded.dir, 'alpha/log.jsonl'), 'utf8')).not.toContain('f0f0f0')
       expect(JSON.stringify(guarded.up.logged)).not.toContain('f0f0f0')
