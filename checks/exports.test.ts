@@ -10,6 +10,7 @@ const OFFERED = `
   ChangeRollOptions RollStatus RollWish
   Freed ListedLock LockHolder LockMode LockWaiter WebLock WebLockInfo WebLockOptions WebLocks WhoseLock
   RightsEntry Secrets UrlOptions
+  DefinedLaw LawClient LawDefinition LawFunctions Refused RemoteFunctions State defineLaw
   Incremented IncrementOptions KeyTtl
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener
   GodOptions Got HeldLock Here Holder ISLAND_NAMES Inquired InquiryOptions Island IslandOptions IslandPriest

@@ -1,7 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+import type { DefinedLaw } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
 import type { PriestStatus } from '@paxon/wire'
 import type { Caller, Glance } from './calls/caller.js'
+import type { LawClient } from './calls/law-client.js'
 import { closedError } from './errors.js'
 import { deleteKey, get } from './keys/get-and-delete.js'
 import {
@@ -435,6 +437,19 @@ export class Citizen {
    */
   limitPrefix(prefix: string, bytes: number | null, options?: CallOptions): Promise<PrefixLimited> {
     return limitPrefix(this.#calls, prefix, bytes, options)
+  }
+
+  /**
+   * Calls a law that was made with {@link defineLaw}. Give its type, as in `citizen.law<typeof Bank>()`: the client
+   * needs none of its code. Arguments and results are JSON. Before the first call of a command, all priests in reach
+   * are asked whether they have it, which takes up to a second while one is down.
+   * @param options hold for each call of the result; `level` and `atLeast` only for questions
+   * @throws ParliamentError from the calls: `REFUSED_BY_LAW` if the function throws or the state is full; `BAD_REQUEST`
+   * for an unknown name, or an argument that is no JSON; others as {@link put}
+   * @example const { commands, questions } = citizen.law({ deadlineMs: 2_000 })
+   */
+  law<Law extends Pick<DefinedLaw, 'commands' | 'questions'> = DefinedLaw>(options?: InquiryOptions): LawClient<Law> {
+    return this.#parts.named.client(options) as LawClient<Law>
   }
 
   /**

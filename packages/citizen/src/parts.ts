@@ -11,6 +11,7 @@ import {
 } from '@paxon/messenger'
 import { ParliamentError, roundTripFrom } from '@paxon/wire'
 import { Caller } from './calls/caller.js'
+import { NamedCalls } from './calls/law-client.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
 import type { SearchOptions } from './connection/priest-search.js'
@@ -33,6 +34,7 @@ export interface Parts {
   readonly leases: LeaseRenewer
   readonly locks: LockTaker
   readonly updates: Updates
+  readonly named: NamedCalls
   readonly watches: OpenWatches
   readonly randomHex: (bytes: number) => string
 }
@@ -61,7 +63,8 @@ export function partsFor(citizen: ConstructorParameters<typeof Updates>[0], give
   const updates = new Updates(citizen, calls, clock, chance)
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
   const locks = new LockTaker(calls, clock, leases, watches)
-  return { calls, search, clock, tls, leases, locks, updates, watches, randomHex }
+  const named = new NamedCalls(calls, search)
+  return { calls, named, search, clock, tls, leases, locks, updates, watches, randomHex }
 }
 
 export const webLocksOf = (

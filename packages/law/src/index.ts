@@ -1,5 +1,25 @@
 export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './control-characters.js'
 export * from './decree-json.js'
+export {
+  type DefinedLaw,
+  defineLaw,
+  isDefinedLaw,
+  type LawDefinition,
+  type LawFunctions,
+} from './defined/define-law.js'
+export {
+  ARGUMENTS_MAX,
+  type CallKind,
+  callBody,
+  type Failure,
+  fieldsIn,
+  limitIn,
+  type Names,
+  namesQuestion,
+  RESERVED_NAMES,
+  Refused,
+} from './defined/messages.js'
+export type { State } from './defined/state.js'
 export { countJsonFields, isCostlyJson, writeDecimal } from './encoding.js'
 export { exactJson, InexactJson, pathText } from './exact-json.js'
 export {

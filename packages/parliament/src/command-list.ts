@@ -93,6 +93,16 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/inquire.js')).inquire,
   },
   {
+    usage: 'call <command> [argument...]',
+    describe: 'carry out a command of a law of your own',
+    load: async () => (await import('./commands/call-and-ask.js')).call,
+  },
+  {
+    usage: 'ask <question> [argument...]',
+    describe: 'ask a law of your own',
+    load: async () => (await import('./commands/call-and-ask.js')).ask,
+  },
+  {
     usage: 'list [prefix]',
     describe: 'print keys and their values, all as of one decree',
     load: async () => (await import('./commands/list.js')).list,
@@ -257,7 +267,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   backup: ['export', 'snapshot'],
   import: ['load'],
   'decree propose': ['propose', 'apply', 'exec'],
-  'inquire --raw': ['query', 'ask'],
+  'inquire --raw': ['query'],
   list: ['ls', 'keys', 'scan', 'range'],
   watch: ['follow', 'subscribe', 'on'],
   ledger: ['dump', 'history'],

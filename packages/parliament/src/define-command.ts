@@ -16,8 +16,8 @@ export interface Call<S extends Settings> extends Resolved<S> {
 /** A command, with all that its help and the parser need. */
 export interface Command<S extends Settings = Settings> {
   /**
-   * Its name, then its arguments without a flag: `put <key> <value>`, `logs [name]`. The last one may be `<name...>`:
-   * one or more.
+   * Its name, then its arguments without a flag: `put <key> <value>`, `logs [name]`. The last one may be `<name...>`,
+   * which is one or more, or `[name...]`.
    */
   readonly usage: string
   readonly describe: string
@@ -36,7 +36,7 @@ export interface Command<S extends Settings = Settings> {
 
 /** The most arguments without a flag that a command takes. */
 export function mostArguments({ usage }: Pick<Command, 'usage'>): number {
-  return usage.endsWith('...>') ? Number.POSITIVE_INFINITY : usage.split(' ').length - 1
+  return usage.includes('...') ? Number.POSITIVE_INFINITY : usage.split(' ').length - 1
 }
 
 /** Lets TypeScript infer the types of the settings for `run`. */

@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, KeyValueLaw, type Law } from '@paxon/law'
+import { type DefinedLaw, FIRST_LEVEL, isDefinedLaw, KeyValueLaw, type Law } from '@paxon/law'
 import {
   checkOptionsOf,
   type Door,
@@ -61,8 +61,11 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   readonly roundTripMs?: number | undefined
   /** With `httpDoor` the priest also answers HTTP at its port (docs/HTTP.md). Default: it does not. */
   readonly http?: ((host: HttpHost) => HttpDoor) | undefined
-  /** Default: the built-in key-value law. Each `Priest` needs a new one, also when it follows one of the same name. */
-  readonly law?: Law | undefined
+  /**
+   * The result of `defineLaw`, or a `Law`. Of that, each `Priest` needs a new one, also when it follows one of the same
+   * name. Default: the built-in key-value law.
+   */
+  readonly law?: Law | DefinedLaw | undefined
   /** A logger such as pino, which gets the events of docs/LOGS.md. By default nothing is logged. */
   readonly log?: Log | undefined
   /** Start although a STOPPED.json says that this priest has stopped by itself. */
@@ -191,7 +194,7 @@ const METHODS = ['apply', 'query', 'snapshot', 'restore'] as const
 
 /** Checks a law from a program that may not check types. @returns why it is no law; null when it is one */
 export function lawObjection(given: unknown): string | null {
-  const fields = Object(given) as Partial<Record<keyof Law, unknown>>
+  const fields = Object(isDefinedLaw(given) ? given.makeLaw() : given) as Partial<Record<keyof Law, unknown>>
   const { name, version } = lawSchema.shape
   const missing = [
     ...(name.safeParse(fields.name).success ? [] : ['name (1 to 200 characters)']),
@@ -210,8 +213,8 @@ const claimed = new WeakSet<Law>()
  * top of the state that the law has from the first one. The same holds for the next run of the same priest.
  * @throws ParliamentError USAGE: it is no law, or a priest keeps it or has kept it
  */
-export function claimLaw(given: Law | undefined): Law {
-  const law = given ?? new KeyValueLaw()
+export function claimLaw(given: PriestOptions['law'], onThrown?: (name: string, error: Error) => void): Law {
+  const law = isDefinedLaw(given) ? given.makeLaw(onThrown) : (given ?? new KeyValueLaw())
   const objection = lawObjection(law)
   if (objection !== null) throw new ParliamentError('USAGE', `the option law is not a law: ${objection}`)
   if (claimed.has(law)) {

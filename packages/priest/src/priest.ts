@@ -155,7 +155,7 @@ export class Priest {
     this.access = new Access(environment.network.keyring, options.law)
     if (options.acceptSecrets !== undefined || options.rights !== undefined)
       this.access.set({ ...options, secret: options.secret ?? '' })
-    this.law = claimLaw(options.law)
+    this.law = claimLaw(options.law, (name, error) => this.faultLog.callFailed(this.law.name, name, error))
     this.life = environment.randomHex(8)
     this.forwardingLife = lifeOf(this.life)
     this.faultLog = new FaultLog(this.log, environment.clock)

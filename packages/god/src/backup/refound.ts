@@ -1,7 +1,9 @@
 import { resolve } from 'node:path'
 import {
   BrokenLawError,
+  type DefinedLaw,
   encodeEnvelope,
+  isDefinedLaw,
   KeyValueLaw,
   type Law,
   LawExecutor,
@@ -41,7 +43,7 @@ export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterO
   /** The folders of the priests whose ledgers are left, each DIR/NAME. They are only read. */
   readonly folders: readonly string[]
   /** The law that the old parliament kept; keys and values unless given. */
-  readonly law?: Law | undefined
+  readonly law?: Law | DefinedLaw | undefined
   /** The authorities to trust when it looks whether priests of the old parliament still run. */
   readonly tls?: TlsTrust | undefined
 }
@@ -185,8 +187,8 @@ function oneParliament(remains: readonly Remains[]): Remains {
 }
 
 /** @throws ParliamentError USAGE where it is another law than that of the parliament */
-function lawOf({ law: { name } }: Founding, given: Law | undefined): Law {
-  const law = given ?? new KeyValueLaw()
+function lawOf({ law: { name } }: Founding, given: RefoundOptions['law']): Law {
+  const law = isDefinedLaw(given) ? given.makeLaw() : (given ?? new KeyValueLaw())
   if (law.name === name) return law
   throw usage(`this parliament keeps the law ${name}, not ${law.name}: give that law with the option \`law\``)
 }

@@ -35,6 +35,7 @@ import {
   type RollSeat,
 } from './roll-history.js'
 import { type Answered, Sessions } from './sessions.js'
+import { errorOf, isPromise } from './users-code.js'
 
 /** The law threw at a question, or returned no bytes. Nothing has changed. */
 export interface Unanswered {
@@ -555,19 +556,8 @@ export class LawExecutor {
 }
 
 /** Whether this is the key-value law itself, and none that extends it. */
-export const isBuiltInLaw = (law: Law): law is KeyValueLaw =>
+export const isBuiltInLaw = (law: object): law is KeyValueLaw =>
   law instanceof KeyValueLaw && law.constructor === KeyValueLaw
-
-/** A law may throw anything, also values that cannot be turned into text. */
-function errorOf(thrown: unknown): Error {
-  try {
-    if (!(thrown instanceof Error)) return new Error(String(thrown))
-    const { name, message, stack } = thrown
-    return Object.assign(new Error(String(message)), { name: String(name), stack: String(stack) })
-  } catch {
-    return new Error('the law threw a value that cannot be turned into text')
-  }
-}
 
 /** A law that is written in JavaScript may return anything, for instance a promise. */
 const isBytes = (given: unknown): given is Uint8Array => !isPromise(given) && given instanceof Uint8Array
@@ -577,13 +567,6 @@ const isIterable = (given: unknown): given is Iterable<unknown> =>
 
 function* inTurn(parts: readonly Iterable<Uint8Array>[]): Generator<Uint8Array, undefined> {
   for (const part of parts) yield* part
-}
-
-/** Also handles the promise's rejection, which would otherwise end the process. */
-function isPromise(given: unknown): boolean {
-  if (typeof (given as Partial<Promise<void>> | null | undefined)?.then !== 'function') return false
-  Promise.resolve(given).catch(() => {})
-  return true
 }
 
 const readWords = (reader: ByteReader): readonly [number, number] => [

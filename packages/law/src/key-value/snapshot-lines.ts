@@ -18,11 +18,11 @@ export function* piecesOf(lines: Iterable<readonly unknown[]>): Generator<Uint8A
   yield writer.done()
 }
 
-export function* linesOf(snapshot: Uint8Array): Generator<readonly unknown[], undefined> {
+export function* linesOf(snapshot: Uint8Array, wrong = notASnapshot): Generator<readonly unknown[], undefined> {
   for (let from = 0; from < snapshot.length; ) {
     const end = snapshot.indexOf(LINE_END, from)
     const line = end < 0 ? null : decodeUtf8(snapshot.subarray(from, end))
-    if (line === null) throw notASnapshot('a line is cut off or not UTF-8')
+    if (line === null) throw wrong('a line is cut off or not UTF-8')
     yield parseLine(line)
     from = end + 1
   }

@@ -170,7 +170,7 @@ const propose = command({
   settings: citizenSettings,
   args: { decree: 'what the law is to carry out, UTF-8; - reads it from stdin, byte for byte' },
   examples: [
-    [`decree propose '{"from":null,"to":"ada","amount":100}'`, 'a decree for the law in examples/own-law'],
+    [`decree propose '{"from":null,"to":"ada","amount":100}'`, 'a decree for a law that reads JSON'],
     ['decree propose - < FILE', 'any bytes'],
   ],
   run: async ({ values, args: { decree: given = '' }, json }) => {

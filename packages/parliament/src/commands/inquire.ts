@@ -31,7 +31,7 @@ export const inquire = command({
     ['inquire x --decree 17', 'from any priest that has carried out decree 17'],
     ['inquire x --level local', 'from the priest that is asked, which may be behind'],
     ['inquire x --level decree', 'as a decree, which every ledger keeps'],
-    [`inquire --raw '{"account":"ada"}'`, 'a question to the law in examples/own-law'],
+    [`inquire --raw '{"account":"ada"}'`, 'a question to a law that reads JSON'],
   ],
   run: async (call) => {
     if (call.values.raw) return await inquireRaw(call)

@@ -4,21 +4,22 @@ import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
-import type { Law } from '@paxon/law'
+import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import { lawObjection } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 
 /**
- * Loads the law that `--law` names: the default export of a module, a class whose constructor takes no arguments.
+ * Loads the law that `--law` names: the default export of a module. That is the result of `defineLaw`, or a class
+ * whose constructor takes no arguments.
  * @throws ParliamentError USAGE
  */
-export async function lawFrom(file: string): Promise<Law> {
+export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
   const path = resolve(file)
   let law: unknown
   try {
     const { default: UserLaw } = (await import(pathToFileURL(path).href)) as { readonly default: new () => unknown }
-    law = new UserLaw()
+    law = isDefinedLaw(UserLaw) ? UserLaw : new UserLaw()
   } catch (error) {
     if (!existsSync(path))
       throw new ParliamentError('USAGE', `there is no file ${path}: name the module of your law with --law`)
@@ -29,7 +30,7 @@ export async function lawFrom(file: string): Promise<Law> {
   }
   const why = lawObjection(law)
   if (why !== null) throw new ParliamentError('USAGE', `the default export of ${path} is not a law: ${why}`)
-  return law as Law
+  return law as Law | DefinedLaw
 }
 
 /**
@@ -62,6 +63,11 @@ const SLOW_MS = 3_000
 const TRY_LAW = fileURLToPath(new URL('../try-law.js', import.meta.url))
 
 const notLoaded = (path: string, why: string, cause?: unknown): ParliamentError =>
-  new ParliamentError('USAGE', `the law in ${path} cannot be loaded (${why}): export a class as default`, 'none', {
-    cause,
-  })
+  new ParliamentError(
+    'USAGE',
+    `the law in ${path} cannot be loaded (${why}): export a class as default, or the result of defineLaw`,
+    'none',
+    {
+      cause,
+    },
+  )

@@ -27,6 +27,7 @@ export class FaultLog {
   private readonly connections = new LogLimit({ pauseMs: FAULT_PAUSE_MS, keysMax: KINDS_MAX })
   private readonly refusals = new LogLimit({ pauseMs: FAULT_PAUSE_MS })
   private readonly lawErrors = new LogLimit({ pauseMs: FAULT_PAUSE_MS })
+  private readonly failedCalls = new LogLimit({ pauseMs: FAULT_PAUSE_MS })
   private readonly decrees = new LogLimit({ keysMax: UNREADABLE_MAX })
 
   constructor(log: Log, clock: Clock) {
@@ -69,6 +70,14 @@ export class FaultLog {
       { event: 'unanswered', law, count, where },
       `finds that the law ${law} gave no answer to ${what}: ${where}`,
     )
+  }
+
+  /** A command or question of `defineLaw` has thrown something else than a refusal. */
+  callFailed(law: string, call: string, error: Error): void {
+    const count = this.failedCalls.take(this.clock.now(), call)
+    if (count === 0) return
+    const where = placeOf(error)
+    this.log.warn({ event: 'call failed', law, call, count, where }, `${call} of the law ${law} has failed: ${where}`)
   }
 
   /** A decree of the ledger cannot be read. Each is logged once. */

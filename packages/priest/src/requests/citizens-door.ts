@@ -59,7 +59,7 @@ export interface DoorOptions {
   /** What this priest still does before there is a member; null if it belongs to no parliament. */
   readonly openingText: () => string | null
   readonly counts: Pick<Counts, 'requested' | 'refused'>
-  readonly access: Pick<Access, 'rightsOf' | 'onChange'>
+  readonly access: Pick<Access, 'rightsOf' | 'onChange' | 'bodyRule'>
   readonly onForbidden: (refusal: Refusal) => void
   /** Replies wait to be flushed, so a turn has to end. */
   readonly onReply: () => void
@@ -329,7 +329,7 @@ export class CitizensDoor implements Door {
 
   /** Null if the rights allow the request. */
   private check({ remote, version }: CitizenConnection, rights: Rights, asked: Request, store: Store | null) {
-    const objection = objectionTo(asked, rights, store?.bodyRule)
+    const objection = objectionTo(asked, rights, store?.bodyRule ?? this.options.access.bodyRule)
     if (objection === null) return null
     this.options.onForbidden({ entry: rights.name, request: asked.type, remote })
     return forbidden(asked, rights, objection, version)

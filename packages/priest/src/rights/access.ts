@@ -1,20 +1,24 @@
-import type { Law } from '@paxon/law'
+import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import type { AcceptedSecret, Keyring } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Rights } from './rights.js'
+import { type BodyRule, toDefinedLawBody } from './rules.js'
 import { checkSecretsFor, type Secrets } from './secrets.js'
 
 /** Who may come in at a priest, and with which rights. All its doors ask this, and it may change at any time. */
 export class Access {
-  private readonly law: Law | undefined
+  /** The rule for a law of `defineLaw`. The store brings its own. */
+  readonly bodyRule: BodyRule | undefined
+  private readonly law: Law | DefinedLaw | undefined
   private readonly keyring: Keyring | null
   private byName: ReadonlyMap<string, Rights> = new Map()
   private readonly listeners: (() => void)[] = []
 
   /** @param keyring null where the priest has no secret @param law as the option of a priest */
-  constructor(keyring: Keyring | null, law?: Law) {
+  constructor(keyring: Keyring | null, law?: Law | DefinedLaw) {
     this.keyring = keyring
     this.law = law
+    this.bodyRule = isDefinedLaw(law) ? toDefinedLawBody : undefined
   }
 
   /** All secrets that are accepted now, each with the name of its entry; none where the priest has no secret. */

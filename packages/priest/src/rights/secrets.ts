@@ -1,4 +1,4 @@
-import { isBuiltInLaw, isOwner, KEY_BYTES_MAX, type Law } from '@paxon/law'
+import { type DefinedLaw, isBuiltInLaw, isOwner, KEY_BYTES_MAX, type Law } from '@paxon/law'
 import { type OtherSecret, type Secret, secretText, secretWeakness } from '@paxon/messenger'
 import { nearestName, ParliamentError, quoted, utf8 } from '@paxon/wire'
 import { Rights } from './rights.js'
@@ -59,7 +59,7 @@ export function checkSecrets({ secret, acceptSecrets = [], rights = {} }: Secret
 }
 
 /** @param law undefined for the key-value law */
-export const checkSecretsFor = (secrets: Secrets, law: Law | undefined): CheckedSecrets =>
+export const checkSecretsFor = (secrets: Secrets, law: Law | DefinedLaw | undefined): CheckedSecrets =>
   checkSecrets(secrets, law === undefined || isBuiltInLaw(law))
 
 type Fields = Readonly<Record<string, unknown>>

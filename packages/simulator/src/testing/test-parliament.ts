@@ -1,6 +1,6 @@
 import { Citizen, type CitizenOptions, type RollWish } from '@paxon/citizen'
 import { God, ISLAND_NAMES, nodeRandomHex } from '@paxon/god'
-import type { Law } from '@paxon/law'
+import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import { checkOptionsOf, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { type Log, silentLog } from '@paxon/priest'
 import { isName, type Name } from '@paxon/synod'
@@ -11,8 +11,11 @@ import { TestPriest, type TestPriestOptions } from './test-priest.js'
 export interface TestParliamentOptions {
   /** How many priests there are, 1 to 7, or their names. Default: 3. */
   readonly priests?: number | readonly string[] | undefined
-  /** Makes the law of each priest, anew for each of its starts. Default: the built-in key-value law. */
-  readonly law?: (() => Law) | undefined
+  /**
+   * The result of `defineLaw`, in whose commands `Date.now`, `new Date()` and `Math.random` then throw; or a function
+   * that makes a `Law` for each start of each priest. Default: the built-in key-value law.
+   */
+  readonly law?: DefinedLaw | (() => Law) | undefined
   /** Gets what the priests log. Default: nobody. */
   readonly log?: Log | undefined
 }
@@ -53,8 +56,8 @@ export class TestParliament {
     checkOptionsOf('a TestParliament', options, OPTIONS)
     const { priests: wanted = PRIESTS, law, log = silentLog } = options
     const names = namesFrom(wanted)
-    if (law !== undefined && typeof law !== 'function')
-      throw badRequest(`law is ${nameValue(law)}: it must be a function that makes a law.`)
+    if (law !== undefined && typeof law !== 'function' && !isDefinedLaw(law))
+      throw badRequest(`law is ${nameValue(law)}: it must be a function that makes a law, or the result of defineLaw.`)
     const { god, founded } = await foundingGod(names)
     const parliament = new TestParliament(god, { law, log })
     const priests = names.map((name) => parliament.newPriest(name))

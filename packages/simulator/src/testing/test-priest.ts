@@ -1,5 +1,5 @@
 import { nodeRandomHex } from '@paxon/god'
-import type { Law } from '@paxon/law'
+import type { DefinedLaw, Law } from '@paxon/law'
 import { SimulatedDisk } from '@paxon/ledger'
 import {
   type Connection,
@@ -14,6 +14,7 @@ import type { Name } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import { ProcessNetwork, SimulatedProcess, type Timers } from '../world/process.js'
 import type { Cuts } from './cuts.js'
+import { guardedLaw } from './guarded-law.js'
 
 const HOST = '127.0.0.1'
 
@@ -21,7 +22,7 @@ export interface TestPriestOptions {
   readonly name: Name
   readonly god: string
   readonly cuts: Cuts
-  readonly law: (() => Law) | undefined
+  readonly law: DefinedLaw | (() => Law) | undefined
   readonly log: Log
 }
 
@@ -66,7 +67,7 @@ export class TestPriest {
       dir: 'island',
       god: [god],
       listen: { host: HOST, port: this.port },
-      ...(law === undefined ? {} : { law: law() }),
+      ...(law === undefined ? {} : { law: guardedLaw(typeof law === 'function' ? law() : law) }),
       log,
       stoppedNote: new MemoryNote(),
       environment: {

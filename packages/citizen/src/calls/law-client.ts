@@ -1,0 +1,161 @@
+import {
+  ARGUMENTS_MAX,
+  type CallKind,
+  callBody,
+  type Failure,
+  fieldsIn,
+  InexactJson,
+  type Names,
+  namesQuestion,
+  pathText,
+  RESERVED_NAMES,
+  Refused,
+} from '@paxon/law'
+import { badRequest, type Outcome, ParliamentError, quoted } from '@paxon/wire'
+import { AddressBook } from '../connection/addresses.js'
+import type { SearchOptions } from '../connection/priest-search.js'
+import { limitsIn, stepOf } from '../deadline.js'
+import { type CallOptions, checkCall, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
+import type { Answer } from './call.js'
+import { Caller } from './caller.js'
+
+/** The functions of a law as a citizen calls them: without the state, and asynchronous. */
+export type RemoteFunctions<Functions> = {
+  readonly [Name in keyof Functions]: Functions[Name] extends (state: never, ...args: infer Args) => infer Result
+    ? (...args: Args) => Promise<Result>
+    : never
+}
+
+/** What {@link Citizen.law} returns. */
+export interface LawClient<Law extends { readonly commands: object; readonly questions: object }> {
+  /** Each call passes a decree, and is carried out once. */
+  readonly commands: RemoteFunctions<Law['commands']>
+  /** They change nothing. */
+  readonly questions: RemoteFunctions<Law['questions']>
+}
+
+/** Calls the commands and questions of a law of `defineLaw` by name. */
+export class NamedCalls {
+  readonly #calls: Caller
+  readonly #search: SearchOptions
+  /** The names that have passed their check. A law may gain names, so those that have failed are checked again. */
+  readonly #checked = { command: new Set<string>(), question: new Set<string>() }
+  /** Resolves when all calls that wait for a check are sent. Later calls wait for it, and so keep their order. */
+  #line: Promise<void> | null = null
+  #askingAll: Promise<readonly (NamesAt | null)[]> | null = null
+
+  constructor(calls: Caller, search: SearchOptions) {
+    this.#calls = calls
+    this.#search = search
+  }
+
+  client(given: InquiryOptions | undefined): { readonly commands: object; readonly questions: object } {
+    checkCall('law', given, OF_INQUIRY)
+    levelFrom(given)
+    const options = { ...given }
+    const functions = (kind: CallKind) =>
+      new Proxy(
+        { [Symbol.toPrimitive]: () => `[${kind}s of a law]` },
+        {
+          get: (target, name) =>
+            typeof name === 'symbol' || RESERVED_NAMES.includes(name)
+              ? Reflect.get(target, name)
+              : (...args: unknown[]) => this.#call(kind, name, args, options),
+        },
+      )
+    return { commands: functions('command'), questions: functions('question') }
+  }
+
+  async #call(kind: CallKind, name: string, args: unknown[], options: InquiryOptions): Promise<unknown> {
+    const body = bodyOf(kind, name, args)
+    const read = (answer: Answer) => resultOf(kind, name, answer)
+    const send = (limits: CallOptions) =>
+      kind === 'command'
+        ? this.#calls.petition(() => body, limits, read)
+        : this.#calls.inquiry(() => body, { ...options, ...limits }, read)
+    const isChecked = this.#checked[kind].has(name)
+    const before = this.#line
+    if ((kind === 'question' && options.level !== 'decree') || (isChecked && before === null)) return send(options)
+
+    const { clock } = this.#search
+    const whole = { signal: options.signal, deadlineMs: this.#calls.deadlineMs(options.deadlineMs) }
+    const endsAt = clock.now() + whole.deadlineMs
+    // A checked call asks too, so that its own deadline and signal end its wait while no priest answers.
+    const check = isChecked ? Promise.race([before, namesAt(this.#calls, whole)]) : this.#check(kind, name, whole)
+    const sent = Promise.all([check, before]).then(() => ({ result: send(stepOf(whole, endsAt - clock.now())) }))
+    const line: Promise<void> = Promise.allSettled([before, sent]).then(() => {
+      if (this.#line === line) this.#line = null
+    })
+    this.#line = line
+    return (await sent).result
+  }
+
+  /**
+   * A start would carry out a decree with an unknown name once the law has gained it, and a priest stops at a command
+   * that it lacks. So each priest that answers must have the name, which during an upgrade only some may.
+   */
+  async #check(kind: CallKind, name: string, whole: CallOptions & { readonly deadlineMs: number }): Promise<void> {
+    const { [kind]: names } = await namesAt(this.#calls, whole)
+    if (!names.includes(name)) {
+      const known = names.length === 0 ? 'none' : names.slice(0, NAMES_SHOWN_MAX).join(', ')
+      throw badRequest(`The law has no ${kind} ${quoted(name)}. It has ${known}${names[NAMES_SHOWN_MAX] ? ', …' : '.'}`)
+    }
+    if (this.#checked[kind].has(name)) return
+    this.#askingAll ??= this.#askAll(whole.deadlineMs / 2).finally(() => {
+      this.#askingAll = null
+    })
+    const older = (await this.#askingAll).find((priest) => priest?.[kind].includes(name) === false)
+    if (older) throw badRequest(`The law of ${older.by} has no ${kind} ${quoted(name)}: upgrade all priests first.`)
+    this.#checked[kind].add(name)
+  }
+
+  #askAll(msMax: number): Promise<readonly (NamesAt | null)[]> {
+    const { book, times } = this.#search
+    const ask = (url: string) => {
+      const search = { ...this.#search, book: new AddressBook([url]), learn: false, followRestore: false }
+      const calls = new Caller(search, Math.max(1, Math.min(times.connectMsMax, msMax)))
+      return namesAt(calls, {})
+        .catch(() => null)
+        .finally(() => calls.close())
+    }
+    return Promise.all(book.all().map(ask))
+  }
+}
+
+const NAMES_SHOWN_MAX = 20
+
+type NamesAt = Names & { readonly by: string }
+
+const namesAt = (calls: Caller, options: CallOptions): Promise<NamesAt> =>
+  calls.inquiry(namesQuestion, { ...limitsIn(options), level: 'local' }, ({ by, body }) => {
+    const { command, question } = fieldsIn(body)
+    if (Array.isArray(command) && Array.isArray(question)) return { by, command, question }
+    throw otherLawError('none')
+  })
+
+/** It is made at once, since the caller may change its arguments while the name is checked. */
+function bodyOf(kind: CallKind, name: string, args: unknown[]): Uint8Array {
+  // JSON has no `undefined`, and at the end of the arguments it means the same as none.
+  while (args.length > 0 && args.at(-1) === undefined) args.pop()
+  if (args.length > ARGUMENTS_MAX)
+    throw new ParliamentError('TOO_LARGE', `${name} has over ${ARGUMENTS_MAX} arguments: give them as one list.`)
+  try {
+    return callBody(kind, name, args)
+  } catch (error) {
+    throw error instanceof InexactJson ? badRequest(`${error.message}.`) : error
+  }
+}
+
+function resultOf(kind: CallKind, name: string, { body }: Answer): unknown {
+  const fields = fieldsIn(body)
+  if (typeof fields.wrote === 'string') return fields.result
+  if (typeof fields.why !== 'string') throw otherLawError(kind === 'command' ? 'unknown' : 'none')
+  const { error, why, path = [] } = fields as unknown as Failure
+  if (error === 'refused') throw new ParliamentError('REFUSED_BY_LAW', why, 'none', { cause: new Refused(why) })
+  const code = error === 'too large' ? 'TOO_LARGE' : error === 'bad call' ? 'BAD_REQUEST' : 'REFUSED_BY_LAW'
+  const where = path.length === 0 ? '' : `, at ${pathText(path)}`
+  throw new ParliamentError(code, `The ${kind} ${quoted(name)} has failed and changed nothing: ${why}${where}.`, 'none')
+}
+
+const otherLawError = (outcome: Outcome): ParliamentError =>
+  new ParliamentError('BAD_REQUEST', 'The law of this parliament was not made with defineLaw: see --law.', outcome)

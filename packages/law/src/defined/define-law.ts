@@ -1,0 +1,196 @@
+import { encodeUtf8 } from '../encoding.js'
+import { errorOf } from '../executor/users-code.js'
+import { linesOf, piecesOf } from '../key-value/snapshot-lines.js'
+import type { Law } from '../law.js'
+import { isWhole } from '../operations/fields.js'
+import {
+  ARGUMENTS_MAX,
+  type CallKind,
+  type Failure,
+  fieldsIn,
+  isRefused,
+  limitIn,
+  type Names,
+  RESERVED_NAMES,
+  sealOf,
+} from './messages.js'
+import { bytesOfEntry, CallFailure, type Contents, emptyContents, jsonOf, type State, StateAccess } from './state.js'
+
+/**
+ * Commands or questions by name. Each gets the state and the caller's arguments, and returns JSON of up to 1 MiB or
+ * nothing. Types are not checked at run time, so check the arguments of callers that you do not trust.
+ */
+export type LawFunctions = Readonly<Record<string, { call(state: State, ...args: unknown[]): unknown }['call']>>
+
+/** What {@link defineLaw} takes. */
+export interface LawDefinition<Commands extends LawFunctions, Questions extends LawFunctions> {
+  /** Up to 200 characters. A parliament keeps the name and version that it was founded with. */
+  readonly name: string
+  /** A whole number. Default: 1. */
+  readonly version?: number | undefined
+  /** Each changes the state completely or not at all. It must be synchronous and deterministic. */
+  readonly commands: Commands
+  /** They only read, and need no decree. */
+  readonly questions?: Questions | undefined
+}
+
+/** What {@link defineLaw} returns. It has no state, so any number of priests may be given the same one. */
+export interface DefinedLaw<Commands extends LawFunctions = LawFunctions, Questions extends LawFunctions = LawFunctions>
+  extends LawDefinition<Commands, Questions> {
+  readonly version: number
+  readonly questions: Questions
+  /**
+   * Makes the {@link Law} of one priest.
+   * @param onThrown gets each error that is not {@link Refused}, with the name of its command or question
+   */
+  makeLaw(onThrown?: (name: string, error: Error) => void): Law
+}
+
+/**
+ * Makes a replicated state machine of plain functions (docs/STATE-MACHINE.md). Give it as the option `law`, or export
+ * it as default for `--law`, and call it with {@link Citizen.law}. A command that throws changes nothing. Its caller
+ * gets the text of a {@link Refused}, and of any other error only that the command has failed; priests log the place.
+ *
+ * A start carries out old commands again, so never change or remove one: a corrected command gets a new name. A priest
+ * stops at a decree whose command it lacks. Use no clock, no random numbers, no variables that outlive the call, and no
+ * recursion so deep that the size of the stack decides.
+ * @throws TypeError if the definition has the wrong form
+ * @example const Counters = defineLaw({
+ *   name: 'counters',
+ *   commands: { count: (counts, name) => counts.set(name, (counts.get(name) ?? 0) + 1) },
+ *   questions: { countOf: (counts, name) => counts.get(name) ?? 0 },
+ * })
+ */
+export function defineLaw<Commands extends LawFunctions, Questions extends LawFunctions = Record<never, never>>(
+  definition: LawDefinition<Commands, Questions>,
+): DefinedLaw<Commands, Questions> {
+  const { name, version = 1, commands, questions = {} as Questions, ...others } = definition
+  const [other] = Object.keys(others).filter((field) => field !== 'makeLaw')
+  if (other !== undefined) throw new TypeError(`defineLaw takes name, version, commands and questions, not ${other}`)
+  const functions = { command: functionsIn('commands', commands), question: functionsIn('questions', questions) }
+  const makeLaw = (onThrown: OnThrown = () => {}) => new FunctionsLaw(name, version, functions, onThrown)
+  return Object.freeze({ name, version, commands, questions, makeLaw })
+}
+
+/** It goes by the form, since the law may come from another copy of this package. */
+export const isDefinedLaw = (given: unknown): given is DefinedLaw => typeof Object(given).makeLaw === 'function'
+
+type OnThrown = (name: string, error: Error) => void
+type Functions = ReadonlyMap<string, LawFunctions[string]>
+
+function functionsIn(field: string, given: LawFunctions): Functions {
+  if (Object(given) !== given || typeof given === 'function')
+    throw new TypeError(`defineLaw needs ${field} as an object of functions`)
+  return new Map(
+    Object.entries(given).map(([name, work]) => {
+      if (typeof work !== 'function') throw new TypeError(`${field}.${name} of the law is no function`)
+      if (RESERVED_NAMES.includes(name)) throw new TypeError(`${field}.${name} of the law needs another name`)
+      return [name, work.bind(given)]
+    }),
+  )
+}
+
+const SNAPSHOT_FORMAT = 'defineLaw 1'
+const REFUSAL_CHARS_MAX = 1_000
+/** The calls for keys and values can read this answer. */
+const NO_CALL = { refused: 'this law was made with defineLaw, so use citizen.law() or "parliament call"' }
+/** The text of an error differs between releases of Node, so no answer may have it. */
+const THREW: Failure = { error: 'failed', why: "it threw an error, whose place is in the priests' logs" }
+
+const bytesOf = (answer: object): Uint8Array => encodeUtf8(JSON.stringify(answer))
+
+class FunctionsLaw implements Law {
+  readonly name: string
+  readonly version: number
+  readonly #functions: Readonly<Record<CallKind, Functions>>
+  readonly #onThrown: OnThrown
+  #contents = emptyContents()
+
+  constructor(name: string, version: number, functions: Record<CallKind, Functions>, onThrown: OnThrown) {
+    this.name = name
+    this.version = version
+    this.#functions = functions
+    this.#onThrown = onThrown
+  }
+
+  apply(body: Uint8Array, decree: number, time: number): Uint8Array {
+    const fields = fieldsIn(body)
+    const limit = limitIn(fields)
+    if (limit !== null) {
+      this.#contents.limit = limit
+      return bytesOf({ limit, used: this.#contents.used })
+    }
+    const { command: name, seal, args } = fields
+    if (typeof name !== 'string' || seal !== sealOf(name) || !isArguments(args)) return bytesOf(NO_CALL)
+    const work = this.#functions.command.get(name)
+    // Another release of the law has this command, and has carried it out or will. So any answer could be false.
+    if (work === undefined) throw new Error(`it has no command ${name}: start the priest with a law that has it`)
+    const draft = { ...this.#contents, entries: this.#contents.entries.copy(), decree, time }
+    return this.#run(name, (state) => work(state, ...args), draft)
+  }
+
+  query(question: Uint8Array): Uint8Array {
+    const { question: name, args, names } = fieldsIn(question)
+    const { command: commands, question: questions } = this.#functions
+    if (names === true)
+      return bytesOf({ command: [...commands.keys()], question: [...questions.keys()] } satisfies Names)
+    if (typeof name !== 'string' || !isArguments(args)) return bytesOf(NO_CALL)
+    const work = questions.get(name)
+    if (work === undefined) return bytesOf({ error: 'bad call', why: 'the law has no such question' } satisfies Failure)
+    return this.#run(name, (state) => work(state, ...args), null)
+  }
+
+  /** @param draft the copy that a command changes; null for a question */
+  #run(name: string, work: (state: State) => unknown, draft: Contents | null): Uint8Array {
+    const access = new StateAccess(draft ?? this.#contents, draft !== null)
+    try {
+      const result = access.lend((state) => {
+        const result = work(state)
+        return result === undefined ? '' : `,"result":${jsonOf(result, 'its result')}`
+      })
+      this.#contents = draft ?? this.#contents
+      return encodeUtf8(`{"wrote":"${access.wrote.text}"${result}}`)
+    } catch (thrown) {
+      const failure = failureOf(thrown)
+      if (failure.error !== 'refused') this.#onThrown(name, errorOf(thrown))
+      return bytesOf(failure)
+    }
+  }
+
+  snapshot(): Iterable<Uint8Array> {
+    // A command never changes these entries, but a copy of them.
+    const { entries, limit, decree, time } = this.#contents
+    function* lines() {
+      yield [SNAPSHOT_FORMAT, limit, decree, time]
+      yield* entries.entries()
+    }
+    return piecesOf(lines())
+  }
+
+  restore(snapshot: Uint8Array): void {
+    const wrong = () => new RangeError(`this is no snapshot of the law ${this.name} as defineLaw has made it`)
+    const lines = linesOf(snapshot, wrong)
+    const [format, limit, decree, time] = lines.next().value ?? []
+    if (format !== SNAPSHOT_FORMAT || !isWhole(limit) || !isWhole(decree) || !isWhole(time)) throw wrong()
+    const contents = { ...emptyContents(), limit, decree, time }
+    for (const [key, json] of lines) {
+      if (typeof key !== 'string' || typeof json !== 'string') throw wrong()
+      contents.entries.set(key, json)
+      contents.used += bytesOfEntry(key, json)
+    }
+    this.#contents = contents
+  }
+}
+
+/** With very many arguments, the size of the stack would decide whether a function can be called. */
+const isArguments = (args: unknown): args is readonly unknown[] => Array.isArray(args) && args.length <= ARGUMENTS_MAX
+
+/** A command may throw anything, also a value that throws when it is looked at. */
+function failureOf(thrown: unknown): Failure {
+  try {
+    if (isRefused(thrown)) return { error: 'refused', why: String(thrown.message).slice(0, REFUSAL_CHARS_MAX) }
+    return thrown instanceof CallFailure ? thrown.failure : THREW
+  } catch {
+    return THREW
+  }
+}

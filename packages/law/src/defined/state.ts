@@ -1,0 +1,208 @@
+import { encodeUtf8, utf8Length } from '../encoding.js'
+import { exactJson, InexactJson } from '../exact-json.js'
+import { Digest } from '../executor/digest.js'
+import { isPromise } from '../executor/users-code.js'
+import { compare, memoryOf } from '../key-value/entries.js'
+import { ENTRY_BYTES } from '../key-value/key-value-law.js'
+import { Tree } from '../key-value/tree.js'
+import { KEY_BYTES_MAX, MEMORY_MAX_DEFAULT, VALUE_BYTES_MAX } from '../limits.js'
+import type { Failure } from './messages.js'
+
+/**
+ * The state of a law of {@link defineLaw}: a map from texts to JSON, in the order in which `<` compares the keys. It
+ * can be used only until its command or question returns. If it throws, the call fails and changes nothing, even where
+ * the command catches the error.
+ */
+export interface State<Value = unknown> extends Iterable<[key: string, value: Value]> {
+  /** The number of this command's decree, which makes a unique id. A question gets that of the last command. */
+  readonly decree: number
+  /**
+   * The parliament's own clock at that decree, in ms. It begins near 0, never falls, and stands still while nobody
+   * presides, so compare it only with itself.
+   */
+  readonly time: number
+  /** How many keys there are. */
+  readonly size: number
+  /** Returns a copy of the value, so a change to it counts only after {@link set}. */
+  get(key: string): Value | undefined
+  /** Whether the key has a value. */
+  has(key: string): boolean
+  /** Stores a copy. A key has up to 1,024 bytes, and a value up to 1 MiB as JSON. It throws in a question. */
+  set(key: string, value: Value): void
+  /** Returns whether the key had a value. It throws in a question. */
+  delete(key: string): boolean
+  /** Goes through the keys with a prefix. The loop may write: it skips keys that it has added or deleted. */
+  keys(prefix?: string): IterableIterator<string>
+  /** The same with the present value of each key. */
+  entries(prefix?: string): IterableIterator<[key: string, value: Value]>
+}
+
+/** All that the law keeps. A command changes a copy, which takes its place if the command succeeds. */
+export interface Contents {
+  /** The values are JSON texts, so no object that a command holds is a part of the state. */
+  readonly entries: {
+    readonly size: number
+    get(key: string): string | undefined
+    set(key: string, json: string): void
+    delete(key: string): void
+    keys(from: string): Iterable<string>
+    entries(): Iterable<[key: string, json: string]>
+    copy(): Contents['entries']
+  }
+  used: number
+  limit: number
+  decree: number
+  time: number
+}
+
+/** Each write copies the nodes on the way to its key, so they are small. */
+const NODE_SIZE = 16
+
+export function emptyContents(): Contents {
+  return {
+    entries: new Tree<string, string>(compare, NODE_SIZE),
+    used: 0,
+    limit: MEMORY_MAX_DEFAULT,
+    decree: 0,
+    time: 0,
+  }
+}
+
+export const bytesOfEntry = (key: string, json: string | undefined): number =>
+  json === undefined ? 0 : memoryOf(key) + memoryOf(json) + ENTRY_BYTES
+
+/** An error whose text is the same on all priests, so that the caller may get it. */
+export class CallFailure extends Error {
+  override readonly name = 'CallFailure'
+  readonly failure: Failure
+
+  constructor(error: Failure['error'], why: string, path?: Failure['path']) {
+    super(why)
+    this.failure = path === undefined ? { error, why } : { error, why, path }
+  }
+}
+
+/** The JSON of a stored value or a result. @throws CallFailure */
+export function jsonOf(value: unknown, what: string): string {
+  try {
+    const json = exactJson(value, what)
+    if (utf8Length(json) <= VALUE_BYTES_MAX) return json
+  } catch (error) {
+    if (!(error instanceof InexactJson)) throw error
+    const path = error.path.slice(0, 12).map((step) => (typeof step === 'string' ? step.slice(0, 64) : step))
+    throw new CallFailure('failed', `${what} ${hasPromises(value) ? 'is a promise, or has one' : 'is no JSON'}`, path)
+  }
+  throw new CallFailure('too large', `${what} has more than ${VALUE_BYTES_MAX} bytes as JSON`)
+}
+
+/** Finds all, as from `map` with an async function, and handles their rejections, which would end the process. */
+function hasPromises(value: unknown): boolean {
+  const parts = new Set([value])
+  let found = false
+  for (const part of parts) {
+    if (isPromise(part)) found = true
+    else if (typeof part === 'object' && part !== null) for (const field of Object.values(part)) parts.add(field)
+  }
+  return found
+}
+
+/** One call's use of the contents. */
+export class StateAccess {
+  readonly wrote = new Digest()
+  readonly #contents: Contents
+  readonly #mayWrite: boolean
+  /** A command may always use as much as there was, so that a state above its limit can shrink. */
+  readonly #usedMax: number
+  #isOver = false
+  /** What the first failed step threw. A stack overflow may have left the tree half changed. */
+  #thrown: unknown = null
+
+  constructor(contents: Contents, mayWrite: boolean) {
+    this.#contents = contents
+    this.#mayWrite = mayWrite
+    this.#usedMax = Math.max(contents.limit, contents.used)
+  }
+
+  /** Lends the state to `work`. @throws what the state has thrown meanwhile, or else what `work` throws */
+  lend<T>(work: (state: State) => T): T {
+    try {
+      const result = work(this.#state())
+      if (this.#thrown === null) return result
+    } catch (thrown) {
+      if (this.#thrown === null) throw thrown
+    } finally {
+      this.#isOver = true
+    }
+    throw this.#thrown
+  }
+
+  #state(): State {
+    const { entries, decree, time } = this.#contents
+    const size = () => this.#step('', () => entries.size)
+    return {
+      decree,
+      time,
+      get size() {
+        return size()
+      },
+      get: (key) => this.#get(key),
+      has: (key) => this.#has(key),
+      set: (key, value) => void this.#step(key, () => this.#write(key, jsonOf(value, `the value of ${shown(key)}`))),
+      delete: (key) => this.#step(key, () => this.#write(key, undefined)),
+      keys: (prefix) => this.#keys(prefix),
+      entries: (prefix) => this.#entries(prefix),
+      [Symbol.iterator]: () => this.#entries(),
+    }
+  }
+
+  #get(key: string): unknown {
+    const json = this.#step(key, () => this.#contents.entries.get(key))
+    return json === undefined ? undefined : JSON.parse(json)
+  }
+
+  #has(key: string): boolean {
+    return this.#step(key, () => this.#contents.entries.get(key) !== undefined)
+  }
+
+  *#keys(prefix = ''): Generator<string, undefined> {
+    for (const key of this.#step(prefix, () => this.#contents.entries.copy().keys(prefix))) {
+      if (!key.startsWith(prefix)) return
+      if (this.#has(key)) yield key
+    }
+  }
+
+  *#entries(prefix = ''): Generator<[string, unknown], undefined> {
+    for (const key of this.#keys(prefix)) yield [key, this.#get(key)]
+  }
+
+  /** @returns whether the key had a value */
+  #write(key: string, json: string | undefined): boolean {
+    if (!this.#mayWrite) throw new CallFailure('failed', 'a question cannot write')
+    if (utf8Length(key) > KEY_BYTES_MAX)
+      throw new CallFailure('too large', `the key ${shown(key)} has more than ${KEY_BYTES_MAX} bytes`)
+    const contents = this.#contents
+    const before = contents.entries.get(key)
+    contents.used += bytesOfEntry(key, json) - bytesOfEntry(key, before)
+    if (contents.used > this.#usedMax)
+      throw new CallFailure('failed', `the state is full, since its memory limit is ${contents.limit} bytes`)
+    const keyJson = JSON.stringify(key)
+    if (json === undefined) contents.entries.delete(key)
+    // The key is made anew, since a part of a long text would keep the whole text in memory.
+    else contents.entries.set(JSON.parse(keyJson), json)
+    this.wrote.addBytes(encodeUtf8(keyJson + (json ?? '')))
+    return before !== undefined
+  }
+
+  #step<T>(key: unknown, step: () => T): T {
+    if (this.#isOver) throw new Error('The state was used after its command or question had returned.')
+    try {
+      if (typeof key !== 'string') throw new CallFailure('failed', `a key must be a string, and one is ${typeof key}`)
+      return step()
+    } catch (thrown) {
+      this.#thrown ??= thrown
+      throw thrown
+    }
+  }
+}
+
+const shown = (key: string): string => JSON.stringify(key.slice(0, 64))
