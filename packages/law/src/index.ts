@@ -19,7 +19,7 @@ export {
   RESERVED_NAMES,
   Refused,
 } from './defined/messages.js'
-export type { State } from './defined/state.js'
+export { isOfFinishedCall, type State } from './defined/state.js'
 export { countJsonFields, isCostlyJson, writeDecimal } from './encoding.js'
 export { exactJson, InexactJson, pathText } from './exact-json.js'
 export {

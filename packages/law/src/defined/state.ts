@@ -6,7 +6,7 @@ import { compare, memoryOf } from '../key-value/entries.js'
 import { ENTRY_BYTES } from '../key-value/key-value-law.js'
 import { Tree } from '../key-value/tree.js'
 import { KEY_BYTES_MAX, MEMORY_MAX_DEFAULT, VALUE_BYTES_MAX } from '../limits.js'
-import type { Failure } from './messages.js'
+import { type Failure, isRefused } from './messages.js'
 
 /**
  * The state of a law of {@link defineLaw}: a map from texts to JSON, in the order in which `<` compares the keys. It
@@ -81,6 +81,12 @@ export class CallFailure extends Error {
     this.failure = path === undefined ? { error, why } : { error, why, path }
   }
 }
+
+/**
+ * Whether the state or a refusal is the source of an error. If nobody catches one, it was thrown in a timer or a
+ * promise that a command has left behind, and the law is intact.
+ */
+export const isOfFinishedCall = (thrown: unknown): boolean => isRefused(thrown) || Object(thrown).name === 'CallFailure'
 
 /** The JSON of a stored value or a result. @throws CallFailure */
 export function jsonOf(value: unknown, what: string): string {
@@ -194,7 +200,7 @@ export class StateAccess {
   }
 
   #step<T>(key: unknown, step: () => T): T {
-    if (this.#isOver) throw new Error('The state was used after its command or question had returned.')
+    if (this.#isOver) throw new CallFailure('failed', 'the state was used after its command or question had returned')
     try {
       if (typeof key !== 'string') throw new CallFailure('failed', `a key must be a string, and one is ${typeof key}`)
       return step()

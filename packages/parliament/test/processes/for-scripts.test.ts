@@ -137,7 +137,7 @@ describe('a law of the user', () => {
   const own = new Terminal()
   let bank: readonly string[]
   beforeAll(async () => {
-    const law = resolve(__dirname, '../../../../examples/own-law/bank.js')
+    const law = resolve(__dirname, '../../../../testing/law/bytes-bank.js')
     const up = own.start(['up', '--priests', '1', '--port', '0', '--law', law, '--json'])
     const { priests } = JSON.parse(await up.line('ready')) as { priests: { url: string }[] }
     bank = priests.flatMap(({ url }) => ['--at', url])

@@ -62,7 +62,7 @@ test('health warns of a store that is nearly full, and fails when it is full', a
 })
 
 test('health needs nothing of the law', async () => {
-  await island.raise('--priests', '1', '--law', 'examples/own-law/bank.js')
+  await island.raise('--priests', '1', '--law', 'testing/law/bytes-bank.js')
   expect(await health(...PATIENT)).toMatchObject({ exit: 0, seats: 1 })
 })
 

@@ -4,9 +4,9 @@ import { Citizen } from '@paxon/citizen'
 import { run } from '../../../../testing/processes/command.js'
 import { Island } from '../../../../testing/processes/island.js'
 
-/** Cut ledgers, snapshots and backups of a parliament that keeps the law of examples/own-law. */
+/** Cut ledgers, snapshots and backups of a parliament that keeps a law of bytes. */
 
-const LAW = ['--law', resolve(__dirname, '../../../../examples/own-law/bank.js')]
+const LAW = ['--law', resolve(__dirname, '../../../../testing/law/bytes-bank.js')]
 const [PAYMENTS, IN_FLIGHT, ACCOUNTS] = [4_000, 64, 100]
 
 const island = new Island()

@@ -68,7 +68,7 @@ afterAll(async () => {
 
 test('a change waits for newcomers that do not fit, says why, holds up no write, and is cancelled', async () => {
   first.copyIsland('key-value', inFolder('foreign'))
-  const law = resolve(__dirname, '../../../../examples/own-law/bank.js')
+  const law = resolve(__dirname, '../../../../testing/law/bytes-bank.js')
   const advertised = `ws://127.0.0.1:${(nowhere.address() as AddressInfo).port}`
   const reasons = {
     beta: /is not accepted \(.*parliament [0-9a-f]{32}/,

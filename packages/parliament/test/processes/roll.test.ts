@@ -111,7 +111,7 @@ describe('an island of one priest', () => {
 
 describe('an island of three priests with a law of its own', () => {
   const island = new Island()
-  const bank = resolve(__dirname, '../../../../examples/own-law/bank.js')
+  const bank = resolve(__dirname, '../../../../testing/law/bytes-bank.js')
   beforeAll(() => island.raise('--law', bank, '--no-restart'))
   afterAll(() => island.remove())
 

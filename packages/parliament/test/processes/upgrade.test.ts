@@ -161,7 +161,7 @@ describe('an island with a law of its own', () => {
   afterAll(() => island.remove())
 
   test('is upgraded: god restarts each priest with the newer release, and the balances stay', async () => {
-    const law = ['--law', resolve(__dirname, '../../../../examples/own-law/bank.js')]
+    const law = ['--law', resolve(__dirname, '../../../../testing/law/bytes-bank.js')]
     await begin(first, (dir) => first.copyIsland('own-law', dir), ...law)
     await replaceGod(PROGRAM, ...law)
     const citizen = island.citizen()

@@ -1,6 +1,6 @@
-import Bank, { bytesOf, read } from '../../../examples/own-law/bank.js'
+import Bank, { bytesOf, read } from '../../../testing/law/bytes-bank.js'
 
-test('examples/own-law: a payment that a number cannot hold is refused, and nobody loses anything', () => {
+test('a law of bytes: a payment that a number cannot hold is refused, and nobody loses anything', () => {
   const bank = new Bank()
   const pay = (from: string | null, to: string, amount: number) => read(bank.apply(bytesOf({ from, to, amount }))).ok
   const balance = (account: string) => read(bank.query(bytesOf({ account }))).balance
