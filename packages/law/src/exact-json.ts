@@ -16,7 +16,8 @@ export class InexactJson extends TypeError {
 
 /**
  * The JSON of a value that `JSON.parse` gives back as it was. Two changes are allowed, since `===` sees neither when
- * the field is read: `-0` becomes `0`, and a property that is `undefined` is left out.
+ * the field is read: `-0` becomes `0`, and a property that is `undefined` is left out. The answers of `defineLaw`
+ * depend on what this accepts, and ledgers are carried out again, so that must never change.
  *
  * @param what begins the error's message, such as `the value of "flags/dark"`
  * @throws InexactJson for all else that JSON would change or drop

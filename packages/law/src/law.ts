@@ -38,8 +38,13 @@ export interface Law {
    * must show the state as of the call, for instance from a copy. The first piece is drawn at once, so a generator can
    * take the copy before its first `yield`. Each piece is copied, so the same buffer may be used for all of them. The
    * pieces together must be what a single `Uint8Array` would be, since {@link restore} gets them as one.
+   *
+   * What it leaves out is lost at the next start. Mind the order of a `Map`, also after a {@link restore}.
    */
   snapshot(): Uint8Array | Iterable<Uint8Array>
-  /** Replaces the state. @throws RangeError if the bytes are no snapshot of this law */
+  /**
+   * Replaces the state. If it throws, the priest stops: correct the law, and start it with `--resume`.
+   * @throws RangeError if the bytes are no snapshot of this law
+   */
   restore(snapshot: Uint8Array): void
 }

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import { httpDoor } from '@paxon/http'
+import { isOfFinishedCall } from '@paxon/law'
 import { isTemporaryError } from '@paxon/ledger'
 import { EXIT_INVARIANT, EXIT_LEDGER, type Log, Priest, type StoppedNote, stoppedFile } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
@@ -67,10 +68,13 @@ export async function runPriest(
     process.exit(code)
   }
   const stoppedNote = stoppedFile(resolve(values.dir, name))
-  const broken = (error: unknown): never => {
+  const broken = (error: unknown): void => {
+    // Otherwise one careless command would stop all priests, and again at each start.
+    if (isOfFinishedCall(error))
+      return log.error({ event: 'late error', err: error }, 'ignores an error in what a command has left behind')
     log.fatal({ event: 'broken', err: error }, `stops because of an unexpected error: ${messageOf(error)}`)
     if (!isTemporaryError(error)) stoppedNote.leave({ exit: EXIT_INVARIANT, why: messageOf(error) })
-    return stop(EXIT_INVARIANT)
+    stop(EXIT_INVARIANT)
   }
   process.on('uncaughtException', broken).on('unhandledRejection', broken)
   const { priest, enter, done } = await prepare({ log, stoppedNote })

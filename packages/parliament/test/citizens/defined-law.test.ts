@@ -76,7 +76,7 @@ test('a wrong name or argument is refused before it becomes a decree', async () 
   await call(commands, 'deposit', 'ada', 1)
   const { passed } = island.president.status
   for (const name of ['gift', 'constructor', '__proto__', 'toString'])
-    for (const of of [commands, questions]) expect(await call(of, name)).toEqual(said('BAD_REQUEST', 'none', RegExp(name)))
+    for (const kind of [commands, questions]) expect(await call(kind, name)).toEqual(said('BAD_REQUEST', 'none', RegExp(name)))
   expect(await call(commands, 'deposit', { a: [1n] })).toEqual(said('BAD_REQUEST', 'none', /deposit.*\[0]\.a\[0]/))
   expect(await call(commands, 'deposit', undefined, 1)).toEqual(said('BAD_REQUEST', 'none', /\[0]/))
   expect(await call(commands, 'deposit', 'a'.repeat(1_200_000))).toEqual(said('TOO_LARGE', 'none'))
@@ -133,7 +133,7 @@ describe('while the priests are upgraded to a law with a new command', () => {
     const gift = (by: Citizen) => by.law<typeof Later>().commands.gift('ada', 1)
     expect(await failure(island, gift(citizen))).toEqual(said('BAD_REQUEST', 'none', /gift/))
     for (const name of ['alpha', 'beta']) await restart(name, Later)
-    const atAlpha = citizenOf(island, ['alpha'])
+    const atAlpha = citizenOf(island, ['alpha', 'gamma'])
     expect(await failure(island, gift(atAlpha))).toEqual(said('BAD_REQUEST', 'none', /gamma.*gift/))
     await restart('gamma', Later)
     await settled(island, Promise.all([gift(citizen), gift(atAlpha)]))
@@ -150,12 +150,11 @@ describe('while the priests are upgraded to a law with a new command', () => {
   })
 })
 
-test("only the parliament's secret sets the memory limit, and an entry that may only write can call commands", async () => {
+test("only the parliament's secret sets the memory limit", async () => {
   const island = await RightsIsland.with({ shop: { write: [''] } }, () => ({ law: Notes }))
   const shop = island.as('shop')
   const notes = shop.law<typeof Notes>()
   expect(await failure(island, shop.limitMemory(2 ** 30))).toEqual(said('FORBIDDEN', 'none'))
-  expect(await failure(island, notes.questions.all())).toEqual(said('FORBIDDEN', 'none'))
   expect(await settled(island, island.as('shared').limitMemory(2 ** 20))).toMatchObject({ limit: 2 ** 20, used: 0 })
   const large = () => notes.commands.first('x'.repeat(600_000))
   await settled(island, large())

@@ -77,7 +77,7 @@ export class FaultLog {
     const count = this.failedCalls.take(this.clock.now(), call)
     if (count === 0) return
     const where = placeOf(error)
-    this.log.warn({ event: 'call failed', law, call, count, where }, `${call} of the law ${law} has failed: ${where}`)
+    this.log.warn({ event: 'call failed', law, call, count, where }, `its law ${law} has failed at ${call}: ${where}`)
   }
 
   /** A decree of the ledger cannot be read. Each is logged once. */

@@ -3,7 +3,6 @@ import {
   EMPTY_QUESTION,
   fieldsIn,
   limitIn,
-  namesQuestion,
   type Reason,
   type Row,
   readOperation,
@@ -30,16 +29,16 @@ const toAnyBody: BodyRule = (type, _, { read, write }) => {
   return read.includes('') ? null : 'may not inquire: it may read nothing'
 }
 
-/** A law of `defineLaw` has a memory limit like the store. An entry that may only write must check names too. */
+/** A law of `defineLaw` has a memory limit like the store. */
 export const toDefinedLawBody: BodyRule = (type, body, rights) => {
   if (type === 'petition' && limitIn(fieldsIn(body)) !== null) return onlyShared('set the memory limit')
-  return type === 'inquiry' && isSame(body, namesQuestion()) ? null : toAnyBody(type, body, rights)
+  return toAnyBody(type, body, rights)
 }
 
 export const toKeyValueBody: BodyRule = (type, body, rights) => {
   if (type === 'petition') return toBody(readOperation(body), rowOfOperation, rights)
   // A later page of a list comes this way too, since its question could ask the kept state for any key.
-  return isSame(body, EMPTY_QUESTION) ? null : toBody(readQuestion(body), rowOfQuestion, rights)
+  return isEmptyQuestion(body) ? null : toBody(readQuestion(body), rowOfQuestion, rights)
 }
 
 export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBody): Objection {
@@ -87,8 +86,8 @@ export function statusFor(rights: Rights, status: PriestStatus): PriestStatus {
 
 const onlyShared = (what: string): string => `may not ${what}: that needs the secret of the parliament itself`
 
-const isSame = (body: Uint8Array, other: Uint8Array): boolean =>
-  body.length === other.length && body.every((byte, at) => byte === other[at])
+const isEmptyQuestion = (body: Uint8Array): boolean =>
+  body.length === EMPTY_QUESTION.length && body.every((byte, at) => byte === EMPTY_QUESTION[at])
 
 /** @param read as the law itself reads the body. Another parser might take the other of two fields with one name */
 function toBody<T extends object>(read: T | Reason, rowOf: (read: T) => Row<T>, rights: Rights): Objection {
