@@ -76,7 +76,8 @@ test('a wrong name or argument is refused before it becomes a decree', async () 
   await call(commands, 'deposit', 'ada', 1)
   const { passed } = island.president.status
   for (const name of ['gift', 'constructor', '__proto__', 'toString'])
-    for (const kind of [commands, questions]) expect(await call(kind, name)).toEqual(said('BAD_REQUEST', 'none', RegExp(name)))
+    for (const kind of [commands, questions])
+      expect(await call(kind, name)).toEqual(said('BAD_REQUEST', 'none', RegExp(name)))
   expect(await call(commands, 'deposit', { a: [1n] })).toEqual(said('BAD_REQUEST', 'none', /deposit.*\[0]\.a\[0]/))
   expect(await call(commands, 'deposit', undefined, 1)).toEqual(said('BAD_REQUEST', 'none', /\[0]/))
   expect(await call(commands, 'deposit', 'a'.repeat(1_200_000))).toEqual(said('TOO_LARGE', 'none'))
@@ -100,7 +101,14 @@ test('calls keep their order and their arguments while a name is checked', async
   const notes = () => citizen.law<typeof Notes>().commands
   await settled(island, notes().first(0, undefined))
   const list = [1]
-  const calls = [notes().second(list), citizen.law().commands.third?.().catch(() => {}), notes().first(2)]
+  const calls = [
+    notes().second(list),
+    citizen
+      .law()
+      .commands.third?.()
+      .catch(() => {}),
+    notes().first(2),
+  ]
   list.push(9)
   await settled(island, Promise.all([...calls, notes().second(3)]))
   expect(await settled(island, citizen.law<typeof Notes>().questions.all())).toEqual([[0], [[1]], [2], [3]])
@@ -123,7 +131,11 @@ test('an error is logged with its place, and without what the caller has sent', 
   expect(await failure(island, commands.broken('hidden'))).toEqual(said('REFUSED_BY_LAW', 'none', /"broken"/))
   expect(await failure(island, commands.dated())).toEqual(said('REFUSED_BY_LAW', 'none', /no JSON, at at\[0]/))
   const [line] = island.president.lines.filter(({ event }) => event === 'call failed')
-  expect(line).toMatchObject({ law: 'notes', call: 'broken', where: expect.stringMatching(/^SyntaxError.*defined-law/) })
+  expect(line).toMatchObject({
+    law: 'notes',
+    call: 'broken',
+    where: expect.stringMatching(/^SyntaxError.*defined-law/),
+  })
   expect(JSON.stringify(line)).not.toContain('hidden')
 })
 
@@ -145,7 +157,9 @@ describe('while the priests are upgraded to a law with a new command', () => {
     island.host('gamma').kill()
     await settled(island, citizen.law<typeof Later>().commands.gift('ada', 1))
     void island.host('gamma').start({ law: Bank })
-    await island.until(() => island.host('gamma').lines.some((line) => JSON.stringify(line).includes('no command gift')))
+    await island.until(() =>
+      island.host('gamma').lines.some((line) => JSON.stringify(line).includes('no command gift')),
+    )
     expect(await settled(island, citizen.law<typeof Later>().questions.balance('ada'))).toBe(1)
   })
 })

@@ -103,7 +103,9 @@ test('it keeps its sum through killed presidents, snapshots, a new priest and a 
   for (const { name } of priests) expect(await accountsAt(island, name, passed)).toEqual(told)
 
   await call('down')
-  expect(await run('refound', join(island.dir, 'delta'), '--dir', refounded.dir, ...LAW)).toMatchObject({ code: 0 })
-  const { priests: founders } = await refounded.raise(...LAW)
-  expect(await accountsAt(refounded, founders[0]?.name ?? '', passed)).toEqual(told)
+  expect(
+    await run('refound', join(island.dir, 'delta'), '--priests', 'ada', '--dir', refounded.dir, ...LAW),
+  ).toMatchObject({ code: 0 })
+  await refounded.raise(...LAW)
+  expect(await accountsAt(refounded, 'ada', passed)).toEqual(told)
 })
