@@ -40,8 +40,8 @@ const atEachLevel = (call: (citizen: Citizen, options: object) => Promise<unknow
 
 const NEVER = { key: 'a/none', is: 'never' }
 
-/** A call of the library that is missing here does not compile, and fails the last test. */
-const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls'>, readonly Row[]>> = {
+/** A call of the library that is missing here does not compile, and fails the last test. `law` needs another law. */
+const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls' | 'law'>, readonly Row[]>> = {
   put: [
     ['a key', 'to write', (c) => c.put('a/k', '1')],
     ['a key that expires', 'to write', (c) => c.put('a/k', '1', { ttlMs: 60_000 })],
@@ -176,7 +176,7 @@ describe.each(['president', 'follower'] as const)('at the %s', (at) => {
 
 test('the table has each call of the library', () => {
   const members = [...Object.getOwnPropertyNames(Citizen.prototype), ...Object.keys(shared)]
-  const calls = members.filter((name) => !['constructor', 'close', 'setTls'].includes(name))
+  const calls = members.filter((name) => !['constructor', 'close', 'setTls', 'law'].includes(name))
   expect(Object.keys(LIBRARY).sort()).toEqual(calls.sort())
 })
 
