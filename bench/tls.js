@@ -14,7 +14,7 @@ import { Citizen } from '../packages/citizen/dist/index.js'
 import { compareTwo, load } from './measure.js'
 
 const COMMAND = fileURLToPath(new URL('../packages/parliament/bin/parliament.js', import.meta.url))
-const MAKE_CERTIFICATES = fileURLToPath(new URL('../deploy/make-certificates.sh', import.meta.url))
+const MAKE_CERTIFICATES = fileURLToPath(new URL('../testing/make-certificates.sh', import.meta.url))
 const NAMES = ['alpha', 'beta', 'gamma']
 const WARM_UP_SECONDS = 5
 const RATIO_MIN = 0.7

@@ -27,7 +27,7 @@ const seconds = Number(values.seconds)
 assert(roundTripMs > 0 && seconds >= 0, '--round-trip-ms and --seconds are numbers.')
 
 const NAMES = ['alpha', 'beta', 'gamma']
-const MAKE_CERTIFICATES = fileURLToPath(new URL('../deploy/make-certificates.sh', import.meta.url))
+const MAKE_CERTIFICATES = fileURLToPath(new URL('../testing/make-certificates.sh', import.meta.url))
 /** For all that is not the waiting with one president. */
 const LIMIT_MS = 60_000 + 300 * roundTripMs
 const run = promisify(execFile)

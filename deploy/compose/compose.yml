@@ -1,30 +1,27 @@
-# Runs one priest on this host, and god if COMPOSE_PROFILES=god. Use the same file on each host, with an .env beside it:
+# Runs this machine's priest, and a daily backup. On each machine, build the image from the Dockerfile with
+# `docker build -t paxon-parliament .`, or name another one as PARLIAMENT_IMAGE in .env. Put the charter beside this
+# file, and run:
 #
-#   PRIEST_NAME=alpha              the name of this priest
-#   PRIEST_HOST=a.example.org      the name under which other hosts and citizens reach this host
-#   GOD_HOST=a.example.org         a host that runs god
-#   COMPOSE_PROFILES=god           on each host that runs god
+#   sudo chown -R 1000 charter
+#   echo PARLIAMENT_HOST=a.example.org > parliament.env
+#   docker compose up -d
 #
-# It may also have:
+# Then, once and on any machine:
 #
-#   GOD_FOUND=alpha,beta,gamma     the priests of the founding, by default these. Once it is over, write GOD_FOUND=
-#   GOD_OTHERS=ws://b.example.org:4700,ws://c.example.org:4700     the addresses of further gods
-#   PARLIAMENT_IMAGE=paxon-parliament
-#   PARLIAMENT_SECRET=./secret     the file of the secret
+#   docker compose exec priest parliament found
 #
-# Variables of your shell beat those of .env, so none has a name such as HOST, which many shells set.
-#
-# All hosts need the same secret: create it with `openssl rand -hex 32 > secret`, then chown 1000 and chmod 400.
+# parliament.env takes every variable of "parliament serve --help", such as PARLIAMENT_HOLD_LEVEL=4.
 name: parliament
 
 x-process: &process
   image: ${PARLIAMENT_IMAGE:-paxon-parliament}
+  env_file: parliament.env
+  environment: { PARLIAMENT_CHARTER: /charter }
   init: true
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # With on-failure, Docker does not start the containers when the machine boots: see docs/DEPLOYMENT.md.
-  restart: on-failure
+  restart: unless-stopped
   stop_grace_period: 5s
   logging:
     driver: json-file
@@ -33,19 +30,10 @@ x-process: &process
 services:
   priest:
     <<: *process
-    command: ["priest"]
-    environment:
-      PARLIAMENT_NAME: ${PRIEST_NAME:?put it into .env, the name of this priest}
-      PARLIAMENT_GOD: ws://${GOD_HOST:?put it into .env, a host that runs god}:4700,${GOD_OTHERS:-}
-      PARLIAMENT_DIR: /data
-      PARLIAMENT_LISTEN: 0.0.0.0:4701
-      PARLIAMENT_ADVERTISE: ws://${PRIEST_HOST:?put it into .env, the name of this host}:4701
-      PARLIAMENT_SECRET_FILE: /run/secrets/parliament
-      # For commands inside the container: docker compose exec priest parliament status
-      PARLIAMENT_AT: ws://127.0.0.1:4701
-    secrets: [parliament]
+    command: ["serve", "--dir", "/data"]
     ports: ["4701:4701"]
-    volumes: ["data:/data"]
+    # The folder is mounted, and not each file: a container would keep the old one when a file is replaced.
+    volumes: ["./charter:/charter:ro", "data:/data"]
     healthcheck:
       test:
         [
@@ -57,20 +45,23 @@ services:
       interval: 5s
       timeout: 5s
       start_period: 60s
-  god:
+  # Keeps the last seven backups; `docker compose cp backup:/data backups` copies them out. The age of the files says
+  # when the next one is due, so restarts push none out. A failure is logged, and tried again each minute.
+  backup:
     <<: *process
-    profiles: [god]
-    command: ["god"]
-    environment:
-      PARLIAMENT_FOUND: ${GOD_FOUND-alpha,beta,gamma}
-      PARLIAMENT_LISTEN: 0.0.0.0:4700
-      PARLIAMENT_SECRET_FILE: /run/secrets/parliament
-    secrets: [parliament]
-    ports: ["4700:4700"]
+    entrypoint: ["sh", "-c"]
+    command:
+      - |
+        while true; do
+          find /data -name '*.backup' -mmin -1440 | grep -q . || parliament backup --to /data --keep 7
+          sleep 60
+        done
+    volumes: ["./charter:/charter:ro", "backups:/data"]
+    # It is unhealthy while no backup is younger than 25 hours.
+    healthcheck:
+      test: ["CMD-SHELL", "find /data -name '*.backup' -mmin -1500 | grep -q ."]
+      interval: 1m
 
 volumes:
   data:
-
-secrets:
-  parliament:
-    file: ${PARLIAMENT_SECRET:-./secret}
+  backups:

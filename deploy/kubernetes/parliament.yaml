@@ -1,13 +1,18 @@
-# Runs three priests, named after their pods: parliament-0, parliament-1 and parliament-2.
+# Runs three priests, named after their pods, and a daily backup.
 #
 # Build the image from the Dockerfile and push it to a registry of your cluster. Replace paxon-parliament below, in two
-# places, with its name there. Then:
+# places, with its name there. Then, with your namespace in place of `default`:
 #
-#   kubectl create secret generic parliament --from-literal=secret="$(openssl rand -hex 32)"
+#   parliament init $(for n in 0 1 2; do echo parliament-$n=parliament-$n.parliament.default.svc; done)
+#   kubectl create secret generic parliament-charter --from-file=charter
 #   kubectl apply -f parliament.yaml
-#   kubectl exec parliament-0 -- parliament health
+#   kubectl wait --for=jsonpath={.status.phase}=Running --timeout=10m pod/parliament-0
+#   kubectl exec parliament-0 -- parliament found
 #
-# Once that ends with 0, delete the line with PARLIAMENT_FOUND below, and apply the file again.
+# Programs in the cluster connect with what `parliament url --charter charter` prints. After a change to the charter,
+# replace the Secret. The pods read its secrets, rights and authorities again without a restart:
+#
+#   kubectl create secret generic parliament-charter --from-file=charter --dry-run=client -o yaml | kubectl replace -f -
 apiVersion: v1
 kind: Service
 metadata: { name: parliament }
@@ -17,13 +22,6 @@ spec:
   publishNotReadyAddresses: true
   selector: { app: parliament, part: priest }
   ports: [{ name: parliament, port: 4701 }]
----
-apiVersion: v1
-kind: Service
-metadata: { name: parliament-god }
-spec:
-  selector: { app: parliament, part: god }
-  ports: [{ name: god, port: 4700 }]
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -70,16 +68,16 @@ spec:
       containers:
         - name: priest
           image: paxon-parliament
-          args: ["priest"]
+          args: ["serve", "--dir", "/data"]
+          # Add any variable of "parliament serve --help", such as { name: PARLIAMENT_HOLD_LEVEL, value: "4" }.
           env:
-            - { name: PARLIAMENT_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: PARLIAMENT_GOD, value: "ws://parliament-god:4700" }
-            - { name: PARLIAMENT_DIR, value: /data }
-            - { name: PARLIAMENT_LISTEN, value: "[::]:4701" }
-            - { name: PARLIAMENT_ADVERTISE, value: "ws://$(PARLIAMENT_NAME).parliament:4701" }
-            - { name: PARLIAMENT_SECRET_FILE, value: /secret/secret }
-            # For commands inside the pod.
-            - { name: PARLIAMENT_AT, value: "ws://127.0.0.1:4701" }
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: PARLIAMENT_HOST, value: "$(POD)=$(POD).parliament.$(NAMESPACE).svc" }
+            - { name: PARLIAMENT_CHARTER, value: /charter }
+          # Without requests a pod is the first to be evicted. Raise the memory with the store: see docs/LIMITS.md. There
+          # is no limit, since a priest whose processor is throttled misses heartbeats.
+          resources: { requests: { cpu: 250m, memory: 512Mi } }
           ports: [{ name: parliament, containerPort: 4701 }]
           livenessProbe:
             { httpGet: { path: /live, port: 4701 }, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 6 }
@@ -88,49 +86,56 @@ spec:
             { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           volumeMounts:
             - { name: data, mountPath: /data }
-            - { name: secret, mountPath: /secret, readOnly: true }
+            - { name: charter, mountPath: /charter, readOnly: true }
       volumes:
-        - { name: secret, secret: { secretName: parliament, defaultMode: 0440 } }
+        - { name: charter, secret: { secretName: parliament-charter, defaultMode: 0440 } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
 ---
-# God founds the parliament, and tells newcomers the addresses of the others.
-apiVersion: apps/v1
-kind: Deployment
-metadata: { name: parliament-god }
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: { name: parliament-backups }
+spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
+---
+# Keeps the last seven backups. One that fails leaves a failed Job, with the reason in the log of its pod.
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: parliament-backup }
 spec:
-  # Each priest must reach every god, so another god needs a Service of its own, and its address in PARLIAMENT_GOD.
-  replicas: 1
-  strategy: { type: Recreate }
-  selector: { matchLabels: { app: parliament, part: god } }
-  template:
-    metadata: { labels: { app: parliament, part: god } }
+  schedule: "17 3 * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
     spec:
-      enableServiceLinks: false
-      automountServiceAccountToken: false
-      securityContext:
-        {
-          runAsUser: 1000,
-          runAsGroup: 1000,
-          fsGroup: 1000,
-          runAsNonRoot: true,
-          seccompProfile: { type: RuntimeDefault },
-        }
-      containers:
-        - name: god
-          image: paxon-parliament
-          args: ["god"]
-          env:
-            # Delete this line once the parliament is founded.
-            - { name: PARLIAMENT_FOUND, value: "parliament-0,parliament-1,parliament-2" }
-            - { name: PARLIAMENT_LISTEN, value: "[::]:4700" }
-            - { name: PARLIAMENT_SECRET_FILE, value: /secret/secret }
-          ports: [{ containerPort: 4700 }]
-          livenessProbe: { httpGet: { path: /live, port: 4700 }, periodSeconds: 5 }
+      backoffLimit: 3
+      # Without it, a backup that hangs would keep the next one from starting.
+      activeDeadlineSeconds: 3600
+      template:
+        metadata: { labels: { app: parliament, part: backup } }
+        spec:
+          restartPolicy: Never
+          enableServiceLinks: false
+          automountServiceAccountToken: false
           securityContext:
-            { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
-          volumeMounts:
-            - { name: secret, mountPath: /secret, readOnly: true }
-      volumes:
-        - { name: secret, secret: { secretName: parliament, defaultMode: 0440 } }
+            {
+              runAsUser: 1000,
+              runAsGroup: 1000,
+              fsGroup: 1000,
+              runAsNonRoot: true,
+              seccompProfile: { type: RuntimeDefault },
+            }
+          containers:
+            - name: backup
+              image: paxon-parliament
+              args: ["backup", "--to", "/backups", "--keep", "7"]
+              env:
+                - { name: PARLIAMENT_CHARTER, value: /charter }
+              resources: { requests: { cpu: 100m, memory: 128Mi } }
+              securityContext:
+                { readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
+              volumeMounts:
+                - { name: backups, mountPath: /backups }
+                - { name: charter, mountPath: /charter, readOnly: true }
+          volumes:
+            - { name: backups, persistentVolumeClaim: { claimName: parliament-backups } }
+            - { name: charter, secret: { secretName: parliament-charter, defaultMode: 0440 } }

@@ -21,7 +21,7 @@ import { RecordingProxy } from './recording-proxy.js'
  * Follows docs/TLS.md with one parliament, from test to test. All connections lead through proxies that record them.
  */
 
-const SCRIPT = join(__dirname, '../../../../deploy/make-certificates.sh')
+const SCRIPT = join(__dirname, '../../../../testing/make-certificates.sh')
 const PRIESTS = ['alpha', 'beta', 'gamma'] as const
 const ALL = [...PRIESTS, 'god'] as const
 type Who = (typeof ALL)[number]

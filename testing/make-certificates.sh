@@ -1,8 +1,8 @@
 #!/bin/sh
-# Makes a certificate for a priest or god, and at the first call an authority that signs it. See docs/TLS.md.
+# For tests of certificates from elsewhere: makes one for a priest or god, and at the first call an authority.
 #
-#   deploy/make-certificates.sh FOLDER NAME [HOST…]
-#   deploy/make-certificates.sh tls alpha a.example.org 10.0.0.1
+#   testing/make-certificates.sh FOLDER NAME [HOST…]
+#   testing/make-certificates.sh tls alpha a.example.org 10.0.0.1
 #
 # FOLDER/ca.crt   the authority, for all clients and browsers
 # FOLDER/ca.key   its key, which belongs on no machine of the parliament
