@@ -76,6 +76,7 @@ export async function found(options: FoundOptions): Promise<Founded> {
   const urls = [...new Set([...at, ...founders.map(({ url }) => url)])]
   let isNew = false
   let told = ''
+  let wasDone = false
   for (;;) {
     // A round is not cut short by the deadline, since it would then blame priests that are well.
     const answers = await askAll(urls, access, statusMs)
@@ -87,6 +88,9 @@ export async function found(options: FoundOptions): Promise<Founded> {
       obstacle = missingIn(answers, founders, at)
       obstacle ??= await askGod(answers, founders, { ...access, tls }, Math.max(leftMs(), statusMs))
       isNew ||= obstacle === null || obstacle.code === 'OUTCOME_UNKNOWN'
+      // The priests hear of a founding at once. If they still have none in the end, god remembers an earlier one.
+      if (obstacle === null && wasDone && leftMs() <= PAUSE_MS) throw lostParliament()
+      wasDone = obstacle === null
     } else {
       const reached = answers.filter(({ welcome }) => welcome?.parliament === parliament).map(({ url }) => url)
       const addresses = { urls: reached, names: new Map(), guessed: false, folder: null, parliament }
@@ -130,6 +134,8 @@ function missingIn(answers: readonly Answer[], founders: readonly Founder[], at:
   for (const answer of answers) {
     const error = awaited.has(answer.url) ? charterError(answer.url, answer) : null
     if (error !== null) throw error
+    if (awaited.has(answer.url) && answer.tlsError !== undefined)
+      throw new ParliamentError('USAGE', `cannot connect to ${answer.tlsError}`)
     // It may have the ledger of a parliament, and does not know yet.
     if (statusIn(answer)?.state === 'catching up' || answer.isAbsent) awaited.set(answer.url, answer.url)
   }
@@ -175,6 +181,12 @@ function lastWord({ code, message }: ParliamentError, mayHaveBegun: boolean): Pa
     `nothing was founded, since all founders must take part, and time ran out while ${message}: see that "parliament serve" runs there and can be reached, and try again`,
   )
 }
+
+const lostParliament = (): ParliamentError =>
+  new ParliamentError(
+    'OUTCOME_UNKNOWN',
+    'god knows of a parliament that no priest has: see their logs and disks; if it is lost, restore a backup, or restart all priests and found again',
+  )
 
 function twoParliaments(answers: readonly Answer[]): ParliamentError {
   const all = answers.flatMap(({ url, welcome }) =>

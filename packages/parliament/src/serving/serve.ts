@@ -141,9 +141,10 @@ export async function prepareServing(options: ServeOptions) {
   const environment = godEnvironment()
   const network = new TlsNetwork(environment.network, tlsFiles.tls, environment)
   const access = { ...environment, network, secret: secrets?.value.secrets.secret }
-  await refuseWrongPlace({ me, urls, isNew: () => isEmpty(join(dir, me.name)), access, roundTripMs })
-
   const names = charter.founders.map(({ name }) => name)
+  const isFounder = names.includes(me.name)
+  await refuseWrongPlace({ me, urls, isFounder, isNew: () => isEmpty(join(dir, me.name)), access, roundTripMs })
+
   const { god, door, origins } = ownGod({ founders: names, url: advertiseCitizens, allowOrigins, roundTripMs, log })
   let failure: ParliamentError | null = null
   const watched = watchingOwnAddress(new WebSocketNetwork({ allowOrigins: origins }), me.url, () => {

@@ -58,14 +58,15 @@ interface Neighbours {
   readonly me: Founder
   /** Where the other priests may be. */
   readonly urls: readonly string[]
-  /** Whether one priest with another charter is reason enough, if none has this one. */
+  readonly isFounder: boolean
+  /** Whether its folder is empty. */
   readonly isNew: () => boolean
   readonly access: Access
   readonly roundTripMs: number | undefined
 }
 
 /** @throws ParliamentError USAGE if another process has this priest's address or name, or the others another charter */
-export async function refuseWrongPlace({ me, urls, isNew, access, roundTripMs }: Neighbours): Promise<void> {
+export async function refuseWrongPlace({ me, urls, isFounder, isNew, access, roundTripMs }: Neighbours): Promise<void> {
   const ask = async (url: string) => {
     const leftMs = countdown(stretch(ANSWER_MS, roundTripMs, STATUS_ROUND_TRIPS))
     return { url, ...(await askPriest(url, access, { request: { type: 'status', id: 1 }, leftMs })) }
@@ -83,23 +84,19 @@ export async function refuseWrongPlace({ me, urls, isNew, access, roundTripMs }:
     throw usage(
       `${me.name} runs at ${twin.url} already: end that one, or give this one its own name in the option \`host\``,
     )
-  const [first, ...more] = others.filter((answer) => refusalIn(answer) !== null)
-  if (first === undefined || others.some(({ welcome, isAbsent }) => welcome !== null || isAbsent)) return
-  // A priest that has a parliament must start although the address of a former founder is now another's.
-  if (more.length + 1 === others.length || isNew()) throw otherCharter(first.url, first)
+  const errors = others.flatMap((answer) => charterError(answer.url, answer) ?? [])
+  if (errors[0] === undefined || others.some(({ welcome, isAbsent }) => welcome !== null || isAbsent)) return
+  // A priest that has a parliament must start although another parliament has taken over a former founder's address.
+  if ((isFounder && errors.length === others.length) || isNew()) throw errors[0]
 }
 
-const refusalIn = ({ secretError, tlsError }: PriestAnswer): string | null => secretError ?? tlsError ?? null
-
-/** @returns null unless the answer shows another secret or a failure of TLS */
-export const charterError = (url: string, answer: PriestAnswer): ParliamentError | null =>
-  refusalIn(answer) === null ? null : otherCharter(url, answer)
-
-function otherCharter(url: string, { tlsError }: PriestAnswer): ParliamentError {
-  if (tlsError !== undefined && !tlsError.includes('unknown authority')) return usage(`cannot connect to ${tlsError}`)
-  const what = tlsError === undefined ? 'secret' : 'authority'
+/** @returns null unless the answer shows that the priest there was not started with this charter */
+export function charterError(url: string, { secretError, tlsError = '' }: PriestAnswer): ParliamentError | null {
+  if (tlsError.includes('has no TLS'))
+    return usage(`the priest at ${url} has no TLS: change over to a charter with "parliament serve --allow-plain"`)
+  if (secretError === null && !tlsError.includes('unknown authority')) return null
   return usage(
-    `the priest at ${url} has another ${what}, so this is not the charter of its parliament: use a copy of the same charter everywhere`,
+    `the priest at ${url} has another ${secretError === null ? 'authority' : 'secret'}, so this is not the charter of its parliament: use a copy of the same charter everywhere`,
   )
 }
 
