@@ -1,24 +1,19 @@
-import { Citizen, Priest } from 'paxon'
+import { serve } from 'paxon'
 
 /**
- * One of several programs that share state without a server: each has a priest inside. Start god once, to found the
- * parliament, and then one program for each name, here or on other machines:
+ * One of several programs that share state without a server: each has a priest inside. Write a charter, start one
+ * program for each of its hosts, here or on other machines, and found the parliament once:
  *
- *     npx parliament god --found alpha,beta,gamma
- *     node examples/embedded/main.js alpha
+ *     npx parliament init 127.0.0.1:4701 127.0.0.1:4702 127.0.0.1:4703
+ *     node examples/embedded/main.js 127.0.0.1:4701
+ *     npx parliament found --charter charter
  */
-const [name, dir = './data', god = 'ws://127.0.0.1:4700'] = process.argv.slice(2)
+const [host, dir] = process.argv.slice(2)
 
-const priest = new Priest({ name, dir, god: [god] })
-await priest.enter()
-await priest.ready()
+const member = await serve({ charter: './charter', host, dir })
+await member.ready()
+process.once('SIGTERM', () => member.leave())
 
-// A citizen of its own priest needs no socket.
-const citizen = new Citizen({ at: priest })
-process.once('SIGTERM', async () => {
-  citizen.close()
-  await priest.leave()
-})
-
-await citizen.put(`programs/${name}`, `process ${process.pid}`)
+const { name } = member.priest
+await member.citizen.put(`programs/${name}`, `process ${process.pid}`)
 console.log(`${name} takes part`)

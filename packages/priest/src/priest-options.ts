@@ -106,7 +106,7 @@ interface PriestTuning {
    * lower one to get an older release.
    */
   readonly latestLevel?: number | undefined
-  /** Clock, network, disk and random numbers; default `nodeEnvironment()`. docs/EMBEDDING.md has an example. */
+  /** Clock, network, disk and random numbers; default `nodeEnvironment()`. docs/EMBEDDING.md shows one use. */
   readonly environment?: Environment | undefined
   /** Default: `STOPPED.json` in the priest's folder. */
   readonly stoppedNote?: StoppedNote | undefined
