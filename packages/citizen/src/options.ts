@@ -160,7 +160,7 @@ export function optionsFrom(
 function urlFrom(text: string): ParliamentUrl {
   if (cleanText(text) === '')
     throw new ParliamentError(
-      'USAGE',
+      'BAD_REQUEST',
       'No URL was given, so its variable, such as PARLIAMENT_URL, is probably not set: set it to what "parliament url" prints.',
     )
   try {

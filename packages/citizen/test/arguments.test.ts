@@ -308,9 +308,9 @@ test('a text that is longer than a key can be is TOO_LARGE, and named', async ()
 const AT = 'ws://alpha:4701'
 
 test.each<[unknown, string, RegExp]>([
-  [undefined, 'USAGE', /PARLIAMENT_URL, is probably not set/],
-  [null, 'USAGE', /probably not set/],
-  ['""\n', 'USAGE', /probably not set/],
+  [undefined, 'BAD_REQUEST', /PARLIAMENT_URL, is probably not set/],
+  [null, 'BAD_REQUEST', /probably not set/],
+  ['""\n', 'BAD_REQUEST', /probably not set/],
   [[AT], 'BAD_REQUEST', /options .*a list/],
   [{}, 'USAGE', /No address/],
   [{ at: AT, deadlineMs: '5000' }, 'BAD_REQUEST', /^deadlineMs .*"5000"/],
