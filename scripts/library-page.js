@@ -87,7 +87,7 @@ function membersOf(module, nodes, start) {
   for (const [at, { span, accessibility, isStatic }] of nodes.entries()) {
     const doc = docBefore(module.text(nodes[at - 1]?.span.end ?? start, span.start))
     const code = tidy(module.text(span.start, span.end)).replaceAll('\n    ', '\n')
-    const [name] = /(?<=^(?:static )?)(?!static )(?:\[[^\]]*\]|#?\w+)/.exec(code)
+    const [name] = /(?<=^(?:static )?)(?!static )(?:\[[^\]]*\]|'[^']*'|#?\w+)/.exec(code)
     if (accessibility || name.startsWith('#') || doc.includes('@internal')) continue
     if (!members.has(name)) members.set(name, { name, isStatic, doc, code: [] })
     members.get(name).code.push(code)

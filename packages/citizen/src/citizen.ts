@@ -5,6 +5,10 @@ import type { PriestStatus } from '@paxon/wire'
 import type { Caller, Glance } from './calls/caller.js'
 import type { LawClient } from './calls/law-client.js'
 import { closedError } from './errors.js'
+import type { StandardSchema } from './json/json-codec.js'
+import { JsonKeys, type JsonOptions } from './json/json-keys.js'
+import { type AtomicallyOptions, atomically } from './keys/atomically.js'
+import type { Tx } from './keys/attempt.js'
 import { deleteKey, get } from './keys/get-and-delete.js'
 import {
   type Entry,
@@ -37,7 +41,7 @@ import {
 } from './keys/put-cas-increment.js'
 import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
-import type { Change, Updated } from './keys/updates.js'
+import { type Change, type Updated, update } from './keys/updates.js'
 import type { HandedLeases } from './locks/handed-leases.js'
 import { type Lease, type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.js'
 import type { LockOptions } from './locks/lock-option-checks.js'
@@ -102,7 +106,7 @@ export class Citizen {
   constructor(url: string | undefined, options?: UrlOptions)
   constructor(options: CitizenOptions)
   constructor(first: string | undefined | CitizenOptions, options?: UrlOptions) {
-    this.#parts = partsFor(this, optionsFrom(first, options))
+    this.#parts = partsFor(optionsFrom(first, options))
     this.#calls = this.#parts.calls
   }
 
@@ -228,7 +232,40 @@ export class Citizen {
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
    */
   update(key: string, change: Change, options?: PutOptions): Promise<Updated> {
-    return this.#parts.updates.update(key, change, options)
+    return update(this.#parts, key, change, options)
+  }
+
+  /**
+   * Runs a function that reads and writes several keys, as if nobody else wrote in between. Its writes pass in one
+   * decree. If a key that it has read has changed by then, it runs again, so it should have no other effect. Calls that
+   * collide take turns, as those of {@link update} do. It may have 128 reads and writes together.
+   * @returns what `work` returned. All its reads were true at one moment, also if the call rejects with what it throws.
+   * @throws ParliamentError as {@link update}; `LEASE_ENDED` if `lock` is not held any more; `BAD_REQUEST` for too many
+   * keys, or a read that is not awaited. After an unknown outcome it does not begin again.
+   * @example await citizen.atomically(async (tx) => {
+   *   const { value } = await tx.get('draft')
+   *   if (value !== null) tx.put('published', value)
+   *   tx.delete('draft')
+   * })
+   */
+  atomically<T>(work: (tx: Tx) => T | Promise<T>, options?: AtomicallyOptions): Promise<T> {
+    return atomically(this.#parts, work, options)
+  }
+
+  /**
+   * Gives the calls for the keys of a prefix with typed values, which are stored as plain JSON.
+   * @param schema checks each value that is written or read. Without one, give the type as a type argument.
+   * @throws ParliamentError `BAD_REQUEST` for a wrong argument
+   * @example const sizes = citizen.json('sizes/')
+   * await sizes.put('lamp', { cm: 40 })
+   * console.log((await sizes.get('lamp')).value) // → { cm: 40 }
+   */
+  json<Input = unknown, Output = Input>(
+    prefix: string,
+    schema?: StandardSchema<Input, Output>,
+    options?: JsonOptions,
+  ): JsonKeys<Input, Output> {
+    return new JsonKeys(this.#parts, prefix, schema, options)
   }
 
   /**

@@ -15,7 +15,7 @@ import { NamedCalls } from './calls/law-client.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
 import type { SearchOptions } from './connection/priest-search.js'
-import { Updates } from './keys/updates.js'
+import { Turns } from './keys/turns.js'
 import { HandedLeases } from './locks/handed-leases.js'
 import { LeaseRenewer } from './locks/lease-renewer.js'
 import { LockTaker } from './locks/locks.js'
@@ -33,14 +33,15 @@ export interface Parts {
   readonly tls: ReturnType<typeof trusting>
   readonly leases: LeaseRenewer
   readonly locks: LockTaker
-  readonly updates: Updates
   readonly named: NamedCalls
+  readonly turns: Turns
+  readonly chance: () => number
   readonly watches: OpenWatches
   readonly randomHex: (bytes: number) => string
 }
 
 /** Checks the options of a citizen, and builds its parts. Nothing connects yet. */
-export function partsFor(citizen: ConstructorParameters<typeof Updates>[0], given: CitizenOptions): Parts {
+export function partsFor(given: CitizenOptions): Parts {
   checkCitizenOptions(given)
   const options = withPriestHere(given)
   const clock = withTimersInBackground(options.clock ?? systemClock)
@@ -60,11 +61,10 @@ export function partsFor(citizen: ConstructorParameters<typeof Updates>[0], give
   const { deadlineMs, inquiry, list } = calls
   const feed = new WatchFeed(search)
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen: () => lastSeen.decree })
-  const updates = new Updates(citizen, calls, clock, chance)
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
   const locks = new LockTaker(calls, clock, leases, watches)
   const named = new NamedCalls(calls, search)
-  return { calls, named, search, clock, tls, leases, locks, updates, watches, randomHex }
+  return { calls, named, search, clock, tls, leases, locks, turns: new Turns(), chance, watches, randomHex }
 }
 
 export const webLocksOf = (

@@ -7,7 +7,7 @@ import { Citizen, type CitizenOptions } from '../src/index.js'
 /** A call that rejects for wrong arguments. One that gives values to a loop rejects when it is asked for the first. */
 type CallName = Exclude<
   keyof Citizen,
-  'close' | 'setTls' | 'law' | 'list' | 'locks' | 'mirror' | 'watch' | 'watchLock' | symbol
+  'close' | 'setTls' | 'json' | 'law' | 'list' | 'locks' | 'mirror' | 'watch' | 'watchLock' | symbol
 >
 type Untyped = Readonly<
   Record<CallName, (...args: readonly unknown[]) => Promise<unknown> | AsyncIterableIterator<unknown>>
@@ -207,6 +207,7 @@ const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
   page: [{}],
   status: [],
   update: ['k', nothing],
+  atomically: [nothing],
   transact: [{ then: [put] }],
   lease: [],
   lock: ['l', nothing],

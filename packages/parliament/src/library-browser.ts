@@ -1,6 +1,7 @@
 /** What pages import as `paxon`. `library.ts` adds what only runs in Node, and says why each name is listed. */
 
 export {
+  type AtomicallyOptions,
   addressesFrom,
   BODY_BYTES_MAX,
   type CallEvent,
@@ -19,6 +20,10 @@ export {
   type IncrementOptions,
   type Inquired,
   type InquiryOptions,
+  InvalidValue,
+  type JsonChange,
+  type JsonKeys,
+  type JsonOptions,
   type KeyChange,
   type KeyEntry,
   type KeyRange,
@@ -55,6 +60,7 @@ export {
   type RemoteFunctions,
   type RollStatus,
   type RollWish,
+  type StandardSchema,
   type StepResult,
   type StepResults,
   type Stored,
@@ -62,6 +68,8 @@ export {
   type Transacted,
   type TransactRequest,
   type TransactStep,
+  type Tx,
+  type TxPutOptions,
   type Updated,
   type UrlOptions,
   type WatchEvent,

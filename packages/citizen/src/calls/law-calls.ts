@@ -26,9 +26,9 @@ export interface LawCalls {
 }
 
 /** What a key has. In TypeScript, a check of one of the two for null also holds for the other. */
-export type Stored =
+export type Stored<Value = string> =
   | {
-      readonly value: string
+      readonly value: Value
       /** The number of the decree that wrote the value, for `cas` with `ifVersion`. */
       readonly version: number
       /** What is left of its time to live, if it has one, ms. It may be a second too much. */

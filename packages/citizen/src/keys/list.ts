@@ -5,11 +5,11 @@ import { checkKeys, decode, encode } from '../calls/law-calls.js'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 
 /** A key with its value. */
-export interface Entry {
+export interface Entry<Value = string> {
   /** The key. */
   readonly key: string
   /** Its value. */
-  readonly value: string
+  readonly value: Value
   /** The number of the decree that wrote the value. */
   readonly version: number
 }

@@ -87,19 +87,27 @@ export async function putAll(
   throw halfway(failures[0], `At least ${result.written} of the ${all.size} keys are written`)
 }
 
-/** Writes that are under way together may pass in any order, so each key must stand once. */
-function checkedEntries(entries: Iterable<readonly [string, string]>): ReadonlyMap<string, string> {
+/** Checks the form of the entries. */
+export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Generator<readonly [string, Value]> {
   if (typeof entries !== 'object' || typeof entries?.[Symbol.iterator] !== 'function')
     throw badRequest(
       `entries is ${nameValue(entries)}: give a Map, or a list of [key, value] as from Object.entries().`,
     )
-  const all = new Map<string, string>()
+  let at = 0
   for (const entry of entries) {
-    if (!Array.isArray(entry)) throw badRequest(`Entry ${all.size} is ${nameValue(entry)}: it must be [key, value].`)
-    const [key, value, more]: readonly [string, string, ...unknown[]] = entry
+    if (!Array.isArray(entry)) throw badRequest(`Entry ${at} is ${nameValue(entry)}: it must be [key, value].`)
+    const [key, value, more]: readonly [string, Value, ...unknown[]] = entry
     if (typeof more === 'object' && more !== null && !Array.isArray(more))
       checkOptionsOf('an entry of putAll', more, {}, { refusesConditions: true })
-    checkText(`The key of entry ${all.size}`, key, true)
+    checkText(`The key of entry ${at++}`, key, true)
+    yield [key, value]
+  }
+}
+
+/** Writes that are under way together may pass in any order, so each key must stand once. */
+function checkedEntries(entries: Iterable<readonly [string, string]>): ReadonlyMap<string, string> {
+  const all = new Map<string, string>()
+  for (const [key, value] of pairsOf(entries)) {
     if (all.has(key)) throw badRequest(`The entries have the key ${quoted(key)} twice: give each key once.`)
     try {
       encode(() => putBody(key, value), { key, value })

@@ -37,7 +37,11 @@ export interface KeyTtl {
 }
 
 /** What `cas` writes, and on which condition. `lease` means the same here as among the options. */
-export type CasChange = { readonly to: string } & (CasCondition | { readonly ifVersion: number | null }) &
+export type CasChange<Value = string> = { readonly to: Value } & (
+  | Exclude<CasCondition, { readonly if: string }>
+  | { readonly if: Value }
+  | { readonly ifVersion: number | null }
+) &
   Pick<PutOptions, 'lease'> &
   KeyTtl
 
@@ -56,17 +60,17 @@ export interface Incremented extends IncrementResult {
 }
 
 /** The result of `cas`. `value` and `version` are those after the call: the new ones, or those that did not match. */
-export type Swapped = {
+export type Swapped<Value = string> = {
   /** The number of the decree. */
   readonly decree: number
 } & (
   | {
       /** Whether the condition held, so that the value was written. */
       readonly ok: true
-      readonly value: string
+      readonly value: Value
       readonly version: number
     }
-  | ({ readonly ok: false } & Stored)
+  | ({ readonly ok: false } & Stored<Value>)
 )
 
 const OF_WRITE: OptionNames<PutOptions> = { lease: true, ...OF_EVERY_CALL }

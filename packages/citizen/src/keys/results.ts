@@ -19,7 +19,7 @@ export interface Deleted {
 }
 
 /** The result of `get`. */
-export type Got = Stored & {
+export type Got<Value = string> = Stored<Value> & {
   /** The answer includes all decrees up to this number. Give it as `atLeast` to see at least this state elsewhere. */
   readonly decree: number
   /** The name of the priest that answered. */

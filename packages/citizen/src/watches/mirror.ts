@@ -5,7 +5,7 @@ import { type Moment, msSince } from '../moment.js'
 import type { WatchEvent } from './watch-event.js'
 
 /** A read-only map of keys and their values that follows the parliament. Its keys are in no particular order. */
-export interface Mirror extends ReadonlyMap<string, string> {
+export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
   /**
    * Resolves when the map has everything that had passed when `mirror` was called. Until then it is empty. If it
    * rejects, the mirror has ended.
@@ -30,7 +30,7 @@ export interface Mirror extends ReadonlyMap<string, string> {
    * several decrees may come as one change.
    * @returns removes the listener
    */
-  onChange(listener: (changes: readonly MirrorChange[]) => void): () => void
+  onChange(listener: (changes: readonly MirrorChange<Value>[]) => void): () => void
   /**
    * Calls the listener each time that `inTouch` changes, except when the mirror is closed.
    * @returns removes the listener
@@ -41,24 +41,29 @@ export interface Mirror extends ReadonlyMap<string, string> {
 }
 
 /** How a key of a mirror has changed. */
-export interface MirrorChange {
+export interface MirrorChange<Value = string> {
   /** The key that has changed. */
   readonly key: string
-  /** Null if the key was deleted. */
-  readonly value: string | null
+  /** Null if the key was deleted. Where `null` is a value, ask `has` of the mirror. */
+  readonly value: Value | null
   /** Null if the key is new. */
-  readonly previous: string | null
+  readonly previous: Value | null
 }
 
 /** The events before this one have everything that had passed at that moment. */
-interface Confirmed {
+export interface Confirmed {
   readonly kind: 'confirmed'
   readonly asOf: Moment
 }
-export type MirrorEvent = WatchEvent | Confirmed
+/** A change of a typed key says whether it is a deletion, since `null` may be its value. */
+export type KeysEvent<Value> = WatchEvent<
+  Value,
+  { readonly key: string; readonly value: Value | null; readonly deleted?: boolean }
+>
+export type MirrorEvent<Value = string> = KeysEvent<Value> | Confirmed
 
-export interface KeyMirrorOptions {
-  readonly events: AsyncIterableIterator<MirrorEvent, undefined>
+export interface KeyMirrorOptions<Value> {
+  readonly events: AsyncIterableIterator<MirrorEvent<Value>, undefined>
   readonly clock: Clock
   readonly signal: AbortSignal | undefined
   readonly deadlineMs: number
@@ -69,27 +74,27 @@ export interface KeyMirrorOptions {
 }
 
 /** Makes a map of the events of a watch. */
-export class KeyMirror implements Mirror {
+export class KeyMirror<Value> implements Mirror<Value> {
   readonly ready: Promise<void>
   readonly done: Promise<void>
-  readonly #options: KeyMirrorOptions
+  readonly #options: KeyMirrorOptions<Value>
   readonly #readiness = settleable()
   readonly #ending = settleable()
   #state: 'new' | 'ready' | 'over' = 'new'
   /** What the program sees. */
-  #shown = new Map<string, string>()
+  #shown = new Map<string, Value>()
   #shownDecree = 0
   /** What the events go into. It is the map that is shown, except before the mirror is ready and while a state comes. */
-  #values: Map<string, string> | null = null
+  #values: Map<string, Value> | null = null
   #decree = 0
   #confirmedAsOf: Moment | null = null
   #toldInTouch = false
   /** Of the deadline, and once the mirror is ready, of the last confirmation. */
   #stopTimer: () => void
-  readonly #changeListeners = new Set<(changes: readonly MirrorChange[]) => void>()
+  readonly #changeListeners = new Set<(changes: readonly MirrorChange<Value>[]) => void>()
   readonly #touchListeners = new Set<(inTouch: boolean) => void>()
 
-  constructor(options: KeyMirrorOptions) {
+  constructor(options: KeyMirrorOptions<Value>) {
     this.#options = options
     this.ready = this.#readiness.promise
     this.done = this.#ending.promise
@@ -108,7 +113,7 @@ export class KeyMirror implements Mirror {
     return this.#shownDecree
   }
 
-  onChange(listener: (changes: readonly MirrorChange[]) => void): () => void {
+  onChange(listener: (changes: readonly MirrorChange<Value>[]) => void): () => void {
     return listen(this.#changeListeners, listener)
   }
 
@@ -134,7 +139,7 @@ export class KeyMirror implements Mirror {
     return this.#shown.size
   }
 
-  get(key: string): string | undefined {
+  get(key: string): Value | undefined {
     return this.#shown.get(key)
   }
 
@@ -158,12 +163,12 @@ export class KeyMirror implements Mirror {
     return this.#shown.entries()
   }
 
-  forEach(call: (value: string, key: string, map: ReadonlyMap<string, string>) => void, thisArg?: unknown): void {
+  forEach(call: (value: Value, key: string, map: ReadonlyMap<string, Value>) => void, thisArg?: unknown): void {
     for (const [key, value] of this.#shown) call.call(thisArg, value, key, this)
   }
 
   /** `console.log` shows the keys. */
-  [Symbol.for('nodejs.util.inspect.custom')](): ReadonlyMap<string, string> {
+  [Symbol.for('nodejs.util.inspect.custom')](): ReadonlyMap<string, Value> {
     return new Map(this.#shown)
   }
 
@@ -175,8 +180,8 @@ export class KeyMirror implements Mirror {
     }
   }
 
-  #apply(event: WatchEvent): void {
-    const values = event.kind === 'state' && event.first ? new Map<string, string>() : this.#values
+  #apply(event: KeysEvent<Value>): void {
+    const values = event.kind === 'state' && event.first ? new Map<string, Value>() : this.#values
     if (values === null) return
     this.#values = values
     this.#decree = event.decree
@@ -188,12 +193,12 @@ export class KeyMirror implements Mirror {
       else this.#show(values)
       return
     }
-    const changes: MirrorChange[] = []
-    for (const { key, value } of event.kind === 'change' ? event.changes : []) {
-      const previous = values.get(key) ?? null
-      if (value === null) values.delete(key)
-      else values.set(key, value)
-      if (value !== previous) changes.push({ key, value, previous })
+    const changes: MirrorChange<Value>[] = []
+    for (const { key, value, deleted = value === null } of event.kind === 'change' ? event.changes : []) {
+      if (deleted ? !values.has(key) : isAt(values, key, value)) continue
+      changes.push({ key, value, previous: values.get(key) ?? null })
+      if (deleted) values.delete(key)
+      else values.set(key, value as Value)
     }
     if (this.#state !== 'ready') return
     this.#shownDecree = this.#decree
@@ -210,13 +215,11 @@ export class KeyMirror implements Mirror {
   }
 
   /** Puts a whole state in the place of the one that is shown, and tells how they differ. */
-  #show(values: Map<string, string>): void {
-    const changes: MirrorChange[] = []
+  #show(values: Map<string, Value>): void {
+    const changes: MirrorChange<Value>[] = []
     for (const [key, previous] of this.#shown) if (!values.has(key)) changes.push({ key, value: null, previous })
-    for (const [key, value] of values) {
-      const previous = this.#shown.get(key) ?? null
-      if (value !== previous) changes.push({ key, value, previous })
-    }
+    for (const [key, value] of values)
+      if (!isAt(this.#shown, key, value)) changes.push({ key, value, previous: this.#shown.get(key) ?? null })
     const isFirst = this.#state === 'new'
     this.#state = 'ready'
     this.#shown = values
@@ -272,6 +275,9 @@ export class KeyMirror implements Mirror {
     )
   }
 }
+
+const isAt = (values: ReadonlyMap<string, unknown>, key: string, value: unknown): boolean =>
+  Object.is(values.get(key), value) && values.has(key)
 
 function listen<T>(listeners: Set<(news: T) => void>, listener: (news: T) => void): () => void {
   if (typeof listener !== 'function') throw badRequest(`The listener is ${nameValue(listener)}: it must be a function.`)

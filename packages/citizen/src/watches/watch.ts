@@ -6,7 +6,7 @@ import { type ListInquiry, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCall } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
-import { KeyMirror, type Mirror, type MirrorEvent } from './mirror.js'
+import { type Confirmed, KeyMirror, type KeysEvent, type Mirror, type MirrorEvent } from './mirror.js'
 import type { WatchEvent } from './watch-event.js'
 import type { WatchFeed } from './watch-feed.js'
 
@@ -69,17 +69,29 @@ export class OpenWatches {
     return this.#follow(topic, options, this.#readerOfKeys(topic))
   }
 
-  mirror(what: Watched, options: CallOptions = {}): Mirror {
+  /** @param convert makes typed values of the texts */
+  mirror<Value = string>(
+    what: Watched,
+    options: CallOptions = {},
+    convert?: (event: WatchEvent) => Promise<KeysEvent<Value>>,
+  ): Mirror<Value> {
     const topic = topicFrom(what)
     checkCall('mirror', options, { signal: true, deadlineMs: true })
     const { clock, feed, times } = this.#options
     const { signal } = options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
-    const events = this.#follow<MirrorEvent>(
+    const plain = this.#follow<WatchEvent | Confirmed>(
       topic,
       { signal, deadlineMs },
       { ...this.#readerOfKeys(topic), seen: () => null, confirmed: (asOf) => ({ kind: 'confirmed', asOf }) },
     )
+    const events =
+      convert === undefined
+        ? (plain as AsyncIterableIterator<MirrorEvent<Value>, undefined>)
+        : converted(
+            plain,
+            async (event): Promise<MirrorEvent<Value>> => (event.kind === 'confirmed' ? event : await convert(event)),
+          )
     return new KeyMirror({
       events,
       clock,
@@ -180,7 +192,27 @@ export class OpenWatches {
   }
 }
 
-function topicFrom(what: Watched): { readonly key: string } | { readonly prefix: string } {
+/** A generator would not do here: it cannot end while it waits for the next event. */
+export function converted<From, To>(
+  events: AsyncIterableIterator<From, undefined>,
+  convert: (event: From) => Promise<To>,
+): AsyncIterableIterator<To, undefined> {
+  return {
+    async next() {
+      const next = await events.next()
+      return next.done ? next : { done: false, value: await convert(next.value) }
+    },
+    async return() {
+      await events.return?.()
+      return { done: true, value: undefined }
+    },
+    [Symbol.asyncIterator]() {
+      return this
+    },
+  }
+}
+
+export function topicFrom(what: Watched): { readonly key: string } | { readonly prefix: string } {
   if (typeof what === 'string')
     throw badRequest(`What to watch is ${nameValue(what)}: write it as { key: … } or { prefix: … }.`)
   checkKeys('what to watch', what, ['key', 'prefix'])

@@ -55,6 +55,11 @@ const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls
   ],
   cas: [['with a condition that fails', 'to write', (c) => c.cas('a/k', { if: 'never', to: '1' })]],
   update: [['a key', 'to write', (c) => c.update('a/k', () => '2')]],
+  atomically: [
+    ['a read', 'to read', (c) => c.atomically((tx) => tx.get('a/k'))],
+    ['a write', 'to write', (c) => c.atomically((tx) => tx.put('a/k', '2'))],
+  ],
+  json: [['a put', 'to write', (c) => c.json('a/').put('k', 2)]],
   increment: [['a key', 'to write', (c) => c.increment('a/n')]],
   get: atEachLevel((c, options) => c.get('a/k', options)),
   transact: [

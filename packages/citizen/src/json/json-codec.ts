@@ -1,0 +1,117 @@
+import { exactJson, InexactJson, pathText } from '@paxon/law'
+import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { isThenable } from '../keys/time-budget.js'
+
+/** A schema of zod, valibot, ArkType or any other library that follows Standard Schema, version 1. */
+export interface StandardSchema<Input = unknown, Output = Input> {
+  /** What such libraries have in common. */
+  readonly '~standard': {
+    readonly validate: (value: unknown) => Verdict<Output> | Promise<Verdict<Output>>
+    readonly types?: { readonly input: Input; readonly output: Output } | undefined
+  }
+}
+
+type Verdict<Output> = { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] }
+interface Issue {
+  readonly message: string
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
+}
+
+/** A value that is to be written, or is stored, is no JSON or does not fit its schema. The code is `BAD_REQUEST`. */
+export class InvalidValue extends ParliamentError {
+  /** The whole key, with its prefix. */
+  readonly key: string
+  /** The names and indexes that lead to the first part that is wrong. */
+  readonly path: readonly PropertyKey[]
+
+  /** @internal */
+  constructor(message: string, key: string, path: readonly PropertyKey[], cause: unknown) {
+    super('BAD_REQUEST', message, 'none', { cause })
+    this.key = key
+    this.path = path
+  }
+}
+
+/** Only an asynchronous schema costs a promise. */
+export type Soon<T> = T | Promise<T>
+
+export const andThen = <T, U>(value: Soon<T>, next: (value: T) => Soon<U>): Soon<U> =>
+  isThenable(value) ? Promise.resolve(value).then(next) : next(value)
+
+/** A value as it is stored, and as it is read. It is in an object, so that nothing in it is taken for a promise. */
+export interface Decoded<Output> {
+  readonly text: string
+  readonly value: Output
+}
+
+/** Turns typed values into texts and back. It throws or rejects only with `InvalidValue`. */
+export class JsonCodec<Output> {
+  readonly #schema: StandardSchema<unknown, Output>['~standard'] | undefined
+
+  constructor(schema: StandardSchema<unknown, Output> | undefined) {
+    this.#schema = schema?.['~standard']
+    if (schema !== undefined && typeof this.#schema?.validate !== 'function')
+      throw badRequest(
+        `schema is ${nameValue(schema)}: give a Standard Schema, such as one of zod 3.24 or valibot 1, or leave it out.`,
+      )
+  }
+
+  /**
+   * What is stored is the schema's input, since its output may be no JSON, or no valid input. The text is checked as a
+   * reader will check it, so it can be read again, and a later change of the object does not matter.
+   */
+  encode(key: string, value: unknown): Soon<Decoded<Output>> {
+    return this.decode(key, jsonOf(key, value), 'The value for')
+  }
+
+  decode(key: string, text: string, what = 'The stored value of'): Soon<Decoded<Output>> {
+    const invalid = (why: string, path: readonly PropertyKey[], cause: unknown) =>
+      new InvalidValue(`${what} ${quoted(key)} ${why}`, key, path, cause)
+    const judge = (verdict: Verdict<Output>): Decoded<Output> => {
+      if (!verdict.issues) return { text, value: verdict.value }
+      const [issue] = verdict.issues
+      const path = Array.from(issue?.path ?? [], (step) => (typeof step === 'object' ? step.key : step))
+      const where = path.length > 0 ? ` at ${pathText(path)}` : ''
+      throw invalid(`does not fit its schema${where}: ${issue?.message.slice(0, 200)}`, path, verdict.issues)
+    }
+    const threw = (error: unknown): never => {
+      throw invalid(`makes its schema throw: ${error instanceof Error ? error.message : nameValue(error)}`, [], error)
+    }
+    let value: unknown
+    let verdict: Soon<Verdict<Output>>
+    try {
+      value = JSON.parse(text)
+    } catch (error) {
+      throw invalid('is no JSON: write it again, or delete it.', [], error)
+    }
+    try {
+      verdict = this.#schema === undefined ? { value: value as Output } : this.#schema.validate(value)
+    } catch (error) {
+      return threw(error)
+    }
+    return isThenable(verdict) ? Promise.resolve(verdict).then(judge, threw) : judge(verdict)
+  }
+}
+
+export function jsonOf(key: string, value: unknown): string {
+  try {
+    // The key is only quoted for an error, since that takes longer than the JSON.
+    return exactJson(value, '')
+  } catch (error) {
+    if (!(error instanceof InexactJson)) throw error
+    throw new InvalidValue(`The value for ${quoted(key)}${error.message}.`, key, error.path, error)
+  }
+}
+
+/** Whether two texts are the same JSON, whatever their spaces and the order of their properties. */
+export function isSameJson(one: string, other: string): boolean {
+  const sorted = (_: string, value: unknown) =>
+    typeof value !== 'object' || value === null || Array.isArray(value)
+      ? value
+      : Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+  try {
+    return JSON.stringify(JSON.parse(one, sorted)) === JSON.stringify(JSON.parse(other, sorted))
+  } catch {
+    return false
+  }
+}

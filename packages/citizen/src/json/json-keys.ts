@@ -1,0 +1,297 @@
+import { checkOptionsOf } from '@paxon/messenger'
+import { badRequest, nameValue, quoted } from '@paxon/wire'
+import type { Caller } from '../calls/caller.js'
+import { checkKeys, checkText, type Stored } from '../calls/law-calls.js'
+import { type AtomicallyOptions, atomically } from '../keys/atomically.js'
+import { Attempt, type Tx } from '../keys/attempt.js'
+import { deleteKey, get } from '../keys/get-and-delete.js'
+import {
+  type Entry,
+  type KeyEntry,
+  type KeyRange,
+  type ListOptions,
+  list,
+  type Page,
+  type PageOptions,
+  page,
+} from '../keys/list.js'
+import {
+  deletePrefix,
+  type PrefixDeleted,
+  type PutAll,
+  type PutAllOptions,
+  pairsOf,
+  putAll,
+} from '../keys/put-all-and-delete-prefix.js'
+import {
+  type CasChange,
+  cas,
+  type KeyTtl,
+  leaseFor,
+  type PutOptions,
+  put,
+  type Swapped,
+} from '../keys/put-cas-increment.js'
+import type { Deleted, Got, Put } from '../keys/results.js'
+import { isThenable, TimeBudget } from '../keys/time-budget.js'
+import { checkChange, type Updated, type UpdateParts, update } from '../keys/updates.js'
+import { type CallOptions, checkSignal, type InquiryOptions } from '../options.js'
+import type { Mirror } from '../watches/mirror.js'
+import { converted, type OpenWatches, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
+import type { WatchEvent } from '../watches/watch-event.js'
+import {
+  andThen,
+  type Decoded,
+  type InvalidValue,
+  isSameJson,
+  JsonCodec,
+  jsonOf,
+  type Soon,
+  type StandardSchema,
+} from './json-codec.js'
+import { type JsonChange, JsonReader } from './json-reader.js'
+
+/** Options of `json`. */
+export interface JsonOptions {
+  /**
+   * Hears of each stored value that a list, a watch or a mirror leaves out, since it does not fit. Without it, Node
+   * warns with `PAXON_INVALID_VALUE`, up to ten times a minute.
+   */
+  readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
+}
+
+type JsonParts = UpdateParts & { readonly calls: Caller; readonly watches: OpenWatches }
+
+/**
+ * The keys of one prefix with typed values, from {@link Citizen.json}. The calls are those of a citizen, and their keys
+ * are without the prefix. Writes take the schema's input, and store it as it is. Reads give the schema's output.
+ * Writes are sent in the order of the calls, also where the schema is asynchronous.
+ */
+export class JsonKeys<Input, Output = Input> {
+  readonly #parts: JsonParts
+  readonly #prefix: string
+  readonly #codec: JsonCodec<Output>
+  readonly #reader: JsonReader<Output>
+  /** Resolves when the writes that wait for the schema are sent or have failed. Null while none waits. */
+  #sending: Promise<unknown> | null = null
+
+  /** @internal */
+  constructor(parts: JsonParts, prefix: string, schema?: StandardSchema<Input, Output>, options: JsonOptions = {}) {
+    checkText('prefix', prefix)
+    checkKeys('the prefix', { prefix }, ['prefix'])
+    checkOptionsOf('json', options, { onInvalid: true })
+    const { onInvalid } = options
+    if (onInvalid !== undefined && typeof onInvalid !== 'function')
+      throw badRequest(`onInvalid is ${nameValue(onInvalid)}: it must be a function.`)
+    this.#parts = parts
+    this.#prefix = prefix
+    this.#codec = new JsonCodec(schema)
+    this.#reader = new JsonReader(prefix, this.#codec, parts.clock, onInvalid)
+  }
+
+  /**
+   * Reads a value. Only `version` tells a stored `null` from a key that does not exist.
+   * @throws InvalidValue if the stored value does not fit
+   */
+  async get(key: string, options?: InquiryOptions): Promise<Got<Output>> {
+    const whole = this.#whole(key)
+    const budget = new TimeBudget(this.#parts, { deadlineMs: options?.deadlineMs, signal: options?.signal })
+    return await this.#typed(whole, await get(this.#parts.calls, whole, options), budget)
+  }
+
+  /**
+   * Writes a value. `-0` becomes `0`, and properties that are `undefined` are left out.
+   * @throws InvalidValue if JSON would change or drop anything else, such as `NaN` or a `Date`, or the schema refuses it
+   */
+  put(key: string, value: Input, options?: PutOptions & KeyTtl): Promise<Put> {
+    return this.#inOrder(
+      () => this.#codec.encode(this.#whole(key), value),
+      options,
+      ({ text }, rest) => put(this.#parts.calls, this.#prefix + key, text, rest),
+    )
+  }
+
+  /** Writes many values, after it has checked all of them. */
+  putAll(entries: Iterable<readonly [key: string, value: Input]>, options?: PutAllOptions): Promise<PutAll> {
+    const encode = async ([key, value]: readonly [string, Input]) =>
+      [this.#whole(key), (await this.#codec.encode(this.#whole(key), value)).text] as const
+    return this.#inOrder(
+      () => Promise.all([...pairsOf(entries)].map(encode)),
+      options,
+      (texts) => putAll((...call) => put(this.#parts.calls, ...call), texts, options),
+    )
+  }
+
+  /** Deletes a key, whatever it has. */
+  delete(key: string, options?: CallOptions): Promise<Deleted> {
+    const send = (whole: string, rest?: CallOptions) => deleteKey(this.#parts.calls, whole, rest)
+    return this.#inOrder(() => this.#whole(key), options, send)
+  }
+
+  /** Deletes the keys that begin with a text, which must not be empty. */
+  deletePrefix(prefix: string, options?: CallOptions): Promise<PrefixDeleted> {
+    const send = (whole: string) => deletePrefix(this.#parts.calls, whole, options)
+    return this.#inOrder(() => this.#whole(prefix, 'prefix'), options, send)
+  }
+
+  /**
+   * Compare and set. `if` is compared with the value as it was written, in any order of its properties.
+   * @throws InvalidValue also if the condition does not hold, and the stored value does not fit
+   */
+  cas(key: string, change: CasChange<Input>, options?: PutOptions): Promise<Swapped<Output>> {
+    let plain: Partial<CasChange> & { readonly if?: string }
+    const encode = () => {
+      leaseFor('cas', options)
+      const { if: expected, to, ...others } = Object(change)
+      plain = { ...others, ...(expected !== undefined && { if: jsonOf(this.#whole(key), expected) }) }
+      return this.#codec.encode(this.#whole(key), to)
+    }
+    return this.#inOrder(encode, options, async ({ text: to, value }, rest): Promise<Swapped<Output>> => {
+      const [whole, budget] = [this.#whole(key), new TimeBudget(this.#parts, rest)]
+      const swap = (more?: object) =>
+        cas(this.#parts.calls, whole, { ...plain, to, ...more } as CasChange, { ...rest, ...budget.rest() })
+      let swapped = await swap()
+      // The law compares texts, and the same value may be written in other ways.
+      while (!swapped.ok && swapped.value !== null && plain.if !== undefined && isSameJson(swapped.value, plain.if))
+        swapped = await swap({ if: swapped.value })
+      return swapped.ok ? { ...swapped, value } : { ...(await this.#typed(whole, swapped, budget)), ok: false }
+    })
+  }
+
+  /**
+   * Reads, changes and writes a key, and begins again if somebody else has written it in between.
+   * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. A stored
+   * `null` comes with `exists`, and stays if null is returned.
+   * @throws InvalidValue if the stored value or the new one does not fit
+   */
+  update(
+    key: string,
+    change: (old: Output | null, exists: boolean) => Input | null | Promise<Input | null>,
+    options?: PutOptions,
+  ): Promise<Updated<Output>> {
+    const send = async (whole: string, rest?: PutOptions) => {
+      checkChange(change)
+      let last = null as Decoded<Output> | null
+      const changeText = async (text: string | null) => {
+        const old = text === null ? null : await this.#codec.decode(whole, text)
+        const to = await change(old === null ? null : old.value, old !== null)
+        last = to !== null ? await this.#codec.encode(whole, to) : old?.value === null ? old : null
+        return last?.text ?? null
+      }
+      const updated = await update(this.#parts, whole, changeText, rest)
+      return (last === null ? updated : { ...updated, value: last.value }) as Updated<Output>
+    }
+    return this.#inOrder(() => this.#whole(key), options, send)
+  }
+
+  /** {@link Citizen.atomically} with these keys alone. */
+  atomically<T>(work: (tx: Tx<Input, Output>) => T | Promise<T>, options?: AtomicallyOptions): Promise<T> {
+    return atomically(this.#parts, typeof work === 'function' ? (tx) => work(this.in(tx)) : work, options)
+  }
+
+  /** These keys within a transaction of {@link Citizen.atomically}, which may have others too. */
+  in(tx: Tx): Tx<Input, Output> {
+    if (!(tx instanceof Attempt))
+      throw badRequest(`tx is ${nameValue(tx)}: it must be what citizen.atomically gives to its function.`)
+    return {
+      get: (key) => tx.getWith(this.#whole(key), (stored) => this.#typed(this.#whole(key), stored)),
+      put: (key, value, options) => {
+        const whole = this.#whole(key)
+        const text = andThen(this.#codec.encode(whole, value), (encoded) => encoded.text)
+        tx.putLater(whole, text, options)
+      },
+      delete: (key) => tx.delete(this.#whole(key)),
+    }
+  }
+
+  /** Goes through the keys, by default all. Values that do not fit are left out, and count for `limit`. */
+  list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
+  list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined>
+  list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined> {
+    return this.#entries(list(this.#parts.calls.list, this.#range(what), options))
+  }
+
+  /** Reads one page of that list. */
+  page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
+  page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>>
+  async page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>> {
+    const read = await page(this.#parts.calls.list, this.#range(what), options)
+    return { ...read, entries: await this.#reader.entries(read.entries) }
+  }
+
+  /** Follows the keys, by default all. Values that do not fit are left out. */
+  watch(
+    what?: Watched,
+    options?: WatchOptions,
+  ): AsyncIterableIterator<WatchEvent<Output, JsonChange<Output>>, undefined> {
+    return converted(this.#parts.watches.watch(this.#topic(what), options), (event) => this.#reader.event(event))
+  }
+
+  /** A read-only map that follows the keys, by default all. If a value does not fit, its key keeps the last good one. */
+  mirror(what?: Watched, options?: CallOptions): Mirror<Output> {
+    return this.#parts.watches.mirror(this.#topic(what), options, this.#reader.forMirror())
+  }
+
+  #whole(key: string, name = 'key'): string {
+    checkText(name, key, true)
+    if (key !== '') return this.#prefix + key
+    throw badRequest(`The ${name} behind ${quoted(this.#prefix)} is empty: see whether a variable is not set.`)
+  }
+
+  #range(what: KeyRange = {}): KeyRange {
+    checkKeys('the range of keys', what, ['prefix', 'from', 'to'])
+    const [from, to] = [what.from, what.to].map((key) => (key === undefined ? key : this.#prefix + key))
+    return { prefix: this.#prefix + (what.prefix ?? ''), from, to }
+  }
+
+  #topic(what: Watched = { prefix: '' }): Watched {
+    const topic = topicFrom(what)
+    return 'key' in topic ? { key: this.#prefix + topic.key } : { prefix: this.#prefix + topic.prefix }
+  }
+
+  async *#entries(plain: AsyncIterable<Entry>): AsyncGenerator<Entry<Output>, undefined> {
+    for await (const entry of plain) yield* await this.#reader.entries([entry])
+  }
+
+  async #typed<S extends Stored>(key: string, stored: S, budget?: TimeBudget) {
+    const soon = stored.value === null ? { value: null } : this.#codec.decode(key, stored.value)
+    const { value } = await (budget && isThenable(soon) ? budget.awaitProgram(schemaOf(key), soon) : soon)
+    return { ...stored, value } as Omit<S, keyof Stored> & Stored<Output>
+  }
+
+  /** Sends a write once its value is checked and those before it are sent. Mostly that is at once. */
+  #inOrder<Checked, Options extends CallOptions, Result>(
+    check: () => Soon<Checked>,
+    options: Options | undefined,
+    send: (checked: Checked, rest: Options | undefined) => Promise<Result>,
+  ): Promise<Result> {
+    try {
+      const checked = check()
+      const before = this.#sending
+      if (before === null && !isThenable(checked)) return send(checked, options)
+      const sent = this.#after(Promise.all([checked, before]), options).then(({ ready: [value], rest }) => ({
+        result: send(value, rest),
+      }))
+      const sending = Promise.allSettled([before, sent]).then(() => {
+        if (this.#sending === sending) this.#sending = null
+      })
+      this.#sending = sending
+      return sent.then(({ result }) => result)
+    } catch (error) {
+      return Promise.reject(error)
+    }
+  }
+
+  /** Waits within the limits of a call, and gives its options with what is left of them. */
+  async #after<T, Options extends CallOptions>(awaited: Promise<T>, options: Options | undefined) {
+    awaited.catch(() => {})
+    if (options !== undefined && typeof options !== 'object')
+      throw badRequest(`The options are ${nameValue(options)}: they must be an object.`)
+    checkSignal(options?.signal)
+    const budget = new TimeBudget(this.#parts, options ?? {})
+    const ready = await budget.awaitProgram(schemaOf(this.#prefix), awaited)
+    return { ready, rest: { ...options, ...budget.rest() } as Options }
+  }
+}
+
+const schemaOf = (key: string): string => `The schema of ${quoted(key)}`

@@ -1,0 +1,91 @@
+import { type Clock, warn } from '@paxon/messenger'
+import type { Entry } from '../keys/list.js'
+import type { WatchEvent } from '../watches/watch-event.js'
+import type { Decoded, InvalidValue, JsonCodec } from './json-codec.js'
+
+/** How a decree has changed a typed key. A stored `null` is told from a deletion by `deleted`. */
+export type JsonChange<Value> = { readonly key: string; readonly version: number } & (
+  | { readonly deleted: false; readonly value: Value }
+  | { readonly deleted: true; readonly value: null }
+)
+export type JsonEvent<Value> = WatchEvent<Value, JsonChange<Value>>
+
+/** A prefix that is full of other data must not flood the log. */
+const WARNINGS_A_MINUTE = 10
+
+/** Reads the entries of lists, watches and mirrors. It reports a value that does not fit, and goes on. */
+export class JsonReader<Value> {
+  readonly #prefix: string
+  readonly #codec: JsonCodec<Value>
+  readonly #clock: Clock
+  readonly #onInvalid: (error: InvalidValue) => unknown
+  #warnings = { minute: -1, count: 0 }
+
+  constructor(prefix: string, codec: JsonCodec<Value>, clock: Clock, onInvalid?: (error: InvalidValue) => unknown) {
+    this.#prefix = prefix
+    this.#codec = codec
+    this.#clock = clock
+    this.#onInvalid = onInvalid ?? (({ message }) => this.#warn(message))
+  }
+
+  /** Leaves out those that do not fit. Entries without a value only lose the prefix. */
+  async entries(entries: readonly Entry[], read = this.#read): Promise<Entry<Value>[]> {
+    const all = entries.map(async (entry) => {
+      const decoded = entry.value === undefined ? undefined : await read(entry.key, entry.value)
+      const typed = { ...entry, key: entry.key.slice(this.#prefix.length), ...(decoded && { value: decoded.value }) }
+      return decoded === null ? [] : [typed as Entry<Value>]
+    })
+    return (await Promise.all(all)).flat()
+  }
+
+  async event(event: WatchEvent, read = this.#read): Promise<JsonEvent<Value>> {
+    if (event.kind === 'seen') return event
+    if (event.kind === 'state') return { ...event, entries: await this.entries(event.entries, read) }
+    const changes = event.changes.map(async ({ key, value, version }): Promise<JsonChange<Value>[]> => {
+      if (value === null) return [{ key: key.slice(this.#prefix.length), value, version, deleted: true }]
+      return (await this.entries([{ key, value, version }], read)).map((entry) => ({ ...entry, deleted: false }))
+    })
+    return { ...event, changes: (await Promise.all(changes)).flat() }
+  }
+
+  /**
+   * Converts the events of one mirror. Where a value does not fit, the last good one stands in for it, also when the
+   * whole state comes again. The same text gives the same object, so the mirror sees no change there.
+   */
+  forMirror(): (event: WatchEvent) => Promise<JsonEvent<Value>> {
+    const good = new Map<string, Decoded<Value>>()
+    /** While a state comes: the keys that it has not named yet. */
+    let missing = new Set<string>()
+    const read = async (key: string, text: string) => {
+      const last = good.get(key)
+      const decoded = last?.text === text ? last : ((await this.#read(key, text)) ?? last)
+      if (decoded !== undefined) good.set(key, decoded)
+      missing.delete(key)
+      return decoded ?? null
+    }
+    return async (event) => {
+      if (event.kind === 'state' && event.first) missing = new Set(good.keys())
+      const typed = await this.event(event, read)
+      if (event.kind === 'state' && !event.more) for (const key of missing) good.delete(key)
+      if (event.kind === 'change') for (const { key, value } of event.changes) if (value === null) good.delete(key)
+      return typed
+    }
+  }
+
+  readonly #read = async (key: string, text: string): Promise<Decoded<Value> | null> => {
+    try {
+      return await this.#codec.decode(key, text)
+    } catch (error) {
+      new Promise((resolve) => resolve(this.#onInvalid(error as InvalidValue))).catch((thrown) =>
+        this.#warn(`${(error as InvalidValue).message} The listener onInvalid has thrown at that: ${thrown}`),
+      )
+      return null
+    }
+  }
+
+  #warn(message: string): void {
+    const minute = Math.floor(this.#clock.now() / 60_000)
+    if (minute !== this.#warnings.minute) this.#warnings = { minute, count: 0 }
+    if (++this.#warnings.count <= WARNINGS_A_MINUTE) warn('PAXON_INVALID_VALUE', message)
+  }
+}

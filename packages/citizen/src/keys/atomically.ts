@@ -1,0 +1,200 @@
+import { badRequest, type ErrorCode, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
+import { storedIn } from '../calls/law-calls.js'
+import { lockStatus } from '../locks/lock-status.js'
+import type { HeldLock } from '../locks/locks.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { Attempt, type Ending, type Tx } from './attempt.js'
+import { TimeBudget } from './time-budget.js'
+import { type TransactStep, transact } from './transactions.js'
+import type { KeyState, Turn } from './turns.js'
+import { readState, type UpdateParts } from './updates.js'
+
+/** Options of `atomically`. */
+export interface AtomicallyOptions extends CallOptions {
+  /** The call only succeeds while this lock is held with this token. It counts as one of the reads. */
+  readonly lock?: Pick<HeldLock, 'name' | 'token'> | undefined
+}
+
+const OF_ATOMICALLY: OptionNames<AtomicallyOptions> = { lock: true, ...OF_EVERY_CALL }
+/** These refuse a transaction before its conditions are looked at, so reads that never were true may be the cause. */
+const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
+
+type States = ReadonlyMap<string, KeyState>
+/** The condition for the lock, if there is one. */
+type Fence = readonly { readonly held: string; readonly token: number }[]
+
+/** Runs a function until all that it has read is still true when its writes pass. */
+export async function atomically<T>(
+  parts: UpdateParts,
+  work: (tx: Tx) => T | Promise<T>,
+  options?: AtomicallyOptions,
+): Promise<T> {
+  if (typeof work !== 'function')
+    throw badRequest(`The work of atomically is ${nameValue(work)}: it must be a function that gets the transaction.`)
+  const ending = await new AtomicCall(parts, options).run(work)
+  if ('error' in ending) throw ending.error
+  return ending.result
+}
+
+/** One call of `atomically`. Its keys are only known once its function has run, so it takes its turn after that. */
+class AtomicCall {
+  readonly #parts: UpdateParts
+  readonly #budget: TimeBudget
+  readonly #fence: Fence
+  #turn: Turn | undefined
+  /** What the next attempt need not read. None of it is older than a read of this call. */
+  #known: States = new Map()
+
+  constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
+    this.#fence = fenceFrom(options)
+    this.#parts = parts
+    this.#budget = new TimeBudget(parts, options)
+  }
+
+  async run<T>(work: (tx: Tx) => T | Promise<T>): Promise<Ending<T>> {
+    try {
+      for (;;) {
+        const { attempt, ending } = await this.#attempt(work)
+        const { reads, writes } = attempt
+        if ('result' in ending && this.#turn === undefined) {
+          // Calls that only read the same key do not collide, so they do not wait for each other.
+          const replaced = [...reads.keys()].filter((key) => writes.has(key))
+          if (replaced.length > 0) await this.#takeTurn(replaced, reads)
+          if (replaced.length > 0 && changedKeys(reads, this.#known).length > 0) continue
+        }
+        const confirmed = await this.#confirm(attempt, ending)
+        if (confirmed !== null) return confirmed
+        await this.#prepareRetry(reads)
+      }
+    } finally {
+      this.#turn?.leave()
+    }
+  }
+
+  async #attempt<T>(work: (tx: Tx) => T | Promise<T>): Promise<{ attempt: Attempt; ending: Ending<T> }> {
+    const underWay = new Set<Promise<unknown>>()
+    const attempt = new Attempt(async (key) => {
+      const known = this.#known.get(key)
+      if (known !== undefined) return known
+      const read = readState(this.#parts, key, this.#budget.rest())
+      underWay.add(read)
+      return await read
+    }, this.#fence.length)
+    try {
+      const ending = await this.#budget.awaitProgram('The function of atomically', attempt.run(work), this.#turn)
+      return { attempt, ending }
+    } catch (error) {
+      attempt.end()
+      // A read has the same deadline. If the function waits for one, its error tells the cause.
+      await Promise.all(underWay)
+      throw error
+    }
+  }
+
+  /** Writes what the function wants. @returns how the call ends; null if a condition does not hold */
+  async #confirm<T>(attempt: Attempt, ending: Ending<T>): Promise<Ending<T> | null> {
+    const { reads, writes } = attempt
+    if ('error' in ending) {
+      // It comes from another call within the function, which would be repeated with it.
+      if (ending.error instanceof ParliamentError && ending.error.outcome === 'unknown') return ending
+      return wereTrueTogether(reads) || (await this.#pass(reads, [], [])) !== null ? ending : null
+    }
+    if (writes.size === 0 && this.#fence.length === 0 && wereTrueTogether(reads)) return ending
+    try {
+      const steps = [...writes].map(([key, put]) => put ?? { delete: key })
+      const decree = await this.#pass(reads, this.#fence, steps)
+      if (decree === null) return null
+      this.#tellTurn(attempt, decree)
+      return ending
+    } catch (error) {
+      const isUnchecked = error instanceof ParliamentError && REFUSED_UNCHECKED.includes(error.code)
+      if (isUnchecked) return await this.#confirm(attempt, { error })
+      throw error
+    }
+  }
+
+  /** @returns the number of the decree, or null if a condition does not hold */
+  async #pass(reads: States, fence: Fence, then: readonly TransactStep[]): Promise<number | null> {
+    this.#budget.checkRetry()
+    const conditions = [...[...reads].map(([key, { version }]) => ({ key, version })), ...fence]
+    try {
+      const { ok, decree } = await transact(this.#parts.calls, { if: conditions, then }, this.#budget.rest())
+      return ok ? decree : null
+    } catch (error) {
+      if (then.length > 0 || !(error instanceof ParliamentError) || error.outcome === 'none') throw error
+      const code = error.code === 'OUTCOME_UNKNOWN' ? 'NO_MAJORITY' : error.code
+      const message = `The parliament has not confirmed the reads of atomically (${error.code}). Nothing was written.`
+      throw new ParliamentError(code, message, 'none', { cause: error })
+    }
+  }
+
+  /** Lets the next in the queues begin with the state that this call leaves. */
+  #tellTurn({ reads, writes }: Attempt, decree: number): void {
+    for (const [key, read] of reads) {
+      const put = writes.get(key)
+      const ttlMs = put?.keepTtl ? read.ttlMs : put?.ttlMs
+      const written = storedIn({ value: put?.value ?? null, version: decree, ...(ttlMs !== undefined && { ttlMs }) })
+      this.#turn?.saw(key, { ...(put === undefined ? read : written), decree })
+    }
+  }
+
+  async #prepareRetry(reads: States): Promise<void> {
+    for (const { held, token } of this.#fence) {
+      const { holders } = await lockStatus(this.#parts.calls, held, this.#budget.rest())
+      if (!holders.some((holder) => holder.token === token))
+        throw new ParliamentError('LEASE_ENDED', `The lock ${quoted(held)} is not held any more. Nothing was written.`)
+    }
+    await this.#readAnew(reads)
+    const changed = changedKeys(reads, this.#known)
+    const [key = reads.keys().next().value ?? ''] = changed
+    if ((await this.#budget.collided(key)) === 'paused') await this.#readAnew(reads)
+    const waitsFor = (each: string) => this.#turn?.latest(each) !== undefined
+    // This citizen's own writes of a key that the function only reads may leave no gap, unless it has a turn there too.
+    if (!changed.every(waitsFor)) await this.#takeTurn([...changed, ...[...reads.keys()].filter(waitsFor)], this.#known)
+  }
+
+  /** @param reads what this call has read last, of these keys and others */
+  async #takeTurn(keys: readonly string[], reads: States): Promise<void> {
+    this.#turn?.leave()
+    const turn = this.#parts.turns.enter(keys)
+    this.#turn = turn
+    for (const [key, state] of reads) turn.saw(key, state)
+    if (!turn.hasBegun()) {
+      await this.#budget.awaitTurn(turn, keys[0] ?? '')
+      // Of a key without a queue, nobody has told what happened during the wait.
+      if (turn.readsAnew || [...reads.keys()].some((key) => !keys.includes(key))) return await this.#readAnew(reads)
+    }
+    this.#known = new Map([...reads].map(([key, state]) => [key, turn.latest(key) ?? state]))
+  }
+
+  /** The reads travel together, so they are mostly answered as of one decree. */
+  async #readAnew(reads: States): Promise<void> {
+    const read = async (key: string) => [key, await readState(this.#parts, key, this.#budget.rest())] as const
+    this.#known = new Map(await Promise.all([...reads.keys()].map(read)))
+    for (const [key, state] of this.#known) this.#turn?.saw(key, state)
+  }
+}
+
+/**
+ * Whether the reads themselves prove a moment at which all were true, which saves a decree. A value was there from its
+ * version until its read. An absent key is only known to be absent as of its read: it may have come and gone.
+ */
+function wereTrueTogether(reads: States): boolean {
+  const earliest = Math.min(...[...reads.values()].map(({ decree }) => decree))
+  return [...reads.values()].every(({ version, decree }) => (version ?? decree) <= earliest)
+}
+
+const changedKeys = (before: States, now: States): string[] =>
+  [...before.keys()].filter((key) => before.get(key)?.version !== now.get(key)?.version)
+
+/** Checks the options. An ignored lock would let a program write that has lost it. */
+function fenceFrom(options: AtomicallyOptions | undefined): Fence {
+  if (['token', 'fence', 'held'].some((name) => name in Object(options)))
+    throw badRequest('To fence atomically by a lock, give it as { lock: held }.')
+  checkCall('atomically', options, OF_ATOMICALLY)
+  const lock = options?.lock
+  if (lock === undefined) return []
+  if (typeof lock?.name === 'string' && Number.isSafeInteger(lock.token))
+    return [{ held: lock.name, token: lock.token }]
+  throw badRequest(`lock is ${nameValue(lock)}: it must be a lock that is held, with its name and token.`)
+}

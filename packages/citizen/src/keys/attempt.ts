@@ -1,0 +1,151 @@
+import { putBody, TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { checkOptionsOf } from '@paxon/messenger'
+import { badRequest, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
+import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
+import { isThenable } from './time-budget.js'
+import type { TransactStep } from './transactions.js'
+import type { KeyState } from './turns.js'
+
+type PutStep = Extract<TransactStep, { readonly put: string }>
+
+/** Options of `put` in `atomically`: `lease`, `ttlMs` or `keepTtl`. Without them the key stays, as after any `put`. */
+export type TxPutOptions = Omit<PutStep, 'put' | 'value'>
+
+/** What the function of `atomically` reads and writes with. It cannot be used after that function has ended. */
+export interface Tx<Input = string, Output = Input> {
+  /** Reads a key, and must be awaited. A value that this transaction has put has the `version` 0. */
+  get(key: string): Promise<Stored<Output>>
+  /** Notes a value, which is written with all others when the function has returned. */
+  put(key: string, value: Input, options?: TxPutOptions): void
+  /** Notes that a key is to be deleted. */
+  delete(key: string): void
+}
+
+/** How the program's function has ended. */
+export type Ending<T> = { readonly result: T } | { readonly error: unknown }
+
+const OF_PUT: OptionNames<TxPutOptions> = { lease: true, ttlMs: true, keepTtl: true }
+
+/** One run of the function of `atomically`, with what it has read and wants to write. */
+export class Attempt implements Tx {
+  readonly reads = new Map<string, KeyState>()
+  /** Null deletes the key. They are complete when `run` has resolved with a result. */
+  readonly writes = new Map<string, PutStep | null>()
+  readonly #read: (key: string) => Promise<KeyState>
+  readonly #asked = new Map<string, Promise<KeyState>>()
+  /** Those of `writes` whose value an asynchronous schema still checks. */
+  readonly #checks = new Map<PutStep, Promise<PutStep>>()
+  /** How many conditions and steps the transaction has so far. */
+  #size: number
+  /** A read that has failed has no condition. So the call fails even if the function catches the error. */
+  #failure: { readonly error: unknown } | null = null
+  #isOver = false
+
+  constructor(read: (key: string) => Promise<KeyState>, otherConditions: number) {
+    this.#read = read
+    this.#size = otherConditions
+  }
+
+  /** It never rejects. */
+  async run<T>(work: (tx: Tx) => T | Promise<T>): Promise<Ending<T>> {
+    try {
+      const result = await work(this)
+      this.end()
+      if (this.#failure !== null) return this.#failure
+      for (const key of this.#asked.keys())
+        if (!this.reads.has(key))
+          throw badRequest(
+            `The function of atomically has returned while it still read ${quoted(key)}: await each get.`,
+          )
+      for (const [step, check] of this.#checks) {
+        const checked = await check
+        if (this.writes.get(step.put) === step) this.writes.set(step.put, checked)
+      }
+      return { result }
+    } catch (error) {
+      this.end()
+      return { error }
+    }
+  }
+
+  end(): void {
+    this.#isOver = true
+  }
+
+  get(key: string): Promise<Stored> {
+    return this.getWith(key, (stored) => stored)
+  }
+
+  put(key: string, value: string, options?: TxPutOptions): void {
+    checkText(`The value of ${quoted(String(key))}`, value)
+    this.putLater(key, value, options)
+  }
+
+  delete(key: string): void {
+    this.#admit(key, this.writes)
+    this.writes.set(key, null)
+  }
+
+  /** `get` for typed values. */
+  getWith<T>(key: string, convert: (stored: Stored) => T | PromiseLike<T>): Promise<T> {
+    const got = this.#get(key).then(convert)
+    // If nobody awaits it, the call says so, and the program need not end with an unhandled rejection.
+    if (!this.#isOver) got.catch(() => {})
+    return got
+  }
+
+  /** `put` for typed values. */
+  putLater(key: string, value: string | PromiseLike<string>, options: TxPutOptions = {}): void {
+    const stepWith = (text: string): PutStep => {
+      checkPut(key, text)
+      return { put: key, value: text, lease: options.lease, ttlMs: options.ttlMs, keepTtl: options.keepTtl }
+    }
+    const check = isThenable(value) ? Promise.resolve(value).then(stepWith) : null
+    check?.catch(() => {})
+    checkOptionsOf('put of atomically', options, OF_PUT, { refusesConditions: true })
+    const step = stepWith(isThenable(value) ? '' : value)
+    this.#admit(key, this.writes)
+    this.writes.set(key, step)
+    if (check !== null) this.#checks.set(step, check)
+  }
+
+  async #get(key: string): Promise<Stored> {
+    const written = this.writes.get(key)
+    this.#admit(key, written === undefined ? this.#asked : this.writes)
+    if (written === null) return { value: null, version: null }
+    if (written !== undefined) return { value: (await (this.#checks.get(written) ?? written)).value, version: 0 }
+    const asked = this.#asked.get(key) ?? this.#read(key)
+    this.#asked.set(key, asked)
+    try {
+      const state = await asked
+      if (!this.#isOver) this.reads.set(key, state)
+      return storedIn(state)
+    } catch (error) {
+      this.#failure ??= { error }
+      throw error
+    }
+  }
+
+  /** Checks that the transaction is open, and has room for the key among its reads or its writes. */
+  #admit(key: string, among: ReadonlyMap<string, unknown>): void {
+    checkText('key', key)
+    if (this.#isOver)
+      throw badRequest(`${quoted(key)} is used after the function of atomically has ended: await all of its work.`)
+    if (among.has(key)) return
+    if (this.#size === TRANSACTION_SIZE_MAX)
+      throw badRequest(
+        `With ${quoted(key)}, atomically has more than ${TRANSACTION_SIZE_MAX} reads and writes: divide the work.`,
+      )
+    this.#size += 1
+  }
+}
+
+/** The error of the whole transaction would only name the place of the step. */
+function checkPut(key: string, value: string): void {
+  try {
+    encode(() => putBody(key, value), { key, value })
+  } catch (error) {
+    if (!(error instanceof ParliamentError)) throw error
+    throw new ParliamentError(error.code, `The put of ${quoted(String(key))}: ${error.message}`)
+  }
+}
