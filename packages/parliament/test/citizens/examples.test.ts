@@ -88,7 +88,7 @@ test('examples/discovery: a service is on the list as long as it lives, and agai
   const { island, ada, bob } = await setUp()
   const [leaving, end] = [new AbortController(), new AbortController()]
   const seen: string[] = []
-  const nodes = bob.mirror({ prefix: 'nodes/' }, { signal: end.signal })
+  const nodes = bob.json('nodes/').mirror({ prefix: '' }, { signal: end.signal })
   nodes.onChange(() => seen.push([...nodes.values()].join()))
   await settled(island, nodes.ready)
   const registered = register(ada, 'a', 'here', leaving.signal)
@@ -122,7 +122,7 @@ test('examples/discovery: a service is registered again after an outage that out
   const { island, ada, bob } = await setUp()
   const leaving = new AbortController()
   const registered = register(ada, 'a', 'here', leaving.signal)
-  const url = async () => (await settled(island, bob.get('nodes/a'))).value
+  const url = async () => (await settled(island, bob.json('nodes/').get('a'))).value
   await island.pass(100)
   const links = NAMES.flatMap((name) => [['ada', name] as const, [name, 'ada'] as const])
   for (const [from, to] of links) island.hub.cut(from, to)

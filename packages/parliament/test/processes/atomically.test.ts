@@ -1,0 +1,55 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { eventually, soon } from '../../../../testing/eventually.js'
+import { Island } from '../../../../testing/processes/island.js'
+
+const island = new Island()
+const programs: ReturnType<typeof start>[] = []
+
+function start(number: number) {
+  const words = [join(__dirname, 'money-mover.js'), String(number), ...island.ready.priests.map(({ url }) => url)]
+  const child = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'inherit'] })
+  const rounds: { readonly moved: string; readonly sum: number | string }[] = []
+  createInterface({ input: child.stdout }).on('line', (line) => rounds.push(JSON.parse(line)))
+  return { child, rounds, ended: once(child, 'close') }
+}
+
+afterAll(async () => {
+  for (const { child } of programs) child.kill('SIGKILL')
+  await island.remove()
+})
+
+test('eight programs move money while presidents are killed, and every read has the same sum', async () => {
+  await island.raise()
+  const citizen = island.citizen()
+  try {
+    await citizen.json('accounts/').put('a', 100)
+    programs.push(...Array.from({ length: 8 }, (_, number) => start(number)))
+    const allGoOn = () => {
+      const before = programs.map(({ rounds }) => rounds.length)
+      const haveGoneOn = () => programs.every(({ rounds }, at) => rounds.length >= (before[at] ?? 0) + 3)
+      return eventually('further rounds of each program', () => haveGoneOn() || null)
+    }
+    for (let kills = 0; kills < 3; kills++) {
+      await allGoOn()
+      const president = await island.president()
+      const pid = await island.signal(president, 'SIGKILL')
+      await island.becomes(president, 'runs again', (status) => status.pid !== pid)
+    }
+    await allGoOn()
+    for (const { child } of programs) child.stdin.end()
+    for (const [number, { rounds, ended }] of programs.entries()) {
+      expect(await soon('the end of a program', ended)).toEqual([0, null])
+      expect(new Set(rounds.map(({ sum }) => sum).filter((sum) => sum !== 'none'))).toEqual(new Set([100]))
+      const count = (...ends: string[]) => rounds.filter(({ moved }) => ends.includes(moved)).length
+      const { value } = await citizen.json<number>('moves/').get(String(number))
+      expect(count('done')).toBeGreaterThan(0)
+      expect(value).toBeGreaterThanOrEqual(count('done'))
+      expect(value).toBeLessThanOrEqual(count('done', 'unknown'))
+    }
+  } finally {
+    citizen.close()
+  }
+})
