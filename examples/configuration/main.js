@@ -2,27 +2,23 @@ import { Citizen } from 'paxon/client'
 
 /** What an operator does while the service runs. Each change is made when the service has the last one. */
 const CHANGES = [
-  (citizen) => citizen.put('config/log', 'debug'),
-  // The service never sees one of these without the other.
-  (citizen) =>
-    citizen.transact({
-      then: [
-        { put: 'config/host', value: 'db-2' },
-        { put: 'config/port', value: '5433' },
-      ],
-    }),
+  (settings) => settings.put('log', 'debug'),
+  (settings) => settings.put('database', { host: 'db-2', port: 5433 }),
 ]
 
 async function main(at) {
   const citizen = await Citizen.connect({ at })
-  await citizen.transact({ then: [{ deletePrefix: 'config/' }, { put: 'config/log', value: 'info' }] })
-  const config = citizen.mirror({ prefix: 'config/' })
+  // With a schema as the second argument, a wrong value never reaches the service.
+  const settings = citizen.json('config/')
+  await citizen.deletePrefix('config/')
+  await settings.put('log', 'info')
+  const config = settings.mirror()
   const writes = []
   config.onChange(() => {
     console.log('the service uses', JSON.stringify(Object.fromEntries(config)))
     const change = CHANGES.shift()
     if (change === undefined) config.close()
-    else writes.push(change(citizen))
+    else writes.push(change(settings))
   })
   await config.ready
   // The service goes on with the values that it has, and says that they may be stale.

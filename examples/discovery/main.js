@@ -4,7 +4,7 @@ import { register } from './register.js'
 async function main(at) {
   const [client, ada, bob] = await Promise.all([1, 2, 3].map(() => Citizen.connect({ at })))
   const [never, leaving] = [1, 2].map(() => new AbortController())
-  const nodes = client.mirror({ prefix: 'nodes/' })
+  const nodes = client.json('nodes/').mirror()
   const steps = [
     () => register(ada, 'ada', 'http://10.0.0.1', never.signal),
     () => register(bob, 'bob', 'http://10.0.0.2', leaving.signal),
@@ -15,7 +15,7 @@ async function main(at) {
     () => nodes.close(),
   ]
   nodes.onChange(() => {
-    console.log('services:', [...nodes.keys()].map((key) => key.slice('nodes/'.length)).join(' and ') || 'none')
+    console.log('services:', [...nodes.keys()].join(' and ') || 'none')
     steps
       .shift()?.()
       ?.catch(({ code }) => console.log(`a service has ended: ${code}`))

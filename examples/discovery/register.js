@@ -19,7 +19,7 @@ export async function register(citizen, name, url, leaving) {
 async function registerOnce(citizen, name, url, leaving) {
   const lease = await citizen.lease({ ttlMs: 2_000, signal: leaving })
   try {
-    await citizen.put(`nodes/${name}`, url, { lease, signal: leaving })
+    await citizen.json('nodes/').put(name, url, { lease, signal: leaving })
     const over = AbortSignal.any([lease.signal, leaving])
     if (!over.aborted) await once(over, 'abort')
   } finally {
