@@ -110,15 +110,15 @@ export const addressTaken = ({ name, url }: Founder): ParliamentError =>
  * another machine, if that machine starts later than this one.
  */
 export function watchingOwnAddress(inner: Network, url: string, onOther: () => void): Network {
-  let dialled: { readonly nonce: string | undefined; hasArrived: boolean } = { nonce: undefined, hasArrived: false }
+  /** The nonces of the dials that have not arrived here. There are several if the address was given more than once. */
+  const underWay = new Set<string | null | undefined>()
   return {
     dial(options, done) {
       if (options.door !== 'god' || withTls(options.url) !== url) return inner.dial(options, done)
-      const dial = { nonce: options.nonce, hasArrived: false }
-      dialled = dial
+      underWay.add(options.nonce)
       return inner.dial(options, (connection, failure) => {
         done(connection, failure)
-        if (connection !== null && !dial.hasArrived) onOther()
+        if (underWay.delete(options.nonce) && connection !== null) onOther()
       })
     },
     listen(options, done) {
@@ -130,7 +130,7 @@ export function watchingOwnAddress(inner: Network, url: string, onOther: () => v
         admits: (address) => god.admits?.(address) !== false,
         onEnded: (connection) => god.onEnded?.(connection),
         onConnection: (connection) => {
-          if (connection.nonce === dialled.nonce) dialled.hasArrived = true
+          underWay.delete(connection.nonce)
           god.onConnection(connection)
         },
       }

@@ -199,6 +199,14 @@ test('it ends if its port is taken, or if another process answers at its address
   expect(isUnfounded(alpha)).toBe(true)
 })
 
+test('its own address among `at` and `god` is not taken for that of another process', async () => {
+  const { charter, start, urlOf } = await machines(1)
+  const own = urlOf('alpha').replace('wss:', 'ws:')
+  const alpha = await start('alpha', { at: own, god: [own] })
+  await Promise.race([found({ charter, ...WAIT }), alpha.done])
+  await alpha.ready(WAIT)
+})
+
 test('behind a forwarded port and with a certificate from elsewhere, it takes its address for its own', async () => {
   const { charter, folder, start, portOf } = await machines(1)
   const sockets: Socket[] = []
