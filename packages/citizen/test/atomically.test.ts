@@ -140,6 +140,23 @@ describe('callers that collide', () => {
     expect(parliament.executed.length).toBeLessThan(3 * 240)
   })
 
+  test('of eight citizens that never pause all get their turn, also to read', async () => {
+    const { world, another } = await setUp(3)
+    let drawn = 0
+    const rounds = times(8, () => 0)
+    const loops = rounds.map(async (_, at) => {
+      const citizen = another(() => (++drawn * 0.618) % 1)
+      for (let done = 1; Math.min(...rounds) < 10; done++) {
+        await (done % 2 === 1 ? move(citizen) : move(citizen, 'bob', 'ada'))
+        expect(await citizen.atomically(async (tx) => (await number(tx, 'ada')) + (await number(tx, 'bob')))).toBe(
+          1_000,
+        )
+        rounds[at] = done
+      }
+    })
+    await world.until(Promise.all(loops))
+  })
+
   test('share their turns with update, in any order of the keys, and a time to live survives both', async () => {
     const { world, parliament, citizen, other } = await setUp(3)
     const plusOne = (key: string, then: string) =>

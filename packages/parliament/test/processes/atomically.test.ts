@@ -12,8 +12,9 @@ function start(number: number) {
   const words = [join(__dirname, 'money-mover.js'), String(number), ...island.ready.priests.map(({ url }) => url)]
   const child = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'inherit'] })
   const rounds: { readonly moved: string; readonly sum: number | string }[] = []
-  createInterface({ input: child.stdout }).on('line', (line) => rounds.push(JSON.parse(line)))
-  return { child, rounds, ended: once(child, 'close') }
+  const lines = createInterface({ input: child.stdout })
+  const ready = once(lines, 'line').then(() => lines.on('line', (line) => rounds.push(JSON.parse(line))))
+  return { child, rounds, ready, ended: once(child, 'close') }
 }
 
 afterAll(async () => {
@@ -26,11 +27,16 @@ test('eight programs move money while presidents are killed, and every read has 
   const citizen = island.citizen()
   try {
     await citizen.json('accounts/').put('a', 100)
-    programs.push(...Array.from({ length: 8 }, (_, number) => start(number)))
-    const allGoOn = () => {
+    for (let number = 0; number < 8; number++) {
+      const program = start(number)
+      programs.push(program)
+      await soon('the start of a program', program.ready)
+    }
+    for (const { child } of programs) child.stdin.write('go')
+    const allGoOn = async () => {
       const before = programs.map(({ rounds }) => rounds.length)
-      const haveGoneOn = () => programs.every(({ rounds }, at) => rounds.length >= (before[at] ?? 0) + 3)
-      return eventually('further rounds of each program', () => haveGoneOn() || null)
+      const haveGoneOn = () => programs.every(({ rounds }, at) => rounds.length > (before[at] ?? 0))
+      await eventually('a further round of each program', () => haveGoneOn() || null)
     }
     for (let kills = 0; kills < 3; kills++) {
       await allGoOn()
@@ -38,6 +44,8 @@ test('eight programs move money while presidents are killed, and every read has 
       const pid = await island.signal(president, 'SIGKILL')
       await island.becomes(president, 'runs again', (status) => status.pid !== pid)
     }
+    // Only the second of these rounds has certainly begun after the last kill.
+    await allGoOn()
     await allGoOn()
     for (const { child } of programs) child.stdin.end()
     for (const [number, { rounds, ended }] of programs.entries()) {

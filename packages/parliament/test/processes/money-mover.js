@@ -1,14 +1,17 @@
+import { once } from 'node:events'
 import { Citizen } from '@paxon/citizen'
 
-// Moves money between accounts until its input ends. It prints each sum that it reads, and how each move has ended.
+// Moves money between accounts, from the first input until its end. It prints how each move has ended, and each sum.
 
 const [, , number, ...at] = process.argv
 const NAMES = ['a', 'b', 'c', 'd']
 const citizen = await Citizen.connect({ at, deadlineMs: 30_000 })
 const accounts = citizen.json('accounts/')
 const moves = citizen.json('moves/')
+console.log('ready')
+await once(process.stdin, 'data')
 let isOver = false
-process.stdin.resume().on('end', () => {
+process.stdin.on('end', () => {
   isOver = true
 })
 
