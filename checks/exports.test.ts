@@ -11,6 +11,7 @@ const OFFERED = `
   Freed ListedLock LockHolder LockMode LockWaiter WebLock WebLockInfo WebLockOptions WebLocks WhoseLock
   RightsEntry Secrets UrlOptions
   DefinedLaw LawClient LawDefinition LawFunctions Refused RemoteFunctions State defineLaw
+  RanOnce RunOnceOptions
   Incremented IncrementOptions KeyTtl
   AtomicallyOptions InvalidValue JsonChange JsonKeys JsonOptions StandardSchema Tx TxPutOptions
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener

@@ -1,15 +1,12 @@
+import express from 'express'
+import { rateLimit } from 'express-rate-limit'
 import { Citizen } from 'paxon/client'
+import { PaxonStore } from 'paxon/express-rate-limit'
 
-const PER_MINUTE = 3
-
-/** The first request of a user begins a minute. When that is over, the key is deleted, and counting begins again. */
-async function admit(citizen, user) {
-  const { value, ttlMs } = await citizen.increment(`rate/${user}`, { ttlMs: 60_000 })
-  return value <= PER_MINUTE ? { status: 200 } : { status: 429, retryAfterSeconds: Math.ceil(ttlMs / 1_000) }
-}
-
-const [, , ...at] = process.argv
-const citizen = await Citizen.connect({ at: at.length > 0 ? at : 'ws://127.0.0.1:4701' })
-await citizen.transact({ then: [{ deletePrefix: 'rate/' }] })
-for (const user of ['ada', 'ada', 'ada', 'ada', 'bob']) console.log(user, (await admit(citizen, user)).status)
-citizen.close()
+const citizen = await Citizen.connect(process.argv[2] ?? 'ws://127.0.0.1:4701')
+// Each new address adds a key, and strangers must not fill the store.
+await citizen.limitPrefix('rate/', 16 * 1024 * 1024)
+const app = express()
+app.use(rateLimit({ windowMs: 60_000, limit: 3, store: new PaxonStore(citizen, { prefix: 'rate/' }) }))
+app.get('/', (_, response) => response.send('welcome\n'))
+app.listen(process.env.PORT ?? 3000, '127.0.0.1')

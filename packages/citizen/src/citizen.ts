@@ -55,6 +55,7 @@ import {
   type WhoseLock,
 } from './locks/lock-status.js'
 import type { HeldLock, Leader } from './locks/locks.js'
+import { type OnceWork, type RanOnce, type RunOnceOptions, runOnce } from './locks/run-once.js'
 import type { WebLocks } from './locks/web-locks.js'
 import {
   type CallOptions,
@@ -313,6 +314,19 @@ export class Citizen {
    */
   lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T> {
     return this.#parts.locks.lock(name, work, options)
+  }
+
+  /**
+   * Runs `work` under the lock `name`, unless the key `once/NAME` notes it as done. Others wait, and get the same
+   * result. Work that throws or whose program dies is run again, and a holder that loses its lock may run beside the
+   * next. docs/TASKS.md says more.
+   * @param work returns JSON or nothing. Other results, and those that do not fit, reach only the caller that ran it.
+   * @throws ParliamentError `REFUSED_BY_LAW` before the work if the store is full; `BAD_REQUEST`, `TOO_LARGE` or
+   * `REFUSED_BY_LAW` if the work is done and its result was not kept; others as {@link lock}
+   * @example const { ran, result } = await citizen.runOnce('invoices/monday', () => 17, { rememberMs: 86_400_000 })
+   */
+  runOnce<T>(name: string, work: OnceWork<T>, options?: RunOnceOptions): Promise<RanOnce<T>> {
+    return runOnce(this.#calls, this.#parts.locks, name, work, options)
   }
 
   /**

@@ -212,6 +212,7 @@ const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
   lease: [],
   lock: ['l', nothing],
   acquire: ['l'],
+  runOnce: ['l', nothing],
   leaders: ['l'],
   lockStatus: ['l'],
   listLocks: [{}],

@@ -2,7 +2,6 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { register } from '../../../../examples/discovery/register.js'
 import { order } from '../../../../examples/inventory/order.js'
 import { stand } from '../../../../examples/leader/stand.js'
-import { runNightly } from '../../../../examples/nightly/nightly.js'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 
@@ -15,37 +14,6 @@ async function setUp() {
   const citizen = (host: string) => citizenOf(island, NAMES, { network: new MemoryNetwork(island.hub, host) })
   return { island, ada: citizen('ada'), bob: citizen('bob') }
 }
-
-describe('examples/nightly', () => {
-  test('one machine runs the job of a night, also if the clock of the other one is late', async () => {
-    const { island, ada, bob } = await setUp()
-    const ran: string[] = []
-    const run = (citizen: typeof ada, me: string, night: string) =>
-      runNightly(citizen, night, async () => void ran.push(`${me} ${night}`))
-    expect(await settled(island, Promise.all([run(ada, 'ada', 'one'), run(bob, 'bob', 'one')]))).toEqual([true, false])
-    expect(await settled(island, run(bob, 'bob', 'one'))).toBe(false)
-    expect(await settled(island, run(bob, 'bob', 'two'))).toBe(true)
-    expect(ran).toEqual(['ada one', 'bob two'])
-  })
-
-  test('if the machine dies, or the job fails, another machine runs it', async () => {
-    const { island, ada, bob } = await setUp()
-    const never = new Promise<void>(() => {})
-    void runNightly(ada, 'one', () => never).catch(() => {})
-    await island.pass(100)
-    const next = runNightly(bob, 'one', async () => {
-      throw new Error('no paper')
-    }).catch((error: Error) => error.message)
-    ada.close()
-    expect(await settled(island, next, 30_000)).toBe('no paper')
-    expect(
-      await settled(
-        island,
-        runNightly(bob, 'one', async () => {}),
-      ),
-    ).toBe(true)
-  })
-})
 
 test('examples/inventory: two shops sell each piece once', async () => {
   const { island, ada, bob } = await setUp()

@@ -112,6 +112,7 @@ const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls
     ['a name', 'to write', (c) => c.lock('a/l', () => {})],
     ['as a reader', 'to write', (c) => c.lock('a/l', () => {}, { mode: 'shared' })],
   ],
+  runOnce: [['whose note is outside of the prefix', 'all keys', (c) => c.runOnce('a/job', () => {})]],
   locks: [
     ['a steal', 'to write', (c) => c.locks.request('a/l', { steal: true }, () => {})],
     ['a query of a prefix', 'to read', (c) => c.locks.query({ prefix: 'a/' })],

@@ -1,0 +1,145 @@
+import { exactJson, KEY_BYTES_MAX } from '@paxon/law'
+import { badRequest, nameValue, type OptionNames, ParliamentError, quoted, utf8 } from '@paxon/wire'
+import { keyTtlFrom, type LawCalls } from '../calls/law-calls.js'
+import { lockedError, lockLostError } from '../errors.js'
+import { get } from '../keys/get-and-delete.js'
+import { type TransactStep, transact } from '../keys/transactions.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { checkLockName, type LockOptions, wishFrom } from './lock-option-checks.js'
+import type { HeldLock, LockTaker } from './locks.js'
+
+/** Options of `runOnce`. */
+export interface RunOnceOptions extends Omit<LockOptions, 'mode' | 'permits'> {
+  /** For how long the work counts as done, up to a year. Default: until the key `once/NAME` is deleted. */
+  readonly rememberMs?: number | undefined
+}
+
+/** The result of `runOnce`. */
+export interface RanOnce<T> {
+  /** Whether this call ran the work. Otherwise an earlier one did. */
+  readonly ran: boolean
+  /** What the work returned. */
+  readonly result: T
+}
+
+export type OnceWork<T> = (held: Pick<HeldLock, 'name' | 'token' | 'signal'>) => T | Promise<T>
+
+const OF_RUN_ONCE: OptionNames<RunOnceOptions> = {
+  rememberMs: true,
+  ttlMs: true,
+  waitMs: true,
+  value: true,
+  ...OF_EVERY_CALL,
+}
+
+const PREFIX = 'once/'
+/** The note of work that is done begins with this. The JSON of its result follows, unless that is `undefined`. */
+const DONE = 'done:'
+/** The notes of work that is done and whose result could not be kept, with what later callers are told. */
+const WITHOUT_RESULT = {
+  'done, no JSON': ['BAD_REQUEST', 'it was no JSON'],
+  'done, too large': ['TOO_LARGE', 'it was too large'],
+  'done, no room': ['REFUSED_BY_LAW', 'the store or its prefix was full'],
+} as const
+/** The note while the work runs. None of those above is longer, so a full store lets them take its place. */
+const RESERVED = 'not yet finished'
+/** A reservation must outlast the work, however short `rememberMs` is. */
+const RESERVED_MS_MIN = 7 * 86_400_000
+
+export async function runOnce<T>(
+  calls: LawCalls,
+  locks: LockTaker,
+  name: string,
+  work: OnceWork<T>,
+  options: RunOnceOptions = {},
+): Promise<RanOnce<T>> {
+  const { wish, rememberMs } = checked(calls, name, work, options)
+  const key = PREFIX + name
+  const noted = async () => resultIn<T>(name, (await get(calls, key, wish.limits)).value)
+  const before = await noted()
+  if (before !== null) return before
+  const held = await locks.take(wish)
+  if (held === null) throw lockedError(name, wish.waitMs)
+  const { token, signal } = held
+  // Once the work has begun, the caller's signal must not keep it from being noted.
+  const fenced = async (step: TransactStep, limits: CallOptions = { deadlineMs: wish.limits.deadlineMs }) =>
+    // Work may return early when its signal aborts, so it is not noted then even if the lock is still ours.
+    !signal.aborted && (await transact(calls, { if: [{ held: name, token }], then: [step] }, limits)).ok
+  try {
+    const meanwhile = await noted()
+    if (meanwhile !== null) return meanwhile
+    const ttlMs = rememberMs && Math.max(rememberMs, RESERVED_MS_MIN)
+    if (!(await fenced({ put: key, value: RESERVED, ttlMs }, wish.limits)) || signal.aborted)
+      throw new ParliamentError('LEASE_ENDED', `The lock ${quoted(name)} was lost before the work began.`, 'none')
+    let result: T
+    try {
+      result = await work({ name, token, signal })
+    } catch (error) {
+      // A reservation that stays behind stops nobody.
+      await fenced({ delete: key }).catch(() => {})
+      throw signal.aborted ? lockLostError(name, error) : error
+    }
+    const isNoted = await note(result, (value) => fenced({ put: key, value, ttlMs: rememberMs })).catch(
+      (cause: ParliamentError) => {
+        const message = `The work of ${quoted(name)} has run, but may not be noted as done: ${cause.message}`
+        throw new ParliamentError(cause.code, message, 'unknown', { cause })
+      },
+    )
+    if (!isNoted) throw lockLostError(name, signal.reason)
+    return { ran: true, result }
+  } finally {
+    await held.release()
+  }
+}
+
+/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
+function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceOptions) {
+  checkLockName(name)
+  try {
+    if (utf8(PREFIX + name).length > KEY_BYTES_MAX)
+      throw new ParliamentError('TOO_LARGE', `The name may have ${KEY_BYTES_MAX - PREFIX.length} bytes at most.`)
+    if (typeof work !== 'function') throw badRequest(`work is ${nameValue(work)}: it must be a function.`)
+    checkCall('runOnce', options, OF_RUN_ONCE)
+    const { rememberMs, ttlMs, waitMs, value, signal, deadlineMs } = options
+    return {
+      wish: wishFrom(calls.times(), name, { ttlMs, waitMs, value, signal, deadlineMs }),
+      rememberMs: rememberMs === undefined ? undefined : keyTtlFrom('rememberMs', rememberMs),
+    }
+  } catch (error) {
+    if (!(error instanceof ParliamentError)) throw error
+    throw new ParliamentError(error.code, `${quoted(name)} was not run: ${error.message}`, 'none')
+  }
+}
+
+/** Notes the work as done, with its result if that can be kept. @returns whether the lock was still held */
+async function note(result: unknown, write: (note: string) => Promise<boolean>): Promise<boolean> {
+  const without = (why: keyof typeof WITHOUT_RESULT) => write(why)
+  let json: string
+  try {
+    json = result === undefined ? '' : exactJson(result, 'the result')
+  } catch {
+    return await without('done, no JSON')
+  }
+  return await write(DONE + json).catch((error: ParliamentError) => {
+    if (error.code === 'TOO_LARGE') return without('done, too large')
+    if (error.code === 'REFUSED_BY_LAW') return without('done, no room')
+    throw error
+  })
+}
+
+/** @returns null if the work is still to do */
+function resultIn<T>(name: string, note: string | null): RanOnce<T> | null {
+  if (note === null || note === RESERVED) return null
+  if (Object.hasOwn(WITHOUT_RESULT, note)) {
+    const [code, why] = WITHOUT_RESULT[note as keyof typeof WITHOUT_RESULT]
+    const message = `The work of ${quoted(name)} is done and is not run again, but its result was not kept: ${why}.`
+    throw new ParliamentError(code, message, 'none')
+  }
+  try {
+    if (note === DONE) return { ran: false, result: undefined as T }
+    if (note.startsWith(DONE)) return { ran: false, result: JSON.parse(note.slice(DONE.length)) }
+  } catch {
+    // Somebody else has written the key.
+  }
+  throw badRequest(`The key ${quoted(PREFIX + name)} was not written by runOnce: delete it, or choose another name.`)
+}

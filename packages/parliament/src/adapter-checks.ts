@@ -1,0 +1,17 @@
+import { checkOptionsOf } from '@paxon/messenger'
+import { badRequest, nameValue, type OptionNames } from '@paxon/wire'
+
+/** Checks what an adapter is made with, so that a mistake shows at the start and not at the first request. */
+export function checkAdapter(
+  what: string,
+  citizen: unknown,
+  options: { readonly prefix?: string | undefined },
+  names: OptionNames = { prefix: true },
+): void {
+  if (typeof Reflect.get(Object(citizen), 'transact') !== 'function')
+    throw badRequest(`The first argument of ${what} must be a Citizen: await Citizen.connect(url) gives one.`)
+  checkOptionsOf(what, options, names)
+  const { prefix } = options
+  if (prefix !== undefined && (typeof prefix !== 'string' || prefix === ''))
+    throw badRequest(`The prefix of ${what} is ${nameValue(prefix)}: it must be a text that is not empty.`)
+}

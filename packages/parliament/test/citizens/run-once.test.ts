@@ -1,0 +1,94 @@
+import type { Citizen } from '@paxon/citizen'
+import { MemoryNetwork } from '@paxon/messenger'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
+
+const NAMES = ['alpha', 'beta', 'gamma'] as const
+const REMEMBER = { rememberMs: 60_000 }
+
+async function setUp() {
+  const island = await Island.founded(...NAMES)
+  const citizen = (host: string) => citizenOf(island, NAMES, { network: new MemoryNetwork(island.hub, host) })
+  const end = (call: Promise<unknown>) =>
+    settled(
+      island,
+      call.catch((error: unknown) => error),
+      30_000,
+    )
+  return { island, end, ada: citizen('ada'), bob: citizen('bob') }
+}
+
+test('Monday, Tuesday, Monday runs Monday once, until it is forgotten', async () => {
+  const { island, end, ada } = await setUp()
+  const ran: string[] = []
+  const run = (day: string) => end(ada.runOnce(day, () => void ran.push(day), { rememberMs: 2_000 }))
+  for (const day of ['Monday', 'Tuesday']) expect(await run(day)).toEqual({ ran: true })
+  expect(await run('Monday')).toEqual({ ran: false })
+  await island.pass(4_000)
+  await run('Monday')
+  expect(ran).toEqual(['Monday', 'Tuesday', 'Monday'])
+})
+
+test('others wait and get the same result', async () => {
+  const { end, ada, bob } = await setUp()
+  const work = jest.fn(async () => ({ sent: (await ada.increment('sent')).value }))
+  const all = await end(Promise.all([ada, bob, ada].map((each) => each.runOnce('job', work))))
+  expect(all).toMatchObject(Array(3).fill({ result: { sent: 1 } }))
+  expect(work).toHaveBeenCalledTimes(1)
+})
+
+test('work whose program dies, or which throws, is run again', async () => {
+  const { island, end, ada, bob } = await setUp()
+  void ada.runOnce('job', () => new Promise(() => {}))
+  await island.pass(500)
+  expect(await end(bob.runOnce('job', () => 0, { waitMs: 0 }))).toMatchObject({ code: 'LOCKED' })
+  ada.close()
+  const error = new Error('no paper')
+  expect(await end(bob.runOnce('job', () => Promise.reject(error)))).toBe(error)
+  expect(await end(bob.get('once/job'))).toMatchObject({ value: null })
+  expect(await end(bob.runOnce('job', () => 1))).toEqual({ ran: true, result: 1 })
+})
+
+test('a holder that has lost its lock notes nothing, and reports no success', async () => {
+  const { end, ada, bob } = await setUp()
+  const lost = ada.runOnce('job', ({ token }) => bob.freeLock('job', { token }).then(() => 'ada'))
+  expect(await end(lost)).toMatchObject({ code: 'LEASE_ENDED', outcome: 'unknown' })
+  expect(await end(bob.runOnce('job', () => 'bob'))).toEqual({ ran: true, result: 'bob' })
+})
+
+test.each([
+  ['BAD_REQUEST', new Date(0)],
+  ['TOO_LARGE', 'x'.repeat(2 ** 20)],
+])('work whose result cannot be kept counts as done, and others get %s', async (code, result) => {
+  const { end, ada, bob } = await setUp()
+  const work = jest.fn(() => result)
+  expect(await end(ada.runOnce('job', work))).toEqual({ ran: true, result })
+  expect(await end(bob.runOnce('job', work))).toMatchObject({ code, message: expect.stringMatching(/"job" is done/) })
+  expect(work).toHaveBeenCalledTimes(1)
+})
+
+test.each([
+  ['store', (citizen: Citizen) => citizen.limitMemory(2 ** 20)],
+  ['prefix', (citizen: Citizen) => citizen.limitPrefix('once/', 2 ** 20)],
+])('a full %s refuses before the work, and notes work during which it became full', async (_, limit) => {
+  const { end, ada, bob } = await setUp()
+  for (const key of ['once/a', 'once/b']) await end(ada.put(key, 'x'.repeat(600_000)))
+  const work = jest.fn(() => limit(ada).then(() => 'a result that is longer than the reservation'))
+  expect(await end(ada.runOnce('first', work, REMEMBER))).toMatchObject({ ran: true })
+  expect(await end(bob.runOnce('first', work, REMEMBER))).toMatchObject({ message: expect.stringMatching(/is done/) })
+  expect(await end(bob.runOnce('second', work, REMEMBER))).toMatchObject({ code: 'REFUSED_BY_LAW', outcome: 'none' })
+  expect(work).toHaveBeenCalledTimes(1)
+})
+
+test('bad input is refused with the name, and nothing runs', async () => {
+  const { end, ada } = await setUp()
+  const work = jest.fn()
+  await end(ada.put('once/job/foreign', 'done:{'))
+  const refused = { code: 'BAD_REQUEST', outcome: 'none', message: expect.stringContaining('job') }
+  for (const options of [{ rememberMs: 0 }, { rememberMs: '1' }, { remember: 1 }, { waitMs: -1 }, null])
+    expect(await end(ada.runOnce('job', work, options as never))).toMatchObject(refused)
+  expect(await end(ada.runOnce('job', 5 as never))).toMatchObject(refused)
+  expect(await end(ada.runOnce('job/foreign', work))).toMatchObject(refused)
+  expect(await end(ada.runOnce('job'.repeat(340), work))).toMatchObject({ ...refused, code: 'TOO_LARGE' })
+  expect(work).not.toHaveBeenCalled()
+})
