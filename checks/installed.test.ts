@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { BROWSER, Site } from '../testing/browser.js'
+import { freePort } from '../testing/processes/machine.js'
+import { followDeployment } from './packed/deployment.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
@@ -98,6 +100,15 @@ const ENTER = `async function enter() {
   await priest.enter()
   await priest.leave()
 }
+`
+
+const SERVE = `const { found, serve } = require('paxon')
+serve({ charter: 'charter' }).then(async ({ citizen, leave }) => {
+  await found({ charter: 'charter' })
+  await citizen.put('colour', 'blue')
+  console.log((await citizen.get('colour')).value)
+  await leave()
+})
 `
 
 /** The same program, with types. */
@@ -235,6 +246,17 @@ test('a priest runs in the bundle that esbuild makes for Node by default, which 
   expect((await sandbox.run(folder, node(), 'bundle.cjs')).stdout).toBe('left\n')
 })
 
+test.each([
+  ['the package', 'main.cjs'],
+  ['a bundle', 'bundle.cjs'],
+])('serve and found work as CommonJS from %s', async (_, file) => {
+  const folder = join(fromTarball, `serve-${file}`)
+  sandbox.write(folder, { 'main.cjs': SERVE })
+  await sandbox.run(folder, tool('.bin/esbuild'), 'main.cjs', '--bundle', '--platform=node', '--outfile=bundle.cjs')
+  await sandbox.run(folder, node(), '../node_modules/.bin/paxon', 'init', `127.0.0.1:${await freePort()}`)
+  expect((await sandbox.run(folder, node(), file)).stdout).toBe('blue\n')
+})
+
 test.each(['', 'module-sync'])(
   'a bundle for browsers can require paxon, with the conditions "%s"',
   async (conditions) => {
@@ -260,6 +282,8 @@ if (BROWSER !== undefined)
     const result = await site.show(readFileSync(join(folder, 'bundle.js'), 'utf8'))
     expect(result).toEqual({ value: 'blue', violations: [] })
   })
+
+followDeployment(sandbox, tarball, node())
 
 function isProgram(name: string): boolean {
   try {
