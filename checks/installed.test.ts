@@ -106,7 +106,9 @@ const SERVE = `const { found, serve } = require('paxon')
 serve({ charter: 'charter' }).then(async ({ citizen, leave }) => {
   await found({ charter: 'charter' })
   await citizen.put('colour', 'blue')
-  console.log((await citizen.get('colour')).value)
+  const ca = require('node:fs').readFileSync('charter/ca.crt')
+  const page = await new Promise((resolve) => require('node:https').get(process.argv[2], { ca }, resolve))
+  console.log((await citizen.get('colour')).value, page.resume().statusCode)
   await leave()
 })
 `
@@ -247,14 +249,16 @@ test('a priest runs in the bundle that esbuild makes for Node by default, which 
 })
 
 test.each([
-  ['the package', 'main.cjs'],
-  ['a bundle', 'bundle.cjs'],
-])('serve and found work as CommonJS from %s', async (_, file) => {
+  ['the package, with the chamber', 'main.cjs', 200],
+  ['a bundle, which has no chamber', 'bundle.cjs', 404],
+])('serve and found work as CommonJS from %s', async (_, file, status) => {
+  const address = `127.0.0.1:${await freePort()}`
   const folder = join(fromTarball, `serve-${file}`)
   sandbox.write(folder, { 'main.cjs': SERVE })
   await sandbox.run(folder, tool('.bin/esbuild'), 'main.cjs', '--bundle', '--platform=node', '--outfile=bundle.cjs')
-  await sandbox.run(folder, node(), '../node_modules/.bin/paxon', 'init', `127.0.0.1:${await freePort()}`)
-  expect((await sandbox.run(folder, node(), file)).stdout).toBe('blue\n')
+  await sandbox.run(folder, node(), '../node_modules/.bin/paxon', 'init', address)
+  const { stdout } = await sandbox.run(folder, node(), '--no-experimental-require-module', file, `https://${address}`)
+  expect(stdout).toBe(`blue ${status}\n`)
 })
 
 test.each(['', 'module-sync'])(

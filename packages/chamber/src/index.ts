@@ -2,8 +2,8 @@
  * The chamber page: Paxos, drawn. `scene/` is what can be seen at a moment and how events change it, `acting/` acts the
  * Synod out with the real legislator, `replay/` reads a messagebook, and `page/` draws all of them in a browser.
  */
-/** The folder of the page's files, once `scripts/build-chamber.js` has run. */
-export const SITE: string = new URL('./site/', import.meta.url).href
+/** The folder of the page's files, once `scripts/build-chamber.js` has run. Empty in a bundle that is CommonJS. */
+export const SITE: string = import.meta.url ? new URL('./site/', import.meta.url).href : ''
 
 export { type Act, actText, parseAct } from './acting/acts.js'
 export { type Play, perform } from './acting/perform.js'

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { SITE } from '@paxon/chamber'
 
@@ -6,6 +7,7 @@ import { SITE } from '@paxon/chamber'
 
 /** The folder with the chamber page; undefined if only the sources were compiled, and the page was not built. */
 export function chamberSite(): string | undefined {
-  const folder = fileURLToPath(SITE)
+  // The CommonJS of the package is in dist/cjs, beside dist/chamber.
+  const folder = SITE === '' ? join(__dirname, '../chamber/dist/site') : fileURLToPath(SITE)
   return existsSync(folder) ? folder : undefined
 }
