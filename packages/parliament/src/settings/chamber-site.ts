@@ -9,5 +9,6 @@ import { SITE } from '@paxon/chamber'
 export function chamberSite(): string | undefined {
   // The CommonJS of the package is in dist/cjs, beside dist/chamber.
   const folder = SITE === '' ? join(__dirname, '../chamber/dist/site') : fileURLToPath(SITE)
-  return existsSync(folder) ? folder : undefined
+  // Beside a program's bundle there may be a folder of the same name, which must not be served.
+  return existsSync(join(folder, 'chamber.js')) ? folder : undefined
 }
