@@ -36,13 +36,16 @@ export class Hosts {
   private readonly started: Started[] = []
   /** The process that keeps the namespaces. It ends when its stdin is closed. */
   private keeper: ChildProcess | null = null
+  private readonly sandbox: Sandbox
+  private readonly names: readonly string[]
+  /** Folders with the programs that are installed on each host. */
+  private readonly path: readonly string[]
 
-  constructor(
-    private readonly sandbox: Sandbox,
-    readonly names: readonly string[],
-    /** Folders with the programs that are installed on each host. */
-    private readonly path: readonly string[],
-  ) {}
+  constructor(sandbox: Sandbox, names: readonly string[], path: readonly string[]) {
+    this.sandbox = sandbox
+    this.names = names
+    this.path = path
+  }
 
   async open(): Promise<void> {
     const folder = this.sandbox.folder('hosts')
