@@ -290,6 +290,8 @@ test('the state is that of a Map, and each snapshot shows it as of its call', ()
         }
         command((state) => {
           write(state)
+          // A loop puts the writes into a tree before the command has succeeded.
+          if (value % 2 === 0) expect([...state.keys()]).toHaveLength(state.size)
           if (fails) throw new Refused('no')
         })
         if (!fails) write(model)
@@ -299,6 +301,7 @@ test('the state is that of a Map, and each snapshot shows it as of its call', ()
         const [copy, bytes] = [setUp(), joined(pieces)]
         copy.law.restore(bytes)
         expect(JSON.stringify(copy.question((state) => [...state]).result)).toBe(JSON.stringify(entries))
+        expect(copy.question((state) => state.size).result).toBe(entries.length)
         expect(saved(copy.law)).toBe(textOf(bytes))
       }
     }),

@@ -125,8 +125,7 @@ class FunctionsLaw implements Law {
     const work = this.#functions.command.get(name)
     // Another release of the law has this command, and has carried it out or will. So any answer could be false.
     if (work === undefined) throw new Error(`it has no command ${name}: start the priest with a law that has it`)
-    const draft = { ...this.#contents, entries: this.#contents.entries.copy(), decree, time }
-    return this.#run(name, (state) => work(state, ...args), draft)
+    return this.#run(name, (state) => work(state, ...args), { decree, time })
   }
 
   query(question: Uint8Array): Uint8Array {
@@ -140,26 +139,27 @@ class FunctionsLaw implements Law {
     return this.#run(name, (state) => work(state, ...args), null)
   }
 
-  /** @param draft the copy that a command changes; null for a question */
-  #run(name: string, work: (state: State) => unknown, draft: Contents | null): Uint8Array {
-    const access = new StateAccess(draft ?? this.#contents, draft !== null)
+  /** @param at the decree of a command; null for a question */
+  #run(name: string, work: (state: State) => unknown, at: Pick<Contents, 'decree' | 'time'> | null): Uint8Array {
+    const access = new StateAccess({ ...this.#contents, ...at }, at !== null)
+    let result: string
     try {
-      const result = access.lend((state) => {
-        const result = work(state)
-        return result === undefined ? '' : `,"result":${jsonOf(result, 'its result')}`
+      result = access.lend((state) => {
+        const value = work(state)
+        return value === undefined ? '' : `,"result":${jsonOf(value, 'its result')}`
       })
-      this.#contents = draft ?? this.#contents
-      return encodeUtf8(`{"wrote":"${access.wrote.text}"${result}}`)
     } catch (thrown) {
       const failure = failureOf(thrown)
       if (failure.error !== 'refused') this.#onThrown(name, errorOf(thrown))
       return bytesOf(failure)
     }
+    this.#contents = access.commit()
+    return encodeUtf8(`{"wrote":"${access.wrote.text}"${result}}`)
   }
 
   snapshot(): Iterable<Uint8Array> {
-    // A command never changes these entries, but a copy of them.
-    const { entries, limit, decree, time } = this.#contents
+    const { limit, decree, time } = this.#contents
+    const entries = this.#contents.entries.clone()
     function* lines() {
       yield [SNAPSHOT_FORMAT, limit, decree, time]
       yield* entries.entries()
@@ -176,6 +176,7 @@ class FunctionsLaw implements Law {
     for (const [key, json] of lines) {
       if (typeof key !== 'string' || typeof json !== 'string') throw wrong()
       contents.entries.set(key, json)
+      contents.size += 1
       contents.used += bytesOfEntry(key, json)
     }
     this.#contents = contents

@@ -37,30 +37,28 @@ export interface State<Value = unknown> extends Iterable<[key: string, value: Va
   entries(prefix?: string): IterableIterator<[key: string, value: Value]>
 }
 
-/** All that the law keeps. A command changes a copy, which takes its place if the command succeeds. */
+/** All that the law keeps. */
 export interface Contents {
   /** The values are JSON texts, so no object that a command holds is a part of the state. */
-  readonly entries: {
-    readonly size: number
+  entries: {
     get(key: string): string | undefined
     set(key: string, json: string): void
     delete(key: string): void
     keys(from: string): Iterable<string>
     entries(): Iterable<[key: string, json: string]>
-    copy(): Contents['entries']
+    clone(): Contents['entries']
   }
+  size: number
   used: number
   limit: number
   decree: number
   time: number
 }
 
-/** Each write copies the nodes on the way to its key, so they are small. */
-const NODE_SIZE = 16
-
 export function emptyContents(): Contents {
   return {
-    entries: new Tree<string, string>(compare, NODE_SIZE),
+    entries: new Tree<string, string>(compare),
+    size: 0,
     used: 0,
     limit: MEMORY_MAX_DEFAULT,
     decree: 0,
@@ -112,17 +110,23 @@ function hasPromises(value: unknown): boolean {
   return found
 }
 
-/** One call's use of the contents. */
+/**
+ * One call's use of the contents. Its writes are gathered, and reach the tree only with {@link commit}. To write to a
+ * clone instead would copy the nodes on the way to each key, which doubles the time of a command in a large state.
+ */
 export class StateAccess {
   readonly wrote = new Digest()
   readonly #contents: Contents
   readonly #mayWrite: boolean
+  /** `undefined` stands for a deleted key. */
+  readonly #pending = new Map<string, string | undefined>()
   /** A command may always use as much as there was, so that a state above its limit can shrink. */
   readonly #usedMax: number
   #isOver = false
-  /** What the first failed step threw. A stack overflow may have left the tree half changed. */
+  /** What the first failed step threw. A stack overflow may have left a write half done. */
   #thrown: unknown = null
 
+  /** @param contents a shallow copy, whose fields are changed */
   constructor(contents: Contents, mayWrite: boolean) {
     this.#contents = contents
     this.#mayWrite = mayWrite
@@ -142,9 +146,20 @@ export class StateAccess {
     throw this.#thrown
   }
 
+  /** Changes the tree that was given, and returns the contents that take the place of the given ones. */
+  commit(): Contents {
+    const { entries } = this.#contents
+    for (const [key, json] of this.#pending) {
+      if (json === undefined) entries.delete(key)
+      else entries.set(key, json)
+    }
+    this.#pending.clear()
+    return this.#contents
+  }
+
   #state(): State {
-    const { entries, decree, time } = this.#contents
-    const size = () => this.#step('', () => entries.size)
+    const { decree, time } = this.#contents
+    const size = () => this.#step('', () => this.#contents.size)
     return {
       decree,
       time,
@@ -162,16 +177,26 @@ export class StateAccess {
   }
 
   #get(key: string): unknown {
-    const json = this.#step(key, () => this.#contents.entries.get(key))
+    const json = this.#step(key, () => this.#read(key))
     return json === undefined ? undefined : JSON.parse(json)
   }
 
   #has(key: string): boolean {
-    return this.#step(key, () => this.#contents.entries.get(key) !== undefined)
+    return this.#step(key, () => this.#read(key) !== undefined)
+  }
+
+  #read(key: string): string | undefined {
+    return this.#pending.has(key) ? this.#pending.get(key) : this.#contents.entries.get(key)
+  }
+
+  /** A tree with the writes so far, which later ones do not change. The law's own tree stays as it is. */
+  #view(): Contents['entries'] {
+    this.#contents.entries = this.#contents.entries.clone()
+    return this.commit().entries.clone()
   }
 
   *#keys(prefix = ''): Generator<string, undefined> {
-    for (const key of this.#step(prefix, () => this.#contents.entries.copy().keys(prefix))) {
+    for (const key of this.#step(prefix, () => this.#view().keys(prefix))) {
       if (!key.startsWith(prefix)) return
       if (this.#has(key)) yield key
     }
@@ -187,14 +212,14 @@ export class StateAccess {
     if (utf8Length(key) > KEY_BYTES_MAX)
       throw new CallFailure('too large', `the key ${shown(key)} has more than ${KEY_BYTES_MAX} bytes`)
     const contents = this.#contents
-    const before = contents.entries.get(key)
+    const before = this.#read(key)
     contents.used += bytesOfEntry(key, json) - bytesOfEntry(key, before)
     if (contents.used > this.#usedMax)
       throw new CallFailure('failed', `the state is full, since its memory limit is ${contents.limit} bytes`)
     const keyJson = JSON.stringify(key)
-    if (json === undefined) contents.entries.delete(key)
     // The key is made anew, since a part of a long text would keep the whole text in memory.
-    else contents.entries.set(JSON.parse(keyJson), json)
+    this.#pending.set(JSON.parse(keyJson), json)
+    contents.size += Number(json !== undefined) - Number(before !== undefined)
     this.wrote.addBytes(encodeUtf8(keyJson + (json ?? '')))
     return before !== undefined
   }

@@ -1,5 +1,5 @@
 import type { Citizen } from '@paxon/citizen'
-import { callBody, type DefinedLaw, defineLaw, Refused, type State } from '@paxon/law'
+import { callBody, type DefinedLaw, defineLaw, type LawFunctions, Refused, type State } from '@paxon/law'
 import { TestParliament } from '@paxon/simulator'
 import ExampleBank from '../../../../examples/own-law/bank.js'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
@@ -33,30 +33,23 @@ async function setUp(law: DefinedLaw | undefined) {
   return { island, citizen, restart }
 }
 
+type Fits<A, B> = A extends B ? true : false
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 
 test('the calls have the types of the definition, and a refusal has its text', async () => {
   const { island, citizen } = await setUp(Bank)
   const bank = citizen.law<typeof Bank>()
-  const inferred: [
-    Same<typeof bank.commands.transfer, (from: string, to: string, amount: number) => Promise<number>>,
+  type Transfer = typeof bank.commands.transfer
+  // The compiler checks each of these.
+  void ([true, true, true, false, false, false, false, false] satisfies [
+    Same<Transfer, (from: string, to: string, amount: number) => Promise<number>>,
     Same<typeof bank.commands.deposit, (to: string, amount: number) => Promise<void>>,
     Same<typeof bank.questions.balance, (name: string) => Promise<number>>,
-  ] = [true, true, true]
-  void inferred
-  void (() => [
-    // @ts-expect-error an amount is a number
-    bank.commands.transfer('ada', 'bob', '30'),
-    // @ts-expect-error an argument is missing
-    bank.commands.deposit('ada'),
-    // @ts-expect-error it is a question
-    bank.commands.balance('ada'),
-    // @ts-expect-error the name is misspelt
-    bank.questions.ballance('ada'),
-    // @ts-expect-error the state has numbers
-    defineLaw({ name: 'a', commands: { b: (state: State<number>) => state.set('c', 'd') } }),
-    // @ts-expect-error the state comes first
-    defineLaw({ name: 'a', commands: { b: (to: string) => to } }),
+    Fits<['ada', 'bob', '30'], Parameters<Transfer>>,
+    Fits<['ada', 'bob'], Parameters<Transfer>>,
+    Fits<'balance', keyof typeof bank.commands>,
+    Fits<'ballance', keyof typeof bank.questions>,
+    Fits<{ withoutState: (to: string) => string }, LawFunctions>,
   ])
   expect(await settled(island, bank.commands.deposit('ada', 100))).toBeUndefined()
   expect(await settled(island, bank.commands.transfer('ada', 'bob', 30))).toBe(70)

@@ -77,7 +77,10 @@ export class FaultLog {
     const count = this.failedCalls.take(this.clock.now(), call)
     if (count === 0) return
     const where = placeOf(error)
-    this.log.warn({ event: 'call failed', law, call, count, where }, `its law ${law} has failed at ${call}: ${where}`)
+    this.log.warn(
+      { event: 'call failed', law, call, count, where },
+      `has met an error in ${call} of the law ${law}: ${where}`,
+    )
   }
 
   /** A decree of the ledger cannot be read. Each is logged once. */
