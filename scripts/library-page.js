@@ -7,7 +7,18 @@ import { parseSync } from '@swc/core'
 
 const PACKAGES = fileURLToPath(new URL('../packages/', import.meta.url))
 /** The page has these exports of `paxon`, and every type that they lead to. */
-const OFFERED = ['Citizen', 'ParliamentError', 'addressesFrom', 'Priest', 'God', 'TestParliament', 'restore', 'refound']
+const OFFERED = [
+  'Citizen',
+  'ParliamentError',
+  'addressesFrom',
+  'Priest',
+  'God',
+  'TestParliament',
+  'restore',
+  'refound',
+  'defineLaw',
+  'Refused',
+]
 /** Types that a program only hands on, or that another page explains. The page does not follow them. */
 const OPAQUE = new Set([
   ...['Clock', 'Network', 'Disk', 'Environment', 'BookFile', 'StoppedNote', 'Here', 'HttpDoor', 'HttpHost', 'Pages'],

@@ -55,14 +55,14 @@ export interface DefinedLaw<Commands extends LawFunctions = LawFunctions, Questi
  * stops at a decree whose command it lacks. Use no clock, no random numbers, no variables that outlive the call, and no
  * recursion so deep that the size of the stack decides.
  * @throws TypeError if the definition has the wrong form
- * @example const Counters = defineLaw({
- *   name: 'counters',
- *   commands: { count: (counts, name) => counts.set(name, (counts.get(name) ?? 0) + 1) },
- *   questions: { countOf: (counts, name) => counts.get(name) ?? 0 },
+ * @example const Counter = defineLaw({
+ *   name: 'counter',
+ *   commands: { add: (state, by: number) => state.set('sum', Number(state.get('sum') ?? 0) + by) },
+ *   questions: { sum: (state) => Number(state.get('sum') ?? 0) },
  * })
  */
 export function defineLaw<Commands extends LawFunctions, Questions extends LawFunctions = Record<never, never>>(
-  definition: LawDefinition<Commands, Questions>,
+  definition: LawDefinition<Commands, Questions> & { readonly questions?: LawFunctions | undefined },
 ): DefinedLaw<Commands, Questions> {
   const { name, version = 1, commands, questions = {} as Questions, ...others } = definition
   const [other] = Object.keys(others).filter((field) => field !== 'makeLaw')

@@ -23,7 +23,7 @@ export interface State<Value = unknown> extends Iterable<[key: string, value: Va
   readonly time: number
   /** How many keys there are. */
   readonly size: number
-  /** Returns a copy of the value, so a change to it counts only after {@link set}. */
+  /** Returns `undefined` or a copy of the value, so a change to it counts only after {@link set}. */
   get(key: string): Value | undefined
   /** Whether the key has a value. */
   has(key: string): boolean
