@@ -12,6 +12,7 @@ import { PaxonProvider } from '../../src/entries/openfeature.js'
 
 /** The adapters with their real hosts. The types of the variables show that they fit the hosts' interfaces. */
 
+const HOST = join(__dirname, '../../../../testing/processes/adapter-host.js')
 const island = new Island()
 const hosts: ChildProcess[] = []
 let citizen: Citizen
@@ -37,7 +38,7 @@ test('three schedulers run each tick once, and three servers admit exactly 500, 
   const ticks: { kind: string; second: number }[] = []
   const ports = await Promise.all(
     [0, 1, 2].map(() => {
-      const host = fork(join(__dirname, 'adapter-host.js'), urls, { execArgv: [], stdio: 'ignore' })
+      const host = fork(HOST, urls, { execArgv: [] })
       hosts.push(host)
       return new Promise<number>((resolve) =>
         host.on('message', (said: (typeof ticks)[number] | { port: number }) =>
