@@ -1,4 +1,5 @@
 import { commandGod, endIsland } from '@paxon/god'
+import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { openStderrLog } from '../output/logger.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
@@ -15,6 +16,11 @@ export const down = command({
     ['down --god ws://10.0.0.1:4700', 'end a god elsewhere, and all priests that are connected to it'],
   ],
   run: async ({ values, origins, json }) => {
+    if (values.charter !== null && origins.god === 'default')
+      throw new ParliamentError(
+        'USAGE',
+        `${origins.charter} names priests of "parliament serve", which this command does not end: send each of them SIGTERM, or name the folder of an island with --dir`,
+      )
     const log = await openStderrLog({ 'log-level': 'warn', 'log-format': null })
     const environment = { ...godEnvironment(), ...secretFrom(values['secret-file'], values.url) }
     const gods = givenGods({ values, origins })

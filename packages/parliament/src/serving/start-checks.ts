@@ -94,6 +94,10 @@ export async function refuseWrongPlace({ me, urls, isFounder, isNew, access, rou
 export function charterError(url: string, { secretError, tlsError = '' }: PriestAnswer): ParliamentError | null {
   if (tlsError.includes('has no TLS'))
     return usage(`the priest at ${url} has no TLS: change over to a charter with "parliament serve --allow-plain"`)
+  if (secretError?.includes('CRLF'))
+    return usage(
+      `the secret of the priest at ${url} differs only in its line ends, CRLF and LF: save the charter's file "secret" alike everywhere`,
+    )
   if (secretError === null && !tlsError.includes('unknown authority')) return null
   return usage(
     `the priest at ${url} has another ${secretError === null ? 'authority' : 'secret'}, so this is not the charter of its parliament: use a copy of the same charter everywhere`,

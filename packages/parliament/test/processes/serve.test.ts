@@ -183,6 +183,26 @@ test("nothing is founded by another charter, by a service's secret, or while an 
   expect([alpha, beta].map(isUnfounded)).toEqual([true, true])
 })
 
+test('a copy whose secret of several lines has got CRLF is refused by that cause', async () => {
+  const secret = 'the first line of a secret\nand the second one'
+  const { charter, folder, start } = await machines(2, secret)
+  await start('alpha')
+  const copy = join(folder, 'copy')
+  cpSync(charter, copy, { recursive: true })
+  writeFileSync(join(copy, 'secret'), secret.replace('\n', '\r\n'))
+  await expect(found({ charter: copy })).rejects.toMatchObject(refusal('USAGE', /line ends, CRLF/))
+  await expect(start('beta', { charter: copy })).rejects.toMatchObject(refusal('USAGE', /line ends, CRLF/))
+})
+
+test('down refuses a charter that the environment names, and says how to end priests or an island', async () => {
+  const { charter } = await machines(1)
+  expect(await terminal.run(['down'], { env: { PARLIAMENT_CHARTER: charter } })).toMatchObject({
+    code: 2,
+    stdout: '',
+    stderr: expect.stringMatching(/PARLIAMENT_CHARTER.*SIGTERM.*--dir/),
+  })
+})
+
 test('it ends if its port is taken, or if another process answers at its address, now or later', async () => {
   const { start, portOf, dirOf } = await machines(1)
   const elsewhere = { dir: dirOf('impostor'), listen: { host: '127.0.0.1', port: portOf('beta') } }
