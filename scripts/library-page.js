@@ -11,6 +11,8 @@ const OFFERED = [
   'Citizen',
   'ParliamentError',
   'addressesFrom',
+  'serve',
+  'found',
   'Priest',
   'God',
   'TestParliament',
