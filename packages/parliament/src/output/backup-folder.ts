@@ -35,7 +35,7 @@ export async function addBackup(
   const file = join(folder, newest)
   await writeBackupFile(file, pieces)
   try {
-    // Later names are left alone, so two commands at once never delete each other's files.
+    // Later names are left alone, so two commands at once never delete both new files.
     const isEarlier = (name: string) => name.startsWith(start) && TIME.test(name.slice(start.length)) && name < newest
     const earlier = (await readdir(folder)).filter(isEarlier).sort().reverse()
     const kept = new Set(earlier.filter((name) => name.endsWith('.backup')).slice(0, keep - 1))
