@@ -189,6 +189,17 @@ describe('callers that collide', () => {
     await world.until(Promise.all(movers))
   })
 
+  test('do not wait for themselves, where a key that they replace and one that they only read have changed', async () => {
+    const { world, citizen, other } = await setUp(3)
+    let runs = 0
+    const add = citizen.atomically(async (tx) => {
+      tx.put('ada', String((await number(tx, 'ada')) + (await number(tx, 'bob'))))
+      if (++runs === 1) await move(other)
+    })
+    await world.until(add, 500)
+    expect(await world.until(move(citizen), 500)).toBe(2)
+  })
+
   test('are not those that read the same key and write different ones', async () => {
     const { world, citizen } = await setUp(3)
     const copy = (at: number) =>

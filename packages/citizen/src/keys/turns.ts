@@ -39,7 +39,7 @@ export class Turns {
 
   /** A call enters all its queues at once, so the order is the same in each, and no two wait for each other. */
   enter(keys: readonly string[]): Turn {
-    const places = new Map(keys.map((key) => [key, this.#placeFor(key)]))
+    const places = new Map([...new Set(keys)].map((key) => [key, this.#placeFor(key)]))
     const all = [...places.values()]
     return {
       begun: Promise.all(all.map(({ begun }) => begun)),
