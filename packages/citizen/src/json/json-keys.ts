@@ -49,7 +49,7 @@ import {
   type Soon,
   type StandardSchema,
 } from './json-codec.js'
-import { type JsonChange, JsonReader } from './json-reader.js'
+import { type JsonChange, TypedReader } from './json-reader.js'
 
 /** Options of `json`. */
 export interface JsonOptions {
@@ -71,7 +71,7 @@ export class JsonKeys<Input, Output = Input> {
   readonly #parts: JsonParts
   readonly #prefix: string
   readonly #codec: JsonCodec<Output>
-  readonly #reader: JsonReader<Output>
+  readonly #reader: TypedReader<Output>
   /** Resolves when the writes that wait for the schema are sent or have failed. Null while none waits. */
   #sending: Promise<unknown> | null = null
 
@@ -86,7 +86,7 @@ export class JsonKeys<Input, Output = Input> {
     this.#parts = parts
     this.#prefix = prefix
     this.#codec = new JsonCodec(schema)
-    this.#reader = new JsonReader(prefix, this.#codec, parts.clock, onInvalid)
+    this.#reader = new TypedReader(prefix, this.#codec, parts.clock, onInvalid)
   }
 
   /**

@@ -14,7 +14,7 @@ export type JsonEvent<Value> = WatchEvent<Value, JsonChange<Value>>
 const WARNINGS_A_MINUTE = 10
 
 /** Reads the entries of lists, watches and mirrors. It reports a value that does not fit, and goes on. */
-export class JsonReader<Value> {
+export class TypedReader<Value> {
   readonly #prefix: string
   readonly #codec: JsonCodec<Value>
   readonly #clock: Clock

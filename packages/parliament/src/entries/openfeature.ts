@@ -44,8 +44,8 @@ interface Resolved<T> {
   reason: 'STATIC' | 'STALE'
 }
 
-/** For how long a provider whose start has failed goes on waiting for the parliament. */
-const LATE_START_MS = 86_400_000
+/** For how long a provider whose start has failed goes on waiting for the parliament: the longest deadline. */
+const LATE_START_MS = 3_600_000
 
 /**
  * A provider for OpenFeature's server SDK that reads flags from a mirror, so an evaluation costs no request. A string
@@ -68,7 +68,7 @@ export class PaxonProvider {
     this.#prefix = options.prefix ?? 'flags/'
   }
 
-  /** If the parliament cannot be reached, this rejects, and the provider becomes ready when it can within a day. */
+  /** If the parliament cannot be reached, this rejects, and the provider becomes ready when it can within an hour. */
   async initialize(): Promise<void> {
     const first = this.#follow()
     await first.ready.catch((error) => {
