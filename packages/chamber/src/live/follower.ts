@@ -8,6 +8,8 @@ import { oneLine } from './value-texts.js'
 /** How often each priest is asked for its status, and how long it may take to answer. */
 const ASK_MS = 250
 const ANSWER_MS = 1_000
+/** The first question waits for the connections too, which a browser makes one after another. */
+const FIRST_ANSWER_MS = 3_000
 /** Answers that come within this time are shown together, so that the numbers on the screen are of one moment. */
 const ROUND_MS = 150
 /** How often the president is asked for the roll. */
@@ -121,9 +123,10 @@ export class Follower {
   }
 
   private async ask(name: string, citizen: Citizen, askedAt: number): Promise<void> {
-    const { status: before = null, ledger = [] } = this.known.get(name) ?? {}
+    const { status: before = null, silence = null, ledger = [] } = this.known.get(name) ?? {}
+    const deadlineMs = before === null && silence === null ? FIRST_ANSWER_MS : ANSWER_MS
     try {
-      const { status, decrees } = await Citizen.glance(citizen, { deadlineMs: ANSWER_MS })
+      const { status, decrees } = await Citizen.glance(citizen, { deadlineMs })
       if (decrees === undefined && !this.isWatching) void this.watch()
       const lines = decrees?.map(lineOf) ?? this.ledgerTo(status.passed, ledger)
       this.known.set(name, { name, status, silence: null, ledger: lines })

@@ -381,6 +381,7 @@ inBrowser('the live page', isHere, (newPage) => {
       rmSync(join(guarded.dir, 'beta'), { recursive: true })
       process.kill(pid, 'SIGKILL')
       await page.locator('[data-priest="beta.2"] .initial', { hasText: 'β' }).waitFor()
+      await page.locator('#decrees li', { hasText: /the last of \d{4} decrees/ }).waitFor()
       expect(readFileSync(join(guarded.dir, 'alpha/log.jsonl'), 'utf8')).not.toContain('f0f0f0')
       expect(JSON.stringify(guarded.up.logged)).not.toContain('f0f0f0')
     } finally {

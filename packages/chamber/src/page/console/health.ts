@@ -85,7 +85,11 @@ export function showHappenings({ history }: Follower, now: number): void {
 export function showDecrees(follower: Follower): void {
   const latest = follower.latest(DECREES_SHOWN)
   const why = follower.unread ?? (latest.length === 0 ? 'No decree was heard of yet.' : null)
-  const items = latest.map(({ number, text }) => html('li', {}, html('small', {}, `${number}`), text))
+  const items = latest.map(({ number, text }, index) => {
+    const count = number - (latest[index + 1]?.number ?? number)
+    const said = text === 'olive-day' && count > 1 ? `olive-day, the last of ${count} decrees that do nothing` : text
+    return html('li', {}, html('small', {}, `${number}`), said)
+  })
   patch(byId('decrees'), html('h2', {}, 'Decrees'), ...(why === null ? [] : [remark(why)]), html('ol', {}, ...items))
 }
 
