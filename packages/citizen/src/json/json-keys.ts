@@ -49,7 +49,7 @@ import {
   type Soon,
   type StandardSchema,
 } from './json-codec.js'
-import { type JsonChange, TypedReader } from './json-reader.js'
+import { type JsonChange, TypedReader } from './typed-entries.js'
 
 /** Options of `json`. */
 export interface JsonOptions {

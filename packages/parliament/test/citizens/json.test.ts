@@ -234,6 +234,10 @@ test('a service that may only read can use atomically, also where a decree has t
 /** `npm run types` checks what follows. Nothing of it runs. */
 type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
 declare function typeOf<Actual>(value: Actual): { is<Expected>(same: Same<Actual, Expected>): void }
+declare function callOf<Wanted extends unknown[], Given extends unknown[]>(
+  call: (...wanted: Wanted) => unknown,
+  ...given: Given
+): { compiles(does: Given extends Wanted ? true : false): void }
 
 export async function types(citizen: Citizen): Promise<void> {
   const flags = citizen.json('flags/', z.object({ on: z.boolean() }))
@@ -248,18 +252,16 @@ export async function types(citizen: Citizen): Promise<void> {
   typeOf(citizen.json<number[]>('n/')).is<JsonKeys<number[]>>(true)
   typeOf(citizen.json('n/')).is<JsonKeys<unknown>>(true)
   typeOf(await flags.atomically(async (tx) => (await tx.get('dark')).value?.on)).is<boolean | undefined>(true)
-  // @ts-expect-error
-  await flags.put('dark', { on: 'yes' })
-  // @ts-expect-error
-  await citizen.json('flags/', v.object({ on: v.boolean() })).put('dark', {})
-  // @ts-expect-error
-  await flags.cas('dark', { if: 'on', to: { on: true } })
-  // @ts-expect-error
-  await flags.update('dark', () => true)
-  // @ts-expect-error
-  await citizen.atomically((tx) => flags.in(tx).put('dark', 1))
-  // @ts-expect-error
-  await citizen.atomically((tx) => tx.put('ada', 1))
-  // @ts-expect-error
-  citizen.json<number>('n/', z.string())
+  callOf(flags.put, 'dark', { on: true }).compiles(true)
+  callOf(flags.put, 'dark', { on: 'yes' }).compiles(false)
+  callOf(citizen.json('flags/', v.object({ on: v.boolean() })).put, 'dark', {}).compiles(false)
+  callOf(flags.cas, 'dark', { if: { on: false }, to: { on: true } }).compiles(true)
+  callOf(flags.cas, 'dark', { if: 'on', to: { on: true } }).compiles(false)
+  callOf(flags.update, 'dark', () => true).compiles(false)
+  callOf(citizen.json<number>, 'n/', z.number()).compiles(true)
+  callOf(citizen.json<number>, 'n/', z.string()).compiles(false)
+  await citizen.atomically((tx) => {
+    callOf(flags.in(tx).put, 'dark', 1).compiles(false)
+    callOf(tx.put, 'ada', 1).compiles(false)
+  })
 }
