@@ -107,7 +107,7 @@ function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceO
     }
   } catch (error) {
     if (!(error instanceof ParliamentError)) throw error
-    throw new ParliamentError(error.code, `${quoted(name)} was not run: ${error.message}`, 'none')
+    throw new ParliamentError(error.code, `${error.message} The work of ${quoted(name)} was not run.`, 'none')
   }
 }
 
