@@ -21,7 +21,7 @@ test('a messagebook ends before its disk is nearly full, says so, and lets go of
   const citizen = citizenOf(island, ['alpha'])
   for (let n = 0; n < 20; n++) await settled(island, citizen.put('key', 'v'.repeat(100_000)))
   expect(host.log.filter((line) => line.startsWith('messagebook failed'))).toEqual([
-    expect.stringMatching(/messagebook\.jsonl .*320 MiB .* kept for the ledger/),
+    expect.stringMatching(/messagebook\.jsonl, .*320 MiB .* kept for the ledger/),
   ])
   expect(closeSync).toHaveBeenCalledTimes(1)
   expect(freeBytes()).toBeGreaterThanOrEqual(Math.max(320 * 2 ** 20, DISK_WARN_BYTES))
