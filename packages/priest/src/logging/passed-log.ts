@@ -38,6 +38,8 @@ interface Line {
   to: number
   /** Null for a summary. */
   readonly kind: string | null
+  /** How many of its decrees are olive-days. */
+  oliveDays: number
   readonly roll: Roll
   /** For each seat of the roll: for how many of the decrees it has voted, and the last of them. */
   readonly votes: { count: number; last: number }[]
@@ -104,26 +106,34 @@ export class PassedLog {
 
   private proposed(run: Run, now: number): void {
     const roll = this.core.rollOf(run.from)
-    if (!this.extendSummary(run.from, lastOf(run), roll, now)) this.addLines(run, roll, now)
+    const summary = this.extendSummary(run.from, lastOf(run), roll, now)
+    if (summary === null) return this.addLines(run, roll, now)
+    for (const decree of run.decrees) if (isOliveDay(decree)) summary.oliveDays += 1
   }
 
   private addLines(run: Run, roll: Roll, now: number): void {
     forEachDecree(run, (decree, from, to) => {
-      if (this.extendSummary(from, to, roll, now)) return
+      const oliveDays = isOliveDay(decree) ? to - from + 1 : 0
+      const summary = this.extendSummary(from, to, roll, now)
+      if (summary !== null) {
+        summary.oliveDays += oliveDays
+        return
+      }
       const kind = this.allowance.take(now) ? this.kindOf(decree) : null
       const votes = roll.seats.map(() => ({ count: 0, last: from - 1 }))
-      const line = { from, to, kind, roll, votes, begunAt: now, extendedAt: now, passedAt: null }
+      const line = { from, to, kind, oliveDays, roll, votes, begunAt: now, extendedAt: now, passedAt: null }
       this.lines.push(line)
       this.summary = kind === null ? line : null
     })
   }
 
-  private extendSummary(from: number, to: number, roll: Roll, now: number): boolean {
+  /** @returns the summary, if it has taken these decrees */
+  private extendSummary(from: number, to: number, roll: Roll, now: number): Line | null {
     const { summary } = this
-    if (summary === null || summary.to !== from - 1 || summary.roll !== roll) return false
+    if (summary === null || summary.to !== from - 1 || summary.roll !== roll) return null
     summary.to = to
     summary.extendedAt = now
-    return true
+    return summary
   }
 
   private countVotes(): void {
@@ -169,7 +179,7 @@ export class PassedLog {
 
   /** Of a ballot that has ended, only the part that has passed is logged. */
   private write(line: Line): void {
-    const { from, kind, roll } = line
+    const { from, kind, oliveDays, roll } = line
     const to = Math.min(line.to, this.passedTo)
     const count = to - from + 1
     const votes = roll.seats.map(({ name }, index) => [name, Math.min(count, line.votes[index]?.count ?? 0)] as const)
@@ -182,7 +192,8 @@ export class PassedLog {
     const others = notVoted.length === 0 ? '' : ` (not from ${notVoted.join(', ')})`
     const steps = (voters: readonly string[]) =>
       `sent BeginBallot, got Voted from ${voters.join(', ')}${others}, sent Success`
-    const filling = kind === 'olive-day' && count > 1 ? `; ${OLIVE_DAYS}` : ''
+    const among = kind === null ? `${oliveDays} are olive-days: ` : ''
+    const filling = oliveDays > 1 ? `; ${among}${OLIVE_DAYS}` : ''
     if (kind !== null)
       // While any key has a TTL there is a sweep each second, which would drown all else.
       return this.log[kind === 'sweep' ? 'debug' : 'info'](
@@ -195,7 +206,7 @@ export class PassedLog {
     )
     this.log.info(
       { event: 'decrees passed', from, to, count, ms, ballot, voted, notVoted, votes: Object.fromEntries(votes) },
-      `passes ${what} (${count} in ${(ms / 1000).toFixed(1)} s) in ballot ${ballot}: ${steps(voters)}`,
+      `passes ${what} (${count} in ${(ms / 1000).toFixed(1)} s) in ballot ${ballot}: ${steps(voters)}${filling}`,
     )
   }
 

@@ -99,3 +99,15 @@ test('a newcomer that is slow to catch up does not miss the priests of earlier r
   expect(logged(delta, 'peer absent')).toEqual([])
   citizen.close()
 })
+
+test('under load too, the log says why the numbers jump at a change of the roll', async () => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma', 'delta'])
+  const citizen = island.client('alpha')
+  await island.done(Promise.all(Array.from({ length: 50 }, (_, n) => citizen.put('key', `${n}`))))
+  await island.done(citizen.changeRoll({ remove: ['delta'] }))
+  await island.pass(5_000)
+  expect(logged(island.host('alpha'), 'decrees passed').map(({ msg }) => msg)).toContainEqual(
+    expect.stringMatching(/Success; \d+ are olive-days: .*new roll/),
+  )
+  citizen.close()
+})
