@@ -152,7 +152,7 @@ export async function testKubernetes() {
     const answer = await docker('exec', three, 'parliament', 'inquire', 'x')
     console.log(`  three pods of deploy/kubernetes: the third was replaced and answers: ${answer}`)
     const { stderr } = await runPod(BACKUP, podOf('CronJob', BACKUP), ['--rm'])
-    match(stderr, /^backed up .* to \/backups\//)
+    match(stderr, /^backed up .* to \/backups\//m)
     console.log(`  the CronJob: ${stderr.trim()}`)
     await growAndShrink()
   } finally {
