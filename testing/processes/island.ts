@@ -47,7 +47,11 @@ export class Island {
     const { chamber: _, ...line } = await this.lastUp.line('said', () => true)
     expect(line).toMatchObject({ event: 'ready' })
     this.lastReady = line as unknown as Ready
-    return this.lastReady
+    // On folders without an island.json, a majority may answer before the last priest has a port. One that has stopped
+    // for good never gets one.
+    const { priests } = this.lastReady
+    if (priests.some(({ url }) => url === null)) await this.comesTo(...priests.map(({ name }) => name)).catch(() => {})
+    return this.ready
   }
 
   /** Waits until `up` runs these priests and no others, after a change of the roll. */
