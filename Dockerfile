@@ -6,7 +6,7 @@ COPY package.json package-lock.json .npmrc tsconfig.json ./
 COPY scripts/build-chamber.js scripts/link-package.js scripts/
 COPY packages packages
 RUN --mount=type=cache,target=/npm-cache npm ci --ignore-scripts --cache /npm-cache \
-  && npm run --silent build \
+  && node_modules/.bin/tsc -b && node scripts/build-chamber.js && node scripts/link-package.js \
   && npm prune --omit=dev
 # Remove what only compilers and debuggers read, and binaries for other platforms.
 RUN find . \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' -o -name '*.map' -o -name '*.tsbuildinfo' -o -name '*.md' \) -type f -delete \
