@@ -8,11 +8,7 @@ import { PEM_BYTES_MAX, type Pem } from './option-types.js'
 export const unusable = (origin: string, why: string): ParliamentError =>
   new ParliamentError('USAGE', `${origin} ${why}`)
 
-/**
- * @returns at least one, in the order of the text
- * @throws ParliamentError USAGE
- * @internal
- */
+/** @returns at least one, in the order of the text @throws ParliamentError USAGE */
 export function certificatesIn(pem: Pem, origin: string): [X509Certificate, ...X509Certificate[]] {
   const blocks = blocksIn(pem, origin)
   const [first, ...others] = blocks
@@ -28,10 +24,7 @@ export function certificatesIn(pem: Pem, origin: string): [X509Certificate, ...X
   return [first, ...others]
 }
 
-/**
- * @throws ParliamentError USAGE
- * @internal
- */
+/** @throws ParliamentError USAGE */
 export function privateKeyIn(pem: Pem, origin: string): KeyObject {
   const blocks = blocksIn(pem, origin)
   const block = blocks.find(({ label }) => label.endsWith('PRIVATE KEY'))

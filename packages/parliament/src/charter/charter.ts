@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { certificatesIn, PEM_BYTES_MAX } from '@paxon/messenger'
+import { cleanCertificates, PEM_BYTES_MAX } from '@paxon/messenger'
 import { ParliamentError, quoted } from '@paxon/wire'
 import { inputJson } from '../settings/json-input.js'
 import { SECRET_BYTES_MAX, secretIn } from '../settings/shared-flags.js'
@@ -47,7 +47,7 @@ export function readCharter(dir: string): Charter {
     files,
     founders: charterFile(files.config, CONFIG_BYTES_MAX, (bytes) => foundersIn(inputJson(bytes))),
     secret: charterFile(files.secret, SECRET_BYTES_MAX, secretIn),
-    authorities: charterFile(files.ca, PEM_BYTES_MAX, (bytes) => certificatesIn(bytes, files.ca)).map(String),
+    authorities: charterFile(files.ca, PEM_BYTES_MAX, (bytes) => cleanCertificates(bytes, files.ca)),
   }
 }
 

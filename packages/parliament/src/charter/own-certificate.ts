@@ -1,8 +1,9 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
 import {
   type Clock,
-  certificatesIn,
+  cleanCertificates,
+  cleanPrivateKey,
   PEM_BYTES_MAX,
-  privateKeyIn,
   systemClock,
   type TlsCertificates,
 } from '@paxon/messenger'
@@ -61,8 +62,10 @@ const SET_BACK_MS = 3_600_000
 
 /** `ca.crt` may have several authorities, and the key says which of them issues. */
 function authorityIn(ca: Uint8Array, caKey: Uint8Array, paths: ReturnType<typeof charterFiles>): Authority {
-  const key = privateKeyIn(caKey, paths.caKey)
-  const certificate = certificatesIn(ca, paths.ca).find((each) => each.checkPrivateKey(key))
+  const key = createPrivateKey(cleanPrivateKey(caKey, paths.caKey))
+  const certificate = cleanCertificates(ca, paths.ca)
+    .map((pem) => new X509Certificate(pem))
+    .find((each) => each.checkPrivateKey(key))
   if (certificate === undefined)
     throw new ParliamentError('USAGE', `${paths.caKey} fits no authority in ${paths.ca}: copy both from one charter`)
   if (key.asymmetricKeyType !== 'ec')

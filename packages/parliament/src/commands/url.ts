@@ -1,4 +1,4 @@
-import { certificatesIn, secretText } from '@paxon/messenger'
+import { cleanCertificates, secretText } from '@paxon/messenger'
 import { cleanText, nearestName, ParliamentError, quoted, writeUrl } from '@paxon/wire'
 import { charterFiles } from '../charter/charter.js'
 import { command } from '../define-command.js'
@@ -37,7 +37,7 @@ export const url = command({
     if (guessed) throw usage(`there is no parliament in ${ISLAND}: name one with --charter, --dir or --at`)
     const secret = values.for === null ? secretFrom(values['secret-file']) : await secretOfEntry(values.for, values)
     const { ca = [] } = (await tlsFilesFrom(values)).tls
-    const authorities = [ca].flat().flatMap((pem) => certificatesIn(pem, `--tls-ca ${values['tls-ca']}`))
+    const authorities = [ca].flat().flatMap((pem) => cleanCertificates(pem, `--tls-ca ${values['tls-ca']}`))
     const url = writeUrl({ at: urls, ...secret, ca: authorities.join('') })
     if (url.length > LONGEST)
       throw usage(
