@@ -11,7 +11,7 @@ test('a provider of flags whose start has failed becomes ready when the parliame
   const provider = new PaxonProvider(citizenOf(island, NAMES))
   const start = provider.initialize().catch((error) => error)
   expect(await settled(island, start, 30_000)).toMatchObject({ code: 'UNREACHABLE' })
-  for (const name of NAMES) island.host(name).start()
+  for (const name of NAMES) void island.host(name).start()
   await island.pass(10_000)
   expect(await provider.resolveBooleanEvaluation('dark')).toMatchObject({ value: true })
 })
