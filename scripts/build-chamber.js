@@ -25,6 +25,15 @@ const withoutJsonSchema = {
     })),
 }
 
+/** A bundler keeps every method of a class. These modules serve only calls of `Citizen` that no page makes. */
+const withoutUnusedCalls = {
+  name: 'Citizen without the calls that no page makes',
+  setup: (bundle) =>
+    bundle.onLoad({ filter: /citizen.dist.(json.json-keys|keys.atomically|locks.(run-once|web-locks))\.js$/ }, () => ({
+      contents: 'module.exports = {}',
+    })),
+}
+
 await build({
   // Both pages have one script, since they share the drawing and much of the protocol.
   entryPoints: [
@@ -39,7 +48,7 @@ await build({
   minify: true,
   logLevel: 'warning',
   outdir: folder,
-  plugins: [withoutJsonSchema],
+  plugins: [withoutJsonSchema, withoutUnusedCalls],
 })
 for (const file of ['index.html', 'live.html', 'icon.svg'])
   copyFileSync(join(PACKAGE, 'page', file), join(folder, file))

@@ -22,10 +22,10 @@ beforeAll(() => {
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-test('the page and its script have less than 160 kB, compressed', () => {
+test('the page and its script have less than 150 kB, compressed', () => {
   const sizes = readdirSync(site).map((file) => gzipSync(readFileSync(join(site, file))).length)
   expect(sizes.length).toBeGreaterThan(2)
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(160_000)
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(150_000)
 })
 
 const isFile = ({ protocol }: URL): boolean => protocol === 'file:'
