@@ -30,7 +30,7 @@ const withoutUnusedCalls = {
   name: 'Citizen without the calls that no page makes',
   setup: (bundle) =>
     bundle.onLoad({ filter: /citizen.dist.(json.json-keys|keys.atomically|locks.(run-once|web-locks))\.js$/ }, () => ({
-      contents: 'module.exports = {}',
+      contents: 'export let JsonKeys, atomically, runOnce, WebLockManager',
     })),
 }
 
