@@ -42,7 +42,7 @@ const config: Config = {
   projects: [
     project('quick', '{packages/*/test,checks}/**/*.test.ts', [
       '/test/(?:processes|seeds|load|browser)/',
-      '/checks/(?:packed|installed|openapi)[./]',
+      '/checks/(?:packed|installed|openapi|workflows)[./]',
     ]),
     // Real processes, started and killed by the command line.
     project('processes', 'packages/*/test/processes/**/*.test.ts'),
@@ -52,8 +52,8 @@ const config: Config = {
     project('load', 'packages/*/test/load/**/*.test.ts'),
     // The chamber page in Chromium.
     project('browser', 'packages/*/test/browser/**/*.test.ts'),
-    // The packages as npm installs them, and a client that a tool from npm generates.
-    project('packed', 'checks/{packed,installed,openapi}.test.ts'),
+    // The packages as npm installs and publishes them, and a client that a tool from npm generates.
+    project('packed', 'checks/{packed,installed,openapi,workflows}.test.ts'),
   ],
 }
 
