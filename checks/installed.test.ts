@@ -5,6 +5,7 @@ import { BROWSER, Site } from '../testing/browser.js'
 import { freePort } from '../testing/processes/machine.js'
 import { followDeployment } from './packed/deployment.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
+import { followReadme } from './packed/readme.js'
 import { Sandbox } from './packed/sandbox.js'
 
 /**
@@ -135,6 +136,8 @@ describe.each([
       expect((await sandbox.run(folder, node(version), ...args)).stdout).toMatch(/^blue\s/)
     }
   })
+
+  followReadme(sandbox, folder, node())
 
   test('paxon has the manual that its docstrings point to', () => {
     for (const page of ['docs/CLIENT.md', 'docs/LIMITS.md', 'examples/README.md', 'CHANGELOG.md'])

@@ -78,6 +78,12 @@ test('each page that a source points to is in the manual, which is packed', () =
   expect(files).toContain('docs')
 })
 
+test('the commands for three machines in the README are among those of DEPLOYMENT, which are run on three hosts', () => {
+  const commands = [...read('README.md').matchAll(/^npx (parliament (?:init|serve|found) .*?) +#/gm)]
+  expect(commands).toHaveLength(3)
+  for (const [, command] of commands) expect(read('docs/DEPLOYMENT.md')).toContain(`\n${command}  `)
+})
+
 test('the workflow runs on the oldest Node that package.json allows', () => {
   const [oldest] = /\d+\.\d+\.\d+/.exec(engines.node) ?? []
   expect(read('.github/workflows/ci.yml')).toContain(`node: ["${oldest}", `)

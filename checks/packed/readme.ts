@@ -1,0 +1,49 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePort } from '../../testing/processes/machine.js'
+import { startParliament } from './parliament.js'
+import type { Sandbox } from './sandbox.js'
+
+const README = readFileSync(join(__dirname, '../../README.md'), 'utf8')
+
+/** Does what the README says, in a folder in which `paxon` is installed. */
+export function followReadme(sandbox: Sandbox, folder: string, node: string): void {
+  const parliament = join(folder, 'node_modules/.bin/parliament')
+
+  test('up runs, and no run of the program in the README is lost', async () => {
+    const [, program = ''] = /^```js\n([\s\S]*?)^```$/m.exec(README) ?? []
+    const up = await startParliament(sandbox, folder, join(folder, 'readme-island'), [node, parliament])
+    try {
+      sandbox.write(folder, { 'first.mjs': up.withAddress(program) })
+      const runs = await Promise.all([1, 2, 3].map(() => sandbox.run(folder, node, 'first.mjs')))
+      expect(runs.map(({ stdout }) => stdout).sort()).toEqual([1, 2, 3].map((run) => `this is run ${run}\n`))
+    } finally {
+      await up.end()
+    }
+  })
+
+  // deployment.ts runs the same commands on three hosts.
+  test('init, serve and found of the README run a parliament, with this machine in place of the three', async () => {
+    const host = `127.0.0.1:${await freePort()}`
+    const [init = [], serve = [], found = []] = ['init', 'serve', 'found'].map((command) =>
+      new RegExp(`^npx parliament (${command} .*?) +#`, 'm')
+        .exec(README)?.[1]
+        ?.replace(/a\.example\.org.*/, host)
+        .split(' '),
+    )
+    const run = (...words: string[]) => sandbox.run(folder, node, parliament, ...words)
+    await run(...init)
+    const priest = spawn(node, [parliament, ...serve], { ...sandbox.optionsIn(folder), stdio: 'ignore' })
+    const ended = once(priest, 'close')
+    try {
+      expect((await run(...found)).stdout).toMatch(/^healthy/m)
+      await run('put', 'colour', 'blue', '--charter', 'charter')
+      expect((await run('get', 'colour', '--charter', 'charter')).stdout).toBe('blue')
+    } finally {
+      priest.kill()
+    }
+    expect(await ended).toEqual([0, null])
+  })
+}
