@@ -1,43 +1,77 @@
-// Lets a release store islands and a backup, for packages/parliament/test/processes/stored-data.test.ts:
-//   node chaos/released/store-data.js BUILT_CLONE ARCHIVE.tar.gz [PORT]
+// Builds this clone, and writes VERSION-packages.tar.gz with its programs and VERSION-data.tar.gz with what they store:
+//   node chaos/released/record.js [--clone BUILT_CLONE] [--name NAME] [--port FIRST_OF_FOUR]
 // What is expected comes from what was written and acknowledged, not from reading it back.
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
-import { pathToFileURL } from 'node:url'
+import { fileURLToPath, pathToFileURL } from 'node:url'
+import { parseArgs } from 'node:util'
 
-const [clone, archive] = process.argv.slice(2, 4).map((path) => resolve(path))
-const port = Number(process.argv[4] ?? 22_600)
-const load = (name) => import(pathToFileURL(join(clone, 'packages', name, 'dist/index.js')).href)
-const { Citizen } = await load('citizen')
-const { Priest } = await load('priest')
+const HERE = fileURLToPath(new URL('.', import.meta.url))
+const TEXT = { type: 'string' }
+const { values: flags } = parseArgs({ options: { clone: TEXT, name: TEXT, port: TEXT } })
+const clone = resolve(flags.clone ?? join(HERE, '../..'))
+const release = flags.name ?? JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8')).version
+const port = Number(flags.port ?? 22_600)
+if (flags.clone === undefined) execFileSync(join(clone, 'node_modules/.bin/tsc'), ['-b', clone], { stdio: 'inherit' })
+
+const load = (path) => import(pathToFileURL(join(clone, 'packages', path)).href)
+const { LATEST_LEVEL: level } = await load('law/dist/index.js')
+const { Citizen, Priest, found, serve, writeCharter } = await load('parliament/dist/library.js')
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const DAY_MS = 86_400_000
 const VALUES = ['plain', '', 'Παξοί 🏛', 'two\nlines\r\n', '"\\', 'nul\0']
-const folder = mkdtempSync(join(tmpdir(), 'store-data-'))
+/** With these options, ledgers are cut after a few thousand decrees. */
+const SMALL = { history: 0, snapshotIntervals: { decrees: 4_000 }, pageBytes: 64 * 1024 }
+const folder = mkdtempSync(join(tmpdir(), 'record-'))
+const [packages, data] = ['packages', 'data'].map((name) => join(folder, name))
 
-/** Founds an island whose priests support this feature level, and ends it after `use`. */
-async function withIsland(level, options, use) {
+try {
+  copyPrograms()
+  const expected = await storeKeys()
+  if (level >= 5) Object.assign(expected, await storeDefinedLaw(), await storeCharter())
+  writeFileSync(join(data, 'expected.json'), JSON.stringify(expected, null, 2))
+  pack(packages, `${release}-packages.tar.gz`)
+  // Tests draw an authority of their own, since one that was stored would expire.
+  pack(data, `${release}-data.tar.gz`, 'lock', 'blank', 'ca.key', 'ca.crt')
+} finally {
+  rmSync(folder, { recursive: true, force: true })
+}
+
+function pack(from, name, ...without) {
+  const plain = ['--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner']
+  const excluded = without.map((file) => `--exclude=${file}`)
+  execFileSync('tar', [...plain, ...excluded, '-I', 'gzip -9n', '-cf', join(HERE, name), '-C', from, '.'])
+  console.log(`chaos/released/${name}`)
+}
+
+function copyPrograms() {
+  const isProgram = /^(?!simulator\/|chamber\/dist\/site\/)\w+\/(?:(?:dist|bin)\/.*\.js|package\.json)$/
+  for (const path of readdirSync(join(clone, 'packages'), { recursive: true }))
+    if (isProgram.test(path)) cpSync(join(clone, 'packages', path), join(packages, path))
+}
+
+/** Founds an island, and ends it after `use`. */
+async function withIsland(island, options, use) {
   const words = ['god', '--listen', `127.0.0.1:${port}`, '--found', NAMES.join(), '--json']
   const program = join(clone, 'packages/parliament/bin/parliament.js')
   const god = spawn(process.execPath, [program, ...words], { stdio: ['ignore', 'pipe', 'ignore'] })
   const priests = NAMES.map((name, index) => {
     const listen = { host: '127.0.0.1', port: port + 1 + index }
-    const dir = join(folder, `level-${level}`)
-    return new Priest({ ...options, name, dir, listen, god: [`ws://127.0.0.1:${port}`], latestLevel: level })
+    return new Priest({ ...SMALL, ...options, name, dir: join(data, island), listen, god: [`ws://127.0.0.1:${port}`] })
   })
   try {
     await once(createInterface(god.stdout), 'line')
     await Promise.all(priests.map((priest) => priest.enter()))
     await Promise.all(priests.map((priest) => priest.ready({ deadlineMs: 120_000 })))
     const citizen = new Citizen({ at: priests[0], deadlineMs: 120_000 })
-    const stored = await use(citizen, priests).finally(() => citizen.close())
+    const stored = await use(citizen, (write) => untilCut(priests, write)).finally(() => citizen.close())
     for (const priest of priests) assert.equal(priest.status().level, level)
     return stored
   } finally {
@@ -60,47 +94,70 @@ async function writeKeys(citizen, part, keys) {
   keys[`${part}/swapped`] = { value: '2', version }
 }
 
-/** Adds what level 3 has: a transaction, a lease with a key, and a lock, whose token is noted in `tokens`. */
-async function writeAll(citizen, part, { keys, tokens }) {
+/** Adds what the levels from 3 on have. The tokens of locks are noted in `tokens`, and limits in `prefixes`. */
+async function writeAll(citizen, part, { keys, tokens, prefixes }) {
   await writeKeys(citizen, part, keys)
   const { decree } = await citizen.transact({ then: [{ put: `${part}/transacted`, value: '3' }] })
   keys[`${part}/transacted`] = { value: '3', version: decree }
   const lease = await citizen.lease({ ttlMs: DAY_MS })
   keys[`${part}/leased`] = { value: '4', version: (await citizen.put(`${part}/leased`, '4', { lease })).version }
-  tokens[`${part}/lock`] = (await citizen.acquire(`${part}/lock`, { ttlMs: DAY_MS, value: 'ada' })).token
+  for (const mode of ['exclusive', 'shared'])
+    tokens[`${part}/${mode}`] = (await citizen.acquire(`${part}/${mode}`, { ttlMs: DAY_MS, value: 'ada', mode })).token
+  keys[`${part}/due`] = { value: '5', version: (await citizen.put(`${part}/due`, '5', { ttlMs: DAY_MS })).version }
+  keys[`${part}/counted`] = { value: '1', version: (await citizen.increment(`${part}/counted`)).version }
+  if (level < 5) return
+  const prefix = `${part}/full/`
+  await citizen.limitPrefix(prefix, 1)
+  await assert.rejects(citizen.put(`${prefix}key`, '6'), { code: 'REFUSED_BY_LAW' })
+  prefixes.push({ prefix, limitBytes: 1 })
 }
 
-try {
-  const expected = {}
-  await withIsland(2, {}, async (citizen) => {
-    expected['level-2'] = { keys: {}, tokens: {} }
-    await writeKeys(citizen, 'in-ledger', expected['level-2'].keys)
+/** Repeats a write until every priest has a snapshot and has cut its ledger. */
+async function untilCut(priests, write) {
+  while (priests.some((priest) => priest.status().keptFrom <= 100))
+    await Promise.all(Array.from({ length: 500 }, write))
+}
+
+function storeKeys() {
+  const island = `level-${level}`
+  return withIsland(island, {}, async (citizen, untilCut) => {
+    const state = { keys: {}, tokens: {}, prefixes: [] }
+    await writeAll(citizen, 'in-snapshot', state)
+    await untilCut(() => citizen.put('churn', ''))
+    await writeFile(join(data, `${island}.backup`), citizen.backup())
+    const inBackup = structuredClone(state)
+    await writeAll(citizen, 'in-ledger', state)
+    return { [island]: state, [`${island}.backup`]: inBackup }
   })
-  await withIsland(
-    3,
-    { history: 0, snapshotIntervals: { decrees: 4_000 }, pageBytes: 64 * 1024 },
-    async (citizen, priests) => {
-      const state = { keys: {}, tokens: {} }
-      await writeAll(citizen, 'in-snapshot', state)
-      while (priests.some((priest) => priest.status().keptFrom <= 100))
-        await Promise.all(Array.from({ length: 500 }, () => citizen.put('churn', '')))
-      await writeFile(join(folder, 'level-3.backup'), citizen.backup())
-      expected['level-3.backup'] = structuredClone(state)
-      await writeAll(citizen, 'in-ledger', state)
-      expected['level-3'] = state
-    },
-  )
-  writeFileSync(join(folder, 'expected.json'), JSON.stringify(expected, null, 2))
-  const plain = [
-    '--sort=name',
-    '--mtime=@0',
-    '--owner=0',
-    '--group=0',
-    '--numeric-owner',
-    '--exclude=lock',
-    '--exclude=blank',
-  ]
-  execFileSync('tar', [...plain, '-I', 'gzip -9n', '-cf', archive, '-C', folder, '.'])
-} finally {
-  rmSync(folder, { recursive: true, force: true })
+}
+
+async function storeDefinedLaw() {
+  const { default: law } = await import('./accounts-law.js')
+  return await withIsland('defined-law', { law }, async (citizen, untilCut) => {
+    const balances = {}
+    const add = async (name, amount) => {
+      await citizen.law().commands.add(name, amount)
+      balances[name] = (balances[name] ?? 0) + amount
+    }
+    await add('in-snapshot', 7)
+    await untilCut(() => add('churn', 1))
+    await add('in-ledger', 8)
+    await assert.rejects(add('in-ledger', -9), { code: 'REFUSED_BY_LAW' })
+    return { 'defined-law': balances }
+  })
+}
+
+/** A charter with one founder, and the folder `served` of that priest. */
+async function storeCharter() {
+  const [charter, host] = [join(data, 'charter'), `127.0.0.1:${port}`]
+  await writeCharter({ charter, hosts: [host] })
+  const member = await serve({ charter, host, dir: join(data, 'served') })
+  try {
+    const { parliament } = await found({ charter })
+    const keys = {}
+    await writeKeys(member.citizen, 'served', keys)
+    return { served: { parliament, keys } }
+  } finally {
+    await member.leave()
+  }
 }

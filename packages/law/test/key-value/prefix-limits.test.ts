@@ -35,6 +35,38 @@ class Store {
 const WRITTEN = { version: expect.any(Number) }
 const full = (prefix: string) => ({ refused: expect.stringContaining(`the prefix "${prefix}" may take`) })
 
+test('the JSON of feature level 5, which never changes', () => {
+  const store = new Store()
+  const answer = (body: Uint8Array) => textOf(store.law.apply(body, ++store.number))
+  const refusal = (why: string) => JSON.stringify({ refused: why })
+  expect(textOf(limitPrefixBody('a/', 300))).toBe('{"op":"limitPrefix","prefix":"a/","bytes":300}')
+  expect(textOf(limitPrefixBody('a/', null))).toBe('{"op":"limitPrefix","prefix":"a/","bytes":null}')
+  store.put('a/1', 'v')
+  expect(answer(limitPrefixBody('a/', 300))).toBe('{"limit":300,"previous":null,"used":204}')
+  for (const body of [putBody('a/2', 'v'), transactBody({ then: [{ put: 'a/2', value: 'v' }] })])
+    expect(answer(body)).toBe(
+      refusal(
+        'the keys with the prefix "a/" may take 300 bytes of memory, and this would exceed it: delete some, or set a higher limit',
+      ),
+    )
+  expect(textOf(store.law.snapshot())).toBe('["key-value",1,5,134217728,0,0,["a/",300]]\n["a/1","v",1]\n')
+  expect(answer(limitPrefixBody('a/', null))).toBe('{"limit":null,"previous":300,"used":204}')
+  expect(answer(bytesOf('{"op":"limitPrefix","prefix":"a/","bytes":-1}'))).toBe(
+    refusal(
+      'the limit of a prefix has "prefix", a string of 1 to 1024 bytes in UTF-8, and "bytes", a whole number from 1, or null to remove the limit',
+    ),
+  )
+  expect(answer(bytesOf('{"op":"other"}'))).toBe(
+    refusal(
+      'not an operation of this law: "op" is none of put, delete, cas, limit, transact, lease, end, lock, unlock, transact2, share, steal, free, limitPrefix',
+    ),
+  )
+  for (let i = 0; i < 64; i++) store.limit(`${i}/`, 1)
+  expect(answer(limitPrefixBody('a/', 1))).toBe(
+    refusal('64 prefixes have a limit already: remove one before you set another'),
+  )
+})
+
 test('a limit counts the keys that are there, refuses what does not fit, and can be removed', () => {
   const store = new Store()
   for (const key of ['a', 'a/1', 'a/2', 'a0']) store.put(key)

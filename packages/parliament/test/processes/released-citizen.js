@@ -21,22 +21,28 @@ function expectSame(what, found, expected) {
   if (found !== expected) throw new Error(`${what} is ${found} and not ${expected}`)
 }
 
-/** Only this citizen writes the key, so each answer must have its last value. */
-async function work(citizen, key) {
-  let last = 0
+/** Each round writes a key of its own, so that a write that is lost later still shows in the end. */
+async function work(citizen, prefix) {
+  const written = []
+  const expectKept = async ({ key, value, version }, level) => {
+    const got = await citizen.get(key, { level })
+    expectSame(key, got.value, value)
+    expectSame(`the version of ${key}`, got.version, version)
+  }
   for (let n = 1; order !== 'end'; n++) {
     await pause(PAUSE_MS)
     if (order === 'hold') continue
-    const { decree, version } = await citizen.put(key, `${n}`)
+    const [key, value] = [`${prefix} ${n}`, `${n}`]
+    const { decree, version } = await citizen.put(key, value)
     expectSame(`the version of ${key} in its answer`, version, decree)
-    if (version <= last) throw new Error(`${key} went from version ${last} back to ${version}`)
-    last = version
-    const got = await citizen.get(key, { level: LEVELS[n % LEVELS.length] })
-    expectSame(key, got.value, `${n}`)
-    expectSame(`the version of ${key}`, got.version, version)
+    const last = written.at(-1)?.version ?? 0
+    if (version <= last) throw new Error(`${prefix} went from version ${last} back to ${version}`)
+    written.push({ key, value, version })
+    await expectKept(written.at(-1), LEVELS[n % LEVELS.length])
     await count(citizen)
     console.log('a round')
   }
+  for (const write of written) await expectKept(write, 'linearizable')
 }
 
 async function count(citizen) {

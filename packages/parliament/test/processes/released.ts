@@ -17,11 +17,11 @@ export class Release {
   readonly citizen: string
   protected readonly folder = mkdtempSync(join(tmpdir(), 'released-'))
 
-  constructor(commit: '2527c30' | '1718b970' | '86f9fde1') {
+  constructor(name: '2527c30' | '1718b970' | '86f9fde1' | '0.4.0') {
     // Packages that others have written come from this repository.
     symlinkSync(join(ROOT, 'node_modules'), join(this.folder, 'node_modules'))
-    const packages = join(this.folder, commit, 'node_modules/@paxon')
-    unpack(`${commit}-packages.tar.gz`, packages)
+    const packages = join(this.folder, name, 'node_modules/@paxon')
+    unpack(`${name}-packages.tar.gz`, packages)
     const own = 'parliament/node_modules'
     symlinkSync(join(ROOT, 'packages', own), join(packages, own))
     this.program = join(packages, 'parliament/bin/parliament.js')

@@ -1,17 +1,19 @@
-import { readFileSync, renameSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { NodeDisk, readLedger } from '@paxon/ledger'
 import { run } from '../../../../testing/processes/command.js'
 import { Island } from '../../../../testing/processes/island.js'
+import { freePort } from '../../../../testing/processes/machine.js'
 import { unpack } from './released.js'
 
-/** What release 1718b970 has stored opens whole: ledgers of the formats 2 and 3, snapshots, and a backup. */
+/** What releases have stored opens whole: ledgers of the formats from 2 on, snapshots, backups, and a charter. */
 
 interface Stored {
   readonly keys: Readonly<Record<string, { readonly value: string | null; readonly version: number | null }>>
   /** Of the locks that are held. */
   readonly tokens: Readonly<Record<string, number>>
+  readonly prefixes?: readonly { readonly prefix: string; readonly limitBytes: number }[]
 }
 
 let island: Island
@@ -19,13 +21,14 @@ let folder: string
 beforeEach(() => {
   island = new Island()
   folder = dirname(island.dir)
-  unpack('1718b970-data.tar.gz', folder)
 })
 afterEach(() => island.remove())
 
+const expected = (name: string) => JSON.parse(readFileSync(join(folder, 'expected.json'), 'utf8'))[name]
+
 /** Starts the island. Each priest must have all that was stored, and versions must go on rising. */
 async function expectWhole(name: string): Promise<void> {
-  const { keys, tokens }: Stored = JSON.parse(readFileSync(join(folder, 'expected.json'), 'utf8'))[name]
+  const { keys, tokens, prefixes = [] }: Stored = expected(name)
   const { priests } = await island.raise()
   for (const { name: priest } of priests) {
     await island.becomes(priest, 'has the latest level', ({ level }) => level === LATEST_LEVEL)
@@ -37,25 +40,63 @@ async function expectWhole(name: string): Promise<void> {
         expect(await citizen.get(key, { level: 'at-least', atLeast: version })).toMatchObject({ ...entry, by: priest })
       for (const [lock, token] of Object.entries(tokens))
         expect((await citizen.lockStatus(lock)).holders).toMatchObject([{ token, value: 'ada' }])
+      const limits = (await citizen.status()).store?.prefixes ?? []
+      expect(limits).toEqual(
+        prefixes.length === 0 ? [] : expect.arrayContaining(prefixes.map((limit) => expect.objectContaining(limit))),
+      )
     } finally {
       citizen.close()
     }
   }
 }
 
-test.each([2, 3])('an island of level %d is audited, and goes on', async (level) => {
+test.each([
+  [2, '1718b970'],
+  [3, '1718b970'],
+  [4, '86f9fde1'],
+  [5, '0.4.0'],
+])('an island of level %d that %s has stored is audited, and goes on', async (level, release) => {
+  unpack(`${release}-data.tar.gz`, folder)
   renameSync(join(folder, `level-${level}`), island.dir)
   const ledger = readLedger(new NodeDisk(), join(island.dir, 'alpha'))
   const isCut = (ledger?.keptFrom ?? 1) > 1 && ledger?.snapshots.length !== 0
-  expect([ledger?.durableState.founding?.format, isCut]).toEqual([level, level === 3])
+  expect([ledger?.durableState.founding?.format, isCut]).toEqual([level, level >= 3])
   expect(await run('audit', island.dir)).toMatchObject({ code: 0, said: [{ ok: true }] })
   await expectWhole(`level-${level}`)
 })
 
-test('a backup is restored', async () => {
-  expect(await run('restore', join(folder, 'level-3.backup'), '--dir', island.dir)).toMatchObject({
+test.each([
+  ['1718b970', 'level-3.backup', 1],
+  ['86f9fde1', 'level-4.backup', 2],
+  ['0.4.0', 'level-5.backup', 2],
+])('a backup of %s is restored', async (release, file, holders) => {
+  unpack(`${release}-data.tar.gz`, folder)
+  expect(await run('restore', join(folder, file), '--dir', island.dir)).toMatchObject({
     code: 0,
-    said: [{ leases: { count: { holders: 1, keys: 1 } } }],
+    said: [{ leases: { count: { holders, keys: 1 } } }],
   })
-  await expectWhole('level-3.backup')
+  await expectWhole(file)
+})
+
+test('an island of 0.4.0 with a law of defineLaw has its state', async () => {
+  unpack('0.4.0-data.tar.gz', folder)
+  renameSync(join(folder, 'defined-law'), island.dir)
+  await island.raise('--law', resolve(__dirname, '../../../../chaos/released/accounts-law.js'))
+  expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected('defined-law') }])
+  expect((await run('call', 'add', 'in-ledger', '1', '--dir', island.dir)).said).toEqual([{ result: 9 }])
+})
+
+test('a charter of 0.4.0 is served from its folder, with a new authority and at another port', async () => {
+  unpack('0.4.0-data.tar.gz', folder)
+  const [charter, other, host] = [join(folder, 'charter'), join(folder, 'other'), `127.0.0.1:${await freePort()}`]
+  expect(await run('init', host, '--charter', other)).toMatchObject({ code: 0 })
+  for (const file of ['ca.crt', 'ca.key']) renameSync(join(other, file), join(charter, file))
+  const config = join(charter, 'config.json')
+  writeFileSync(config, readFileSync(config, 'utf8').replace(/127\.0\.0\.1:\d+/, host))
+  island.start('serve', '--charter', charter, '--host', host, '--dir', join(folder, 'served'))
+  const { parliament, keys }: Stored & { parliament: string } = expected('served')
+  const flags = ['--charter', charter, '--deadline', '25s']
+  const entries = Object.entries(keys).flatMap(([key, entry]) => (entry.value === null ? [] : [{ key, ...entry }]))
+  expect(await run('list', 'served/', ...flags)).toMatchObject({ code: 0, said: entries })
+  expect(await run('status', ...flags)).toMatchObject({ said: [{ parliament, role: 'legislator' }] })
 })

@@ -8,7 +8,7 @@ import { runShort } from '../../../../testing/processes/command-server.js'
 import { haveEnded, Island } from '../../../../testing/processes/island.js'
 import { CitizenProcess, FirstRelease, PRESENT_CITIZEN, Release, unpack } from './released.js'
 
-/** Stored islands of both releases are upgraded one priest at a time and then grow, while citizens of all releases use them. */
+/** Stored islands of all releases are upgraded one priest at a time, while older and newer citizens use them. */
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */
@@ -154,6 +154,51 @@ describe.each(RELEASES)('an island of $commit with keys and values', ({ release,
     const old = island.startPriest('alpha')
     expect(await old.end()).toBe(2)
     expect(old.said.at(-1)).toMatchObject({ error: { code: 'USAGE', message: expect.stringContaining(format) } })
+  })
+})
+
+describe.each([
+  { name: '86f9fde1', level: 4 },
+  { name: '0.4.0', level: 5 },
+] as const)('an island of $name with leases, locks and keys that expire', ({ name, level }) => {
+  let release: Release
+  let citizens: readonly CitizenProcess[] = []
+  const work = () => Promise.all(citizens.map((each) => each.more(ROUNDS / 2)))
+  beforeAll(async () => {
+    release = new Release(name)
+    const store = (dir: string) => {
+      unpack(`${name}-data.tar.gz`, dirname(dir))
+      renameSync(join(dirname(dir), `level-${level}`), dir)
+    }
+    await begin(release, store, '--no-restart')
+  })
+  afterAll(async () => {
+    for (const each of citizens) each.kill()
+    await island.remove()
+    release.remove()
+  })
+
+  // Both releases carry out the stored decrees again, so equal digests show that they answer each of them alike.
+  test('has priests of both releases under load, which have the same digests', async () => {
+    const urls = island.ready.priests.map(({ url }) => url)
+    citizens = [release.citizen, PRESENT_CITIZEN].map((library, at) => new CitizenProcess(library, `of ${at}`, urls))
+    for (const priest of ['beta', 'gamma']) {
+      await work()
+      await restart(priest, PROGRAM)
+    }
+    await work()
+    for (const each of citizens) each.order('hold')
+    expect(await agree()).toEqual([level, level, level])
+    for (const each of citizens) each.order('work')
+  })
+
+  test('has the latest level and every acknowledged write once all are upgraded', async () => {
+    await restart('alpha', PROGRAM)
+    await untilRaised()
+    await work()
+    const counted = (await Promise.all(citizens.map((each) => each.stop()))).reduce((sum, each) => sum + each)
+    await agree()
+    expect((await run('inquire', 'counter', '--dir', island.dir)).said[0]?.value).toBe(`${counted}`)
   })
 })
 
