@@ -1,18 +1,12 @@
 /** @jest-config-loader esbuild-register */
 import type { Config } from 'jest'
 
-/**
- * A global of jest's sandbox is slow to look up. As an argument of each module it is not, which saves a seventh. `Set`
- * cannot be one, since asn1js declares a class of that name.
- */
-const HOT_GLOBALS = ['Array', 'DataView', 'JSON', 'Map', 'Math', 'Number', 'Object', 'String', 'Uint8Array']
-
 const project = (displayName: string, files: string, testPathIgnorePatterns: string[] = []) => ({
   displayName,
   testMatch: [`<rootDir>/${files}`],
   testPathIgnorePatterns,
   testEnvironment: 'node',
-  sandboxInjectedGlobals: HOT_GLOBALS,
+  runtime: '<rootDir>/testing/jest-runtime.cjs',
   setupFiles: ['<rootDir>/testing/property-tests.ts'],
   transform: {
     '^.+\\.ts$|/(?:examples|testing)/.+\\.js$': [

@@ -51,7 +51,11 @@ export function rules(root: string): Rule[] {
       appliesTo: (path) => !isOwn(path) && isCode(path),
       violations: matches(/@ts-(?:ignore|nocheck|expect-error)\b|\b(?:biome|eslint|prettier)-(?:ignore|disable)\b/g),
     },
-    { name: 'no any', appliesTo: isTypeScript, violations: (text) => (sourceFacts(text).usesAny ? ['any'] : []) },
+    {
+      name: 'no any',
+      appliesTo: isTypeScript,
+      violations: (text) => (/\bany\b/.test(text) && sourceFacts(text).usesAny ? ['any'] : []),
+    },
     {
       name: `no source file of more than ${LINES_MAX} lines`,
       appliesTo: isCode,

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import { SpanStatusCode } from '@opentelemetry/api'
+import { context, SpanStatusCode } from '@opentelemetry/api'
 import { InMemorySpanExporter, NodeTracerProvider, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-node'
 import type { CallEvent } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
@@ -105,6 +105,7 @@ test('what a citizen does in the background runs in the context of no caller', a
     )
   expect([ofWork, await changed, ...contexts]).toEqual(['ada', undefined, undefined, undefined])
   await held.release()
+  caller.disable()
 })
 
 test('examples/tracing makes a span of each call, as a child of the span of its caller', async () => {
@@ -124,6 +125,7 @@ test('examples/tracing makes a span of each call, as a child of the span of its 
   stop()
   await settled(island, citizen.get('key'))
   await provider.forceFlush()
+  context.disable()
   expect(exporter.getFinishedSpans()).toMatchObject([
     {
       name: 'paxon petition',

@@ -148,7 +148,7 @@ export class BasicProtocol implements SynodOnRecord {
 
   /** A message that was sent stays on its way for good. */
   private send(message: MessageOnRecord): Action {
-    const text = JSON.stringify(message, (_, part) => (part instanceof Uint8Array ? part.join() : part))
+    const text = Object.values(message).map(textOf).join()
     if (this.sent.has(text)) return SAID
     return () => {
       this.sent.add(text)
@@ -164,3 +164,14 @@ export class BasicProtocol implements SynodOnRecord {
 
 /** The decree that an author proposes when the choice is free. It is another one for each ballot. */
 const ownDecree = (ballot: Ballot): Decree => decreeOf(`${ballot.by.name}${ballot.round}`)
+
+const texts = new WeakMap<object, string>()
+
+/** Ballots, votes and decrees never change, and every step asks for the same ones again. */
+function textOf(part: unknown): string {
+  if (typeof part !== 'object' || part === null) return String(part)
+  const text =
+    texts.get(part) ?? JSON.stringify(part, (_, inner) => (inner instanceof Uint8Array ? inner.join() : inner))
+  texts.set(part, text)
+  return text
+}

@@ -1,0 +1,71 @@
+const { setFlagsFromString } = require('node:v8')
+const { Script } = require('node:vm')
+const Runtime = require('jest-runtime').default
+
+// Each test file has its functions optimized anew. Node 20 does that so early that most of the work never pays.
+if (process.versions.node.startsWith('20.')) setFlagsFromString('--interrupt-budget=700000')
+
+/** A global of jest's sandbox is slow to look up, so each module gets these as variables when it is loaded. */
+const HOT_GLOBALS = `Array, ArrayBuffer, BigInt, Boolean, Buffer, DataView, Error, Float64Array, Infinity, Int32Array, JSON,
+  Map, Math, Number, Object, Promise, Reflect, RegExp, Set, String, Symbol, Uint8Array, Uint32Array, WeakMap, WeakSet`
+
+/**
+ * Tells jest which test or hook is running. Jest would take an `AsyncLocalStorage` for each test file and never disable
+ * it, so each promise would pay for all files that its worker has run. This one cannot follow `test.concurrent`.
+ */
+class RunningTest {
+  #store
+  getStore() {
+    return this.#store
+  }
+  async run(store, testOrHook) {
+    const outer = this.#store
+    this.#store = store
+    try {
+      return await testOrHook()
+    } finally {
+      this.#store = outer
+    }
+  }
+}
+
+/** The compiled modules of this process, by their paths. They hold code only: each test file runs them anew. */
+const compiled = new Map()
+
+function scriptOf(source, filename, parameters) {
+  const known = compiled.get(filename)
+  if (known?.source === source) return known.script
+  const head = `(({ ${HOT_GLOBALS.replace('\n', '')} }) => (function (${parameters}) {`
+  const script = new Script(`${head}\n${source.replace(/^#!/, '//')}\n}))(this)`, { filename, lineOffset: -1 })
+  compiled.set(filename, { source, script })
+  return script
+}
+
+/** A worker's resolver remembers the files that it has found, except those that `moduleNameMapper` leads to. */
+function rememberMappedNames(resolver) {
+  if (Object.hasOwn(resolver, 'resolveStubModuleName')) return
+  const resolve = resolver.resolveStubModuleName.bind(resolver)
+  const found = new Map()
+  resolver.resolveStubModuleName = (from, name, options) => {
+    const key = `${from}\0${name}`
+    if (!found.has(key)) found.set(key, resolve(from, name, options))
+    return found.get(key)
+  }
+}
+
+/** Jest's loader of modules, without the work that it would repeat for each test file. */
+module.exports = class extends Runtime {
+  constructor(config, environment, resolver, ...others) {
+    super(config, environment, resolver, ...others)
+    rememberMappedNames(resolver)
+    const parameters = this.executor.injectedModuleParameters
+    this.executor.compile = (source, filename) => {
+      const context = environment.getVmContext()
+      return context && scriptOf(source, filename, parameters).runInContext(context)
+    }
+  }
+
+  requireInternalModule(from, to) {
+    return to === 'node:async_hooks' ? { AsyncLocalStorage: RunningTest } : super.requireInternalModule(from, to)
+  }
+}
