@@ -25,7 +25,7 @@ function ofJest({ numPassedTests, testResults }) {
       ...linesOf(failureMessages.join('\n')).slice(0, SHOWN_LINES),
     ])
   })
-  if (isFailed && failures.length === 0) failures.push(['no test failed, but a check before them did: see above'])
+  if (isFailed && failures.length === 0) failures.push(['no test failed, but a check beside them did: see above'])
   return { passed: numPassedTests, failures }
 }
 
