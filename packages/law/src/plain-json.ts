@@ -45,7 +45,7 @@ let valuesLeft = 0
 /** Reads an object that is plain, and therefore not costly. Null for all other bytes, which may still be JSON. */
 export function readPlainJson(bytes: Uint8Array): object | null {
   if (bytes[0] !== OBJECT || !begins(bytes)) return null
-  const object = readPut() ?? readObject()
+  const object = readPut() ?? readLock() ?? readObject()
   return object !== undefined && at === bytes.length ? object : null
 }
 
@@ -61,23 +61,46 @@ function begins(bytes: Uint8Array): boolean {
   return true
 }
 
-/** The most frequent object has a reader of its own, since its names need not be looked up. */
+/** The most frequent objects have readers of their own, since their names need not be looked up. */
 function readPut(): object | undefined {
-  const key = skips('{"op":"put","key":') && scratch[at] === QUOTE ? readText() : undefined
-  const value = key !== undefined && skips(',"value":') && scratch[at] === QUOTE ? readText() : undefined
+  const key = textAfter('{"op":"put","key":')
+  const value = key === undefined ? undefined : textAfter(',"value":')
   if (value !== undefined && skips('}')) return { op: 'put', key, value }
   at = 0
   return undefined
 }
 
+function readLock(): object | undefined {
+  const op = skips('{"op":"lock"') ? 'lock' : skips('{"op":"unlock"') ? 'unlock' : undefined
+  const lock = op === undefined ? undefined : textAfter(',"lock":')
+  const lease = lock === undefined ? undefined : wholeAfter(',"lease":')
+  if (lease !== undefined && skips('}')) return { op, lock, lease }
+  const permits = lease === undefined ? undefined : wholeAfter(',"permits":')
+  const value = permits === undefined ? undefined : textAfter(',"value":')
+  const wait = value !== undefined && skips(',"wait":') ? readBoolean() : undefined
+  if (wait !== undefined && skips('}')) return { op, lock, lease, permits, value, wait }
+  at = 0
+  return undefined
+}
+
+const textAfter = (start: string): string | undefined =>
+  skips(start) && scratch[at] === QUOTE ? readText() : undefined
+
+const wholeAfter = (start: string): number | undefined =>
+  skips(start) && isDigit(scratch[at] ?? 0) ? readWhole() : undefined
+
+const isDigit = (byte: number): boolean => byte >= DIGIT_0 && byte <= DIGIT_9
+
+const readBoolean = (): boolean | undefined => (skips('true') ? true : skips('false') ? false : undefined)
+
 /** This and the other readers give undefined for what is not plain. */
 function readValue(): unknown {
   const first = scratch[at] ?? 0
   if (first === QUOTE) return readText()
-  if (first >= DIGIT_0 && first <= DIGIT_9) return readWhole()
+  if (isDigit(first)) return readWhole()
   if (first === OBJECT) return readObject()
   if (first === LIST) return readList()
-  return skips('true') ? true : skips('false') ? false : skips('null') ? null : undefined
+  return skips('null') ? null : readBoolean()
 }
 
 function readObject(): object | undefined {
@@ -152,8 +175,7 @@ function textBetween(from: number, to: number): string | undefined {
 function readWhole(): number | undefined {
   if (skips('0')) return 0
   let whole = 0
-  for (let byte = scratch[at] ?? 0; byte >= DIGIT_0 && byte <= DIGIT_9; byte = scratch[++at] ?? 0)
-    whole = 10 * whole + (byte - DIGIT_0)
+  for (let byte = scratch[at] ?? 0; isDigit(byte); byte = scratch[++at] ?? 0) whole = 10 * whole + (byte - DIGIT_0)
   return Number.isSafeInteger(whole) ? whole : undefined
 }
 

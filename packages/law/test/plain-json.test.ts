@@ -25,6 +25,8 @@ const LONG = 'v'.repeat(41)
 describe('reading', () => {
   test.each([
     `{"op":"put","key":"k","value":"${LONG}"}`,
+    '{"op":"lock","lock":"l","lease":10,"permits":1,"value":"","wait":true}',
+    '{"op":"unlock","lock":"l","lease":10}',
     '{"a":[],"b":[{"c":null},true,false,0,10,""],"a":9007199254740991}',
     `{"short":"é\ufeff","long":"\ufeff😀${LONG}"}`,
   ])('%s is plain, and with any byte changed or cut off it is not misread', (json) => {
@@ -51,6 +53,8 @@ describe('reading', () => {
     '{"a":01}',
     '{"a":9007199254740993}',
     '{"":1}',
+    '{"op":"unlock","lock":"l","lease":}',
+    '{"op":"unlock","lock":"l","lease":9007199254740993}',
     '{"__proto__":{"op":"put"}}',
     '{"constructor":1}',
     `{"a":${'['.repeat(100_000)}`,

@@ -12,7 +12,7 @@ import {
 } from '../limits.js'
 import type { Answer, GetAnswer } from '../operations/answers.js'
 import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/fields.js'
-import { type AnyLockRequest, leaseEnded } from '../operations/lease-operations.js'
+import { leaseEnded } from '../operations/lease-operations.js'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.js'
 import { type Question, readQuestion } from '../operations/questions.js'
 import type {
@@ -28,7 +28,7 @@ import { incremented } from './counters.js'
 import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
 import { Leases, leaseBytes } from './leases.js'
-import { type Moment, placeBytes } from './locks.js'
+import type { Moment } from './locks.js'
 import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
 import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
 import { linesOf, notASnapshot, piecesOf } from './snapshot-lines.js'
@@ -171,7 +171,7 @@ export class KeyValueLaw implements Law {
       case 'lock':
       case 'share':
       case 'steal':
-        return this.lock(operation, now)
+        return leases.request(operation, now, (moreBytes) => this.refusalForLeases(moreBytes))
       case 'free':
         return { freed: leases.free(operation, now) }
       case 'unlock':
@@ -298,15 +298,14 @@ export class KeyValueLaw implements Law {
 
   /** Carries out a part of the work of a decree, and tells {@link onChanges} what it has changed. */
   private telling<T>(number: number, work: () => T): T {
-    if (this.onChanges === null) {
-      const result = work()
-      this.leases.takeChanged()
-      return result
-    }
+    if (this.onChanges === null) return work()
+    const locks = new Set<string>()
+    this.leases.noteChangesIn(locks)
     this.written = []
     const result = work()
     const changes = this.changesOfKeys(this.written, number)
-    for (const lock of this.leases.takeChanged()) changes.push(this.changeOfLock(lock))
+    for (const lock of locks) changes.push(this.changeOfLock(lock))
+    this.leases.noteChangesIn(null)
     this.written = null
     if (changes.length > 0) this.onChanges(number, changes)
     return result
@@ -426,15 +425,6 @@ export class KeyValueLaw implements Law {
       else
         this.write(key, this.entries.get(key), before.value, before.version, before.bytes, before.lease, endOf(before))
     }
-  }
-
-  private lock(request: AnyLockRequest, now: Moment): Answer | Reason {
-    const { leases } = this
-    if (!leases.has(request.lease)) return leaseEnded(request.lease)
-    const answer = leases.answerAtOnce(request)
-    if (answer !== null) return answer
-    const refusal = leases.refusalFor(request) ?? this.refusalForLeases(placeBytes(request.lock, request.value))
-    return refusal ?? leases.request(request, now)
   }
 
   /** @returns how many keys were deleted */

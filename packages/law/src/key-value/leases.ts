@@ -14,7 +14,16 @@ import {
 import type { LockEntry, LockRange } from '../operations/lock-list.js'
 import type { LockQuestion } from '../operations/questions.js'
 import { compare, keyOf, memoryOf, sortKeyOf } from './entries.js'
-import { appended, type LockHolder, Locks, type Moment, REFERENCE_BYTES } from './locks.js'
+import {
+  appended,
+  type LockHolder,
+  Locks,
+  type Moment,
+  placeBytes,
+  REFERENCE_BYTES,
+  withItem,
+  withoutItem,
+} from './locks.js'
 import { Tree } from './tree.js'
 import type { Place } from './waiter-index.js'
 
@@ -26,7 +35,7 @@ interface Lease {
   /** The entry of the rights that began it; null for the shared secret. */
   readonly owner: string | null
   /** The names of the locks that it holds or waits for, sorted. */
-  readonly locks: readonly string[]
+  locks: readonly string[]
 }
 
 /** A key that ends with a lease. */
@@ -41,10 +50,13 @@ const byLease = (a: Owned, b: Owned): number => a.lease - b.lease || compare(a.s
 /**
  * Leases with their locks, and the keys that belong to them.
  *
- * Everything is in trees of values that never change. So a copy takes the same short time whatever there is.
+ * Everything is in trees, whose values never change once a copy may have them. So a copy takes the same short time
+ * whatever there is.
  */
 export class Leases {
   private living = new Tree<number, Lease>(byNumber)
+  /** Some of the living leases that no copy has, since they were replaced after the last one. They change in place. */
+  private readonly unshared = new Map<number, Lease>()
   /** The leases that have ended and still have keys. */
   private ended = new Tree<number, undefined>(byNumber)
   private owned = new Tree<Owned, undefined>(byLease)
@@ -109,6 +121,7 @@ export class Leases {
     for (const name of this.living.get(lease)?.locks ?? []) this.locks.leave(name, lease, now)
     const bytes = leaseBytes(this.ownerOf(lease) ?? null)
     if (!this.living.delete(lease)) return
+    this.unshared.delete(lease)
     if (this.deprived.size > 0) this.deprived.delete(lease)
     this.usedBytes -= bytes
     this.droppedBytes += bytes
@@ -170,11 +183,36 @@ export class Leases {
     if (this.ended.size > 0 && this.ended.has(lease) && !this.hasKeys(lease)) this.ended.delete(lease)
   }
 
-  /** The answer to a repeated request, and to one that neither gets the lock nor may wait. Null for all others. */
-  answerAtOnce(request: AnyLockRequest): LockAnswer | Reason | null {
+  /** @param memory says why leases and locks may not take so many bytes more */
+  request(request: AnyLockRequest, now: Moment, memory: (moreBytes: number) => Reason | null): LockAnswer | Reason {
+    const of = this.leaseOf(request.lease)
+    if (of === undefined) return leaseEnded(request.lease)
+    const at = placeAmong(of.locks, request.lock)
+    const isNew = of.locks[at] !== request.lock
+    const answer =
+      this.answerAtOnce(request, isNew) ??
+      this.refusalFor(request, of, isNew) ??
+      memory(placeBytes(request.lock, request.value))
+    if (answer !== null) return answer
+    const { locks } = this
+    const { lock: name, lease } = request
+    if (request.op !== 'steal') locks.enter(name, placeFor(request), now)
+    else
+      for (const holder of locks.seize(name, placeFor(request), now))
+        if (holder.lease !== lease) this.deprive(holder.lease, name)
+    if (isNew) this.setLocksOf(lease, of, withItem(of.locks, at, name))
+    const isHolder = locks.holdersOf(name).at(-1)?.lease === lease
+    return isHolder ? { token: now.number } : { token: null, waiting: locks.waitingFor(name) }
+  }
+
+  /**
+   * The answer to a repeated request, and to one that neither gets the lock nor may wait. Null for all others.
+   * @param isNew the lease has no place in the lock yet
+   */
+  private answerAtOnce(request: AnyLockRequest, isNew: boolean): LockAnswer | Reason | null {
     const { locks } = this
     const { lock, lease } = request
-    const had = this.living.get(lease)?.locks.includes(lock) ? locks.placeOf(lock, lease) : undefined
+    const had = isNew ? undefined : locks.placeOf(lock, lease)
     const held = had && locks.holderOf(lock, lease)
     // A steal is a repetition only if the lease holds the lock alone. One of several holders must still evict the
     // others.
@@ -187,30 +225,12 @@ export class Leases {
   }
 
   /** Why there is no room for a request that {@link answerAtOnce} does not answer. */
-  refusalFor({ op, lock, lease }: AnyLockRequest): Reason | null {
-    const of = this.living.get(lease)
-    if (of === undefined) return leaseEnded(lease)
-    if (of.locks.length >= LOCKS_OF_LEASE_MAX && !of.locks.includes(lock))
+  private refusalFor({ op, lock, lease }: AnyLockRequest, of: Lease, isNew: boolean): Reason | null {
+    if (isNew && of.locks.length >= LOCKS_OF_LEASE_MAX)
       return `lease ${lease} holds or waits for ${LOCKS_OF_LEASE_MAX} locks already: use another lease`
     if (op !== 'steal' && this.locks.waitingFor(lock) >= WAITING_MAX)
       return `${WAITING_MAX} leases wait for the lock already: try again later`
     return null
-  }
-
-  /** Carries out a request that {@link refusalFor} allows. */
-  request(request: AnyLockRequest, now: Moment): LockAnswer {
-    const { locks } = this
-    const { lock: name, lease } = request
-    const of = this.living.get(lease)
-    invariant(of !== undefined, 'only a living lease gets a place in a lock')
-    if (request.op !== 'steal') locks.enter(name, placeFor(request), now)
-    else
-      for (const holder of locks.seize(name, placeFor(request), now))
-        if (holder.lease !== lease) this.deprive(holder.lease, name)
-    const at = of.locks.findIndex((other) => other >= name)
-    if (of.locks[at] !== name) this.setLocksOf(lease, of, of.locks.toSpliced(at < 0 ? of.locks.length : at, 0, name))
-    const isHolder = locks.holdersOf(name).at(-1)?.lease === lease
-    return isHolder ? { token: now.number } : { token: null, waiting: locks.waitingFor(name) }
   }
 
   /** @returns false if the lease neither held the lock nor waited for it */
@@ -235,10 +255,11 @@ export class Leases {
 
   /** @returns whether the lock was among those of the lease */
   private dropLockOf(lease: number, name: string): boolean {
-    const of = this.living.get(lease)
-    const at = of?.locks.indexOf(name) ?? -1
-    if (of === undefined || at < 0) return false
-    this.setLocksOf(lease, of, of.locks.toSpliced(at, 1))
+    const of = this.leaseOf(lease)
+    if (of === undefined) return false
+    const at = placeAmong(of.locks, name)
+    if (of.locks[at] !== name) return false
+    this.setLocksOf(lease, of, withoutItem(of.locks, at))
     return true
   }
 
@@ -247,9 +268,21 @@ export class Leases {
     return this.locks.grantFree(work, now)
   }
 
+  private leaseOf(lease: number): Lease | undefined {
+    return this.unshared.get(lease) ?? this.living.get(lease)
+  }
+
   private setLocksOf(lease: number, before: Lease, locks: readonly string[]): void {
     this.droppedBytes += LEASE_BYTES + REFERENCE_BYTES * before.locks.length
-    this.living.set(lease, { ttl: before.ttl, owner: before.owner, locks: locks.length === 0 ? NO_LOCKS : locks })
+    const own = this.unshared.get(lease)
+    if (own !== undefined) {
+      own.locks = locks
+      return
+    }
+    const after = { ttl: before.ttl, owner: before.owner, locks }
+    this.living.set(lease, after)
+    if (this.unshared.size >= UNSHARED_MAX) this.unshared.clear()
+    this.unshared.set(lease, after)
   }
 
   /** Whether somebody holds the lock with this token. */
@@ -261,9 +294,9 @@ export class Leases {
     return this.locks.holdersOf(name)
   }
 
-  /** The names of the locks whose holders have changed since the last call. */
-  takeChanged(): Iterable<string> {
-    return this.locks.takeChanged()
+  /** From now on the names of the locks whose holders change are added to this set. Null ends that. */
+  noteChangesIn(names: Set<string> | null): void {
+    this.locks.changed = names
   }
 
   /** @param level the feature level */
@@ -296,6 +329,7 @@ export class Leases {
   }
 
   copy(): Leases {
+    this.unshared.clear()
     const copy = new Leases()
     copy.living = this.living.copy()
     copy.ended = this.ended.copy()
@@ -352,6 +386,19 @@ function placeFor(request: AnyLockRequest): Place {
   return { lease, value, permits, shared: op === 'share' }
 }
 
+/** Where a name is in a sorted list, or would be. */
+function placeAmong(names: readonly string[], name: string): number {
+  let from = 0
+  for (let to = names.length; from < to; ) {
+    const middle = (from + to) >> 1
+    if ((names[middle] ?? '') < name) from = middle + 1
+    else to = middle
+  }
+  return from
+}
+
+/** The memory of this table is not counted, so it stays small. */
+const UNSHARED_MAX = 256
 const SHARED = 'shared'
 const AFTER_ALL_KEYS = '\uffff'.repeat(KEY_BYTES_MAX + 1)
 const NO_LOCKS: readonly string[] = []

@@ -36,20 +36,25 @@ export interface Moment {
 
 const NOBODY: Lock = { holders: [], waiting: 0 }
 
+/** A copy or a list first sorts the young locks, so this bounds how long that takes. */
+const YOUNG_MAX = 256
+
 /**
  * Who holds each lock, and in which order readers and writers get it. `Leases` sees to it that a lease has one place at
  * most in each.
  */
 export class Locks {
   private locks = new Tree<string, Lock>(compare)
+  /** The newest locks, which are not in the tree yet. Most are given back before anybody needs their order. */
+  private readonly young = new Map<string, Lock>()
   private queues = new WaiterIndex()
   /** Locks that the first in the queue could have; see {@link grant}. */
   private free = new Tree<string, undefined>(compare)
   private usedBytes = 0
   /** The memory of all places and lists that were ever replaced or removed, whether or not a copy had them. */
   private droppedBytes = 0
-  /** Locks whose holders have changed since {@link takeChanged}. */
-  private changed = new Set<string>()
+  /** While somebody wants to know, this gathers the names of the locks whose holders change. */
+  changed: Set<string> | null = null
 
   get bytes(): number {
     return this.usedBytes
@@ -62,7 +67,7 @@ export class Locks {
 
   /** How many locks somebody holds or waits for, and how many wait for all of them together. */
   get count(): { readonly locks: number; readonly waiters: number } {
-    return { locks: this.locks.size, waiters: this.queues.size }
+    return { locks: this.locks.size + this.young.size, waiters: this.queues.size }
   }
 
   /** Whether {@link grantFree} has something to do. */
@@ -114,7 +119,7 @@ export class Locks {
     const { holders, waiting } = before
     this.usedBytes += placeBytes(name, place.value)
     if (waiting === 0 && this.hasRoomFor(name, before, place))
-      return this.set(name, before, { holders: holders.concat([holding(place, now)]), waiting })
+      return this.set(name, before, { holders: withItem(holders, holders.length, holding(place, now)), waiting })
     this.queues.add(name, place)
     this.set(name, before, this.grant(name, { holders, waiting: waiting + 1 }, now))
   }
@@ -124,13 +129,12 @@ export class Locks {
     const before = this.lockOf(name)
     const { holders, waiting } = before
     const waiter = waiting === 0 ? undefined : this.queues.remove(name, lease)
-    const place = waiter ?? holders.find((holder) => holder.lease === lease)
+    const at = holders.findIndex((holder) => holder.lease === lease)
+    const place = waiter ?? holders[at]
     if (place === undefined) return
     this.forget(name, place)
     const after =
-      waiter === undefined
-        ? { holders: holders.filter((holder) => holder !== place), waiting }
-        : { holders, waiting: waiting - 1 }
+      waiter === undefined ? { holders: withoutItem(holders, at), waiting } : { holders, waiting: waiting - 1 }
     this.set(name, before, this.grant(name, after, now))
   }
 
@@ -199,7 +203,14 @@ export class Locks {
   }
 
   private lockOf(name: string): Lock {
-    return this.locks.get(name) ?? NOBODY
+    return this.young.get(name) ?? this.locks.get(name) ?? NOBODY
+  }
+
+  /** Moves the young locks into the tree, which then has all. */
+  private sorted(): Tree<string, Lock> {
+    for (const [name, lock] of this.young) this.locks.set(name, lock)
+    this.young.clear()
+    return this.locks
   }
 
   /** Each change by a decree goes through here. */
@@ -226,11 +237,13 @@ export class Locks {
 
   private store(name: string, before: Lock, after: Lock): void {
     this.droppedBytes += PLACE_BYTES + REFERENCE_BYTES * before.holders.length
-    if (after.holders.length + after.waiting === 0) this.locks.delete(name)
-    else this.locks.set(name, after)
+    const home = before === NOBODY || this.young.has(name) ? this.young : this.locks
+    if (after.holders.length + after.waiting === 0) home.delete(name)
+    else home.set(name, after)
+    if (this.young.size > YOUNG_MAX) this.sorted()
     if (this.nextFor(name, after) !== undefined) this.free.set(name, undefined)
     else if (this.free.size > 0) this.free.delete(name)
-    if (after.holders !== before.holders) this.changed.add(name)
+    if (after.holders !== before.holders) this.changed?.add(name)
   }
 
   private forget(name: string, { value }: Place): void {
@@ -239,17 +252,10 @@ export class Locks {
     this.droppedBytes += bytes
   }
 
-  /** The names of the locks whose holders have changed since the last call. */
-  takeChanged(): Iterable<string> {
-    const { changed } = this
-    if (changed.size > 0) this.changed = new Set()
-    return changed
-  }
-
   /** @param lease if it is given, only its own place is named */
   stateOf(name: string, time: number, lease?: number): LockState {
-    const lock = this.locks.get(name)
-    if (lock === undefined) return { time, permits: null, holders: [], waiting: [] }
+    const lock = this.lockOf(name)
+    if (lock === NOBODY) return { time, permits: null, holders: [], waiting: [] }
     const holders = lease === undefined ? lock.holders : lock.holders.filter((holder) => holder.lease === lease)
     const waiting: LockState['waiting'][number][] = []
     for (const waiter of lease === undefined ? this.queues.of(name) : [this.queues.find(name, lease)]) {
@@ -261,7 +267,7 @@ export class Locks {
 
   /** The places in a range of locks, each with how many of its lock come before it. */
   *entriesIn({ prefix = '', from = prefix, skip = 0 }: LockRange, time: number): Generator<LockEntry, undefined> {
-    for (const [name, { holders }] of this.locks.entries(from > prefix ? from : prefix)) {
+    for (const [name, { holders }] of this.sorted().entries(from > prefix ? from : prefix)) {
       if (!name.startsWith(prefix)) return
       const first = name === from ? skip : 0
       let at = 0
@@ -274,7 +280,7 @@ export class Locks {
 
   copy(): Locks {
     const copy = new Locks()
-    copy.locks = this.locks.copy()
+    copy.locks = this.sorted().copy()
     copy.queues = this.queues.copy()
     copy.free = this.free.copy()
     copy.usedBytes = this.usedBytes
@@ -283,7 +289,7 @@ export class Locks {
 
   /** For a snapshot: the holders of each lock, then those who wait for it. */
   *places(): Generator<readonly [name: string, place: Place | LockHolder], undefined> {
-    for (const [name, { holders, waiting }] of this.locks.entries()) {
+    for (const [name, { holders, waiting }] of this.sorted().entries()) {
       for (const holder of holders) yield [name, holder]
       if (waiting > 0) for (const waiter of this.queues.of(name)) yield [name, waiter]
     }
@@ -300,7 +306,6 @@ export class Locks {
       before,
       isHolder ? { holders: appended(holders, place), waiting } : { holders, waiting: waiting + 1 },
     )
-    this.changed.clear()
     this.usedBytes += placeBytes(name, place.value)
   }
 }
@@ -316,6 +321,16 @@ function shownHolder(holder: LockHolder): Holder {
   const { lease, token, value, since } = holder
   return { lease, token, value, since, ...modeOf(holder) }
 }
+
+const NONE: readonly never[] = []
+
+/** A copy of a list with one more item. Most lists are empty before, and a literal is the fastest way to a new one. */
+export const withItem = <T>(list: readonly T[], at: number, item: T): readonly T[] =>
+  list.length === 0 ? [item] : list.toSpliced(at, 0, item)
+
+/** A copy of a list with one item less. Empty lists are all the same one, which takes no memory. */
+export const withoutItem = <T>(list: readonly T[], at: number): readonly T[] =>
+  list.length === 1 ? NONE : list.toSpliced(at, 1)
 
 /**
  * For lists that are being read, which no copy has yet. A short one is replaced, since a list that grows in place takes
