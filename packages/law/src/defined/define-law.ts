@@ -14,7 +14,16 @@ import {
   RESERVED_NAMES,
   sealOf,
 } from './messages.js'
-import { bytesOfEntry, CallFailure, type Contents, emptyContents, jsonOf, type State, StateAccess } from './state.js'
+import {
+  bytesOfEntry,
+  CallFailure,
+  type Contents,
+  emptyContents,
+  entriesOf,
+  jsonOf,
+  type State,
+  StateAccess,
+} from './state.js'
 
 /**
  * Commands or questions by name. Each gets the state and the caller's arguments, and returns JSON of up to 1 MiB or
@@ -173,13 +182,16 @@ class FunctionsLaw implements Law {
     const [format, limit, decree, time] = lines.next().value ?? []
     if (format !== SNAPSHOT_FORMAT || !isWhole(limit) || !isWhole(decree) || !isWhole(time)) throw wrong()
     const contents = { ...emptyContents(), limit, decree, time }
+    const keys: string[] = []
+    const jsons: string[] = []
     for (const [key, json] of lines) {
       if (typeof key !== 'string' || typeof json !== 'string') throw wrong()
-      contents.entries.set(key, json)
+      keys.push(key)
+      jsons.push(json)
       contents.size += 1
       contents.used += bytesOfEntry(key, json)
     }
-    this.#contents = contents
+    this.#contents = { ...contents, entries: entriesOf(keys, jsons) }
   }
 }
 

@@ -55,9 +55,15 @@ export interface Contents {
   time: number
 }
 
+export function entriesOf(keys: string[], jsons: string[]): Contents['entries'] {
+  const entries = new Tree<string, string>(compare)
+  entries.load(keys, jsons)
+  return entries
+}
+
 export function emptyContents(): Contents {
   return {
-    entries: new Tree<string, string>(compare),
+    entries: entriesOf([], []),
     size: 0,
     used: 0,
     limit: MEMORY_MAX_DEFAULT,

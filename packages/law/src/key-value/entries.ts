@@ -34,6 +34,19 @@ const byEnd = (a: Expiry, b: Expiry): number => a.endsAt - b.endsAt || compare(a
 /** When the key of an entry ends; 0 for never. */
 export const endOf = (entry: Pick<Entry, 'expiry'> | undefined): number => entry?.expiry?.endsAt ?? 0
 
+/** An entry for {@link Entries.of}. @param endsAt as {@link endOf} gives it */
+export function entryOf(
+  key: string,
+  value: string,
+  version: number,
+  bytes: number,
+  lease: number,
+  endsAt: number,
+): Entry {
+  const sortKey = sortKeyOf(key)
+  return { sortKey, value, version, bytes, lease, expiry: endsAt === 0 ? null : { endsAt, sortKey } }
+}
+
 /** An entry that no copy has, which may therefore be changed in place. */
 type OwnEntry = { -readonly [Field in keyof Entry]: Entry[Field] }
 
@@ -56,6 +69,18 @@ export class Entries {
   private replacedEntryBytes = 0
   /** Entries of the tree that were looked up lately, each at the place that {@link placeOf} gives for its key. */
   private readonly recent = new Array<Entry | undefined>(RECENT_COUNT).fill(undefined)
+
+  /** Is fastest for entries in the order of their keys. If a key stands twice, the result must not be used. */
+  static of(all: Entry[]): Entries {
+    const entries = new Entries()
+    const sortKeys = all.map(({ sortKey, version, expiry }) => {
+      if (version > entries.newest) entries.newest = version
+      if (expiry !== null) entries.ending.set(expiry, undefined)
+      return sortKey
+    })
+    entries.tree.load(sortKeys, all)
+    return entries
+  }
 
   get size(): number {
     return this.tree.size

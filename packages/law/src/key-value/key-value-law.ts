@@ -25,7 +25,7 @@ import type {
 } from '../operations/transactions.js'
 import { encodeJson, encodePutAnswer } from '../plain-json.js'
 import { incremented } from './counters.js'
-import { Entries, type Entry, endOf, isBefore, memoryOf } from './entries.js'
+import { Entries, type Entry, endOf, entryOf, isBefore, memoryOf } from './entries.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
 import { Leases, leaseBytes } from './leases.js'
 import type { Moment } from './locks.js'
@@ -634,10 +634,9 @@ export class KeyValueLaw implements Law {
   }
 
   restore(snapshot: Uint8Array): void {
-    const entries = new Entries()
+    const all: Entry[] = []
     const leases = new Leases()
     let last = ''
-    let count = 0
     let units = 0
     let allBytes = 0
     const lines = linesOf(snapshot)
@@ -649,7 +648,7 @@ export class KeyValueLaw implements Law {
     const prefixes = new PrefixLimits(limits.map(prefixLimitOf))
     for (const json of lines) {
       const [key, value, version, lease = 0, endsAt = 0] = json
-      if (count === 0 && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
+      if (all.length === 0 && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
         if (!leases.read(json)) throw notASnapshot('a lease or a lock has another form')
         continue
       }
@@ -658,15 +657,16 @@ export class KeyValueLaw implements Law {
       // The first release wrote the keys in the order of code units.
       if (key <= last && !isBefore(last, key)) throw notASnapshot('its keys are not in order')
       const bytes = bytesOf(key, value, endsAt)
-      entries.set(key, undefined, value, version, bytes, lease, endsAt)
-      if (lease !== 0) leases.own(lease, entries.get(key)?.sortKey ?? '')
+      const entry = entryOf(key, value, version, bytes, lease, endsAt)
+      all.push(entry)
+      if (lease !== 0) leases.own(lease, entry.sortKey)
       units += key.length + value.length
       allBytes += bytes
       prefixes.count(key, bytes)
       last = key
-      count += 1
     }
-    if (entries.size !== count) throw notASnapshot('a key stands twice')
+    const entries = Entries.of(all)
+    if (entries.size !== all.length) throw notASnapshot('a key stands twice')
     this.prefixes = prefixes
     this.leases = leases
     this.entries = entries

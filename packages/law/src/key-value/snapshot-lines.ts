@@ -18,12 +18,13 @@ export function* piecesOf(lines: Iterable<readonly unknown[]>): Generator<Uint8A
   yield writer.done()
 }
 
+/** Many lines are decoded at once, since the decoder takes longer to begin than to do a line. */
 export function* linesOf(snapshot: Uint8Array, wrong = notASnapshot): Generator<readonly unknown[], undefined> {
   for (let from = 0; from < snapshot.length; ) {
-    const end = snapshot.indexOf(LINE_END, from)
-    const line = end < 0 ? null : decodeUtf8(snapshot.subarray(from, end))
-    if (line === null) throw wrong('a line is cut off or not UTF-8')
-    yield parseLine(line)
+    const end = snapshot.indexOf(LINE_END, Math.min(from + PIECE_BYTES, snapshot.length - 1))
+    const lines = end < 0 ? null : decodeUtf8(snapshot.subarray(from, end))
+    if (lines === null) throw wrong('a line is cut off or not UTF-8')
+    for (const line of lines.split('\n')) yield parseLine(line)
     from = end + 1
   }
 }

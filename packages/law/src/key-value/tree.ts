@@ -1,4 +1,5 @@
 import sortedBtree from 'sorted-btree'
+import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js'
 
 /**
  * The class is the default export of a CommonJS module. Node gives the module instead of it, and the transform of the
@@ -20,6 +21,9 @@ interface Node<K> {
 const NODE_BYTES = 400
 const SLOT_BYTES = 16
 
+/** The load factor that takes the least memory. */
+const FULL_NODES = 1
+
 const bytesOf = <K>({ keys }: Node<K>): number => NODE_BYTES + SLOT_BYTES * keys.length
 
 /**
@@ -34,6 +38,16 @@ export class Tree<K, V> extends BTree<K, V> {
 
   constructor(compare: (a: K, b: K) => number, nodeSize?: number) {
     super(undefined, compare, nodeSize)
+  }
+
+  /** Fills an empty tree as {@link set} would, but without any search if the keys ascend. */
+  load(keys: K[], values: V[]): void {
+    try {
+      Object.assign(this, bulkLoad(keys, values, this.maxNodeSize, this._compare, FULL_NODES))
+    } catch {
+      // The keys are in another order, or one stands twice.
+      for (const [at, key] of keys.entries()) this.set(key, values[at] as V)
+    }
   }
 
   copy(): Tree<K, V> {

@@ -2,6 +2,7 @@ import fc from 'fast-check'
 import { textOf } from '../../../../testing/law/helpers.js'
 import { deleteBody, KeyValueLaw, limitBody, putBody } from '../../src/index.js'
 import { Entries, isBefore } from '../../src/key-value/entries.js'
+import { Tree } from '../../src/key-value/tree.js'
 
 const anyText = fc.string({ minLength: 1, maxLength: 4, unit: 'binary' })
 const highText = fc.string({
@@ -72,3 +73,41 @@ test('a copy has the limits and the used memory of its original', () => {
 function fail(): never {
   throw new Error('there is always a law')
 }
+
+test('a tree that was loaded behaves like one that was filled key by key, and so do their copies', () => {
+  const anyKey = fc.nat(300)
+  const anyKeys = fc.array(anyKey, { size: 'large' })
+  const ascending = anyKeys.map((keys) => [...new Set(keys)].sort((a, b) => a - b))
+  const anyWrites = fc.array(fc.tuple(anyKey, fc.boolean()), { size: 'medium' })
+  fc.assert(
+    fc.property(fc.oneof(ascending, anyKeys), anyWrites, (keys, writes) => {
+      const [loaded, filled] = [
+        new Tree<number, number>((a, b) => a - b, 4),
+        new Tree<number, number>((a, b) => a - b, 4),
+      ]
+      loaded.load([...keys], [...keys.keys()])
+      for (const [at, key] of keys.entries()) filled.set(key, at)
+      const [copy, before] = [loaded.copy(), filled.toArray()]
+      for (const [key, deletes] of writes)
+        for (const tree of [loaded, filled]) deletes ? tree.delete(key) : tree.set(key, -1)
+      loaded.checkValid()
+      expect([loaded.size, loaded.toArray(), copy.toArray()]).toEqual([filled.size, filled.toArray(), before])
+    }),
+    { numRuns: 50 },
+  )
+})
+
+test('a snapshot of many pieces is restored without a search for each key, and a later copy keeps its values', () => {
+  const law = new KeyValueLaw()
+  for (let n = 1; n <= 1_000; n++) law.apply(putBody(`key-${n}`, 'é€\n😀'.repeat(n % 50)), n)
+  const snapshot = law.snapshot()
+  const set = jest.spyOn(Tree.prototype, 'set')
+  law.restore(snapshot)
+  expect(set).not.toHaveBeenCalled()
+  set.mockRestore()
+  const copy = law.copy()
+  law.apply(putBody('key-1000', 'later'), 1_001)
+  expect(textOf(copy.snapshot())).toBe(textOf(snapshot))
+  expect(() => law.restore(snapshot.subarray(0, -1))).toThrow('cut off')
+  expect(() => law.restore(snapshot.with(-20, 0xff))).toThrow('not UTF-8')
+})

@@ -344,7 +344,7 @@ class FileWriter implements SnapshotWriter {
     if (disk.freeBytes(folder) < DISK_RESERVE_BYTES + PIECE_FRAME_BYTES) throw noSpaceError()
     const piece = this.piece.subarray(0, this.gathered)
     writeAll(file, encodePiece(this.frames, this.writtenTo, piece), frameOffset(this.writtenTo))
-    this.hash.update(piece)
+    if (this.promised === null) this.hash.update(piece)
     this.writtenTo += this.gathered
     this.gathered = 0
   }
