@@ -3,7 +3,7 @@
 
 import { mkdtempSync } from 'node:fs'
 import { join } from 'node:path'
-import { Citizen } from '../packages/citizen/dist/index.js'
+import { Citizen } from 'paxon/client'
 import { runBenchmark } from './measure.js'
 import { startProduct } from './product.js'
 

@@ -5,13 +5,13 @@
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
+import { builtProgram } from '../scripts/build-stamp.cjs'
 import { VALUE } from './measure.js'
 import { runOnProduct } from './product.js'
 import { median } from './report.js'
 
-const PROGRAM = fileURLToPath(new URL('../packages/parliament/bin/parliament.js', import.meta.url))
+const PROGRAM = builtProgram()
 const PREFIX = 'bench/'
 const IN_FLIGHT = 256
 const GOAL = 0.5

@@ -6,8 +6,9 @@ import { join, resolve } from 'node:path'
 import { encodeEnvelope, KeyValueLaw, putBody } from '@paxon/law'
 import { NodeDisk, openLedger } from '@paxon/ledger'
 import { birthOf, nameOf } from '@paxon/synod'
+import { builtProgram } from '../scripts/build-stamp.cjs'
 
-const PROGRAM = join(import.meta.dirname, '../packages/parliament/bin/parliament.js')
+const PROGRAM = builtProgram()
 const NAMES = ['alpha', 'beta', 'gamma'].map(nameOf)
 const DECREE_BYTES = 100
 /** How many decrees share a vote, and so a batch. */

@@ -1,12 +1,19 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { builtProgram } from '../scripts/build-stamp.cjs'
 import { startUp } from '../testing/processes/up.js'
 import { runBenchmark } from './measure.js'
 
 const REPOSITORY = fileURLToPath(new URL('..', import.meta.url))
-const commandIn = (clone) => join(clone, 'packages/parliament/bin/parliament.js')
-const citizenIn = (clone) => join(clone, 'packages/citizen/dist/index.js')
+/** Older versions have no bundles. */
+const hasBundles = (clone) => existsSync(join(clone, 'dist/parliament.js'))
+export const commandIn = (clone) =>
+  clone === REPOSITORY
+    ? builtProgram()
+    : join(clone, hasBundles(clone) ? 'bin/paxon.js' : 'packages/parliament/bin/parliament.js')
+const citizenIn = (clone) =>
+  join(clone, hasBundles(clone) ? 'dist/entries/client.js' : 'packages/citizen/dist/index.js')
 
 /** Whether the packages are built. @param {string} clone folder of a clone of this repository */
 export const isBuilt = (clone = REPOSITORY) => existsSync(citizenIn(clone))

@@ -10,10 +10,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { Citizen } from '../packages/citizen/dist/index.js'
+import { Citizen } from 'paxon/client'
+import { builtProgram } from '../scripts/build-stamp.cjs'
 import { compareTwo, load } from './measure.js'
 
-const COMMAND = fileURLToPath(new URL('../packages/parliament/bin/parliament.js', import.meta.url))
+const COMMAND = builtProgram()
 const MAKE_CERTIFICATES = fileURLToPath(new URL('../testing/make-certificates.sh', import.meta.url))
 const NAMES = ['alpha', 'beta', 'gamma']
 const WARM_UP_SECONDS = 5

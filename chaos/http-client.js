@@ -1,4 +1,4 @@
-import { ParliamentError } from '../packages/citizen/dist/index.js'
+import { ParliamentError } from 'paxon/client'
 
 /**
  * A client that has nothing but `fetch`, and follows docs/HTTP.md. It has the calls of a `Citizen` that a load uses.

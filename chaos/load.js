@@ -1,4 +1,4 @@
-import { Citizen, ParliamentError } from '../packages/citizen/dist/index.js'
+import { Citizen, ParliamentError } from 'paxon/client'
 import { clientOf, pause } from './parliament.js'
 
 /**

@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { Citizen, ParliamentError } from '../packages/citizen/dist/index.js'
+import { Citizen, ParliamentError } from 'paxon/client'
+import { builtProgram } from '../scripts/build-stamp.cjs'
 import { signal } from '../testing/processes/machine.js'
 import { startUp } from '../testing/processes/up.js'
 
@@ -17,7 +17,7 @@ import { startUp } from '../testing/processes/up.js'
  */
 
 /** The command line. */
-export const COMMAND = fileURLToPath(new URL('../packages/parliament/bin/parliament.js', import.meta.url))
+export const COMMAND = builtProgram()
 export const OUTPUT_BYTES_MAX = 1024 ** 3
 const READY_MS = 60_000
 /** A priest that has not answered by then counts as not answering. */

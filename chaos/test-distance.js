@@ -10,7 +10,7 @@ import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
-import { Citizen } from '../packages/citizen/dist/index.js'
+import { Citizen } from 'paxon/client'
 import { COMMAND } from './parliament.js'
 
 /**

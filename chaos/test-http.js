@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util'
-import { ParliamentError } from '../packages/citizen/dist/index.js'
+import { ParliamentError } from 'paxon/client'
 import { summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
 import { FaultInjector, ROUNDS } from './faults.js'

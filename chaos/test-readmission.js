@@ -3,7 +3,7 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } fro
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { Citizen } from '../packages/citizen/dist/index.js'
+import { Citizen } from 'paxon/client'
 import { cpuMs, freePorts, signal } from '../testing/processes/machine.js'
 import { COMMAND, eventually, pause } from './parliament.js'
 

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util'
-import { Citizen } from '../packages/citizen/dist/index.js'
+import { Citizen } from 'paxon/client'
 import { signal } from '../testing/processes/machine.js'
 import { errorsIn } from './checker.js'
 import { readHistory, replyOf } from './history.js'

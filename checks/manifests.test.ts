@@ -11,7 +11,7 @@ const names = Object.keys(JSON.parse(read('packages/floors.json')).packages)
 /** Modules that do something when they are imported. */
 const sideEffects: Readonly<Record<string, readonly string[]>> = {
   chamber: ['./dist/page/start.js'],
-  parliament: ['./bin/parliament.js', './dist/main.js', './dist/running/guard-process.js', './dist/try-law.js'],
+  parliament: ['./bin/parliament.js', './dist/parliament.js', './dist/running/guard-process.js', './dist/try-law.js'],
 }
 
 /** An entry of `exports`. The types come first, because the first condition that fits is used. */

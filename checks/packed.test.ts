@@ -20,7 +20,7 @@ const versionOf = (name: string): string =>
 let registry: Registry
 
 beforeAll(async () => {
-  if (!existsSync(join(ROOT, 'packages', 'parliament', 'dist', 'main.js')))
+  if (!existsSync(join(ROOT, 'packages', 'parliament', 'dist', 'parliament.js')))
     throw new Error('These tests need a build. Run `npm run build` first.')
   await sandbox.run(ROOT, 'npm', 'pack', '--workspaces', '--ignore-scripts', '--pack-destination', tarballs)
   registry = new Registry(ROOT, tarballs)

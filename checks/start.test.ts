@@ -24,10 +24,7 @@ beforeEach(() => {
   folder = realpathSync(mkdtempSync(join(tmpdir(), 'caller-')))
   for (const script of ['start', 'need-node.sh']) cpSync(join('scripts', script), join(clone, 'scripts', script))
   write('scripts/prepare.js', 'console.error("prepared in", process.cwd())')
-  write(
-    'packages/parliament/bin/parliament.js',
-    'console.log(JSON.stringify([process.cwd(), ...process.argv.slice(2)]))',
-  )
+  write('bin/paxon.js', 'console.log(JSON.stringify([process.cwd(), ...process.argv.slice(2)]))')
 })
 afterEach(() => {
   for (const path of [clone, folder]) rmSync(path, { recursive: true, force: true })
@@ -55,7 +52,8 @@ test('scripts/start does not run anything if the preparation fails', () => {
 
 /** A clone with a compiler that does nothing, which npm can install without a registry. */
 function writeProject(): NodeJS.ProcessEnv {
-  cpSync(join('scripts', 'prepare.js'), join(clone, 'scripts', 'prepare.js'))
+  for (const script of ['prepare.js', 'build-stamp.cjs'])
+    cpSync(join('scripts', script), join(clone, 'scripts', script))
   const devDependencies = { typescript: 'file:compiler' }
   const compiler = { name: 'typescript', version: '1.0.0', bin: { tsc: 'tsc.js' } }
   const packages = {
@@ -69,7 +67,14 @@ function writeProject(): NodeJS.ProcessEnv {
   write('compiler/tsc.js', '#!/usr/bin/env node\n')
   for (const path of ['tsconfig.json', 'packages/parliament/tsconfig.json', 'packages/parliament/package.json'])
     write(path, '{}')
-  for (const script of ['build-chamber.js', 'link-package.js']) write(`scripts/${script}`, '')
+  write('scripts/build-chamber.js', '')
+  write(
+    'scripts/build-package.js',
+    `import { mkdirSync, writeFileSync } from 'node:fs'
+    import { STAMP, sourcesHash } from './build-stamp.cjs'
+    mkdirSync('dist', { recursive: true })
+    writeFileSync(STAMP, sourcesHash())`,
+  )
   write('packages/parliament/src/index.ts', '')
   write('packages/parliament/dist/index.js', '')
   // Nothing listens at this address, so npm can only install from this folder.
@@ -87,6 +92,17 @@ test('scripts/prepare.js installs the compiler and builds even if NODE_ENV is pr
   const env = { ...writeProject(), NODE_ENV: 'production' }
   expect(prepare(env)).toEqual({ status: 0, steps: ['Installing', 'Building'] })
   expect(prepare(env)).toEqual({ status: 0, steps: [] })
+})
+
+test('after a change of a source, tests refuse the build until scripts/prepare.js has built again', () => {
+  const env = writeProject()
+  const ask = ['-p', "require('./scripts/build-stamp.cjs').builtProgram()"]
+  const refusal = () => spawnSync(process.execPath, ask, { cwd: clone, encoding: 'utf8' }).stderr
+  prepare(env)
+  write('packages/parliament/src/index.ts', 'changed')
+  expect(refusal()).toContain('npm run build')
+  expect(prepare(env)).toEqual({ status: 0, steps: ['Building'] })
+  expect(refusal()).toBe('')
 })
 
 test('scripts/prepare.js installs again if a package is missing that it had installed', () => {

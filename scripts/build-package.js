@@ -4,14 +4,15 @@ import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 /**
- * Builds `dist/`, the content of the package `paxon`, which has all packages of this repository in one. npm runs this
- * script as `prepare`: before it packs the repository, and when somebody installs the package from a git URL.
+ * Builds everything: the packages, the chamber page, and `dist/`, the content of the package `paxon`, which has all
+ * packages in one. npm runs this script as `prepare`: before it packs the repository, and when somebody installs the
+ * package from a git URL.
  *
- * - `dist/NAME` is `packages/NAME`, but the packages import each other by relative paths.
- * - `dist/types` has the declarations. They are marked as CommonJS, which every kind of TypeScript project may import.
- * - `dist/chamber/dist/site` is the chamber page.
+ * - `dist/*.js` are the bundles for Node, of the library and of the command line.
  * - `dist/cjs` is for programs that cannot `require` ES modules, such as Jest.
  * - `dist/browser` is for pages, as ES modules and as CommonJS.
+ * - `dist/types` has the declarations. They are marked as CommonJS, which every kind of TypeScript project may import.
+ * - `dist/site` is the chamber page.
  *
  * Each file NAME.ts in `packages/parliament/src/entries` becomes the entry `paxon/NAME`. Only `client` is also built
  * for pages.
@@ -35,77 +36,134 @@ if (!existsSync(COMPILER)) {
 }
 
 const { build, transform } = await import('esbuild')
-execFileSync(process.execPath, [COMPILER, '-b', ROOT], { stdio: 'inherit' })
-rmSync(DIST, { recursive: true, force: true })
-
-for (const name of Object.keys(readJson('packages/floors.json').packages)) {
-  const built = join(ROOT, 'packages', name, 'dist')
-  for (const file of readdirSync(built, { recursive: true })) {
-    // The compiler leaves behind what it has built from a source that was moved or deleted since.
-    if (!existsSync(join(ROOT, 'packages', name, 'src', file.replace(/\.(?:d\.ts|js)$/, '.ts')))) continue
-    if (file.endsWith('.d.ts')) copyModule(join(built, file), join(DIST, 'types', name, file), 'types/NAME/index.js')
-    else if (file.endsWith('.js')) copyModule(join(built, file), join(DIST, name, 'dist', file), 'NAME/dist/index.js')
-  }
-  // The program reads its version there, and bundlers which modules have side effects.
-  const { version, type, sideEffects } = readJson(`packages/${name}/package.json`)
-  writeFileSync(join(DIST, name, 'package.json'), JSON.stringify({ version, type, sideEffects }))
-}
-cpSync(join(ROOT, 'packages/parliament/bin'), join(DIST, 'parliament/bin'), { recursive: true })
-execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js'), join(DIST, 'chamber/dist/site')], {
-  stdio: 'inherit',
-})
-writeFileSync(join(DIST, 'types/package.json'), '{ "type": "commonjs" }\n')
-write(join(DIST, 'index.d.mts'), "export * from './types/parliament/library.js'\n")
-const entries = readdirSync(join(ROOT, 'packages/parliament/src/entries')).map((file) => `entries/${file.slice(0, -3)}`)
-for (const entry of entries) write(join(DIST, `${entry}.d.mts`), `export * from '../types/parliament/${entry}.js'\n`)
-
-await Promise.all([
-  bundle('cjs', 'node', 'cjs', 'library', entries),
-  bundle('browser', 'browser', 'esm', 'library-browser', ['entries/client']),
-  bundle('browser', 'browser', 'cjs', 'library-browser', ['entries/client']),
-])
+const { STAMP, sourcesHash } = await import('./build-stamp.cjs')
 
 /**
- * Bundles the index and some entries. What they share goes into files of its own, so that each class exists once and
- * `instanceof` holds between them. esbuild splits only ES modules, so these are turned into CommonJS afterwards.
+ * Packages of others that are copied into the bundles for Node, since a start would otherwise be spent on finding and
+ * loading their many files. No object of theirs is passed to a program or taken from one.
  */
-async function bundle(folder, platform, format, index, others) {
-  const built = (name) => join(ROOT, 'packages/parliament/dist', `${name}.js`)
+const COPIED = ['pino', 'sorted-btree', 'ws', 'zod']
+
+/** Modules that the code starts as processes. It looks for each beside its own file. */
+const PROGRAMS = {
+  parliament: 'parliament/dist/parliament.js',
+  'guard-process': 'parliament/dist/running/guard-process.js',
+  'try-law': 'parliament/dist/try-law.js',
+  worker: 'simulator/dist/worker.js',
+}
+
+/** Modules whose files need a name without a hash. */
+const NAMED = {
+  // The tests of processes run many command lines in one process.
+  run: 'parliament/dist/index.js',
+  // A priest may renew its certificate after another version was installed in its place.
+  x509: 'parliament/dist/charter/x509.js',
+}
+
+const sources = sourcesHash()
+const packages = Object.keys(readJson('packages/floors.json').packages)
+const entries = readdirSync(join(ROOT, 'packages/parliament/src/entries')).map((file) => `entries/${file.slice(0, -3)}`)
+const library = (index, others) =>
+  Object.fromEntries(
+    [['index', index], ...others.map((name) => [name, name])].map(([to, from]) => [to, `parliament/dist/${from}.js`]),
+  )
+
+// If files in dist/ were deleted, the compiler does not notice and would not write them again.
+const isComplete = packages.every((name) => existsSync(join(ROOT, 'packages', name, 'dist/index.js')))
+execFileSync(process.execPath, [COMPILER, '-b', ROOT, ...(isComplete ? [] : ['--force'])], { stdio: 'inherit' })
+execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js')], { stdio: 'inherit' })
+rmSync(DIST, { recursive: true, force: true })
+cpSync(join(ROOT, 'packages/chamber/dist/site'), join(DIST, 'site'), { recursive: true })
+const bundling = Promise.all([
+  bundle('.', 'node', 'esm', { ...library('library', entries), ...PROGRAMS, ...NAMED }),
+  bundle('cjs', 'node', 'cjs', library('library', entries)),
+  bundle('browser', 'browser', 'esm', library('library-browser', ['entries/client'])),
+  bundle('browser', 'browser', 'cjs', library('library-browser', ['entries/client'])),
+])
+writeTypes()
+writeLicences((await bundling).flat())
+write(STAMP, sources)
+
+/**
+ * Bundles modules of `packages/`. What they share goes into files of its own, so that each class exists once and
+ * `instanceof` holds between them. esbuild splits only ES modules, so these are turned into CommonJS afterwards.
+ * Nothing is minified, so that stack traces have the names of the sources.
+ * @returns {Promise<string[]>} the files that went into the bundles
+ */
+async function bundle(folder, platform, format, modules) {
   const common = { platform, target: 'es2023', logLevel: 'warning' }
-  const { outputFiles } = await build({
+  const dependencies = Object.keys(readJson('package.json').dependencies)
+  const { outputFiles, metafile } = await build({
     ...common,
-    entryPoints: { index: built(index), ...Object.fromEntries(others.map((name) => [name, built(name)])) },
+    absWorkingDir: ROOT,
+    entryPoints: Object.entries(modules).map(([out, path]) => ({ out, in: `./packages/${path}` })),
     bundle: true,
     splitting: true,
     format: 'esm',
-    // Only packages that others have written stay outside of the bundles.
-    external: Object.keys(readJson('package.json').dependencies),
+    // The bundler of a page can share these packages with the rest of the page.
+    external: dependencies.filter((name) => platform === 'browser' || !COPIED.includes(name)),
     outdir: join(DIST, folder),
     write: false,
+    metafile: true,
     // CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled so too.
     ...(format === 'cjs' && { outExtension: { '.js': '.cjs' }, define: { 'import.meta.url': 'undefined' } }),
   })
   // Jest has no `import()` unless it is started with a flag.
   const asCommonJs = { ...common, format, sourcefile: 'bundle.mjs', supported: { 'dynamic-import': false } }
   for (const { path, text } of outputFiles)
-    write(path, format === 'cjs' ? (await transform(text, asCommonJs)).code : text)
+    write(path, withClassNames(format === 'cjs' ? (await transform(text, asCommonJs)).code : withRequire(text)))
+  return Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs))
+}
+
+/** The copied packages that are CommonJS require the modules of Node, and `ws` its optional native code. */
+function withRequire(text) {
+  if (!text.includes('var __require =')) return text
+  return `const require = process.getBuiltinModule("node:module").createRequire(import.meta.url ?? __filename);\n${text}`
+}
+
+/**
+ * esbuild calls a class `_Name` if it refers to itself, which stack traces and `console.log` would show. Its option
+ * `keepNames` would cost a call for each closure that is ever made.
+ */
+function withClassNames(text) {
+  const names = [...text.matchAll(/^var (\w+) = class _\1\b/gm)].map(([, name]) => name)
+  return names.length === 0 ? text : text.replace(new RegExp(`(?<![\\w$.])_(${names.join('|')})\\b`, 'g'), '$1')
+}
+
+/** Copies the declarations. They import each other by relative paths, since the scoped packages are not installed. */
+function writeTypes() {
+  for (const name of packages)
+    for (const source of readdirSync(join(ROOT, 'packages', name, 'src'), { recursive: true })) {
+      if (!source.endsWith('.ts')) continue
+      const file = source.replace(/ts$/, 'd.ts')
+      const to = join(DIST, 'types', name, file)
+      const types = relative(dirname(to), join(DIST, 'types')).split(sep).join('/')
+      const text = readFileSync(join(ROOT, 'packages', name, 'dist', file), 'utf8')
+        .replace(/^\/\/# sourceMappingURL=.*/m, '')
+        .replace(/\b(from |import |import\()(['"])@paxon\/([a-z]+)\2/g, `$1$2${types}/$3/index.js$2`)
+      write(to, text)
+    }
+  write(join(DIST, 'types/package.json'), '{ "type": "commonjs" }\n')
+  write(join(DIST, 'index.d.mts'), "export * from './types/parliament/library.js'\n")
+  for (const entry of entries) write(join(DIST, `${entry}.d.mts`), `export * from '../types/parliament/${entry}.js'\n`)
+}
+
+/** @param {string[]} inputs the files that went into the bundles */
+function writeLicences(inputs) {
+  const folders = new Set(inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []))
+  const texts = [...folders].sort().map((folder) => {
+    const { name, version } = readJson(`${folder}/package.json`)
+    const file = readdirSync(join(ROOT, folder)).find((each) => /^licen[cs]e/i.test(each))
+    if (file === undefined) throw new Error(`${name} is copied into the bundles, but has no file with its licence`)
+    return `===== ${name} ${version} =====\n\n${readFileSync(join(ROOT, folder, file), 'utf8').trim()}\n`
+  })
+  write(
+    join(DIST, 'LICENSES.txt'),
+    ['The bundles in this folder contain code of these packages.\n', ...texts].join('\n'),
+  )
 }
 
 function write(path, text) {
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, text)
-}
-
-/**
- * Copies a module without the link to its source map.
- * @param {string} index where in `dist/` the package NAME has its index
- */
-function copyModule(from, to, index) {
-  const text = readFileSync(from, 'utf8')
-    .replace(/^\/\/# sourceMappingURL=.*/m, '')
-    .replace(/\b(from |import |import\()(['"])@paxon\/([a-z]+)\2/g, (_, before, quote, name) => {
-      const path = relative(dirname(to), join(DIST, index.replace('NAME', name)))
-      return `${before}${quote}${path.split(sep).join('/')}${quote}`
-    })
-  write(to, text)
 }

@@ -1,17 +1,18 @@
 import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { isBuilt } from './build-stamp.cjs'
 
 /**
  * Installs the packages and builds, each only if something has changed since the last time. It writes only to stderr,
  * because scripts that call it have output of their own. If a step fails, it says why and exits with 1.
  */
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
-/** Hashes of what was last installed and built. `npm ci` deletes this file together with node_modules. */
+/** The hash of what was last installed. `npm ci` deletes this file together with node_modules. */
 const STAMP = join(ROOT, 'node_modules', '.prepared.json')
 
 const QUIET = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error']
@@ -78,9 +79,10 @@ function isInstalled() {
   }
 }
 
+/** @returns whether there was anything to install */
 async function install() {
   const lock = hash(`${process.platform} ${process.arch} ${readFileSync(join(ROOT, 'package-lock.json'), 'utf8')}`)
-  if (stamp().lock === lock && isInstalled()) return
+  if (stamp().lock === lock && isInstalled()) return false
   rmSync(STAMP, { force: true })
   // Without a network `npm ci` would retry for minutes. With --offline it may succeed from its cache.
   const ping = await run('npm', ['ping', ...QUIET, '--fetch-retries=0', '--fetch-timeout=10000'])
@@ -97,37 +99,13 @@ async function install() {
     fail('The packages could not be downloaded, because npm reaches no registry. Check the network and try again.')
   if (failed) fail(`npm ci failed:\n${output}`)
   writeFileSync(STAMP, JSON.stringify({ lock }))
-}
-
-const packages = () =>
-  readdirSync(join(ROOT, 'packages'), { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map((entry) => join(ROOT, 'packages', entry.name))
-
-/** One hash of the paths, sizes and modification times of all files that the build reads. */
-function sourcesHash() {
-  const files = [join(ROOT, 'tsconfig.json')]
-  for (const folder of packages()) {
-    files.push(join(folder, 'tsconfig.json'), join(folder, 'package.json'))
-    for (const sources of ['src', 'page'].map((name) => join(folder, name)).filter(existsSync))
-      for (const name of readdirSync(sources, { recursive: true })) files.push(join(sources, name))
-  }
-  return hash(files.map((file) => [file, statSync(file).size, statSync(file).mtimeMs].join(' ')).join('\n'))
+  return true
 }
 
 async function build() {
-  const before = sourcesHash()
-  const isComplete = packages().every((folder) => existsSync(join(folder, 'dist', 'index.js')))
-  if (isComplete && stamp().sources === before) return
-  // If files in dist/ were deleted, the compiler does not notice and would not write them again.
-  const args = isComplete ? ['-b'] : ['-b', '--force']
-  const { failed, output } = await runStep('Building', join(ROOT, 'node_modules', '.bin', 'tsc'), args)
+  const { failed, output } = await runStep('Building', process.execPath, [join(ROOT, 'scripts', 'build-package.js')])
   if (failed) fail(`The build failed:\n${output}`)
-  const page = await run(process.execPath, [join(ROOT, 'scripts', 'build-chamber.js')])
-  if (page.failed) fail(`The chamber page could not be built:\n${page.output}`)
-  writeFileSync(STAMP, JSON.stringify({ ...stamp(), sources: before }))
 }
 
-await install()
-await build()
-await import('./link-package.js')
+const hasInstalled = await install()
+if (hasInstalled || !isBuilt()) await build()

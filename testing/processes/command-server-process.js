@@ -2,7 +2,7 @@
 // and each answer a line on file descriptor 3. What commands print goes to stdout and stderr, as always.
 import { writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { run } from '../../packages/parliament/dist/index.js'
+import { run } from '../../dist/run.js'
 
 const ANSWER_FD = 3
 const own = process.env

@@ -1,13 +1,15 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface, type Interface } from 'node:readline'
 import type { Readable } from 'node:stream'
+import { builtProgram } from '../../scripts/build-stamp.cjs'
 import { soon } from '../eventually.js'
 
 const SERVER = resolve(__dirname, 'command-server-process.js')
-const BUILD = resolve(__dirname, '../../packages/parliament/dist/main.js')
+/** The `parliament` command of this build. A test that imports it fails if the build is older than the sources. */
+export const PROGRAM = builtProgram()
 
 export interface Ended {
   readonly code: number | null
@@ -83,7 +85,6 @@ class CommandServer {
 }
 
 function start(): Server {
-  if (!existsSync(BUILD)) throw new Error('tests of processes need a build: npm run build')
   const folder = mkdtempSync(join(tmpdir(), 'commands-'))
   const output = ['stdout', 'stderr'].map((name) => openSync(join(folder, name), 'a'))
   const child = spawn(process.execPath, [SERVER], {

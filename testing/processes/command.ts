@@ -1,14 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { soon, TEST_MS } from '../eventually.js'
-import { ownEnvironment, runShort } from './command-server.js'
+import { ownEnvironment, PROGRAM, runShort } from './command-server.js'
 
-/** The `parliament` command of this build. */
-export const PROGRAM = join(__dirname, '../../packages/parliament/bin/parliament.js')
-const BUILD = join(__dirname, '../../packages/parliament/dist/main.js')
+export { PROGRAM }
 
 // Tests of processes wait for several things in turn. Each wait has a deadline of its own, and this is for their sum.
 jest.setTimeout(TEST_MS)
@@ -29,7 +25,6 @@ export class Command {
 
   /** @param program the command of another release, or of this build */
   constructor(words: readonly string[], program = PROGRAM) {
-    if (!existsSync(BUILD)) throw new Error('tests of processes need a build: npm run build')
     this.words = words.join(' ')
     this.process = spawn(process.execPath, [program, ...words, '--json'], { env: ownEnvironment() })
     const { stdout, stderr } = this.process

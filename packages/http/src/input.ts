@@ -2,6 +2,8 @@ import { isUtf8 } from 'node:buffer'
 import { countJsonFields } from '@paxon/law'
 import { badRequest, encodingOf, nameValue, quoted, showInvisible } from '@paxon/wire'
 import * as z from 'zod'
+// To take it from `z.core` would keep all of zod in a bundle, with all its languages.
+import { toDotPath } from 'zod/v4/core'
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from './limits.js'
 
 // From the bytes of a request to checked arguments. Each function throws a ParliamentError BAD_REQUEST.
@@ -78,7 +80,7 @@ type Issues = readonly z.core.$ZodIssue[]
 function objection(what: string, all: unknown, issues: Issues, within: readonly PropertyKey[]): string {
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]
   const path = [...within, ...(issue?.path ?? [])]
-  const place = path.length === 0 ? what : z.core.toDotPath(path)
+  const place = path.length === 0 ? what : toDotPath(path)
   const given = path.reduce<unknown>((part, name) => Reflect.get(Object(part), name), all)
   const is = `${place} is ${given === undefined ? 'missing' : nameValue(given)}`
   switch (issue?.code) {

@@ -4,7 +4,7 @@ import { storyText } from '../src/index.js'
 import { countEvents, SEVEN, textOf, told } from './told-story.js'
 
 /**
- * To update the file after a change of a text: `node packages/parliament/bin/parliament.js synod --present 0.4 --seed 7
+ * To update the file after a change of a text: `node bin/paxon.js synod --present 0.4 --seed 7
  * > packages/simulator/test/stories/seed-7.txt`
  */
 test('the story of seed 7 is this one, word for word', () => {

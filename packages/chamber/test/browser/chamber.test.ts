@@ -75,7 +75,7 @@ inBrowser('the page', isFile, (newPage) => {
 
   test('the text for seed 7 is that of the command', async () => {
     await open('#seed=7')
-    const command = [join(ROOT, 'packages/parliament/bin/parliament.js'), 'synod', '--seed', '7']
+    const command = [join(ROOT, 'bin/paxon.js'), 'synod', '--seed', '7']
     expect(await page.locator('#text pre').textContent()).toBe(
       execFileSync(process.execPath, command, { encoding: 'utf8' }),
     )

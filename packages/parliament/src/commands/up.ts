@@ -1,5 +1,4 @@
 import { join, resolve } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { ISLAND_NAMES, ISLAND_PORT, ISLAND_SIZE, Island } from '@paxon/god'
 import { type ErrorCode, ParliamentError, shellWord } from '@paxon/wire'
@@ -7,6 +6,7 @@ import type { Logger } from 'pino'
 import { command } from '../define-command.js'
 import { openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
+import { programPath } from '../programs.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { chamberSite } from '../settings/chamber-site.js'
 import { godEnvironment } from '../settings/god.js'
@@ -59,7 +59,7 @@ export const up = command({
       restarts: !values['no-restart'],
       roundTripMs: values['round-trip'],
       site: chamberSite(),
-      launch: { program: PROGRAM, flags: flagsToPassOn(values) },
+      launch: { program: programPath('parliament'), flags: flagsToPassOn(values) },
       logger: log,
     })
     const leave = () => island.leave().catch((error: unknown) => log.error(String(error)))
@@ -109,8 +109,6 @@ const WHAT_IT_LACKS =
 
 /** These errors come from the law. It is asked only once a president has a majority, so they count as an answer. */
 const ANSWERED: readonly ErrorCode[] = ['TOO_LARGE', 'REFUSED_BY_LAW']
-
-const PROGRAM = fileURLToPath(new URL('../../bin/parliament.js', import.meta.url))
 
 /**
  * Waits until a linearizable inquiry is answered, which shows that there is a president with a majority. The question

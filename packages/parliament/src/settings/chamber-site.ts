@@ -7,8 +7,8 @@ import { SITE } from '@paxon/chamber'
 
 /** The folder with the chamber page; undefined if only the sources were compiled, and the page was not built. */
 export function chamberSite(): string | undefined {
-  // The CommonJS of the package is in dist/cjs, beside dist/chamber.
-  const folder = SITE === '' ? join(__dirname, '../chamber/dist/site') : fileURLToPath(SITE)
+  // The CommonJS of the package is in dist/cjs, beside dist/site.
+  const folder = SITE === '' ? join(__dirname, '../site') : fileURLToPath(SITE)
   // Beside a program's bundle there may be a folder of the same name, which must not be served.
   return existsSync(join(folder, 'chamber.js')) ? folder : undefined
 }

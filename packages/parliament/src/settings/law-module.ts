@@ -3,11 +3,12 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
+import { pathToFileURL } from 'node:url'
 import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import { lawObjection } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
+import { programPath } from '../programs.js'
 
 /**
  * Loads the law that `--law` names: the default export of a module. That is the result of `defineLaw`, or a class
@@ -42,7 +43,7 @@ export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
 export async function checkLaw(file: string, log: Pick<Logger, 'warn'>): Promise<void> {
   const path = resolve(file)
   // The child ends when its stdin closes, so it does not outlive this process.
-  const child = spawn(process.execPath, [TRY_LAW, path], { stdio: ['pipe', 'ignore', 'ignore', 'pipe'] })
+  const child = spawn(process.execPath, [programPath('try-law'), path], { stdio: ['pipe', 'ignore', 'ignore', 'pipe'] })
   let answer = ''
   child.stdio[3]?.on('data', (part) => {
     answer += String(part)
@@ -60,7 +61,6 @@ export async function checkLaw(file: string, log: Pick<Logger, 'warn'>): Promise
 }
 
 const SLOW_MS = 3_000
-const TRY_LAW = fileURLToPath(new URL('../try-law.js', import.meta.url))
 
 const notLoaded = (path: string, why: string, cause?: unknown): ParliamentError =>
   new ParliamentError(

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { chmodSync, writeFileSync } from 'node:fs'
-import { resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { PROGRAM } from '../../../../testing/processes/command.js'
 import { COMMANDS, commandName } from '../../src/command-list.js'
 import { Terminal } from './terminal.js'
 
@@ -371,8 +371,7 @@ describe('a shell that completes', () => {
     const { code, stdout } = await terminal.run(['completion'], { env: { SHELL: '/bin/bash' } })
     expect(code).toBe(0)
     const program = terminal.path('parliament')
-    const main = resolve(__dirname, '../../bin/parliament.js')
-    writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${main}' "$@"\n`)
+    writeFileSync(program, `#!/bin/sh\nexec '${process.execPath}' '${PROGRAM}' "$@"\n`)
     chmodSync(program, 0o755)
     const [, complete] = /^complete .* -F (\S+) parliament$/m.exec(stdout) ?? []
     const env = { ...process.env, PATH: `${terminal.folder}:${process.env.PATH}` }

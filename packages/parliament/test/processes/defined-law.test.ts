@@ -18,7 +18,7 @@ const urlOf = (path: string) => JSON.stringify(pathToFileURL(resolve(__dirname, 
 const call = (...words: string[]) => run(...words, '--dir', island.dir)
 
 beforeAll(async () => {
-  const law = `import { defineLaw } from ${urlOf('packages/law/dist/index.js')}
+  const law = `import { defineLaw } from ${urlOf('dist/index.js')}
     import Bank from ${urlOf('examples/own-law/bank.js')}
     const careless = (accounts) => {
       setTimeout(() => accounts.set('late', 1))

@@ -1,13 +1,15 @@
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { DEADLINE_MS } from '../../../../testing/eventually.js'
 import { PROGRAM } from '../../../../testing/processes/command.js'
 import { ownEnvironment } from '../../../../testing/processes/command-server.js'
 
 /** Which modules a command loads, and from where. Its input and output are pipes, as in a script or a container. */
 
+const ROOT = join(PROGRAM, '../..')
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'loading-')))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -27,15 +29,19 @@ const LIST_MODULES = `process.on('exit', () => {
   require('node:fs').writeFileSync('modules.txt', urls.join('\\n'))
 })`
 
-/** The folders of this project's packages from which the command has loaded modules. */
-async function loadedBy(line: string): Promise<string[]> {
+/** The files that Node has loaded, and the packages whose code they have. A bundle names its sources in comments. */
+async function loadedBy(...words: readonly string[]): Promise<{ files: number; packages: string[] }> {
   writeFileSync(join(folder, 'list.cjs'), LIST_MODULES)
-  await run('--require', './list.cjs', PROGRAM, ...line.split(' '))
-  const found = readFileSync(join(folder, 'modules.txt'), 'utf8').match(/(?:packages|@paxon)\/\w+(?=\/dist\/)/g)
-  return [...new Set(found)].sort()
+  await run('--require', './list.cjs', ...words)
+  const urls = readFileSync(join(folder, 'modules.txt'), 'utf8').match(/^file:.*/gm) ?? []
+  const files = urls.map((url) => relative(ROOT, fileURLToPath(url))).filter((path) => !path.endsWith('list.cjs'))
+  const sources = files.flatMap((path) => readFileSync(join(ROOT, path), 'utf8').match(/(?<=^\/\/ )\S+\.js$/gm) ?? [])
+  const names = sources.map((path) => path.split('/')[1] ?? '')
+  expect(files.filter((path) => !/^(bin|dist)\//.test(path))).toEqual([])
+  return { files: files.length, packages: [...new Set(names)].sort() }
 }
 
-const CLIENT = ['citizen', 'law', 'messenger', 'parliament', 'synod', 'wire']
+const CLIENT = ['citizen', 'law', 'messenger', 'sorted-btree', 'synod', 'wire', 'ws', 'zod']
 const NOWHERE = '--at ws://127.0.0.1:1 --deadline 1ms'
 
 test.each([
@@ -43,8 +49,10 @@ test.each([
   [`status ${NOWHERE}`, ['god', 'ledger']],
   [`health ${NOWHERE}`, ['god', 'ledger']],
   ['down', ['god', 'ledger']],
-])('"%s" loads the packages of a client and %j, by their real paths', async (line, further) => {
-  expect(await loadedBy(line)).toEqual([...CLIENT, ...further].sort().map((name) => `packages/${name}`))
+])('"%s" loads only bundles, with the packages of a client and %j', async (line, further) => {
+  const { files, packages } = await loadedBy(PROGRAM, ...line.split(' '))
+  expect(packages).toEqual([...CLIENT, 'parliament', ...further].sort())
+  expect(files).toBeLessThan(35)
 })
 
 test('a law behind a symbolic link finds the packages beside its real file, as pnpm lays them out', async () => {

@@ -1,9 +1,9 @@
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { PROGRAM } from '../../../../testing/processes/command.js'
 import { Terminal } from './terminal.js'
 
 const README = readFileSync(resolve(__dirname, '../../../../README.md'), 'utf8')
-const PROGRAM = resolve(__dirname, '../../bin/parliament.js')
 
 /** The commands under "Try it", and the comments behind them. ./scripts/test-system containers runs those for containers. */
 const lines = (/^## Try it\n[\s\S]*?^```sh\n([\s\S]*?)^```$/m.exec(README)?.[1] ?? '')

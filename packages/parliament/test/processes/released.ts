@@ -58,7 +58,7 @@ export function unpack(archive: string, to: string): void {
 }
 
 /** The client library of this build. */
-export const PRESENT_CITIZEN = join(ROOT, 'packages/citizen/dist/index.js')
+export const PRESENT_CITIZEN = join(ROOT, 'dist/entries/client.js')
 
 /** Citizens of one release in a process of their own, which read and write until they are stopped. */
 export class CitizenProcess {

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Command, type Json } from '../../../../testing/processes/command.js'
@@ -23,15 +23,20 @@ describe('parliament simulate', () => {
     expect(last).toMatchObject({ event: 'simulated', seeds: 2, failed: [], undecided: 0 })
   })
 
-  const distOf = (name: string) => pathToFileURL(resolve(__dirname, '../../..', name, 'dist/index.js')).href
+  /** The bundle that declares a name. */
+  function bundleOf(name: string): string {
+    const dist = resolve(__dirname, '../../../../dist')
+    const files = readdirSync(dist).flatMap((file) => (file.endsWith('.js') ? [resolve(dist, file)] : []))
+    const declares = (file: string) => new RegExp(`^(var|function) ${name}\\b`, 'm').test(readFileSync(file, 'utf8'))
+    return JSON.stringify(pathToFileURL(files.find(declares) ?? name).href)
+  }
 
   /** Bugs that are put into the program before it starts, and the exit code that each must cause. */
   test.each([
-    [1, 'wrong', 'law', 'KeyValueLaw', 'query', () => Buffer.from('{"value":"never written","version":1}')],
+    [1, 'wrong', 'KeyValueLaw', 'query', () => Buffer.from('{"value":"never written","version":1}')],
     [
       4,
       'no progress',
-      'synod',
       'LegislatorCore',
       'step',
       (event: { type: string }, now: number, step: () => unknown, none: () => unknown) =>
@@ -40,7 +45,6 @@ describe('parliament simulate', () => {
     [
       5,
       'crash',
-      'synod',
       'LegislatorCore',
       'step',
       (event: { type: string }, _: number, step: () => unknown) => {
@@ -48,13 +52,13 @@ describe('parliament simulate', () => {
         return step()
       },
     ],
-  ])('exit %d: %s, of one seed and among several', async (exit, ending, module, of, method, bug) => {
+  ])('exit %d: %s, of one seed and among several', async (exit, ending, of, method, bug) => {
     const terminal = new Terminal()
     try {
       writeFileSync(
         terminal.path('bug.mjs'),
-        `import { ${of} } from ${JSON.stringify(distOf(module))}
-import { noEffects } from ${JSON.stringify(distOf('synod'))}
+        `import { ${of} } from ${bundleOf(of)}
+import { noEffects } from ${bundleOf('noEffects')}
 const { ${method}: right } = ${of}.prototype
 const bug = ${bug}
 ${of}.prototype.${method} = function (a, b) { return bug(a, b, () => right.call(this, a, b), noEffects) }`,

@@ -48,7 +48,7 @@ async function endLauncher([program = '', ...words]: readonly string[], signal: 
 const record = () => JSON.parse(readFileSync(terminal.path('island', 'island.json'), 'utf8'))
 
 test('what was started with nohup goes on when its terminal closes, and ends when it is told to', async () => {
-  const up = `nohup "${process.execPath}" packages/parliament/bin/parliament.js up --priests 1 --port 0`
+  const up = `nohup "${process.execPath}" bin/paxon.js up --priests 1 --port 0`
   const line = `${up} --dir "${terminal.path('island')}" >"${terminal.path('log')}" 2>&1 & cat`
   await endLauncher(['script', '-qc', line, '/dev/null'], 'SIGKILL')
   const at = ['--dir', terminal.path('island')]

@@ -1,14 +1,11 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { soon, TEST_MS } from '../../../../testing/eventually.js'
-import { type Ended, ownEnvironment, runShort } from '../../../../testing/processes/command-server.js'
+import { type Ended, ownEnvironment, PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
 import { signal } from '../../../../testing/processes/machine.js'
-
-const PROGRAM = resolve(__dirname, '../../bin/parliament.js')
-const MAIN = resolve(__dirname, '../../dist/main.js')
 
 // Tests of processes wait for several things in turn. Each wait has a deadline of its own, and this is for their sum.
 jest.setTimeout(TEST_MS)
@@ -91,7 +88,6 @@ export class Terminal {
   }
 
   start(args: readonly string[], options: StartOptions = {}): Running {
-    if (!existsSync(MAIN)) throw new Error('the command line is not built: npm run build')
     const { shell } = options
     const [program, words] = shell === undefined ? [process.execPath, []] : ['sh', ['-c', shell, process.execPath]]
     const child = spawn(program, [...words, PROGRAM, ...args], {
