@@ -60,6 +60,20 @@ const NAMED = {
   x509: 'parliament/dist/charter/x509.js',
 }
 
+/**
+ * Whoever takes one name from a list of exports gets all modules of that list into its bundles, but through `export *`
+ * only those that it needs. The compiler has checked the names. The list of `citizen` stays, since it is public.
+ */
+const onlyNeededModules = {
+  name: 'only the modules that are needed',
+  setup: (bundle) =>
+    bundle.onLoad({ filter: /packages.(chamber|god|law|ledger|priest|synod).dist.index\.js$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(/^export \{[^}]*\}/gm, (list) =>
+        list.includes(' as ') ? list : 'export *',
+      ),
+    })),
+}
+
 const sources = sourcesHash()
 const packages = Object.keys(readJson('packages/floors.json').packages)
 const entries = readdirSync(join(ROOT, 'packages/parliament/src/entries')).map((file) => `entries/${file.slice(0, -3)}`)
@@ -105,14 +119,25 @@ async function bundle(folder, platform, format, modules) {
     outdir: join(DIST, folder),
     write: false,
     metafile: true,
+    plugins: platform === 'node' ? [onlyNeededModules] : [],
     // CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled so too.
     ...(format === 'cjs' && { outExtension: { '.js': '.cjs' }, define: { 'import.meta.url': 'undefined' } }),
   })
   // Jest has no `import()` unless it is started with a flag.
   const asCommonJs = { ...common, format, sourcefile: 'bundle.mjs', supported: { 'dynamic-import': false } }
-  for (const { path, text } of outputFiles)
-    write(path, withClassNames(format === 'cjs' ? (await transform(text, asCommonJs)).code : withRequire(text)))
+  for (const { path, text } of outputFiles) {
+    const code = format === 'cjs' ? (await transform(text, asCommonJs)).code : withRequire(withoutNodeImports(text))
+    write(path, withClassNames(code))
+  }
   return Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs))
+}
+
+/** To import a module of Node loads also what it would load on demand, such as all of `fetch` with `node:http`. */
+function withoutNodeImports(text) {
+  return text.replace(
+    /^import (\{[^}]*\}|\w+) from ("node:[\w/]+");$/gm,
+    (_, names, module) => `const ${names.replaceAll(' as ', ': ')} = process.getBuiltinModule(${module});`,
+  )
 }
 
 /** The copied packages that are CommonJS require the modules of Node, and `ws` its optional native code. */

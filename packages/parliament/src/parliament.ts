@@ -1,3 +1,4 @@
+import { useCompileCache } from './compile-cache.js'
 import { noteDescriptors } from './running/descriptors.js'
 import { endOnSignals, leaveWithNpm, outliveTerminal } from './signals.js'
 
@@ -5,7 +6,8 @@ noteDescriptors()
 endOnSignals()
 outliveTerminal()
 leaveWithNpm()
-// The rest is loaded afterwards. That takes some tenths of a second, in which a signal must end the process too.
+useCompileCache()
+// The rest is loaded afterwards. That takes a tenth of a second, in which a signal must end the process too.
 const { endProcess } = await import('./output/print-and-exit-codes.js')
 const { run } = await import('./index.js')
 await endProcess(await run(process.argv.slice(2)))

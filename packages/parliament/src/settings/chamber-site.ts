@@ -3,7 +3,8 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { SITE } from '@paxon/chamber'
 
-// `@paxon/chamber` loads the simulator, which is slow. So only the commands that serve the page import this file.
+// Outside the bundles, `@paxon/chamber` loads the simulator, which is slow.
+// So only the commands that serve the page import this file.
 
 /** The folder with the chamber page; undefined if only the sources were compiled, and the page was not built. */
 export function chamberSite(): string | undefined {

@@ -105,7 +105,7 @@ test('it keeps its sum through killed presidents, snapshots, a new priest and a 
   await call('down')
   expect(
     await run('refound', join(island.dir, 'delta'), '--priests', 'ada', '--dir', refounded.dir, ...LAW),
-  ).toMatchObject({ code: 0 })
+  ).toMatchObject({ code: 0, said: [{ priests: expect.anything() }] })
   await refounded.raise(...LAW)
   expect(await accountsAt(refounded, 'ada', passed)).toEqual(told)
 })

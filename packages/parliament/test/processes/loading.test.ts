@@ -41,18 +41,37 @@ async function loadedBy(...words: readonly string[]): Promise<{ files: number; p
   return { files: files.length, packages: [...new Set(names)].sort() }
 }
 
-const CLIENT = ['citizen', 'law', 'messenger', 'sorted-btree', 'synod', 'wire', 'ws', 'zod']
+const CLIENT = ['citizen', 'law', 'messenger', 'synod', 'wire', 'ws', 'zod']
+const PINO = `@pinojs atomic-sleep on-exit-leak-free pino pino-std-serializers quick-format-unescaped
+  safe-stable-stringify sonic-boom thread-stream`.split(/\s+/)
 const NOWHERE = '--at ws://127.0.0.1:1 --deadline 1ms'
 
 test.each([
   [`put x - ${NOWHERE}`, []],
-  [`status ${NOWHERE}`, ['god', 'ledger']],
-  [`health ${NOWHERE}`, ['god', 'ledger']],
-  ['down', ['god', 'ledger']],
+  [`status ${NOWHERE}`, ['god', 'ledger', 'sorted-btree']],
+  [`health ${NOWHERE}`, ['god', 'ledger', 'sorted-btree']],
+  ['down', ['god', 'ledger', 'sorted-btree', ...PINO]],
 ])('"%s" loads only bundles, with the packages of a client and %j', async (line, further) => {
   const { files, packages } = await loadedBy(PROGRAM, ...line.split(' '))
   expect(packages).toEqual([...CLIENT, 'parliament', ...further].sort())
-  expect(files).toBeLessThan(35)
+  expect(files).toBeLessThan(further.length === 0 ? 30 : 45)
+})
+
+test('paxon/client loads only the packages of a client', async () => {
+  const { files, packages } = await loadedBy(join(ROOT, 'dist/entries/client.js'))
+  expect(packages.filter((name) => name !== 'parliament')).toEqual(CLIENT)
+  expect(files).toBeLessThan(10)
+})
+
+test.each(['index.js', 'cjs/index.cjs'])('the classes of dist/%s have their names, for stack traces', async (file) => {
+  const misnamed = `Object.entries(require(${JSON.stringify(join(ROOT, 'dist', file))}))
+    .filter(([name, value]) => /^class/.test(value) && value.name !== name).map(([, value]) => value.name).join()`
+  expect(await run('--no-warnings', '-p', misnamed)).toBe('\n')
+})
+
+test('the package has the licence of each package that its bundles have a copy of', () => {
+  const licences = readFileSync(join(ROOT, 'dist/LICENSES.txt'), 'utf8')
+  for (const name of [...PINO, 'sorted-btree', 'ws', 'zod']) expect(licences).toContain(`\n===== ${name}`)
 })
 
 test('a law behind a symbolic link finds the packages beside its real file, as pnpm lays them out', async () => {

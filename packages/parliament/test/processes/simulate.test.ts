@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { noEffects } from '@paxon/synod'
 import { Command, type Json } from '../../../../testing/processes/command.js'
 import { Terminal } from './terminal.js'
 
@@ -58,7 +59,7 @@ describe('parliament simulate', () => {
       writeFileSync(
         terminal.path('bug.mjs'),
         `import { ${of} } from ${bundleOf(of)}
-import { noEffects } from ${bundleOf('noEffects')}
+const noEffects = () => (${JSON.stringify(noEffects())})
 const { ${method}: right } = ${of}.prototype
 const bug = ${bug}
 ${of}.prototype.${method} = function (a, b) { return bug(a, b, () => right.call(this, a, b), noEffects) }`,

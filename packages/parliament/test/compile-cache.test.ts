@@ -1,0 +1,34 @@
+import { chmodSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { privateFolder } from '../src/compile-cache.js'
+
+let parent: string
+let folder: string
+beforeEach(() => {
+  parent = mkdtempSync(join(tmpdir(), 'cache-'))
+  folder = privateFolder(parent) ?? ''
+})
+afterEach(() => {
+  jest.restoreAllMocks()
+  rmSync(parent, { recursive: true })
+})
+
+test('the folder of the compile cache is made for its user alone, and found again', () => {
+  expect(statSync(folder).mode & 0o777).toBe(0o700)
+  expect(privateFolder(parent)).toBe(folder)
+})
+
+test('there is no cache in a folder that others can write to, or behind a link', () => {
+  chmodSync(folder, 0o777)
+  expect(privateFolder(parent)).toBeNull()
+  rmSync(folder, { recursive: true })
+  symlinkSync(parent, folder)
+  expect(privateFolder(parent)).toBeNull()
+})
+
+test('there is no cache in a folder of another user, or where none can be made', () => {
+  expect(privateFolder(join(parent, 'missing'))).toBeNull()
+  jest.spyOn(process, 'geteuid').mockReturnValue(statSync(parent).uid + 1)
+  expect(privateFolder(parent)).toBeNull()
+})
