@@ -158,7 +158,8 @@ export const CASES = {
   'all that fills the heap': async (bench) => {
     await largeValues(bench)
     await unacknowledged(bench, { atOnce: 200, rounds: 49, decrees: 1, body: putBody('k', 'v') })
-    for (let i = 0; i < 20; i++) await Promise.all(times(50, bench.connect))
+    // With the watchers and the waiting ones, these are nearly all that this heap allows.
+    for (let i = 0; i < 48; i++) await Promise.all(times(50, bench.connect))
     await watches(bench, (i) => `watched/${i}`.padEnd(64, '.'))
     await waitingRequests(bench)
     await overwrite(bench)

@@ -54,7 +54,8 @@ export async function openPort(
   ]
   const listener = await new Promise<Listener>((resolve, reject) => {
     const posts = onPost === undefined ? {} : { onPost }
-    const listen = { host, port, doors: Object.fromEntries(doors.map(opened)), onGet, ...posts }
+    const { socketsMax = Number.POSITIVE_INFINITY } = options
+    const listen = { socketsMax, host, port, doors: Object.fromEntries(doors.map(opened)), onGet, ...posts }
     network.listen(listen, (listener, error) => {
       if (listener === null) reject(error)
       else resolve(listener)

@@ -42,6 +42,8 @@ export class Host {
   /** How far this machine's clock is ahead of the others, ms. */
   skewMs = 0
   heapLimitBytes = 2 ** 32
+  /** This leaves room for 1,024 connections of citizens. */
+  openFilesMax = 4_096
   /** Until then the event loop is busy with one call. */
   private busyUntil = 0
   /** Callbacks that are due since the process was paused; null while it runs. */
@@ -149,6 +151,7 @@ export class Host {
         endOfCall: counted('calls'),
         residentBytes: () => 1,
         heapLimitBytes: this.heapLimitBytes,
+        openFilesMax: this.openFilesMax,
         pid: 1,
       },
     })

@@ -58,6 +58,8 @@ export const GRACE_MS = 500
 export const PROBE_MS = 200
 /** The same for the connection of watches, on which silence is usual. */
 export const WATCH_PROBE_MS = 1_000
+/** The regular read of a mirror gets this time for its answer before a probe is sent. */
+export const WATCH_ANSWER_MS = 500
 /** Both double after each false alarm, up to this many times their length, and halve after each calm time. */
 export const PATIENCE_FACTOR_MAX = 8
 export const CALM_MS = 60_000
@@ -81,5 +83,7 @@ export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 export const IN_TOUCH_MS = 5_000
 /** How often a citizen with mirrors asks for that, ms. */
 export const CONFIRM_EVERY_MS = 1_000
+/** A priest with a crowd of watchers may ask for a longer time, up to this. The answer then has the rest of IN_TOUCH_MS. */
+export const CONFIRM_EVERY_MS_MAX = 3_000
 /** The first timeout of a confirmation. It outlasts an election, and leaves time to ask another priest. */
 export const CONFIRM_TIMEOUT_MS = 1_500

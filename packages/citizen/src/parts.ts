@@ -11,6 +11,7 @@ import {
 } from '@paxon/messenger'
 import { ParliamentError, roundTripFrom } from '@paxon/wire'
 import { Caller } from './calls/caller.js'
+import type { LawCalls } from './calls/law-calls.js'
 import { NamedCalls } from './calls/law-client.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
@@ -61,11 +62,23 @@ export function partsFor(given: CitizenOptions): Parts {
   const { deadlineMs, inquiry, list } = calls
   const feed = new WatchFeed(search)
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen: () => lastSeen.decree })
-  const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
+  const unhurried = sparingConnection(calls, feed)
+  const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock), unhurried)
   const locks = new LockTaker(calls, clock, leases, watches)
   const named = new NamedCalls(calls, search)
   return { calls, named, search, clock, tls, leases, locks, turns: new Turns(), chance, watches, randomHex }
 }
+
+/**
+ * While the calls have no connection, these inquiries try that of the watches first. Otherwise each client with a lease
+ * would dial within seconds when the president fails, and a fleet would keep the next one busy with handshakes.
+ */
+const sparingConnection = (calls: Caller, feed: WatchFeed): Pick<LawCalls, 'inquiry'> => ({
+  async inquiry(build, options, read) {
+    const answer = calls.isConnected ? null : await feed.inquire(build(), Math.ceil(calls.times().deadlineMs / 2))
+    return answer === null ? await calls.inquiry(build, options, read) : read(answer)
+  },
+})
 
 export const webLocksOf = (
   { locks, clock, calls, randomHex }: Parts,

@@ -48,7 +48,8 @@ export class Door implements HttpDoor {
   private onFinished: (() => void) | null = null
 
   constructor(host: HttpHost, usual: HttpLimits) {
-    const limits = stretched(usual, host.roundTripMs, ['bodyMs', 'outOfTouchMs', 'finishMs'])
+    const connectionsMax = Math.min(usual.connectionsMax, host.connectionsMax ?? usual.connectionsMax)
+    const limits = stretched({ ...usual, connectionsMax }, host.roundTripMs, ['bodyMs', 'outOfTouchMs', 'finishMs'])
     this.host = host
     this.limits = limits
     this.maxConnections = limits.connectionsMax

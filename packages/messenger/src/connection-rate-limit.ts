@@ -8,11 +8,10 @@ interface Rate {
 
 /** New connections at one door, from all hosts together. docs/LIMITS.md lists these limits. */
 export const CONNECTION_RATE: Rate = { atOnce: 2_048, perSecond: 1_000 }
-/**
- * New connections from one host. All citizens that a priest may have can reconnect from one host at once, and a host
- * that never stops connecting leaves most of the door's rate to others.
- */
+/** New connections from one host. One that never stops connecting leaves most of the door's rate to others. */
 export const CONNECTION_RATE_OF_HOST: Rate = { atOnce: 1_536, perSecond: 250 }
+/** A door with more places than this accepts more connections at once, in proportion. The rates stay. */
+const USUAL_PLACES = 1_024
 /** How many hosts are counted at one door. With more, the one that connected longest ago is forgotten. */
 export const HOSTS_COUNTED_MAX = 1_024
 
@@ -24,12 +23,16 @@ export const HOSTS_COUNTED_MAX = 1_024
 export class ConnectionRateLimit {
   private readonly clock: Clock
   private readonly all: Bucket
+  private readonly rateOfHost: Rate
   /** In the order in which they connected last. */
   private readonly ofHosts = new Map<string, Bucket>()
 
-  constructor(clock: Clock) {
+  /** @param places how many connections the door may have */
+  constructor(clock: Clock, places = USUAL_PLACES) {
+    const scaled = (rate: Rate): Rate => ({ ...rate, atOnce: rate.atOnce * Math.max(1, places / USUAL_PLACES) })
     this.clock = clock
-    this.all = new Bucket(CONNECTION_RATE, clock.now())
+    this.all = new Bucket(scaled(CONNECTION_RATE), clock.now())
+    this.rateOfHost = scaled(CONNECTION_RATE_OF_HOST)
   }
 
   /** Whether one more connection from this address is accepted now. A refused one takes no token. */
@@ -43,7 +46,7 @@ export class ConnectionRateLimit {
   }
 
   private bucketOf(host: string, now: number): Bucket {
-    const bucket = this.ofHosts.get(host) ?? new Bucket(CONNECTION_RATE_OF_HOST, now)
+    const bucket = this.ofHosts.get(host) ?? new Bucket(this.rateOfHost, now)
     this.ofHosts.delete(host)
     this.ofHosts.set(host, bucket)
     const [oldest] = this.ofHosts.keys()

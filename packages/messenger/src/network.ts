@@ -112,6 +112,8 @@ export interface ListenOptions {
   /** 0 for any free port. */
   readonly port: number
   readonly doors: Partial<Record<DoorName, Door>>
+  /** The most sockets of all kinds. Those that have not been let in at any door make room for new ones. */
+  readonly socketsMax?: number
   /** Only a real network has TLS. */
   readonly tls?: ListenTls
   /** Answers GET requests such as `/live` and `/ready`. Null is answered with 404. */

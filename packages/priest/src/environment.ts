@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { readFileSync } from 'node:fs'
 import { getHeapStatistics } from 'node:v8'
 import { type Disk, NodeDisk } from '@paxon/ledger'
 import { type Clock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
@@ -22,6 +23,8 @@ export interface Environment {
   readonly residentBytes: () => number
   /** The size of the heap at which the process ends, if there is one. */
   readonly heapLimitBytes?: number
+  /** How many files and sockets the process may have open, if there is a limit. */
+  readonly openFilesMax?: number
   readonly pid: number
 }
 
@@ -41,6 +44,20 @@ function residentBytesReader(): () => number {
   }
 }
 
+/** Only Linux tells its limit of open files cheaply. Elsewhere this one is assumed, which is the usual one of macOS. */
+const OPEN_FILES_ASSUMED = 10_240
+
+/** Node has raised the soft limit to the hard one when it started. */
+function openFilesMax(): number {
+  try {
+    return Number(
+      /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'latin1'))?.[1] ?? OPEN_FILES_ASSUMED,
+    )
+  } catch {
+    return OPEN_FILES_ASSUMED
+  }
+}
+
 export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Environment => ({
   clock: systemClock,
   network,
@@ -51,5 +68,6 @@ export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Envi
   endOfCall: (call) => queueMicrotask(call),
   residentBytes: residentBytesReader(),
   heapLimitBytes: getHeapStatistics().heap_size_limit,
+  openFilesMax: openFilesMax(),
   pid: process.pid,
 })

@@ -13,6 +13,8 @@ export interface HttpHost {
   readonly endOfTurn: (call: () => void) => void
   /** The longest round trip to expect, ms. */
   readonly roundTripMs: number
+  /** For how many connections of HTTP the process has descriptors. */
+  readonly connectionsMax?: number
   /** Whether requests need a token. */
   readonly hasSecret: boolean
   /**

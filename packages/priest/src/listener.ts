@@ -10,6 +10,7 @@ export interface PriestListenerOptions {
   readonly options: PriestOptions
   readonly requiresTls: boolean
   readonly citizen: Door
+  readonly socketsMax: number
   /** Null while no peer may connect. */
   readonly peer: () => Pick<Door, 'onConnection'> | null
   readonly health: () => Health
@@ -46,7 +47,7 @@ export class PriestListener {
    * keep it
    */
   async open(): Promise<void> {
-    const { me, network, options, citizen, http } = this.options
+    const { me, network, options, citizen, http, socketsMax } = this.options
     const { address } = this
     for (const url of [address.peer, address.citizens])
       if (!isAddress({ peer: url, citizens: url }))
@@ -74,7 +75,7 @@ export class PriestListener {
     const onGetLater = (path: string) => (path === '/metrics' ? this.options.metrics() : null)
     const doors = { peer, citizen, ...(options.ownGod && { god: options.ownGod.door }) }
     this.listener = await new Promise((resolve, reject) => {
-      network.listen({ host, port, doors, onGet, onGetLater, http }, (listener, error) => {
+      network.listen({ host, port, doors, onGet, onGetLater, http, socketsMax }, (listener, error) => {
         if (listener !== null) resolve(listener)
         else reject(portError(host, port, error))
       })

@@ -254,6 +254,7 @@ export class Member implements LoopListener, MemberFacts {
       times,
       law: this.lawKeeper,
       store: this.store,
+      watches: this.store?.watches ?? null,
       lawName: options.law.name,
       roll: () => rollAnswerOf(this.lawKeeper.roll, core, messenger),
       onLawThrew: (error) => this.faultLog.unanswered(options.law.name, error),
@@ -464,7 +465,7 @@ export class Member implements LoopListener, MemberFacts {
     this.requestTable.expire(now)
     this.backups.tick(now)
     this.store?.tick(now)
-    this.options.door.disconnectSlowest()
+    this.options.door.tick(now)
   }
 
   /** A ledger that has never had a seat may be empty, and cannot tell by itself how much it lacks. */

@@ -22,6 +22,7 @@ import {
   type PriestStatus,
   roundTripFrom,
 } from '@paxon/wire'
+import { connectionLimitsOf } from './connection-limits.js'
 import { type Environment, nodeEnvironment } from './environment.js'
 import { GodClient } from './god/god-client.js'
 import type { HttpDoor, HttpHost } from './http-host.js'
@@ -160,8 +161,10 @@ export class Priest {
     this.forwardingLife = lifeOf(this.life)
     this.faultLog = new FaultLog(this.log, environment.clock)
     this.note = options.stoppedNote ?? stoppedFile(this.environment.disk.absolute(join(options.dir, this.name)))
+    const limits = connectionLimitsOf(environment)
     this.door = new CitizensDoor({
       me: this.name,
+      maxConnections: limits.citizens,
       times: this.times,
       clock: environment.clock,
       carrier: carrierOver(() => this.parts?.messenger ?? null),
@@ -176,7 +179,7 @@ export class Priest {
       onReply: () => this.scheduleFlush(),
       onFault: (remote, reason) => this.faultLog.add({ peer: null, remote, by: 'us', ...reason }),
     })
-    this.http = options.http?.(this.httpHost())
+    this.http = options.http?.(this.httpHost(limits.http))
     this.listener = new PriestListener({
       http: this.http,
       me: this.name,
@@ -184,6 +187,7 @@ export class Priest {
       options,
       requiresTls: this.tls.isRequired,
       citizen: this.door,
+      socketsMax: limits.sockets,
       peer: () => this.parts?.messenger.door ?? null,
       health: () => this.health(),
       metrics: metricsPage(this.environment.clock, () => this.metrics()),
@@ -389,13 +393,14 @@ export class Priest {
     return metricsText({ ...facts, status: this.status(), health: this.health() })
   }
 
-  private httpHost(): HttpHost {
+  private httpHost(connectionsMax: number): HttpHost {
     const { clock, endOfTurn } = this.environment
     const tokens = new Tokens(this.access)
     return {
       name: this.name,
       clock,
       endOfTurn,
+      connectionsMax,
       hasSecret: tokens.areNeeded,
       roundTripMs: this.times.roundTripMs,
       bearerOf: (token) => tokens.bearerOf(token),

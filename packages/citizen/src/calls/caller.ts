@@ -37,6 +37,10 @@ export class Caller implements LawCalls {
   readonly deadlineMs = (given?: number): number =>
     given === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(given)
 
+  get isConnected(): boolean {
+    return this.#pending.isConnected
+  }
+
   readonly times = (): Times => this.#environment.times
 
   /** This is no async function, since a second promise would cost as much as the rest of the call. */

@@ -64,6 +64,10 @@ export class PendingCalls implements ConnectionManagerOwner {
     this.#checkAlarm = new SharedTimer(options.clock, (readTo) => this.#check(readTo))
   }
 
+  get isConnected(): boolean {
+    return this.#connections.current !== null
+  }
+
   /** Adds a call. Either its operation's `done` or `fail` is called, once. */
   add(operation: Operation, { signal, deadlineMs, wholeMs }: CallLimits, fail: (error: ParliamentError) => void): void {
     const event = callStarted(operation.kind)

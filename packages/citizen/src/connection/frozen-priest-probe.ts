@@ -8,6 +8,8 @@ export interface Probed {
   readonly silentSince: number | null
   /** How long the connection and its welcome took, ms. An answer needs no longer. */
   readonly welcomeMs: number
+  /** When the next regular question is sent, ms of the clock. Nothing needs to be checked before. */
+  readonly asksAt: number
   /** Whether a part of a large frame has arrived since the last call. */
   hasProgress(): boolean
   askForStatus(): void
@@ -79,7 +81,7 @@ export class Probe {
     const quietSince = Math.max(silentSince, this.#aliveAt)
     const dueAt =
       this.#askedAt === null ? quietSince + ms : Math.max(quietSince, this.#askedAt) + ms + connection.welcomeMs
-    this.#alarm.setBy(readTo < dueAt ? Math.min(dueAt, now + ms) : now + ms)
+    this.#alarm.setBy(readTo < dueAt ? Math.min(dueAt, Math.max(now, connection.asksAt) + ms) : now + ms)
     if (readTo < dueAt) return
     if (this.#askedAt === null) {
       this.#askedAt = now

@@ -17,7 +17,7 @@ import {
   ParliamentError,
   PEER_FRAME_BYTES_MAX,
 } from '@paxon/wire'
-import { LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from '../defaults-and-limits.js'
+import { LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS, WATCH_ANSWER_MS, WATCH_PROBE_MS } from '../defaults-and-limits.js'
 import { type Patience, Probe, type Probed, type ProbeOwner } from './frozen-priest-probe.js'
 
 export type Hello = Extract<CitizenRequest, { type: 'hello' }>
@@ -59,6 +59,8 @@ export class PriestConnection implements Probed {
   version = 0
   /** How long it took from dialling to the welcome. */
   welcomeMs = 0
+  /** A question is sent at this time anyway. Its answer shows that the priest runs, so the probe waits for it. */
+  asksAt = Number.NEGATIVE_INFINITY
   readonly #dialledAt: number
   readonly #clock: Clock
   readonly #hello: () => Hello
@@ -217,7 +219,7 @@ export class PriestConnection implements Probed {
   }
 
   get silentSince(): number | null {
-    if (this.#isAlwaysAwaited) return this.#heardAt
+    if (this.#isAlwaysAwaited) return Math.max(this.#heardAt, this.asksAt + WATCH_ANSWER_MS - WATCH_PROBE_MS)
     if (this.#sentAt === null && this.#callCount === 0 && !this.isSilent) return null
     return Math.max(this.#sentAt ?? this.#heardAt, this.#sendingUntil, this.timeoutsExtendedUntil)
   }

@@ -91,6 +91,8 @@ const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
  */
 export class LeaseRenewer {
   readonly #calls: LawCalls
+  /** For renewals that have time to spare. */
+  readonly #unhurried: Pick<LawCalls, 'inquiry'>
   readonly #clock: Clock
   readonly #alarm: SharedTimer
   readonly #kept = new Set<KeptLease>()
@@ -102,7 +104,13 @@ export class LeaseRenewer {
   /** A renewal has shown that a lease holds a lock without a claim to it. */
   readonly #onUnclaimed: (lease: KeptLease, lock: string) => void
 
-  constructor(calls: LawCalls, clock: Clock, onUnclaimed: (lease: KeptLease, lock: string) => void) {
+  constructor(
+    calls: LawCalls,
+    clock: Clock,
+    onUnclaimed: (lease: KeptLease, lock: string) => void,
+    unhurried: Pick<LawCalls, 'inquiry'> = calls,
+  ) {
+    this.#unhurried = unhurried
     this.#calls = calls
     this.#clock = clock
     this.#alarm = new SharedTimer(clock, () => this.#checkAll())
@@ -236,10 +244,12 @@ export class LeaseRenewer {
 
   /** @returns how many of the leases were answered for */
   async #renewFirst(leases: readonly KeptLease[], sentAt: Moment): Promise<number> {
-    const leftMs = Math.max(...leases.map((lease) => LOST_AFTER * lease.ttlMs - this.#ageOf(lease)))
+    const eachLeftMs = leases.map((lease) => LOST_AFTER * lease.ttlMs - this.#ageOf(lease))
+    const leftMs = Math.max(...eachLeftMs)
+    const calls = Math.min(...eachLeftMs) > this.#calls.times().deadlineMs ? this.#unhurried : this.#calls
     const ids = leases.map(({ id }) => id)
     try {
-      return await this.#calls.inquiry(
+      return await calls.inquiry(
         () => encode(() => renewQuestion(ids, true), {}),
         { deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) },
         ({ decree, body }) => {

@@ -1,8 +1,9 @@
 import { EMPTY_QUESTION } from '@paxon/law'
-import { type CitizenReply, type Level, ParliamentError } from '@paxon/wire'
+import { type CitizenReply, decodeMirrorPace, type Level, ParliamentError } from '@paxon/wire'
+import type { Answer } from '../calls/call.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
-import { CONFIRM_EVERY_MS } from '../defaults-and-limits.js'
+import { CONFIRM_EVERY_MS, CONFIRM_EVERY_MS_MAX } from '../defaults-and-limits.js'
 import { isSameEverywhere, isSlowness, lateError } from '../errors.js'
 import { type Moment, momentOf } from '../moment.js'
 
@@ -34,6 +35,7 @@ interface Question {
  * Confirms regularly that watches lack nothing. A linearizable inquiry gives the last decree that has passed. Then the
  * priest that serves the watches is asked to answer as of that decree. Its answer comes over the same connection as the
  * changes, and after them. Neither step would do alone: a priest can reach the president and still be far behind.
+ * Priests from 0.4 on take the second step by themselves, and answer the first question in their own name.
  */
 export class Confirmations {
   readonly #options: Pick<SearchOptions, 'clock' | 'lastSeen' | 'times'>
@@ -68,6 +70,7 @@ export class Confirmations {
   /** Sees to it that a question is asked, if a watch wants confirmations. */
   askSoon(ms = CONFIRM_EVERY_MS): void {
     if (this.#stopTimer !== null || this.#priest === null || this.#owner.wanting() === null) return
+    this.#priest.connection.asksAt = this.#options.clock.now() + ms
     this.#stopTimer = this.#options.clock.after(ms, () => this.#ask())
   }
 
@@ -109,14 +112,15 @@ export class Confirmations {
     connection.send([{ type: 'inquiry', id, level, seen, hasSeen: true, left, body: EMPTY_QUESTION }])
   }
 
-  #answered(priest: Priest, question: Question, { by, decree }: { by: string; decree: number }): void {
+  #answered(priest: Priest, question: Question, { by, decree, body }: Answer): void {
     this.#endQuestion()
     if (by === priest.name) priest.decree = decree
     if (priest.decree < decree) return this.#send(priest, question, 'at-least', decree)
     const tookMs = this.#options.clock.now() - question.askedAt.now
     this.#setTimeout(2 * tookMs)
     this.#owner.confirmed(question.watches, question.askedAt)
-    this.askSoon(this.#isWantedAgain ? 0 : Math.max(0, CONFIRM_EVERY_MS - tookMs))
+    const everyMs = Math.min(CONFIRM_EVERY_MS_MAX, Math.max(CONFIRM_EVERY_MS, decodeMirrorPace(body) ?? 0))
+    this.askSoon(this.#isWantedAgain ? 0 : Math.max(0, everyMs - tookMs))
   }
 
   #refused({ connection }: Priest, { code, message }: Extract<CitizenReply, { type: 'error' }>): void {

@@ -10,6 +10,7 @@ import {
   type Topic,
   WATCH_VERSION,
 } from '@paxon/wire'
+import type { Answer } from '../calls/call.js'
 import { Patience } from '../connection/frozen-priest-probe.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from '../connection/priest-connection.js'
 import { PriestSearch, type SearchOptions } from '../connection/priest-search.js'
@@ -60,6 +61,12 @@ export class WatchFeed implements PriestConnectionOwner {
   readonly #followed = new NumberMap<Followed>()
   readonly #ids = new Map<Follower, number>()
   #lastId = 0
+  /** The question of {@link inquire} that is under way. */
+  #inquiry: {
+    readonly id: number
+    readonly request: CitizenRequest
+    readonly settle: (answer: Answer | null) => void
+  } | null = null
   #connection: PriestConnection | null = null
   #welcome: Welcome | null = null
   /** A connection that only finds out whether another priest hears a president. */
@@ -119,6 +126,27 @@ export class WatchFeed implements PriestConnectionOwner {
     this.#stopIdle = this.#options.clock.after(WATCH_IDLE_MS, () => this.#end())
   }
 
+  /**
+   * Asks a linearizable question over this connection, or over the next one if that is being made.
+   * @returns null if nothing is watched, or there is no answer within `left` ms
+   */
+  inquire(body: Uint8Array, left: number): Promise<Answer | null> {
+    const { clock, lastSeen } = this.#options
+    return new Promise((resolve) => {
+      if (this.#followed.size === 0 || this.#isClosed || this.#inquiry !== null) return resolve(null)
+      const settle = (answer: Answer | null) => {
+        stopTimer()
+        this.#inquiry = null
+        resolve(answer)
+      }
+      const stopTimer = clock.after(left, () => settle(null))
+      const [id, seen] = [++this.#lastId, lastSeen.decree]
+      const request = { type: 'inquiry', id, level: 'linearizable', seen, hasSeen: true, left, body } as const
+      this.#inquiry = { id, request, settle }
+      if (this.#welcome !== null) this.#connection?.send([request])
+    })
+  }
+
   close(): void {
     this.#isClosed = true
     this.#end()
@@ -158,6 +186,7 @@ export class WatchFeed implements PriestConnectionOwner {
       this.#followed.set(id, { follower, askedAt: this.#since })
       requests.push(this.#request(id, follower))
     }
+    if (this.#inquiry !== null) requests.push(this.#inquiry.request)
     for (let i = 0; i < requests.length; i += REQUESTS_PER_FRAME)
       connection.send(requests.slice(i, i + REQUESTS_PER_FRAME))
     this.#alarm.setBy(this.#since + this.#options.times.watchSilenceMs)
@@ -254,7 +283,12 @@ export class WatchFeed implements PriestConnectionOwner {
         else followed.follower.state(reply.decree, reply.body, this.#welcome?.name ?? '')
         return
       }
+      case 'answer':
+        if (reply.id !== this.#inquiry?.id || reply.parliament !== connection.parliament) return
+        this.#saw(connection, reply.decree)
+        return this.#inquiry.settle(reply)
       case 'error': {
+        if (reply.id === this.#inquiry?.id) return this.#inquiry.settle(null)
         const followed = this.#followed.get(reply.id)
         if (followed === undefined) return
         const error = new ParliamentError(reply.code, reply.message, 'none')
@@ -310,6 +344,7 @@ export class WatchFeed implements PriestConnectionOwner {
 
   /** The calls may have found the other parliament, while a priest of the old one hangs on the connection here. */
   #replaced(why: ParliamentError): void {
+    this.#inquiry?.settle(null)
     for (const { follower } of this.#followed.values()) follower.startOver()
     if (this.#connection !== null) this.#next(this.#connection, why)
   }
@@ -354,6 +389,7 @@ export class WatchFeed implements PriestConnectionOwner {
   #end(): void {
     this.#stopScouting()
     this.#search.stop()
+    this.#inquiry?.settle(null)
     this.#confirmations.stop()
     this.#stopIdle?.()
     this.#stopIdle = null

@@ -90,7 +90,7 @@ export class AuthenticatedNetwork implements Network {
 
   private protect(name: DoorName, door: Door): Door {
     const { keyring } = this
-    const rateLimit = new ConnectionRateLimit(this.options.clock)
+    const rateLimit = new ConnectionRateLimit(this.options.clock, door.maxConnections)
     const admits = (address: string) => rateLimit.admit(address) && door.admits?.(address) !== false
     const onRejected = ({ remote }: Connection, reason: CloseReason) => this.report({ door: name, remote, ...reason })
     if (keyring !== null) {

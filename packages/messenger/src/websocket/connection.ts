@@ -75,6 +75,11 @@ export class WebSocketConnection implements Connection {
     return this.socket.bytesRead
   }
 
+  /** How much of the next frame has arrived. What was read together with the end of the last one is not counted. */
+  get arrivingBytes(): number {
+    return this.socket.bytesRead - this.completeTo
+  }
+
   send(parts: FrameParts): boolean {
     if (this.webSocket.readyState !== WebSocket.OPEN) return true
     const length = bytesOf(parts)
@@ -111,7 +116,7 @@ export class WebSocketConnection implements Connection {
 
   /** Called at intervals. Ends the connection if a frame that had begun before the last call is still not complete. */
   endUnfinished(): void {
-    const isUnfinished = this.socket.bytesRead > this.completeTo
+    const isUnfinished = this.arrivingBytes > 0
     if (isUnfinished && this.wasUnfinished) this.terminate()
     this.wasUnfinished = isUnfinished
   }

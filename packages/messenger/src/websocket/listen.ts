@@ -18,6 +18,7 @@ import {
 } from '../network.js'
 import { REQUIRES_TLS } from '../tls/option-types.js'
 import { acceptTls } from '../tls/server.js'
+import { ArrivingFrames } from './arriving-frames.js'
 import { WebSocketConnection } from './connection.js'
 import { hasRoomFor, pathOf, requestClassFor, serveHttp } from './http-exchange.js'
 import type { WebSocketSettings } from './options.js'
@@ -29,7 +30,7 @@ import type { WebSocketSettings } from './options.js'
 const HEADER_BYTES_MAX = 64 * 1024
 /**
  * Sockets without a WebSocket: unfinished requests, GET requests, and rejected ones. With one more, the oldest is
- * closed. All clients that a priest may have can connect at once.
+ * closed.
  */
 export const SPARE_SOCKETS = 1_024
 
@@ -52,6 +53,9 @@ export function listenForWebSockets(
 ): void {
   const doors = new Map<string, OpenDoor>()
   const spareSockets = new Set<Duplex>()
+  const { socketsMax = Number.POSITIVE_INFINITY } = options
+  let sockets = 0
+  const arriving = new ArrivingFrames(settings.arrivingBytesMax)
   // Twice as many, because a socket that was closed may still count for a moment.
   let maxConnections = 2 * SPARE_SOCKETS
   for (const name of DOOR_NAMES) {
@@ -72,7 +76,7 @@ export function listenForWebSockets(
   const { http } = options
   const serve = http && serveHttp(server, http, settings.allowOrigins, (socket) => spareSockets.delete(socket))
   const tls = options.tls && acceptTls(server, options.tls, settings.requestTimeoutMs, onSecured)
-  server.on('connection', onSocket)
+  server.on('connection', onAccepted)
   server.on('request', onRequest)
   server.on('upgrade', onUpgrade)
   server.once('error', onListenError)
@@ -112,12 +116,22 @@ export function listenForWebSockets(
     }
   }
 
+  function onAccepted(socket: Socket): void {
+    sockets += 1
+    socket.once('close', () => {
+      sockets -= 1
+    })
+    onSocket(socket)
+  }
+
   /** A client that connects and sends nothing has to make room when others come. */
   function onSocket(socket: Socket): void {
     spareSockets.add(socket)
     socket.once('close', () => spareSockets.delete(socket))
-    const [oldest] = spareSockets
-    if (spareSockets.size > SPARE_SOCKETS) oldest?.destroy()
+    if (spareSockets.size <= SPARE_SOCKETS && sockets <= socketsMax) return
+    const [oldest = socket] = spareSockets
+    spareSockets.delete(oldest)
+    oldest.destroy()
   }
 
   function onSecured(socket: Socket, secured: Socket): void {
@@ -158,10 +172,11 @@ export function listenForWebSockets(
     else open.server.handleUpgrade(request, socket, head, (webSocket) => accept(open, webSocket, request))
   }
 
-  function accept({ door, connections }: OpenDoor, webSocket: WebSocket, request: IncomingMessage): void {
+  function accept({ name, door, connections }: OpenDoor, webSocket: WebSocket, request: IncomingMessage): void {
     // Registered before the connection's own handler, so that its owner already finds the place free when it is told.
     webSocket.once('close', () => {
       connections.delete(connection)
+      arriving.forget(connection)
       door.onEnded?.(connection)
     })
     const { socket } = request
@@ -176,6 +191,7 @@ export function listenForWebSockets(
       nonceOf(request),
     )
     connections.add(connection)
+    if (name === 'citizen') socket.on('data', () => arriving.count(connection))
     door.onConnection(connection)
   }
 }

@@ -21,6 +21,11 @@ export interface WebSocketSettings {
    * Default: 60,000.
    */
   readonly frameTimeoutMs: number
+  /**
+   * With more bytes of unfinished frames of all citizens, those who began theirs first are disconnected. Default:
+   * 256 MiB.
+   */
+  readonly arrivingBytesMax: number
 }
 
 export const DEFAULT_SETTINGS: WebSocketSettings = {
@@ -28,6 +33,7 @@ export const DEFAULT_SETTINGS: WebSocketSettings = {
   highWaterBytes: 1024 * 1024,
   requestTimeoutMs: 5_000,
   frameTimeoutMs: 60_000,
+  arrivingBytesMax: 256 * 1024 * 1024,
 }
 
 export interface DialledUrl {

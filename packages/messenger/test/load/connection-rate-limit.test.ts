@@ -36,6 +36,10 @@ test.each([
   }
 })
 
+test('a door with more places accepts a larger burst, so that all its clients can come from one host', () => {
+  expect(admitted(new ConnectionRateLimit(new ManualClock(), 10_240), 20_000, one)).toBe(15_360)
+})
+
 test('a pause, however long, allows no larger burst than at the beginning', () => {
   const clock = new ManualClock()
   const limit = new ConnectionRateLimit(clock)

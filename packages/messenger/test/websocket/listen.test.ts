@@ -1,6 +1,7 @@
+import { once } from 'node:events'
 import { connect, Server } from 'node:net'
-import { openPort, type Port, type PortOptions, reach } from '../../../../testing/messenger/port.js'
-import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
+import { dial, openPort, type Port, type PortOptions, reach } from '../../../../testing/messenger/port.js'
+import { clientFrame, RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
 import { type DoorName, POST_BYTES_MAX, WebSocketNetwork } from '../../src/index.js'
 
 const network = new WebSocketNetwork()
@@ -20,6 +21,34 @@ async function statusOf(path: string, headers: Record<string, string>): Promise<
 }
 
 const SWITCHED = 'HTTP/1.1 101 Switching Protocols'
+
+test('with few descriptors, a socket that has said nothing makes room for a peer', async () => {
+  await open({ socketsMax: 2 })
+  const url = `ws://127.0.0.1:${port.listener.port}`
+  const citizen = await reach(network, url, { door: 'citizen' })
+  const mute = new RawClient(port.listener.port)
+  await once(mute.socket, 'connect')
+  await reach(network, url)
+  await mute.untilEnd()
+  expect(await dial(network, url)).toMatchObject({ kind: 'unreachable' })
+  expect(citizen.closes).toEqual([])
+})
+
+test('when the unfinished frames of all citizens take too much, the one that began first is disconnected', async () => {
+  await open({}, new WebSocketNetwork({ arrivingBytesMax: 150 }))
+  const frame = clientFrame(2, 'x'.repeat(100))
+  const clients = [new RawClient(port.listener.port), new RawClient(port.listener.port)] as const
+  for (const client of clients) {
+    await client.upgrade('/citizen')
+    client.send(frame.subarray(0, -1))
+    // The port has read those bytes by the time that it answers a later request.
+    await statusOf('/peer', {})
+  }
+  await clients[0].untilEnd()
+  clients[1].send(Buffer.concat([frame.subarray(-1), frame, frame]))
+  expect(await port.accepted.citizen[1]?.receives(3)).toHaveLength(3)
+  clients[1].socket.destroy()
+})
 
 describe('a browser', () => {
   const HOME = { Origin: 'https://parliament.test' }

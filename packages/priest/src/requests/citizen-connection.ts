@@ -24,7 +24,7 @@ export interface CitizenHandlers {
   /** The connection was closed because of what the citizen sent. */
   onFault(remote: string, reason: CloseReason): void
   /** A reply waits to be flushed. @param isFirst no other one of this connection does */
-  onReply(connection: CitizenConnection, isFirst: boolean): void
+  onReply(connection: CitizenConnection, isFirst: boolean, bytes: number): void
 }
 
 /** The connection of one citizen: first a hello, then requests. The replies of a turn leave in one frame as a rule. */
@@ -82,8 +82,9 @@ export class CitizenConnection implements Requester, Watcher {
     if (this.gone) return
     if (reply.type === 'error') this.handlers.onRefused(reply.code)
     this.replies.push(reply)
-    this.bytes += replyBytes(reply)
-    this.handlers.onReply(this, this.replies.length === 1)
+    const bytes = replyBytes(reply)
+    this.bytes += bytes
+    this.handlers.onReply(this, this.replies.length === 1, bytes)
   }
 
   /** @returns by how much {@link bufferedBytes} has grown */

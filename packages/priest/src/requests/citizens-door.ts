@@ -15,7 +15,14 @@ import type { Carrier } from '../carrier.js'
 import type { LastDecrees } from '../law/last-decrees.js'
 import type { Refusal } from '../logging/fault-log.js'
 import type { Counts } from '../metrics/counts.js'
-import { ALL_REPLIES_BYTES_MAX, OPEN_REQUESTS_MAX, repliesUnread, tooManyOpen } from '../request-limits.js'
+import {
+  ALL_REPLIES_BYTES_MAX,
+  OPEN_REQUESTS_MAX,
+  repliesUnread,
+  TURN_BYTES_MAX,
+  TURN_MS_MAX,
+  tooManyOpen,
+} from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
 import type { Rights } from '../rights/rights.js'
@@ -28,12 +35,12 @@ import { decodeForwarded, ForwardingPriest, type Life } from './forwarding.js'
 import { pendingRequest, type RequestMessage } from './request.js'
 import type { RequestTable } from './request-table.js'
 
-/** The most citizens connected to one priest; further connections are refused. */
-const CITIZENS_MAX = 1_024
 /**
  * The most priests whose forwarded requests are answered. For one more, the first that waits for nothing is forgotten.
  */
 const PRIESTS_MAX = 64
+/** At so many connections in each ms, on average, the door looks for unread bytes that no reply has caused. */
+const LOOKS_PER_MS = 10
 
 /** The parts of a member that serve citizens. */
 export interface Served {
@@ -46,6 +53,8 @@ export interface Served {
 
 export interface DoorOptions {
   readonly me: Name
+  /** Further connections are refused. */
+  readonly maxConnections: number
   readonly times: Times
   readonly clock: Clock
   readonly carrier: Carrier
@@ -79,13 +88,16 @@ export const carrierOver = (messenger: () => Carrier | null): Carrier => ({
  */
 export class CitizensDoor implements Door {
   readonly maxFrameBytes = CITIZEN_FRAME_BYTES_MAX
-  readonly maxConnections = CITIZENS_MAX
+  readonly maxConnections: number
   private readonly options: DoorOptions
   private readonly citizens = new Set<CitizenConnection>()
   /** Those with replies to send, in the order in which they got their first. */
   private readonly answered: CitizenConnection[] = []
+  /** The bytes of all replies since `answered` was last empty. */
+  private answeredBytes = 0
   private readonly priests = new Map<Name, ForwardingPriest>()
   private present = true
+  private lookedAt = Number.NEGATIVE_INFINITY
   /** An upper bound of the bytes of replies that the network has not taken. `disconnectSlowest` makes it exact. */
   private unreadBytes = 0
   /** The status as it was first asked for in this turn. Everybody who asks in the same turn gets this one. */
@@ -93,6 +105,7 @@ export class CitizensDoor implements Door {
 
   constructor(options: DoorOptions) {
     this.options = options
+    this.maxConnections = options.maxConnections
     options.access.onChange(() => this.closeChanged())
   }
 
@@ -135,7 +148,8 @@ export class CitizensDoor implements Door {
         this.options.counts.refused[code] += 1
       },
       onFault: this.options.onFault,
-      onReply: (to, isFirst) => {
+      onReply: (to, isFirst, bytes) => {
+        this.answeredBytes += bytes
         if (isFirst) this.answered.push(to)
         this.options.onReply()
       },
@@ -202,10 +216,14 @@ export class CitizensDoor implements Door {
     return priest
   }
 
-  /**
-   * Called regularly. Slow citizens that each stay within their own limit may be too many together: the slowest are
-   * disconnected.
-   */
+  /** Called regularly. The more citizens there are, the more rarely all of them are looked at. */
+  tick(now: number): void {
+    if (now - this.lookedAt < this.citizens.size / LOOKS_PER_MS) return
+    this.lookedAt = now
+    this.disconnectSlowest()
+  }
+
+  /** Slow citizens that each stay within their own limit may be too many together: the slowest are disconnected. */
   disconnectSlowest(): void {
     this.unreadBytes = 0
     for (const citizen of this.citizens) this.unreadBytes += citizen.bufferedBytes
@@ -227,14 +245,27 @@ export class CitizensDoor implements Door {
   /**
    * Sends the replies of this turn to the citizens connected here. Whoever waits for a lock hears of it before the last
    * holder is answered, so its next write does not wait for that holder's.
+   *
+   * Writing to thousands of sockets takes long enough to delay heartbeats, so the rest waits for the next turn when the
+   * time of this one is over. That is not done where the replies take much memory.
    */
   flush(): void {
     this.status = null
-    for (const citizen of this.answered.splice(0)) {
+    const { answered } = this
+    if (answered.length === 0) return
+    const { clock, onReply } = this.options
+    const until = this.answeredBytes > TURN_BYTES_MAX ? Number.POSITIVE_INFINITY : clock.now() + TURN_MS_MAX
+    let count = 0
+    for (const citizen of answered) {
+      if (count > 0 && clock.now() > until) break
+      count += 1
       this.unreadBytes += citizen.flush()
       // One large change is copied for each citizen that watches it.
       if (this.unreadBytes > ALL_REPLIES_BYTES_MAX) this.disconnectSlowest()
     }
+    answered.splice(0, count)
+    if (answered.length > 0) onReply()
+    else this.answeredBytes = 0
   }
 
   /** Gives the replies of this turn for other priests' citizens to the messenger. */

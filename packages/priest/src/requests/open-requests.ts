@@ -9,6 +9,7 @@ import { type RequestLimits, TurnBudget } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { Store } from '../store/store.js'
+import type { Watches } from '../store/watches.js'
 import type { Life } from './forwarding.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
 import { type CitizenKey, citizenOf } from './request-queue.js'
@@ -23,6 +24,7 @@ export interface RequestOptions {
   readonly times: Times
   readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'>
   readonly store: Pick<Store, 'levelOf' | 'effectOf' | 'needsPreparing' | 'prepare' | 'copies'> | null
+  readonly watches: Pick<Watches, 'watchers' | 'standingOf' | 'pace'> | null
   readonly clock: Clock
   readonly time: ParliamentTime
   readonly carrier: Carrier & { isConnected(name: Name): boolean }

@@ -1,7 +1,9 @@
 import type { Answered, Unanswered } from '@paxon/law'
+import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
-import { encodeRollAnswer } from '@paxon/wire'
+import { encodeMirrorPace, encodeRollAnswer } from '@paxon/wire'
 import { repliesUnread, tooLate } from '../request-limits.js'
+import { isEmptyQuestion } from '../rights/rules.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import {
   becomesDecree,
@@ -15,6 +17,10 @@ import {
 } from './request.js'
 import { RequestQueue } from './request-queue.js'
 
+/** With so many watchers, the reads of their mirrors are gathered for this time, ms, and share one round. */
+const GATHERING_WATCHERS_MIN = 16
+const GATHERING_MS = 50
+
 /**
  * The requests that are answered from the law without a decree.
  *
@@ -22,6 +28,8 @@ import { RequestQueue } from './request-queue.js'
  *   core calls `confirmed`, and they are answered as soon as the law has applied every decree up to there.
  * - Inquiries of level `local` and `at-least` are answered by any priest, the latter once its law has got far enough.
  * - An inquiry that names an earlier state is answered by the priest that keeps a copy of that state.
+ * - The linearizable inquiry that keeps a mirror in touch is answered by the priest that serves the mirror, as of the
+ *   decree that the president has named, and after all changes up to there.
  */
 export class Reads {
   /** Linearizable inquiries that wait for a president. */
@@ -32,16 +40,49 @@ export class Reads {
   readonly waitingForLaw = new RequestQueue('as they came')
   /** Inquiries that could be answered, and wait for a turn that has made fewer answers. */
   readonly postponed = new RequestQueue('as they came')
+  /** Inquiries of mirrors that join `queue` together when the timer fires. */
+  readonly gathered = new RequestQueue('as they came')
+  readonly gatheringTimer: SharedTimer
   private readonly options: RequestOptions
   private readonly open: OpenRequests
 
   constructor(options: RequestOptions, open: OpenRequests) {
     this.options = options
     this.open = open
+    this.gatheringTimer = new SharedTimer(options.clock, () => this.releaseGathered())
   }
 
   get bytes(): number {
-    return this.queue.bytes + this.local.bytes + this.waitingForLaw.bytes + this.postponed.bytes
+    return this.queue.bytes + this.local.bytes + this.waitingForLaw.bytes + this.postponed.bytes + this.gathered.bytes
+  }
+
+  /** Whether it is the inquiry by which a citizen that watches here finds out that its mirrors lack nothing. */
+  isOfMirror({ message: asked, requester }: PendingRequest): boolean {
+    if (asked.type !== 'inquiry' || asked.level !== 'linearizable' || asked.copy !== undefined) return false
+    const standing = isEmptyQuestion(asked.body) ? this.options.watches?.standingOf(requester) : undefined
+    return standing === 'served' || standing === 'owed'
+  }
+
+  /** @returns whether the inquiry waits for those of other mirrors */
+  gathers(request: PendingRequest): boolean {
+    if ((this.options.watches?.watchers ?? 0) < GATHERING_WATCHERS_MIN || !this.isOfMirror(request)) return false
+    this.gather(request)
+    return true
+  }
+
+  private gather(request: PendingRequest): void {
+    this.gathered.push(request)
+    this.gatheringTimer.setBy(this.options.clock.now() + GATHERING_MS)
+  }
+
+  private releaseGathered(): void {
+    const { clock, loop, me } = this.options
+    const now = clock.now()
+    for (const request of this.gathered.remove()) {
+      if (this.open.isOver(request, now)) this.open.fail(request, tooLate(me))
+      else this.queue.push(request)
+    }
+    loop.schedule()
   }
 
   /** Called at the end of each turn: answers what needs no president. */
@@ -109,6 +150,12 @@ export class Reads {
     if (asked.type === 'roll') {
       if (asked.preside !== undefined) options.loop.post({ type: 'Preside', name: asked.preside })
       return open.answer(request, law.number, encodeRollAnswer(options.roll()))
+    }
+    if (this.isOfMirror(request)) {
+      // The answer would overtake the state that stands for the missing changes, so the inquiry begins again.
+      if (options.watches?.standingOf(request.requester) === 'owed') return this.gather(request)
+      const paceMs = options.watches?.pace(request.requester) ?? null
+      if (paceMs !== null) return open.answer(request, law.number, encodeMirrorPace(paceMs))
     }
     if (this.postpones(request)) return
     const answer = open.turn.timed(() => law.inquire(asked.body, request.owner))

@@ -59,6 +59,7 @@ export class RequestTable {
     request.bytes += request.effect?.bytes ?? 0
     const refusal = this.refusalOf(request, this.open.add(request))
     if (refusal !== null) return this.open.fail(request, refusal)
+    if (this.reads.gathers(request)) return
     this.open.deadlines.setBy(request.deadline)
     const state = earlierStateOf(asked)
     if (state?.by === me) return this.reads.answer(request, 0)
@@ -76,7 +77,7 @@ export class RequestTable {
       (asked.type === 'inquiry' ? reads.postponed.length : 0) +
       (isLocalInquiry(asked)
         ? reads.local.length + reads.waitingForLaw.length
-        : writes.queue.length + reads.queue.length)
+        : writes.queue.length + reads.queue.length + reads.gathered.length)
     const isFull = waiting >= limits.waitingMax || reads.bytes + writes.queue.bytes >= limits.waitingBytesMax
     return (
       bodyTooLarge(request) ??
@@ -121,6 +122,7 @@ export class RequestTable {
     reads.answerOwn()
     open.turn.renew()
     if (reads.bytes + writes.queue.bytes === 0) return open.checkWithEmptyQueues()
+    if (reads.queue.length + writes.queue.length === 0) return
     const president = core.presidentName
     if (core.presides) {
       if (reads.queue.length > 0) reads.askForConfirmation()
@@ -179,6 +181,7 @@ export class RequestTable {
     if (request === undefined || request.forwardedTo !== from) return
     this.open.untag(request)
     if (reply.type === 'error' && reply.code === 'NO_PRESIDENT') return this.enqueue(request)
+    if (reply.type === 'answer' && this.reads.isOfMirror(request)) return this.reads.answer(request, reply.decree)
     if (reply.type === 'answer' && becomesDecree(request.message)) this.writes.passed(request)
     this.open.reply(request, { ...reply, id: request.message.id })
   }
@@ -258,6 +261,7 @@ export class RequestTable {
   halt(): void {
     this.open.deadlines.stop()
     this.writes.batchTimer.stop()
+    this.reads.gatheringTimer.stop()
   }
 
   /** This priest leaves. What was proposed or forwarded may still pass; nothing comes of the other requests. */
@@ -265,7 +269,7 @@ export class RequestTable {
     const { reads, writes, open } = this
     this.halt()
     const leaves = `${this.options.me} leaves`
-    for (const queue of [writes.queue, reads.queue, reads.local, reads.postponed, reads.waitingForLaw])
+    for (const queue of [writes.queue, reads.queue, reads.local, reads.postponed, reads.waitingForLaw, reads.gathered])
       for (const request of queue.remove())
         open.fail(request, new ParliamentError('NO_PRESIDENT', `${leaves}; nothing was proposed`))
     for (const request of open.byTag.values()) {

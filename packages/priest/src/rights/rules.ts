@@ -86,7 +86,7 @@ export function statusFor(rights: Rights, status: PriestStatus): PriestStatus {
 
 const onlyShared = (what: string): string => `may not ${what}: that needs the secret of the parliament itself`
 
-const isEmptyQuestion = (body: Uint8Array): boolean =>
+export const isEmptyQuestion = (body: Uint8Array): boolean =>
   body.length === EMPTY_QUESTION.length && body.every((byte, at) => byte === EMPTY_QUESTION[at])
 
 /** @param read as the law itself reads the body. Another parser might take the other of two fields with one name */

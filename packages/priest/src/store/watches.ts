@@ -53,6 +53,9 @@ export const SEEN_MS = 5_000
 /** The same while so much changes that their place would soon not be known any more, ms. */
 const SEEN_MS_MIN = 1_000
 const SEEN_BYTES = 4 * 1024 * 1024
+/** With more watchers, their mirrors are asked to leave so many ms between their reads. */
+const CROWD = 1_024
+const PACE_MS = 3_000
 /** After the last watch has ended, changes are noted for so long, ms, since its citizen may come back. */
 const UNWATCHED_MS = 60_000
 
@@ -85,6 +88,9 @@ export class Watches {
   private readonly lost = new Set<Watch>()
   private seenAt = 0
   private addedWhenSeen = 0
+  /** The decree of the last `seen`, and those of a crowd whose mirrors were answered since then. */
+  private seenDecree = 0
+  private readonly paced = new Set<object>()
   /** When there was a watch last. */
   private watchedAt = 0
 
@@ -106,6 +112,27 @@ export class Watches {
   /** The memory that watches and their changes take. */
   get bytes(): number {
     return this.watchBytes + this.recent.bytes
+  }
+
+  /** How many citizens watch. */
+  get watchers(): number {
+    return this.byWatcher.size
+  }
+
+  /** `owed`: a watch of this citizen lacks changes that the law has applied, until it gets the state. */
+  standingOf(citizen: object): 'no watcher' | 'served' | 'owed' {
+    const byCitizen: ReadonlyMap<object, ReadonlyMap<number, Watch>> = this.byWatcher
+    const own = byCitizen.get(citizen)
+    if (own === undefined) return 'no watcher'
+    if (this.lost.size > 0) for (const { phase } of own.values()) if (phase === 'lost') return 'owed'
+    return 'served'
+  }
+
+  /** A mirror of this citizen is being answered. @returns after how many ms it should ask again; null for as usual */
+  pace(citizen: object): number | null {
+    if (this.watchers <= CROWD) return null
+    this.paced.add(citizen)
+    return PACE_MS
   }
 
   watch(watcher: Watcher, request: WatchRequest): void {
@@ -153,6 +180,7 @@ export class Watches {
   watcherGone(watcher: Watcher): void {
     for (const watch of this.byWatcher.get(watcher)?.values() ?? []) this.forget(watch)
     this.byWatcher.delete(watcher)
+    this.paced.delete(watcher)
   }
 
   /** The law has applied this decree, and its outcome may be told to citizens. */
@@ -241,8 +269,12 @@ export class Watches {
     this.seenAt = now
     this.addedWhenSeen = this.recent.added
     const behind = new Set([...this.lost].map(({ watcher }) => watcher))
+    // While no decree passes, it would tell those nothing that the answers to their mirrors have not.
+    if (keeper.number !== this.seenDecree) this.paced.clear()
     for (const watcher of this.byWatcher.keys())
-      if (!behind.has(watcher)) watcher.push({ type: 'seen', decree: keeper.number })
+      if (!behind.has(watcher) && !this.paced.has(watcher)) watcher.push({ type: 'seen', decree: keeper.number })
+    this.seenDecree = keeper.number
+    this.paced.clear()
   }
 
   /** This priest leaves, or opens its ledger again. */

@@ -52,7 +52,7 @@ class SlowCitizen implements Connection {
 }
 
 /** The door of alpha before a request table that replies to nothing. */
-function openDoor(status?: () => PriestStatus) {
+function openDoor(status?: () => PriestStatus, clock = new ManualClock()) {
   const replies: CitizenReply[] = []
   const requesters: Requester[] = []
   const carried: Uint8Array[] = []
@@ -62,9 +62,10 @@ function openDoor(status?: () => PriestStatus) {
     submit: (request: PendingRequest) => requesters.push(request.requester),
   }
   const door = new CitizensDoor({
+    maxConnections: 1_024,
     times: timesFor(300),
     me: nameOf('alpha'),
-    clock: new ManualClock(),
+    clock,
     carrier: { forward: (_, bytes) => carried.push(bytes), bufferedBytes: () => 0 },
     parliament: () => '0'.repeat(32),
     citizensUrls: () => new Map(),
@@ -201,6 +202,24 @@ test('when all citizens together have 128 MiB of unread replies, those with the 
   for (const [i, citizen] of citizens.entries()) citizen.bufferedBytes = i < 50 ? 1.4 * MIB : 7 * MIB
   door.disconnectSlowest()
   expect(citizens.filter(({ closed }) => closed === CLOSE.OVERLOADED)).toEqual(citizens.slice(50, 52))
+})
+
+test('replies to very many citizens leave in several turns, so that heartbeats get through', () => {
+  const clock = new ManualClock()
+  const { door } = openDoor(undefined, clock)
+  const served = new Set<SlowCitizen>()
+  for (const citizen of Array.from({ length: 20 }, () => new SlowCitizen())) {
+    citizen.send = () => {
+      clock.advance(1)
+      return served.add(citizen).size > 0
+    }
+    door.onConnection(citizen)
+    citizen.onFrame(HELLO)
+  }
+  door.flush()
+  expect(served.size).toBe(11)
+  door.flush()
+  expect(served.size).toBe(20)
 })
 
 test('they are disconnected while replies are sent, so that these never take more', () => {

@@ -19,6 +19,7 @@ import { pendingRequest, type RequestMessage } from '../../src/requests/request.
 import { RequestTable } from '../../src/requests/request-table.js'
 import { timesFor } from '../../src/scaled-timeouts.js'
 import { KeptCopies } from '../../src/store/kept-copies.js'
+import type { Watches } from '../../src/store/watches.js'
 
 export const BETA = nameOf('beta')
 export const GAMMA = nameOf('gamma')
@@ -62,6 +63,14 @@ export class Bench {
     petitionRoomBytes: 4 * 1024 * 1024,
     refusesForDiskSpace: false,
   }
+  readonly watches = {
+    watchers: 0,
+    pace: () => null,
+    standing: 'no watcher' as ReturnType<Watches['standingOf']>,
+    standingOf() {
+      return this.standing
+    },
+  }
   connected = true
   buffered = 0
   isSyncing = false
@@ -91,6 +100,7 @@ export class Bench {
         prepare: () => this.hasSwept,
         copies: this.copies,
       },
+      watches: this.watches,
       lawName: 'key-value',
       onLawThrew: () => {},
       clock: this.clock,
