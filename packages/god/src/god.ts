@@ -222,6 +222,16 @@ export class God {
     this.tls.set(certificates)
   }
 
+  /** @internal What a logger prints. Its fields have secrets and keys. */
+  toJSON(): object {
+    return { port: this.port }
+  }
+
+  /** @internal The same for `console.log`. */
+  [Symbol.for('nodejs.util.inspect.custom')](): object {
+    return this.toJSON()
+  }
+
   /** The port that god listens on. */
   get port(): number {
     return this.listening?.port ?? this.options.port

@@ -368,6 +368,16 @@ export class Priest {
     this.tls.set(certificates)
   }
 
+  /** @internal What a logger prints. Its fields have secrets and keys. */
+  toJSON(): object {
+    return { name: this.name }
+  }
+
+  /** @internal The same for `console.log`. */
+  [Symbol.for('nodejs.util.inspect.custom')](): object {
+    return this.toJSON()
+  }
+
   /** What `parliament status` shows of this priest; docs/COMMANDS.md explains the fields. */
   status(): PriestStatus {
     return statusOf({

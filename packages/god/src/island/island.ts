@@ -193,6 +193,16 @@ export class Island {
     return this.options.site === undefined ? null : `${this.origin}/#token=${this.token}`
   }
 
+  /** @internal What a logger prints. Its fields have secrets and keys. */
+  toJSON(): object {
+    return { dir: this.dir }
+  }
+
+  /** @internal The same for `console.log`. */
+  [Symbol.for('nodejs.util.inspect.custom')](): object {
+    return this.toJSON()
+  }
+
   /** As {@link God.setSecrets}. The priests read their files themselves. */
   setSecrets(secrets: GodSecrets): void {
     this.god.setSecrets(secrets)
