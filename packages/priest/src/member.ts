@@ -399,6 +399,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onNotice(notice: Notice): void {
+    // At the end of the turn, the warning would stand behind the news that settles it.
+    if (notice.event === 'readmitted') this.lostLedgerLog.check(true)
     logNotice(this.options.log, notice)
     if (notice.event === 'presides')
       this.time.presides(this.lawKeeper.time, [

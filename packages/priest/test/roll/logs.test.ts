@@ -1,5 +1,6 @@
 import type { Host } from '../../../../testing/priest/host.js'
 import { logged, RollIsland } from '../../../../testing/priest/roll-island.js'
+import { Member } from '../../src/member.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)
@@ -60,8 +61,12 @@ test.each([
   citizen.close()
 })
 
-test('a priest with a seat that has lost its ledger warns of that once', async () => {
+afterEach(() => jest.restoreAllMocks())
+
+test.each(['idle', 'busy'])('a priest that has lost its ledger warns once, before its vote is back: %s', async (is) => {
   const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+  // Under load it gets the vote before it has quite caught up.
+  if (is === 'busy') jest.spyOn(Member.prototype, 'isCatchingUp', 'get').mockReturnValue(true)
   const gamma = island.host('gamma')
   gamma.kill()
   gamma.wipe()
@@ -69,6 +74,8 @@ test('a priest with a seat that has lost its ledger warns of that once', async (
   await island.start(['gamma'])
   await island.until(() => gamma.status.state === 'legislator')
   expect(alarmsOf(gamma)).toMatchObject([{ event: 'learner', level: 'warn' }])
+  const told = gamma.lines.filter(({ event, level }) => level === 'warn' || event === 'readmitted')
+  expect(told.map(({ event }) => event)).toEqual(['learner', 'readmitted'])
 })
 
 test.each([
