@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import type { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
@@ -54,6 +55,42 @@ test('a holder that has lost its lock notes nothing, and reports no success', as
   const lost = ada.runOnce('job', ({ token }) => bob.freeLock('job', { token }).then(() => 'ada'))
   expect(await end(lost)).toMatchObject({ code: 'LEASE_ENDED', outcome: 'unknown' })
   expect(await end(bob.runOnce('job', () => 'bob'))).toEqual({ ran: true, result: 'bob' })
+})
+
+test('work that returns because its signal has aborted is not noted, although the law still counts its lock', async () => {
+  const { island, end, ada, bob } = await setUp()
+  const cutShort = ada.runOnce('job', async ({ signal }) => {
+    for (const name of NAMES) island.hub.cut('ada', name)
+    await once(signal, 'abort')
+    for (const name of NAMES) island.hub.mend('ada', name)
+    return 'half'
+  })
+  expect(await end(cutShort)).toMatchObject({ code: 'LEASE_ENDED', outcome: 'unknown' })
+  expect(await end(bob.runOnce('job', () => 'whole'))).toEqual({ ran: true, result: 'whole' })
+})
+
+test('work is noted although its caller has aborted meanwhile', async () => {
+  const { end, ada, bob } = await setUp()
+  const caller = new AbortController()
+  expect(await end(ada.runOnce('job', () => caller.abort(), { signal: caller.signal }))).toEqual({ ran: true })
+  expect(await end(bob.runOnce('job', () => 'again'))).toEqual({ ran: false })
+})
+
+test('work that has run and cannot be noted has an unknown outcome', async () => {
+  const { island, end, ada } = await setUp()
+  const work = async () => {
+    for (const name of NAMES) island.host(name).kill()
+    await new Promise<void>((resolve) => island.clock.after(100, resolve))
+  }
+  const error = await end(ada.runOnce('job', work, { deadlineMs: 1_000 }))
+  expect(error).toMatchObject({ outcome: 'unknown', message: expect.stringMatching(/"job" has run/) })
+})
+
+test('the reservation outlasts work that takes longer than it is remembered', async () => {
+  const { island, end, ada } = await setUp()
+  void ada.runOnce('job', () => new Promise(() => {}), { rememberMs: 1_000 })
+  await island.pass(3_000)
+  expect(await end(ada.get('once/job'))).toMatchObject({ value: expect.any(String) })
 })
 
 test.each([
