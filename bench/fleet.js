@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { parseArgs } from 'node:util'
+import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { signal } from '../testing/processes/machine.js'
 import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
 import { startProduct } from './product.js'
@@ -77,7 +77,8 @@ async function measure(product, fleet, victim, row) {
   }
 
   // With the president first, each client saves a connection while it joins.
-  const first = product.urls.get((await writer.status()).president)
+  const begun = await writer.status()
+  const first = product.urls.get(begun.president)
   const at = [...new Set([first, ...product.urls.values()])]
   const begunAt = Date.now()
   await fleet.ask('lease', (n) => ({ at, count: Math.floor((clients + n) / processes), ttlMs: TTL_MS }))
@@ -102,9 +103,10 @@ async function measure(product, fleet, victim, row) {
   row(`a change reaches all, median of ${CHANGES}, ms`, median(changesMs), 1_000)
   row('the slowest of these, ms', Math.max(...changesMs))
   row('mirrors that were out of touch', sum(await fleet.ask('outOfTouch')), 0)
+  const { president, ballot } = await writer.status()
+  row('another ballot so far', Number(!isDeepStrictEqual(ballot, begun.ballot)), 0)
   if (victim === 'nobody') return
 
-  const { president, ballot } = await writer.status()
   const names = [...product.urls.keys()]
   const killedAt = Date.now()
   signal(product.pids[names.findIndex((name) => (name === president) === (victim === 'president'))], 'SIGKILL')
@@ -118,7 +120,7 @@ async function measure(product, fleet, victim, row) {
   await sleep(killedAt + TTL_MS + 2_000 - Date.now())
   row('killed: leases that were lost', sum(await fleet.ask('lostLeases')), 0)
   row('killed: mirrors that were out of touch', sum(await fleet.ask('outOfTouch')))
-  const isElected = JSON.stringify((await writer.status()).ballot) !== JSON.stringify(ballot)
+  const isElected = !isDeepStrictEqual((await writer.status()).ballot, ballot)
   if (victim === 'follower') row('killed: another ballot', Number(isElected), 0)
 }
 
