@@ -74,6 +74,20 @@ const onlyNeededModules = {
     })),
 }
 
+/** Bun has a `ws` of its own, and the real one cannot connect there. */
+const wsOfBun = {
+  name: 'ws of Bun',
+  setup(bundle) {
+    bundle.onResolve({ filter: /^ws$/, namespace: 'file' }, () => ({ path: 'ws', namespace: 'choice' }))
+    bundle.onLoad({ filter: /^ws$/, namespace: 'choice' }, () => ({
+      contents: `const ws = process.versions.bun ? process.getBuiltinModule('ws') : require('./node_modules/ws/index.js')
+        export const { WebSocketServer } = ws
+        export default ws`,
+      resolveDir: ROOT,
+    }))
+  },
+}
+
 const sources = sourcesHash()
 const packages = Object.keys(readJson('packages/floors.json').packages)
 const entries = readdirSync(join(ROOT, 'packages/parliament/src/entries')).map((file) => `entries/${file.slice(0, -3)}`)
@@ -119,7 +133,7 @@ async function bundle(folder, platform, format, modules) {
     outdir: join(DIST, folder),
     write: false,
     metafile: true,
-    plugins: platform === 'node' ? [onlyNeededModules] : [],
+    plugins: platform === 'node' ? [onlyNeededModules, wsOfBun] : [],
     // CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled so too.
     ...(format === 'cjs' && { outExtension: { '.js': '.cjs' }, define: { 'import.meta.url': 'undefined' } }),
   })

@@ -20,7 +20,8 @@ export function useCompileCache(): void {
  */
 export function privateFolder(parent: string): string | null {
   const user = process.geteuid?.()
-  const folder = join(parent, `paxon-compile-cache-${user}`)
+  // Without the dot it could be the folder of a priest, as for `audit /tmp` in docker-compose.yml.
+  const folder = join(parent, `.paxon-compile-cache-${user}`)
   try {
     if (lstatSync(folder, { throwIfNoEntry: false }) === undefined) mkdirSync(folder, { mode: 0o700 })
     const stats = lstatSync(folder)

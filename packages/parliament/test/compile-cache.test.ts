@@ -1,6 +1,7 @@
 import { chmodSync, mkdtempSync, rmSync, statSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
+import { isName } from '@paxon/synod'
 import { privateFolder } from '../src/compile-cache.js'
 
 let parent: string
@@ -14,9 +15,10 @@ afterEach(() => {
   rmSync(parent, { recursive: true })
 })
 
-test('the folder of the compile cache is made for its user alone, and found again', () => {
+test("the folder of the compile cache is made for its user alone, is found again, and is no priest's", () => {
   expect(statSync(folder).mode & 0o777).toBe(0o700)
   expect(privateFolder(parent)).toBe(folder)
+  expect(isName(basename(folder))).toBe(false)
 })
 
 test('there is no cache in a folder that others can write to, or behind a link', () => {

@@ -69,6 +69,14 @@ test.each(['index.js', 'cjs/index.cjs'])('the classes of dist/%s have their name
   expect(await run('--no-warnings', '-p', misnamed)).toBe('\n')
 })
 
+test('in Bun the client takes the ws of Bun, since the copy cannot connect there', async () => {
+  const asBun = `process.versions.bun = '1'
+    const { getBuiltinModule } = process
+    process.getBuiltinModule = (name) => (name === 'ws' ? (console.log(name), class {}) : getBuiltinModule(name))
+    require(${JSON.stringify(join(ROOT, 'dist/entries/client.js'))})`
+  expect(await run('--no-warnings', '-e', asBun)).toBe('ws\n')
+})
+
 test('the package has the licence of each package that its bundles have a copy of', () => {
   const licences = readFileSync(join(ROOT, 'dist/LICENSES.txt'), 'utf8')
   for (const name of [...PINO, 'sorted-btree', 'ws', 'zod']) expect(licences).toContain(`\n===== ${name}`)
