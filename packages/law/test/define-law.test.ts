@@ -172,6 +172,8 @@ describe('nothing changes the state behind the back of the law', () => {
   test('not a promise, whose rejection is handled', async () => {
     const { law, failed } = setUp()
     const before = saved(law)
+    // This one comes first, since a rejection that nobody handles would end the test's process without a report.
+    expect(failed(async () => 1)).toMatchObject({ error: 'failed' })
     const late = async (state: State) => state.set('late', await 1)
     for (const work of [late, (state: State) => ({ all: [late(state), late(state)] })]) {
       const catches = jest.spyOn(Promise.prototype, 'catch')

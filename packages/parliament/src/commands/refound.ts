@@ -1,9 +1,10 @@
 import { type Refounded, refound as refoundIsland } from '@paxon/god'
+import { isOfFinishedCall } from '@paxon/law'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { howToStart } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { restoredCharter } from '../settings/charter.js'
 import { lawFrom } from '../settings/law-module.js'
@@ -39,6 +40,7 @@ export const refound = command({
   run: async ({ values, all, json }) => {
     const { dir } = values
     const { charter, priests } = restoredFor(values)
+    if (values.law !== null) outliveOldCommands(json)
     const refounded = await refoundIsland({
       ...secretFrom(values['secret-file'] ?? charter?.files.secret ?? null),
       tls: (await tlsFilesFrom({ 'tls-ca': values['tls-ca'] ?? charter?.files.ca ?? null })).tls,
@@ -66,6 +68,15 @@ export const refound = command({
     return EXIT.DONE
   },
 })
+
+/**
+ * A command that is carried out again leaves the same timers and promises behind. The priests have ignored their errors,
+ * so these must not prevent a new founding. The law never sees such a promise, and only the process can catch it.
+ */
+function outliveOldCommands(json: boolean): void {
+  const onError = (error: unknown) => isOfFinishedCall(error) || process.exit(printFailure(error, json))
+  process.on('uncaughtException', onError).on('unhandledRejection', onError)
+}
 
 /** Says which decrees may be missing. */
 function missingText({ decree, isMajority, lacking, uncertain, missing }: Refounded['from']): string[] {
