@@ -1,6 +1,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
+import { httpToken } from '@paxon/messenger'
 import { TestParliament } from '@paxon/simulator'
 import { type ParliamentUrl, readUrl } from '@paxon/wire'
 import { temporaryFolder } from '../../../testing/folder.js'
@@ -81,6 +82,13 @@ describe('parliament url', () => {
     writeRights(...files)
     expect(await parliament(`url ${flags}`)).toEqual({ code: 2, stdout: '', stderr: expect.stringMatching(why) })
   })
+})
+
+test('parliament token gives an entry the token of its last secret, and never that of the parliament', async () => {
+  writeRights('old', 'new')
+  expect((await parliament('token --charter charter --for billing')).stdout).toBe(`${httpToken(BILLING)}\n`)
+  for (const flags of ['--charter charter --for biling', '--secret-file charter/secret --for billing'])
+    expect(await parliament(`token ${flags}`)).toMatchObject({ code: 2, stdout: '' })
 })
 
 const WHOLE = 'paxon://citizen:Sesame0123456789@127.0.0.1:1/END'

@@ -2,17 +2,18 @@ import { httpToken } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { charter } from '../settings/charter.js'
-import { secretFile, secretFrom } from '../settings/shared-flags.js'
+import { secretFrom } from '../settings/shared-flags.js'
 import { parliamentUrl } from '../settings/url.js'
+import { secretOfEntry, secretSettings } from './url.js'
 
 export const token = command({
   usage: 'token',
   describe: 'print the token that requests over HTTP show instead of the secret',
-  settings: { url: parliamentUrl, charter, 'secret-file': secretFile },
+  settings: { url: parliamentUrl, ...secretSettings },
   examples: [['token --secret-file ./secret', 'for the header "Authorization: Bearer TOKEN"']],
   run: async ({ values, json }) => {
-    const { secret } = secretFrom(values['secret-file'], values.url)
+    const { secret } =
+      values.for === null ? secretFrom(values['secret-file'], values.url) : await secretOfEntry(values.for, values)
     if (secret === undefined)
       throw new ParliamentError(
         'USAGE',

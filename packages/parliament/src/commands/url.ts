@@ -11,13 +11,18 @@ import { orNull, type Settings, type Values } from '../settings/settings.js'
 import { rightsFile, secretFile, secretFrom } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
 
-const settings = {
+/** The flags that choose a secret, which `token` has too. */
+export const secretSettings = {
   for: orNull('an entry of the rights, whose last secret it gets', cleanText, 'all rights'),
   charter,
-  at: { ...at, defaultText: 'those of --charter or --dir' },
-  dir,
   'secret-file': secretFile,
   rights: { ...rightsFile, describe: 'the rights file, for --for', defaultText: 'that of --charter' },
+} satisfies Settings
+
+const settings = {
+  ...secretSettings,
+  at: { ...at, defaultText: 'those of --charter or --dir' },
+  dir,
   'tls-ca': tlsCa,
 } satisfies Settings
 
@@ -49,7 +54,10 @@ export const url = command({
 })
 
 /** Reads the rights as a priest does, which refuses an entry that has the parliament's secret. */
-async function secretOfEntry(name: string, values: Values<typeof settings>): Promise<{ readonly secret: string }> {
+export async function secretOfEntry(
+  name: string,
+  values: Values<typeof secretSettings>,
+): Promise<{ readonly secret: string }> {
   const file = values.rights ?? (values.charter === null ? null : charterFiles(values.charter).rights)
   if (file === null) throw usage('--for names an entry of the rights: give --charter, or --rights and --secret-file')
   const { rights = {} } = (await readSecrets({ ...values, 'accept-secrets': null, rights: file }))?.value.secrets ?? {}
