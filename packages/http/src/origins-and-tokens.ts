@@ -41,7 +41,7 @@ export function bearerOf(exchange: HttpExchange, host: HttpHost): Bearer {
   const advice =
     token !== undefined && host.hasOtherLineEnds?.(token)
       ? "of its secret's file and the priest's, one has CRLF as line ends and one has LF, so save both alike"
-      : 'send "Authorization: Bearer TOKEN" with what "parliament token --secret-file FILE" prints'
+      : 'send "Authorization: Bearer TOKEN" with what "parliament token" prints, given --charter or --secret-file'
   const why = host.hasSecret
     ? `${token === undefined ? 'The request has no token' : 'The token is not accepted'}: ${advice}.`
     : 'The request has a token, and the priest has no secret: leave the token out, or give the parliament its secret.'

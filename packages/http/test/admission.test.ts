@@ -24,7 +24,7 @@ describe('with a secret', () => {
     expect(httpToken(Buffer.from(`\uFEFF${SECRET}\r\n`))).toBe(token)
     expect(await island.post('put', { key: 'k', value: '' })).toMatchObject({ status: 200 })
     for (const wrong of [SECRET, token.slice(1), `${token}0`, httpToken(`${SECRET}!`)])
-      expect(await island.ask('/v1/keys/k', bearer(wrong))).toMatchObject(refused(401, 'WRONG_SECRET'))
+      expect(await island.ask('/v1/keys/k', bearer(wrong))).toMatchObject(refused(401, 'WRONG_SECRET', /--charter/))
     const asSecret = Citizen.connect({ at: island.priest.address.citizens, secret: token })
     await expect(asSecret).rejects.toMatchObject({ code: 'WRONG_SECRET' })
   })

@@ -1,14 +1,15 @@
 import { writeSync } from 'node:fs'
+import { isDefinedLaw } from '@paxon/law'
 import { lawFrom } from './settings/law-module.js'
 
-// The program of the process in which `checkLaw` loads a law. It writes to file descriptor 3 what is wrong, or null,
+// The program of the process in which `checkLaw` loads a law. It writes to file descriptor 3 what it has found,
 // since the law may print to stdout and stderr.
 const ANSWER_FD = 3
 const [, , file = ''] = process.argv
 process.stdin.on('close', () => process.exit()).resume()
-const why = await lawFrom(file).then(
-  () => null,
-  (error: unknown) => (error instanceof Error ? error.message : String(error)),
+const found = await lawFrom(file).then(
+  (law) => ({ isDefined: isDefinedLaw(law) }),
+  (error: unknown) => ({ why: error instanceof Error ? error.message : String(error) }),
 )
-writeSync(ANSWER_FD, JSON.stringify(why))
+writeSync(ANSWER_FD, JSON.stringify(found))
 process.exit()

@@ -88,7 +88,7 @@ test('a change waits for a newcomer that never comes, says so, holds up no write
   const citizen = citizenOf(island, 'alpha')
   await expect(done(island, citizen.changeRoll({ add: ['delta'] }, { deadlineMs: 700 }))).rejects.toMatchObject({
     code: 'OUTCOME_UNKNOWN',
-    message: expect.stringContaining('delta has not come'),
+    message: expect.stringMatching(/delta has not come.*serve .*--host delta=HOST/),
   })
   await done(island, citizen.put('colour', 'blue'), 100)
   const waiting = citizen.changeRoll({ add: ['delta'] })

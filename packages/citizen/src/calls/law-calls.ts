@@ -82,7 +82,10 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
  * @throws ParliamentError BAD_REQUEST
  */
 export function checkText(name: string, text: unknown, isOfKeys = false): asserts text is string {
-  if (typeof text !== 'string') throw badRequest(`${name} is ${nameValue(text)}: it must be a string.`)
+  if (typeof text !== 'string') {
+    const advice = name === 'value' || name === 'to' ? ' For other values use json().' : ''
+    throw badRequest(`${name} is ${nameValue(text)}: it must be a string.${advice}`)
+  }
   // Browsers from before 2023 do not have the method.
   if ((text as { readonly isWellFormed?: () => boolean }).isWellFormed?.() === false && (isOfKeys || isKeyName(name)))
     throw badRequest(`${name} has half of a character (a lone surrogate): cut texts between whole characters.`)

@@ -115,6 +115,7 @@ const versionIn = (answer: Uint8Array, options: (PutOptions & KeyTtl) | undefine
 /** Adds to a counter. @throws ParliamentError in its promise */
 export function increment(calls: LawCalls, key: string, options?: IncrementOptions): Promise<Incremented> {
   const body = () => {
+    if (typeof options === 'number') throw badRequest(`Write increment(key, { by: ${options} }).`)
     checkCall('increment', options, OF_INCREMENT)
     const { by = 1, ttlMs } = options ?? {}
     const step = { increment: key, by: stepFrom('by', by) }

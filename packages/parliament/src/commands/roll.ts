@@ -4,7 +4,7 @@ import { DOUBLED_TEXT, ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { timesOf } from '../scaled-timeouts.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { asCitizen, citizenSettings, priestAddresses } from '../settings/priests.js'
 import { type Settings, value } from '../settings/settings.js'
 import { duration, priestArgument } from '../settings/value-parsers.js'
 
@@ -86,6 +86,8 @@ export const preside = command({
 
 async function change({ values, json }: Call<typeof changeSettings>, wish: RollWish): Promise<number> {
   const tell = waitingTeller()
+  // "serve" and "up" run god themselves.
+  const mayRunGod = values.charter === null && (await priestAddresses(values)).folder === null
   const reaching = { ...values, deadline: Math.min(values.deadline, timesOf(values).reachMs) }
   const roll = await asCitizen(reaching, (citizen, signal) =>
     citizen.changeRoll(wish, { signal, deadlineMs: values.deadline, onWait: tell }),
@@ -96,7 +98,7 @@ async function change({ values, json }: Call<typeof changeSettings>, wish: RollW
     ...(roll.seats.length % 2 === 0
       ? [`${roll.seats.length} priests survive no more failures than ${roll.seats.length - 1}`]
       : []),
-    ...(wish.add === undefined ? [] : [DROP_FOUND]),
+    ...(wish.add !== undefined && mayRunGod ? [DROP_FOUND] : []),
   ]
   print(json, roll, notes.join('\n'))
   return EXIT.DONE

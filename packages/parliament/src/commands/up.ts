@@ -49,7 +49,7 @@ export const up = command({
     const secrets = await readSecrets(values)
     outliveReaders()
     const log = await openStderrLog(values)
-    if (values.law !== null) await checkLaw(values.law, log)
+    const tries = values.law === null ? TRIES.store : TRIES[(await checkLaw(values.law, log)) ? 'defined' : 'bytes']
     const island = new Island({
       ...godEnvironment(),
       ...secrets?.value.secrets,
@@ -77,7 +77,11 @@ export const up = command({
         if (await answered(island, options, ended, log)) {
           const { record, chamber } = island
           const ready = { event: 'ready', parliament: founding.parliament, god: record.god, priests: record.priests }
-          print(json, chamber === null ? ready : { ...ready, chamber }, readyText(island, ready.parliament, values))
+          print(
+            json,
+            chamber === null ? ready : { ...ready, chamber },
+            readyText(island, ready.parliament, tries, values),
+          )
         }
       } catch (error) {
         // Otherwise the priests would go on running without god.
@@ -143,11 +147,19 @@ async function answered(
   }
 }
 
+/** A write and a read for each kind of law. */
+const TRIES = {
+  store: ['put colour blue', 'get colour'],
+  defined: ['call COMMAND ARGUMENTS', 'ask QUESTION ARGUMENTS'],
+  bytes: ['decree propose DECREE', 'inquire --raw QUESTION'],
+}
+
 /** The addresses, the folders, and a few commands to try. */
 function readyText(
   { record: { god, priests }, chamber }: Island,
   parliament: string,
-  { dir, law, 'secret-file': secret }: Values<typeof settings>,
+  tries: readonly string[],
+  { dir, 'secret-file': secret }: Values<typeof settings>,
 ): string {
   const width = Math.max(...priests.map(({ name }) => name.length))
   const hasDefaultPorts = priests.some(({ url }) => url === `ws://127.0.0.1:${ISLAND_PORT + 1}`)
@@ -161,10 +173,7 @@ function readyText(
     `  ${'god'.padEnd(width)}  ${god}`,
     ...(chamber === null ? [] : [`See it at work: ${chamber}`]),
     'Try, in another terminal, in this folder:',
-    ...(law === null ? ['put colour blue', 'get colour'] : ['decree propose DECREE', 'inquire --raw QUESTION']).map(
-      (words) => `  npx parliament ${words}${at}`,
-    ),
-    `  npx parliament status${at}`,
+    ...[...tries, 'status'].map((words) => `  npx parliament ${words}${at}`),
     'Ctrl-C ends it; the ledgers stay.',
   ].join('\n')
 }

@@ -70,6 +70,15 @@ const OPTIONS: OptionNames = {
   files: 'rare',
 }
 
+const FILES: OptionNames<NonNullable<ServeOptions['files']>> = {
+  cert: true,
+  key: true,
+  ca: true,
+  secret: true,
+  acceptSecrets: true,
+  rights: true,
+}
+
 export const DATA = './data'
 
 /** A priest that {@link serve} has started. */
@@ -114,6 +123,7 @@ export async function serve(options: ServeOptions): Promise<Serving> {
 export async function prepareServing(options: ServeOptions) {
   checkOptionsOf('serve', options, OPTIONS)
   const { charter: folder, host, dir = DATA, allowOrigins = [], files = {}, log = silentLog, roundTripMs } = options
+  checkOptionsOf('`files` of serve', files, FILES, { what: 'the files of serve' })
   for (const [name, text] of Object.entries({ charter: folder, host: host ?? '', dir }))
     if (typeof text !== 'string') throw badRequest(`${name} is ${nameValue(text)}: give a text.`)
   const allowPlain = options.allowPlain === true

@@ -38,9 +38,10 @@ export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
  * Lets `up` check a law before it starts any priest. The law is loaded in a process of its own (`try-law.ts`), which
  * ends at once, since a law may print, or start something that never ends.
  * @param log gets a warning when loading takes long; it may take any time
+ * @returns whether it was made with `defineLaw`
  * @throws ParliamentError USAGE, with the message that the priests would give
  */
-export async function checkLaw(file: string, log: Pick<Logger, 'warn'>): Promise<void> {
+export async function checkLaw(file: string, log: Pick<Logger, 'warn'>): Promise<boolean> {
   const path = resolve(file)
   // The child ends when its stdin closes, so it does not outlive this process.
   const child = spawn(process.execPath, [programPath('try-law'), path], { stdio: ['pipe', 'ignore', 'ignore', 'pipe'] })
@@ -56,18 +57,16 @@ export async function checkLaw(file: string, log: Pick<Logger, 'warn'>): Promise
   const [code, signal] = await once(child, 'close')
   clearTimeout(slow)
   if (answer === '') throw notLoaded(path, `it ends the process that loads it, with ${signal ?? code}`)
-  const why: string | null = JSON.parse(answer)
-  if (why !== null) throw new ParliamentError('USAGE', why)
+  const found: { readonly why: string } | { readonly isDefined: boolean } = JSON.parse(answer)
+  if ('why' in found) throw new ParliamentError('USAGE', found.why)
+  return found.isDefined
 }
 
 const SLOW_MS = 3_000
 
-const notLoaded = (path: string, why: string, cause?: unknown): ParliamentError =>
-  new ParliamentError(
-    'USAGE',
-    `the law in ${path} cannot be loaded (${why}): export a class as default, or the result of defineLaw`,
-    'none',
-    {
-      cause,
-    },
-  )
+function notLoaded(path: string, why: string, cause?: unknown): ParliamentError {
+  const advice = /UNKNOWN_FILE_EXTENSION|UNSUPPORTED_TYPESCRIPT|TYPE_STRIPPING/.test(String(Object(cause).code))
+    ? 'compile it to JavaScript, and give that file as --law'
+    : 'export a class as default, or the result of defineLaw'
+  return new ParliamentError('USAGE', `the law in ${path} cannot be loaded (${why}): ${advice}`, 'none', { cause })
+}

@@ -68,7 +68,7 @@ export interface PriestAddresses {
 export const noPriestFound = (): ParliamentError =>
   new ParliamentError(
     'UNREACHABLE',
-    'no priest answers at the default ports: start a parliament with "parliament up", or name a priest with --at',
+    'no priest answers at the default ports: give --charter if you have one, start a parliament with "parliament up", or name a priest with --at',
   )
 
 /**
@@ -78,7 +78,7 @@ export const noPriestFound = (): ParliamentError =>
 export function sayGuessed(): void {
   process.stderr.write(
     `parliament: there is no parliament in ${ISLAND}, so this asks the one at the default ports of this machine ` +
-      `(${FIRST_PORT} to ${FIRST_PORT + PORTS - 1}): name one with --at, --dir or PARLIAMENT_AT\n`,
+      `(${FIRST_PORT} to ${FIRST_PORT + PORTS - 1}): name one with --charter, --at, --dir or PARLIAMENT_AT\n`,
   )
 }
 

@@ -103,6 +103,7 @@ const TABLE: readonly (readonly [what: string, files: Files, args: string, exit:
   ['a config with a list', { c: '{"priests":[3,4]}' }, 'up --config c', 2, /priests in c is "3,4": .*once/],
   ['a law that is not there', {}, priestIn('d', '--law', 'no.mjs'), 2, /no\.mjs\b.*--law/],
   ['a law without export', { 'l.mjs': '' }, priestIn('d', '--law', 'l.mjs'), 2, /l\.mjs .*export a class as default/],
+  ['a law that is not compiled', { 'l.tsx': '' }, upIn('d', '--law', 'l.tsx'), 2, /l\.tsx .*compile it to JavaScript/],
   ['a law that throws', { 'l.mjs': 'throw 3' }, priestIn('d', '--law', 'l.mjs'), 2, /cannot be loaded \(3\)/],
   ['a law with a syntax error', { 'l.mjs': '}{' }, priestIn('d', '--law', 'l.mjs'), 2, /cannot be loaded \(/],
   ['a class that is no law', { 'l.mjs': 'export default class {}' }, priestIn('d', '--law', 'l.mjs'), 2, LAW_NEEDS],

@@ -5,8 +5,9 @@ import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import type { Bank } from '../../../../testing/law/bank.js'
 import { run } from '../../../../testing/processes/command.js'
 import { haveEnded, Island } from '../../../../testing/processes/island.js'
+import { Terminal } from './terminal.js'
 
-/** The bank of examples/own-law in real processes, with two more commands. */
+/** The bank of examples/own-law in real processes, with more commands and questions. */
 
 jest.setTimeout(TEST_MS)
 
@@ -24,8 +25,9 @@ beforeAll(async () => {
       setTimeout(() => accounts.set('late', 1))
       ;[1].forEach(async () => Bank.commands.deposit(accounts, 'nobody', -1))
     }
+    const hasty = async () => { throw new Error('too late') }
     const questions = { ...Bank.questions, echo: (_, ...args) => args, all: (accounts) => Object.fromEntries(accounts) }
-    export default defineLaw({ name: 'bank', commands: { ...Bank.commands, careless }, questions })`
+    export default defineLaw({ name: 'bank', commands: { ...Bank.commands, careless, hasty }, questions })`
   writeFileSync(LAW[1] ?? '', law)
   await island.raise(...LAW, '--history', '0MiB', '--snapshot-every', '200')
 })
@@ -61,6 +63,21 @@ test('what a command leaves behind in a timer or a promise stops no priest', asy
     await eventually(`two errors in the log of ${name}`, () => (logged() === 2 ? true : null))
     expect(await island.status(name)).toMatchObject({ pid })
   }
+})
+
+describe('with one priest', () => {
+  const terminal = Terminal.forEachTest()
+
+  test('up suggests call and ask, and refound outlives the timers and promises of old commands', async () => {
+    const up = terminal.start(['up', '--priests', '1', '--port', '0', ...LAW])
+    await up.line('parliament call COMMAND')
+    await up.line('parliament ask QUESTION')
+    expect(await terminal.run(['call', 'hasty'])).toMatchObject({ code: 1, stderr: expect.stringMatching(/a promise/) })
+    await terminal.json(['call', 'careless'])
+    await terminal.json(['down'])
+    const refound = terminal.start(['refound', 'island/alpha', '--dir', 'second', ...LAW])
+    expect(await refound.ended).toMatchObject({ code: 0, stderr: '' })
+  })
 })
 
 test('it keeps its sum through killed presidents, snapshots, a new priest and a new founding', async () => {

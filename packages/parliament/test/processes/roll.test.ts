@@ -42,7 +42,9 @@ describe('an island of one priest', () => {
     const citizen = island.citizen()
     const load = new Load(citizen)
     const added = await text('roll', 'add', 'beta', 'gamma')
-    expect(added).toMatchObject({ code: 0, stdout: expect.stringMatching(/alpha, beta, gamma\n.*--found/) })
+    expect(added).toMatchObject({ code: 0, stdout: 'the roll is alpha, beta, gamma\n' })
+    // An address alone does not show who runs god.
+    expect((await text('roll', 'add', 'beta', '--at', island.urlOf('alpha'))).stdout).toContain('without --found')
     await island.comesTo('alpha', 'beta', 'gamma')
     expect(await island.roll('add', 'beta', 'gamma')).toMatchObject(seats('alpha', 'beta', 'gamma'))
     for (const name of ['gamma', 'alpha']) {

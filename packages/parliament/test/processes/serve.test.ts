@@ -68,6 +68,9 @@ test('the commands: found waits for a founder, and after a loss of all disks the
   const beta = start(hosts[1])
   expect(await terminal.json(['found', '--charter', 'charter'])).toMatchObject([{ isNew: true }])
   await terminal.json(['put', 'colour', 'green', '--charter', 'charter'])
+  expect((await terminal.run(['roll', 'add', 'beta', '--charter', 'charter'])).stdout).not.toContain('god')
+  const plain = await terminal.run(['put', 'colour', 'red', '--at', `ws://${hosts[0]}`, '--deadline', '500ms'])
+  expect(plain.stderr).toMatch(/requires TLS.*--charter/)
   const ca = readFileSync(terminal.path('charter', 'ca.crt'))
   const [page] = await once(get(`https://${hosts[0]}/parliament.json`, { ca, agent: false }), 'response')
   expect(JSON.parse(String(await page.toArray())).priests).toMatchObject([{ name: 'alpha' }, { name: 'beta' }])
@@ -79,6 +82,12 @@ test('the commands: found waits for a founder, and after a loss of all disks the
   for (const line of lines) expect(line).toMatch(/parliament found.*parliament restore/)
   const statuses = await terminal.run(['status', '--charter', 'charter', '--json'])
   expect(statuses.stdout.match(/"parliament":null/g)).toHaveLength(2)
+})
+
+test('a misspelt name among the files is refused', async () => {
+  const { start } = await machines(1)
+  const files: object = { right: 'rights.json' }
+  await expect(start('alpha', { files })).rejects.toMatchObject(refusal('BAD_REQUEST', /"right".*write rights/))
 })
 
 test('two founds make one parliament; a lost disk is readmitted, a new name only learns, and found changes nothing', async () => {

@@ -65,7 +65,9 @@ export function rollAnswerOf(
   const unready = [...names].flatMap((name) => {
     const readiness = core.readinessOf(name)
     if (readiness === null || readiness.state === 'ready') return []
-    const absence = messenger.isConnected(name) ? 'does not answer' : unconnectedText(messenger.whyUnconnected(name))
+    const absence = messenger.isConnected(name)
+      ? 'does not answer'
+      : unconnectedText(name, messenger.whyUnconnected(name))
     return [{ name, why: doubled.includes(name) ? DOUBLED_TEXT : unreadyText(readiness, absence), lag: readiness.lag }]
   })
   const learners = core.learners.filter((name) => messenger.isConnected(name))
@@ -78,9 +80,9 @@ function unreadyText({ state, lag }: Readiness, absence: string): string {
   return state === 'disk full' ? 'has no room on its disk' : absence
 }
 
-function unconnectedText(failure: DialFailure | null): string {
+function unconnectedText(name: string, failure: DialFailure | null): string {
   if (failure === null)
-    return 'has not come: "parliament up" starts it by itself; without "up", it needs the secret and a god of this parliament'
+    return `has not come: start it with "parliament serve --charter DIR --host ${name}=HOST", or as a "priest" with this parliament's secret and god; "up" starts it by itself`
   if (failure.kind === 'unproved') return 'has another secret'
   return `${failure.kind === 'rejected' ? 'is not accepted' : 'cannot be reached'} (${failure.message})`
 }
