@@ -29,9 +29,15 @@ const withoutJsonSchema = {
 const withoutUnusedCalls = {
   name: 'Citizen without the calls that no page makes',
   setup: (bundle) =>
-    bundle.onLoad({ filter: /citizen.dist.(json.json-keys|keys.atomically|locks.(run-once|web-locks))\.js$/ }, () => ({
-      contents: 'export let JsonKeys, atomically, runOnce, WebLockManager',
-    })),
+    bundle.onLoad(
+      {
+        filter:
+          /citizen.dist.(json.json-keys|keys.(atomically|put-all-and-delete-prefix)|locks.(run-once|web-locks))\.js$/,
+      },
+      () => ({
+        contents: 'export let JsonKeys, atomically, putAll, deletePrefix, runOnce, WebLockManager',
+      }),
+    ),
 }
 
 await build({
