@@ -9,6 +9,7 @@ import {
 } from '@paxon/messenger'
 import type { Log } from '@paxon/priest'
 import { definedOf, ParliamentError, type ParliamentUrl } from '@paxon/wire'
+import { forCommandLine } from '../output/advice.js'
 import type { Values } from '../settings/settings.js'
 import type { tlsSettings } from '../settings/tls.js'
 import { type Files, Reread } from './reread.js'
@@ -69,7 +70,7 @@ export async function refuseUnaccepted(tls: TlsOptions, before: TlsCertificates 
 }
 
 const nothing = () => {}
-const warn = (_fields: unknown, text: string) => void process.stderr.write(`parliament: ${text}\n`)
+const warn = (_fields: unknown, text: string) => void process.stderr.write(`parliament: ${forCommandLine(text)}\n`)
 
 /** For commands that keep no log. */
 export const warningsOnStderr: Log = { debug: nothing, info: nothing, warn, error: warn }
