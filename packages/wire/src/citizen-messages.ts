@@ -13,8 +13,16 @@ import {
 } from './frame.js'
 import { HeadCodec } from './head-codec.js'
 import { MESSAGES_MAX } from './limits.js'
-import { rollStateSchema, wantedSchema } from './roll-state.js'
-import { columnSchema, nameSchema, numberSchema, parliamentSchema, recordSchema, versionsSchema } from './schemas.js'
+import { makeRollStateSchema, wantedSchema } from './roll-state.js'
+import {
+  columnSchema,
+  nameSchema,
+  numberSchema,
+  parliamentSchema,
+  rareSchema,
+  recordSchema,
+  versionsSchema,
+} from './schemas.js'
 import { object, withoutEval } from './without-eval.js'
 
 /**
@@ -37,121 +45,127 @@ const leftSchema = z.number().int().min(0).max(LEFT_MS_MAX)
  * What a watch is about: one key, all keys with a prefix, or one lock. With `lease` it is only about the grant of the
  * lock to that lease. A priest of an older release ignores this field, and tells of all holders.
  */
-const topicSchema = z.union([
-  object({ key: z.string().min(1).max(KEY_BYTES_MAX) }),
-  object({ prefix: z.string().max(KEY_BYTES_MAX) }),
-  object({ lock: z.string().min(1).max(KEY_BYTES_MAX), lease: numberSchema.min(1).optional() }),
-])
-export type Topic = z.infer<typeof topicSchema>
+const topicSchema = () =>
+  z.union([
+    object({ key: z.string().min(1).max(KEY_BYTES_MAX) }),
+    object({ prefix: z.string().max(KEY_BYTES_MAX) }),
+    object({ lock: z.string().min(1).max(KEY_BYTES_MAX), lease: numberSchema.min(1).optional() }),
+  ])
+export type Topic = z.infer<ReturnType<typeof topicSchema>>
 
 export const LEVELS = ['linearizable', 'decree', 'at-least', 'local'] as const
 export type Level = (typeof LEVELS)[number]
 
-const requestSchema = z.discriminatedUnion('type', [
-  /**
-   * The first frame: the versions that the citizen speaks, and the last decree that it has seen (null and 0 for
-   * none).
-   */
+/**
+ * Petitions of one session. Each has a number in the session (`seqs`), by which the law recognises a retry and
+ * executes it only once. `acked`: the citizen has the answers up to this number, so the law need not keep them.
+ */
+const petitionsSchema = withoutEval(() =>
   object({
-    type: z.literal('hello'),
-    versions: versionsSchema,
-    parliament: parliamentSchema.nullable(),
-    seen: numberSchema,
-  }),
-  /**
-   * Opens a session. The number of the decree that opens it is the session's number. With `ownId` the body of the
-   * answer may have an id that takes the place of that number (see {@link encodeSessionId}).
-   */
-  object({ type: z.literal('session'), id: numberSchema, left: leftSchema, ownId: z.literal(true).optional() }),
-  /**
-   * Petitions of one session. Each has a number in the session (`seqs`), by which the law recognises a retry and
-   * executes it only once. `acked`: the citizen has the answers up to this number, so the law need not keep them.
-   */
-  withoutEval(() =>
-    object({
-      type: z.literal('petitions'),
-      session: numberSchema.min(1),
-      acked: numberSchema,
-      left: leftSchema,
-      ids: columnOfNumbersSchema,
-      seqs: columnOfNumbersSchema,
-      bytes: columnOfNumbersSchema,
-    }).refine(({ ids, seqs, bytes }) => haveOneLength(ids, seqs, bytes) && !seqs.includes(0), LENGTHS_DIFFER),
-  ),
-  /** A question to the law. It is answered from a state that has at least the decree `seen`. */
+    type: z.literal('petitions'),
+    session: numberSchema.min(1),
+    acked: numberSchema,
+    left: leftSchema,
+    ids: columnOfNumbersSchema,
+    seqs: columnOfNumbersSchema,
+    bytes: columnOfNumbersSchema,
+  }).refine(({ ids, seqs, bytes }) => haveOneLength(ids, seqs, bytes) && !seqs.includes(0), LENGTHS_DIFFER),
+)
+
+/** From version 3 on. Inquiries that differ only in their ids and questions. */
+const inquiriesSchema = withoutEval(() =>
   object({
-    type: z.literal('inquiry'),
-    id: numberSchema,
+    type: z.literal('inquiries'),
     level: z.enum(LEVELS),
     seen: numberSchema,
-    /** The citizen has seen that decree itself. It was not only asked for it by its program, which may be ahead. */
     hasSeen: z.literal(true).optional(),
     left: leftSchema,
+    ids: columnOfNumbersSchema,
+    bytes: columnOfNumbersSchema,
+  }).refine(({ ids, bytes }) => haveOneLength(ids, bytes), LENGTHS_DIFFER),
+)
+
+const requestSchema = () =>
+  z.discriminatedUnion('type', [
     /**
-     * From version 2 on. If the answer says that more follows, the priest whose law answers keeps the state for the
-     * next pages.
+     * The first frame: the versions that the citizen speaks, and the last decree that it has seen (null and 0 for
+     * none).
      */
-    keep: z.literal(true).optional(),
-    /** Asks the state that was kept so: as of this decree, at this priest. */
-    copy: object({ decree: numberSchema, by: nameSchema }).optional(),
-    bytes: bytesSchema,
-  }),
-  /** From version 3 on. Inquiries that differ only in their ids and questions. */
-  withoutEval(() =>
     object({
-      type: z.literal('inquiries'),
+      type: z.literal('hello'),
+      versions: versionsSchema,
+      parliament: parliamentSchema.nullable(),
+      seen: numberSchema,
+    }),
+    /**
+     * Opens a session. The number of the decree that opens it is the session's number. With `ownId` the body of the
+     * answer may have an id that takes the place of that number (see {@link encodeSessionId}).
+     */
+    object({ type: z.literal('session'), id: numberSchema, left: leftSchema, ownId: z.literal(true).optional() }),
+    petitionsSchema,
+    /** A question to the law. It is answered from a state that has at least the decree `seen`. */
+    object({
+      type: z.literal('inquiry'),
+      id: numberSchema,
       level: z.enum(LEVELS),
       seen: numberSchema,
+      /** The citizen has seen that decree itself. It was not only asked for it by its program, which may be ahead. */
       hasSeen: z.literal(true).optional(),
       left: leftSchema,
-      ids: columnOfNumbersSchema,
-      bytes: columnOfNumbersSchema,
-    }).refine(({ ids, bytes }) => haveOneLength(ids, bytes), LENGTHS_DIFFER),
-  ),
-  /** With `decrees` the answer has the last decrees as texts, unless rights are limited or the priest is older. */
-  object({ type: z.literal('status'), id: numberSchema, decrees: z.literal(true).optional() }),
-  /**
-   * From version 2 on. Follows what changes after the decree `after`. If that is null, or if the priest does not keep
-   * the changes since then any more, it first sends the state. It begins once its law has the decrees `after` and
-   * `seen`.
-   */
-  object({
-    type: z.literal('watch'),
-    id: numberSchema,
-    topic: topicSchema,
-    after: numberSchema.nullable(),
-    seen: numberSchema,
-  }),
-  /** Ends a watch. There is no reply, and events that were on their way still arrive. */
-  object({ type: z.literal('unwatch'), id: numberSchema }),
-  /**
-   * Backups need feature level 3; a priest of an older release closes the connection. `save` becomes a decree, and all
-   * priests save the state of the law as of that decree. The answer names it.
-   */
-  object({ type: z.literal('save'), id: numberSchema, left: leftSchema }),
-  /**
-   * Asks for a part of what was saved as of a decree. The answer has the bytes from `offset` on, and none at the end.
-   * Where that is null, it has the beginning of the backup file, which comes before them.
-   */
-  object({
-    type: z.literal('saved'),
-    id: numberSchema,
-    left: leftSchema,
-    decree: numberSchema,
-    offset: numberSchema.nullable(),
-  }),
-  /**
-   * From version 3 on, at feature level 4. The president answers it like a linearizable inquiry, with a `RollAnswer`.
-   * With `preside` it then hands over to that priest, if it is ready.
-   */
-  object({ type: z.literal('roll'), id: numberSchema, left: leftSchema, preside: nameSchema.optional() }),
-  /**
-   * Becomes the decree that wants these names on the roll, and has the same answer. If its `changedAt` is not the
-   * number of that decree, it had no effect, because it did not follow the decree `after` or that one is not settled.
-   */
-  object({ type: z.literal('want'), id: numberSchema, left: leftSchema, after: numberSchema, names: wantedSchema }),
-])
-type RequestHead = z.infer<typeof requestSchema>
+      /**
+       * From version 2 on. If the answer says that more follows, the priest whose law answers keeps the state for the
+       * next pages.
+       */
+      keep: z.literal(true).optional(),
+      /** Asks the state that was kept so: as of this decree, at this priest. */
+      copy: object({ decree: numberSchema, by: nameSchema }).optional(),
+      bytes: bytesSchema,
+    }),
+    inquiriesSchema,
+    /** With `decrees` the answer has the last decrees as texts, unless rights are limited or the priest is older. */
+    object({ type: z.literal('status'), id: numberSchema, decrees: z.literal(true).optional() }),
+    /**
+     * From version 2 on. Follows what changes after the decree `after`. If that is null, or if the priest does not keep
+     * the changes since then any more, it first sends the state. It begins once its law has the decrees `after` and
+     * `seen`.
+     */
+    object({
+      type: z.literal('watch'),
+      id: numberSchema,
+      topic: topicSchema(),
+      after: numberSchema.nullable(),
+      seen: numberSchema,
+    }),
+    /** Ends a watch. There is no reply, and events that were on their way still arrive. */
+    object({ type: z.literal('unwatch'), id: numberSchema }),
+    /**
+     * Backups need feature level 3; a priest of an older release closes the connection. `save` becomes a decree, and all
+     * priests save the state of the law as of that decree. The answer names it.
+     */
+    object({ type: z.literal('save'), id: numberSchema, left: leftSchema }),
+    /**
+     * Asks for a part of what was saved as of a decree. The answer has the bytes from `offset` on, and none at the end.
+     * Where that is null, it has the beginning of the backup file, which comes before them.
+     */
+    object({
+      type: z.literal('saved'),
+      id: numberSchema,
+      left: leftSchema,
+      decree: numberSchema,
+      offset: numberSchema.nullable(),
+    }),
+    /**
+     * From version 3 on, at feature level 4. The president answers it like a linearizable inquiry, with a `RollAnswer`.
+     * With `preside` it then hands over to that priest, if it is ready.
+     */
+    object({ type: z.literal('roll'), id: numberSchema, left: leftSchema, preside: nameSchema.optional() }),
+    /**
+     * Becomes the decree that wants these names on the roll, and has the same answer. If its `changedAt` is not the
+     * number of that decree, it had no effect, because it did not follow the decree `after` or that one is not settled.
+     */
+    object({ type: z.literal('want'), id: numberSchema, left: leftSchema, after: numberSchema, names: wantedSchema }),
+  ])
+type RequestHead = z.infer<ReturnType<typeof requestSchema>>
 
 export const STATES = ['legislator', 'learner', 'catching up', 'readmitted'] as const
 
@@ -171,140 +185,148 @@ export const SNAPSHOT_STATES = ['new', 'agreed', 'disputed'] as const
 /** From this `usedPercent` on, the store counts as nearly full: priests and commands warn. */
 export const STORE_WARN_PERCENT = 80
 
-/** What a priest tells of itself: one line of `parliament status`. */
-export const statusSchema = object({
-  name: nameSchema,
-  incarnation: z.number().int().min(1),
-  url: z.string(),
-  present: z.boolean(),
-  role: z.enum(['legislator', 'learner']),
-  /** A learner first catches up, then is readmitted, and votes again once its readmission is in force. */
-  state: z.enum(STATES),
-  /** Why it is a learner, or has not been founded; null for a legislator. */
-  why: z.string().nullable(),
-  president: z.string().nullable(),
-  ballot: z.tuple([z.number(), z.string()]).nullable(),
-  passed: numberSchema,
-  applied: numberSchema,
-  /**
-   * Digests of the decrees up to `applied`, and of the law's answers to them. Two priests whose digests differ at the
-   * same decree hold different decrees or states. Null while the priest has no law.
-   */
-  law: object({ state: z.enum(LAW_STATES), decrees: digestSchema, answers: digestSchema }).nullable(),
-  /** The feature level of the parliament. A priest of the first release does not name it. */
-  level: numberSchema.optional(),
-  /** The highest feature level that the program of this priest supports; not named by the first release either. */
-  latestLevel: numberSchema.optional(),
-  /** The level above which this priest lets no parliament rise; named only where it was given one. */
-  holdLevel: numberSchema.optional(),
-  lag: numberSchema,
-  /** The first decree that the ledger still has. Older releases do not name it, nor the last snapshot. */
-  keptFrom: numberSchema.optional(),
-  snapshot: object({ decree: numberSchema, bytes: numberSchema, state: z.enum(SNAPSHOT_STATES) })
-    .nullable()
-    .optional(),
-  /**
-   * How full the built-in key-value store is. `limitBytes` is null where no memory limit is set; `usedPercent` is then
-   * of the limits for keys and characters. A priest with a law of another kind, or of an older release, names none.
-   */
-  store: object({
-    keys: numberSchema,
-    usedBytes: numberSchema,
-    limitBytes: numberSchema.nullable(),
-    usedPercent: numberSchema,
-    /** The prefixes that have a memory limit, if any has. An entry of the rights gets those that it may read. */
-    prefixes: z
-      .array(
-        object({ prefix: z.string(), usedBytes: numberSchema, limitBytes: numberSchema, usedPercent: numberSchema }),
-      )
+const makeStatusSchema = () =>
+  object({
+    name: nameSchema,
+    incarnation: z.number().int().min(1),
+    url: z.string(),
+    present: z.boolean(),
+    role: z.enum(['legislator', 'learner']),
+    /** A learner first catches up, then is readmitted, and votes again once its readmission is in force. */
+    state: z.enum(STATES),
+    /** Why it is a learner, or has not been founded; null for a legislator. */
+    why: z.string().nullable(),
+    president: z.string().nullable(),
+    ballot: z.tuple([z.number(), z.string()]).nullable(),
+    passed: numberSchema,
+    applied: numberSchema,
+    /**
+     * Digests of the decrees up to `applied`, and of the law's answers to them. Two priests whose digests differ at the
+     * same decree hold different decrees or states. Null while the priest has no law.
+     */
+    law: object({ state: z.enum(LAW_STATES), decrees: digestSchema, answers: digestSchema }).nullable(),
+    /** The feature level of the parliament. A priest of the first release does not name it. */
+    level: numberSchema.optional(),
+    /** The highest feature level that the program of this priest supports; not named by the first release either. */
+    latestLevel: numberSchema.optional(),
+    /** The level above which this priest lets no parliament rise; named only where it was given one. */
+    holdLevel: numberSchema.optional(),
+    lag: numberSchema,
+    /** The first decree that the ledger still has. Older releases do not name it, nor the last snapshot. */
+    keptFrom: numberSchema.optional(),
+    snapshot: object({ decree: numberSchema, bytes: numberSchema, state: z.enum(SNAPSHOT_STATES) })
+      .nullable()
       .optional(),
-  }).optional(),
-  /** Its synced ledger has all decrees up to here. Older releases tell neither this nor the next two. */
-  held: numberSchema.optional(),
-  /** The roll in force, and whom this priest hears vote. */
-  seats: z.array(object({ name: nameSchema, present: z.boolean() })).optional(),
-  /** On the disk of the ledger, as it was read within the last second. Not every disk tells it. */
-  diskFreeBytes: numberSchema.optional(),
-  /** The roll as of `applied`. Older releases do not name it, nor does a priest without a law. */
-  roll: rollStateSchema.optional(),
-  /**
-   * How many connections to this priest have all rights by another secret than its own. While there are any, the old
-   * secret is still needed. Only a priest with a secret names it, and none of an older release.
-   */
-  onOtherSecrets: numberSchema.optional(),
-  /** The entry of the rights whose secret the citizen has. `law` is null for it, since digests can betray values. */
-  entry: z.string().optional(),
-  ledgerBytes: numberSchema,
-  rss: numberSchema,
-  /** The size of the heap at which its process ends. Older releases do not name it. */
-  heapLimitBytes: numberSchema.optional(),
-  pid: z.number().int(),
-})
+    /**
+     * How full the built-in key-value store is. `limitBytes` is null where no memory limit is set; `usedPercent` is then
+     * of the limits for keys and characters. A priest with a law of another kind, or of an older release, names none.
+     */
+    store: object({
+      keys: numberSchema,
+      usedBytes: numberSchema,
+      limitBytes: numberSchema.nullable(),
+      usedPercent: numberSchema,
+      /** The prefixes that have a memory limit, if any has. An entry of the rights gets those that it may read. */
+      prefixes: z
+        .array(
+          object({ prefix: z.string(), usedBytes: numberSchema, limitBytes: numberSchema, usedPercent: numberSchema }),
+        )
+        .optional(),
+    }).optional(),
+    /** Its synced ledger has all decrees up to here. Older releases tell neither this nor the next two. */
+    held: numberSchema.optional(),
+    /** The roll in force, and whom this priest hears vote. */
+    seats: z.array(object({ name: nameSchema, present: z.boolean() })).optional(),
+    /** On the disk of the ledger, as it was read within the last second. Not every disk tells it. */
+    diskFreeBytes: numberSchema.optional(),
+    /** The roll as of `applied`. Older releases do not name it, nor does a priest without a law. */
+    roll: makeRollStateSchema().optional(),
+    /**
+     * How many connections to this priest have all rights by another secret than its own. While there are any, the old
+     * secret is still needed. Only a priest with a secret names it, and none of an older release.
+     */
+    onOtherSecrets: numberSchema.optional(),
+    /** The entry of the rights whose secret the citizen has. `law` is null for it, since digests can betray values. */
+    entry: z.string().optional(),
+    ledgerBytes: numberSchema,
+    rss: numberSchema,
+    /** The size of the heap at which its process ends. Older releases do not name it. */
+    heapLimitBytes: numberSchema.optional(),
+    pid: z.number().int(),
+  })
+
+/** What a priest tells of itself: one line of `parliament status`. */
+export const statusSchema = /* @__PURE__ */ makeStatusSchema()
 export type PriestStatus = z.infer<typeof statusSchema>
 
-const replySchema = z.discriminatedUnion('type', [
-  /**
-   * The answer to a hello. `priests`: the address of each priest for citizens. `president`: whom this priest follows.
-   * From version 3 on it is sent again whenever addresses or seats change.
-   */
+/**
+ * Answers of the law of the priest `by`. `decrees`: the number of the petition's decree, or of the last decree that
+ * the law had executed when it answered an inquiry.
+ */
+const answersSchema = withoutEval(() =>
   object({
-    type: z.literal('welcome'),
-    version: z.number().int(),
-    parliament: parliamentSchema.nullable(),
-    name: nameSchema,
-    president: nameSchema.nullable(),
-    priests: recordSchema(z.string()),
-  }),
-  /**
-   * Answers of the law of the priest `by`. `decrees`: the number of the petition's decree, or of the last decree that
-   * the law had executed when it answered an inquiry.
-   */
-  withoutEval(() =>
+    type: z.literal('answers'),
+    parliament: parliamentSchema,
+    by: nameSchema,
+    ids: columnOfNumbersSchema,
+    decrees: columnOfNumbersSchema,
+    bytes: columnOfNumbersSchema,
+  }).refine(({ ids, decrees, bytes }) => haveOneLength(ids, decrees, bytes), LENGTHS_DIFFER),
+)
+
+/** Each body has all changes of one decree that concern the watch with this id. */
+const eventsSchema = withoutEval(() =>
+  object({
+    type: z.literal('events'),
+    ids: columnOfNumbersSchema,
+    decrees: columnOfNumbersSchema,
+    bytes: columnOfNumbersSchema,
+  }).refine(({ ids, decrees, bytes }) => haveOneLength(ids, decrees, bytes), LENGTHS_DIFFER),
+)
+
+const replySchema = () =>
+  z.discriminatedUnion('type', [
+    /**
+     * The answer to a hello. `priests`: the address of each priest for citizens. `president`: whom this priest follows.
+     * From version 3 on it is sent again whenever addresses or seats change.
+     */
     object({
-      type: z.literal('answers'),
-      parliament: parliamentSchema,
-      by: nameSchema,
-      ids: columnOfNumbersSchema,
-      decrees: columnOfNumbersSchema,
-      bytes: columnOfNumbersSchema,
-    }).refine(({ ids, decrees, bytes }) => haveOneLength(ids, decrees, bytes), LENGTHS_DIFFER),
-  ),
-  object({
-    type: z.literal('error'),
-    id: numberSchema,
-    code: z.enum(Object.keys(ERROR_CODES) as [keyof typeof ERROR_CODES]),
-    message: z.string(),
-    outcome: z.enum(['none', 'unknown']),
-  }),
-  object({
-    type: z.literal('status'),
-    id: numberSchema,
-    status: statusSchema,
-    decrees: z.array(z.tuple([numberSchema, z.string()])).optional(),
-  }),
-  /** A watch begins after this decree, as its citizen has asked. */
-  object({ type: z.literal('watching'), id: numberSchema, decree: numberSchema }),
-  /**
-   * What a watch is about, as of this decree: the law's answer to the question for it. The first reply to a watch
-   * without `after`. Later it means that changes were left out, since they were not read in time or are not known.
-   */
-  object({ type: z.literal('state'), id: numberSchema, decree: numberSchema, bytes: bytesSchema }),
-  /** Each body has all changes of one decree that concern the watch with this id. */
-  withoutEval(() =>
+      type: z.literal('welcome'),
+      version: z.number().int(),
+      parliament: parliamentSchema.nullable(),
+      name: nameSchema,
+      president: nameSchema.nullable(),
+      priests: recordSchema(z.string()),
+    }),
+    answersSchema,
     object({
-      type: z.literal('events'),
-      ids: columnOfNumbersSchema,
-      decrees: columnOfNumbersSchema,
-      bytes: columnOfNumbersSchema,
-    }).refine(({ ids, decrees, bytes }) => haveOneLength(ids, decrees, bytes), LENGTHS_DIFFER),
-  ),
-  /**
-   * All events up to this decree were sent, for each watch of this connection that has begun. A priest that hears no
-   * president does not say so.
-   */
-  object({ type: z.literal('seen'), decree: numberSchema }),
-])
-type ReplyHead = z.infer<typeof replySchema>
+      type: z.literal('error'),
+      id: numberSchema,
+      code: z.enum(Object.keys(ERROR_CODES) as [keyof typeof ERROR_CODES]),
+      message: z.string(),
+      outcome: z.enum(['none', 'unknown']),
+    }),
+    object({
+      type: z.literal('status'),
+      id: numberSchema,
+      status: rareSchema(makeStatusSchema),
+      decrees: z.array(z.tuple([numberSchema, z.string()])).optional(),
+    }),
+    /** A watch begins after this decree, as its citizen has asked. */
+    object({ type: z.literal('watching'), id: numberSchema, decree: numberSchema }),
+    /**
+     * What a watch is about, as of this decree: the law's answer to the question for it. The first reply to a watch
+     * without `after`. Later it means that changes were left out, since they were not read in time or are not known.
+     */
+    object({ type: z.literal('state'), id: numberSchema, decree: numberSchema, bytes: bytesSchema }),
+    eventsSchema,
+    /**
+     * All events up to this decree were sent, for each watch of this connection that has begun. A priest that hears no
+     * president does not say so.
+     */
+    object({ type: z.literal('seen'), decree: numberSchema }),
+  ])
+type ReplyHead = z.infer<ReturnType<typeof replySchema>>
 
 /** A decree for the law. */
 export interface Petition {
@@ -344,8 +366,8 @@ export type CitizenRequest = Petition | Inquiry | Exclude<RequestHead, { type: '
 /** What a citizen is answered, with its body. */
 export type CitizenReply = Answer | WatchEvent | State | Exclude<ReplyHead, { type: 'answers' | 'events' | 'state' }>
 
-const requestHeads = new HeadCodec(requestSchema, 'request of a citizen')
-const replyHeads = new HeadCodec(replySchema, 'reply of a priest')
+const requestHeads = new HeadCodec(requestSchema, [petitionsSchema, inquiriesSchema], 'request of a citizen')
+const replyHeads = new HeadCodec(replySchema, [answersSchema, eventsSchema], 'reply of a priest')
 
 /** @param version of the messages that the receiver speaks; by default the first one */
 export function encodeRequests(requests: readonly CitizenRequest[], version = 1): FrameParts {

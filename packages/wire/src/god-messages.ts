@@ -1,7 +1,5 @@
 import type { FoundingMessage } from '@paxon/synod'
 import * as z from 'zod'
-import { decodeFrame, encodeFrame, type FrameParts } from './frame.js'
-import { rollStateSchema } from './roll-state.js'
 import {
   addressSchema,
   birthSchema,
@@ -9,10 +7,10 @@ import {
   foundingSchema,
   godIdSchema,
   lawSchema,
-  nameSchema,
-  parseHeadAs,
-  recordSchema,
-} from './schemas.js'
+} from './founding-schemas.js'
+import { decodeFrame, encodeFrame, type FrameParts } from './frame.js'
+import { rollStateSchema } from './roll-state.js'
+import { nameSchema, parseHeadAs, recordSchema } from './schemas.js'
 import { object } from './without-eval.js'
 
 /** The ballot for decree 0, which founds the parliament. `synod` declares these messages. */

@@ -4,7 +4,7 @@ import { HEAD_AT, parseHead } from './frame.js'
 import { MESSAGES_MAX } from './limits.js'
 import type { JsonObject } from './message-fields.js'
 import { COMMA, LIST, LIST_END, OBJECT_END, RecentValues, Scanner } from './scanner.js'
-import { parseHeadAs } from './schemas.js'
+import { onFirstUse, parseHeadAs } from './schemas.js'
 
 type Heads = z.ZodDiscriminatedUnion<readonly z.ZodObject[]>
 
@@ -15,15 +15,19 @@ type Heads = z.ZodDiscriminatedUnion<readonly z.ZodObject[]>
  * on any other form, valid or not. A test compares the two ways.
  */
 export class HeadCodec<Schema extends Heads> {
-  private readonly schema: z.ZodType<z.output<Schema>[]>
+  private readonly schema: () => z.ZodType<z.output<Schema>[]>
   private readonly what: string
   private readonly layouts: readonly Layout[]
 
-  /** @param what each head should be, for the error text */
-  constructor(heads: Schema, what: string) {
-    this.schema = z.array(heads).min(1).max(MESSAGES_MAX)
+  /**
+   * @param heads is called for the first frame that needs it, so never by the side that only writes
+   * @param withColumns those of them that are written and read as text
+   * @param what each head should be, for the error text
+   */
+  constructor(heads: () => Schema, withColumns: readonly Schema['options'][number][], what: string) {
+    this.schema = onFirstUse(() => z.array(heads()).min(1).max(MESSAGES_MAX))
     this.what = what
-    this.layouts = heads.options.filter(({ shape }) => 'ids' in shape).map((head) => new Layout(head))
+    this.layouts = withColumns.map((head) => new Layout(head))
   }
 
   write(heads: readonly (z.output<Schema> & JsonObject)[]): string {
@@ -36,7 +40,7 @@ export class HeadCodec<Schema extends Heads> {
   read(frame: Uint8Array, end: number): z.output<Schema>[] {
     const scanned = this.scan(new Scanner(frame, HEAD_AT), end)
     if (scanned !== null) return scanned as z.output<Schema>[]
-    const heads = parseHeadAs(this.schema, parseHead(frame, end), this.what)
+    const heads = parseHeadAs(this.schema(), parseHead(frame, end), this.what)
     for (const head of heads as JsonObject[]) this.layoutOf(head)?.learn(head)
     return heads
   }

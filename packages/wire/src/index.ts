@@ -1,6 +1,7 @@
 export * from './bytes.js'
 export * from './citizen-messages.js'
 export * from './error-codes.js'
+export * from './founding-schemas.js'
 export * from './frame.js'
 export * from './god-messages.js'
 export * from './limits.js'

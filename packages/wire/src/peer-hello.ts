@@ -1,16 +1,7 @@
 import * as z from 'zod'
+import { addressSchema, birthSchema, foundingSchema, lawSchema } from './founding-schemas.js'
 import { decodeFrame, encodeFrame, type FrameParts } from './frame.js'
-import {
-  addressSchema,
-  birthSchema,
-  foundingSchema,
-  lawSchema,
-  nameSchema,
-  numberSchema,
-  parseHeadAs,
-  recordSchema,
-  versionsSchema,
-} from './schemas.js'
+import { nameSchema, numberSchema, parseHeadAs, recordSchema, versionsSchema } from './schemas.js'
 import { object } from './without-eval.js'
 
 /** One run of a priest's process: 16 hex digits, drawn at its start. */

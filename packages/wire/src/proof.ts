@@ -1,7 +1,7 @@
 import * as z from 'zod'
 import { utf8 } from './bytes.js'
 import { BadFrame, decodeFrame, encodeFrame, type FrameParts, SUBPROTOCOL } from './frame.js'
-import { parseHeadAs } from './schemas.js'
+import { onFirstUse, parseHeadAs } from './schemas.js'
 import { object } from './without-eval.js'
 
 /**
@@ -14,11 +14,11 @@ const hex = (bytes: number) => z.string().regex(new RegExp(`^[0-9a-f]{${2 * byte
 
 export const NONCE_BYTES = 16
 const nonceSchema = hex(NONCE_BYTES)
-const challengeSchema = object({ type: z.literal('challenge'), nonce: nonceSchema })
-const proofSchema = object({ type: z.literal('proof'), mac: hex(32) })
+const challengeSchema = () => object({ type: z.literal('challenge'), nonce: nonceSchema })
+const proofSchema = () => object({ type: z.literal('proof'), mac: hex(32) })
 
-export type ProofMessage = z.infer<typeof challengeSchema> | z.infer<typeof proofSchema>
-const messageSchema = z.discriminatedUnion('type', [challengeSchema, proofSchema])
+export type ProofMessage = z.infer<ReturnType<typeof messageSchema>>
+const messageSchema = onFirstUse(() => z.discriminatedUnion('type', [challengeSchema(), proofSchema()]))
 
 /** The side of the connection that makes the proof. */
 export type ProofRole = 'dialler' | 'listener'
@@ -40,7 +40,7 @@ export const encodeProofMessage = (message: ProofMessage): FrameParts => encodeF
 export function decodeProofMessage(frame: Uint8Array): ProofMessage {
   const { head, bytes } = decodeFrame(frame)
   if (bytes.length > 0) throw new BadFrame('the frame is longer than its head says')
-  return parseHeadAs(messageSchema, head, 'challenge or proof')
+  return parseHeadAs(messageSchema(), head, 'challenge or proof')
 }
 
 /**

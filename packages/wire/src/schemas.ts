@@ -1,7 +1,6 @@
-import { type Address, isBirth, isName, SEATS_MAX } from '@paxon/synod'
+import { isName } from '@paxon/synod'
 import * as z from 'zod'
 import { BadFrame } from './frame.js'
-import { object } from './without-eval.js'
 
 /** @param what the head should be, for the error text @throws BadFrame with the first thing that is wrong */
 export function parseHeadAs<T>(schema: z.ZodType<T>, head: unknown, what: string): T {
@@ -53,56 +52,34 @@ export const recordSchema = <T extends z.ZodType>(schema: T) =>
           read.push([key, parsed.data])
           continue
         }
-        const [issue] = parsed.error.issues
-        context.addIssue({ code: 'custom', message: issue?.message ?? 'invalid', path: [key, ...(issue?.path ?? [])] })
+        addFirstIssue(context, parsed.error, [key])
         break
       }
       return Object.fromEntries(read)
     })
 
+/** Calls `make` when its result is first needed. To build a schema takes time, which every start would have to spend. */
+export function onFirstUse<T>(make: () => T): () => T {
+  let made: T | undefined
+  return () => (made ??= make())
+}
+
+export type RareSchema<T extends z.ZodType> = z.ZodType<z.output<T>, z.input<T>>
+
+/** A part that is built when a message first has it. `z.lazy` would be built with the first message of any kind. */
+export function rareSchema<T extends z.ZodType>(make: () => T): RareSchema<T> {
+  const schema = onFirstUse(make)
+  return z.custom<z.input<T>>().transform((json, context): z.output<T> => {
+    const parsed = schema().safeParse(json)
+    if (parsed.success) return parsed.data
+    addFirstIssue(context, parsed.error, [])
+    return z.NEVER
+  })
+}
+
+function addFirstIssue(context: z.RefinementCtx, { issues: [issue] }: z.ZodError, path: readonly string[]): void {
+  context.addIssue({ code: 'custom', message: issue?.message ?? 'invalid', path: [...path, ...(issue?.path ?? [])] })
+}
+
 export const nameSchema = z.string().refine(isName)
-export const birthSchema = z.string().refine(isBirth)
 export const parliamentSchema = z.string().regex(/^[0-9a-f]{32}$/)
-
-export const seatSchema = object({
-  name: nameSchema,
-  incarnation: z.number().int().min(1),
-  birth: birthSchema,
-  weight: z.number().int().min(1),
-})
-
-export const lawSchema = object({ name: z.string().min(1).max(200), version: z.number().int().min(1) })
-
-export const foundingSchema = object({
-  parliament: parliamentSchema,
-  roll: z.array(seatSchema).min(1).max(SEATS_MAX),
-  alpha: z.number().int().min(1).max(65_536),
-  law: lawSchema,
-  format: z.number().int().min(1),
-})
-
-/** The id that god draws at each start. */
-export const godIdSchema = z.string().min(1).max(64)
-
-export const foundingBallotSchema = object({ round: z.number().int().min(1), god: godIdSchema })
-
-const URL_CHARS_MAX = 300
-
-/**
- * Where a priest listens, `ws://host:port`, for peers and for citizens. Check it with {@link isAddress} before
- * keeping it.
- */
-export const addressSchema = object({
-  peer: z.string().max(URL_CHARS_MAX),
-  citizens: z.string().max(URL_CHARS_MAX),
-})
-
-/** A host, a port and a path, in characters that JSON does not escape. */
-const URL_FORM = /^wss?:\/\/(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::\d{1,5})?(?:\/[\w.~:@!$&'()*+,;=%/?-]*)?$/
-
-/**
- * Whether both can be dialled. No other address is kept or handed on, because a priest sends all addresses that it
- * knows in its hello, which has to stay below {@link HELLO_BYTES_MAX} whatever others have told it.
- */
-export const isAddress = ({ peer, citizens }: Address): boolean =>
-  [peer, citizens].every((url) => url.length <= URL_CHARS_MAX && URL_FORM.test(url))

@@ -8,7 +8,7 @@ import { showInvisible } from './error-codes.js'
 
 /** White space, and the characters without width that come along when a text is copied from a web page. */
 const BLANK = /[\s\u200B-\u200D\u2060\uFEFF]/
-const IN_QUOTES = /^(?:"([^"]*)"|'([^']*)'|“([^”]*)”|‘([^’]*)’)$/u
+const IN_QUOTES = /^(?:"([^"]*)"|'([^']*)'|\u201C([^\u201D]*)\u201D|\u2018([^\u2019]*)\u2019)$/u
 
 /**
  * A setting without white space around it, and without quotation marks. Files of environment variables keep both, and

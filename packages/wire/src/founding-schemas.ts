@@ -1,0 +1,51 @@
+import { type Address, isBirth, SEATS_MAX } from '@paxon/synod'
+import * as z from 'zod'
+import { nameSchema, parliamentSchema } from './schemas.js'
+import { object } from './without-eval.js'
+
+// What only priests and god tell each other. It has a module of its own, so that a client does not build it.
+
+export const birthSchema = z.string().refine(isBirth)
+
+export const seatSchema = object({
+  name: nameSchema,
+  incarnation: z.number().int().min(1),
+  birth: birthSchema,
+  weight: z.number().int().min(1),
+})
+
+export const lawSchema = object({ name: z.string().min(1).max(200), version: z.number().int().min(1) })
+
+export const foundingSchema = object({
+  parliament: parliamentSchema,
+  roll: z.array(seatSchema).min(1).max(SEATS_MAX),
+  alpha: z.number().int().min(1).max(65_536),
+  law: lawSchema,
+  format: z.number().int().min(1),
+})
+
+/** The id that god draws at each start. */
+export const godIdSchema = z.string().min(1).max(64)
+
+export const foundingBallotSchema = object({ round: z.number().int().min(1), god: godIdSchema })
+
+const URL_CHARS_MAX = 300
+
+/**
+ * Where a priest listens, `ws://host:port`, for peers and for citizens. Check it with {@link isAddress} before
+ * keeping it.
+ */
+export const addressSchema = object({
+  peer: z.string().max(URL_CHARS_MAX),
+  citizens: z.string().max(URL_CHARS_MAX),
+})
+
+/** A host, a port and a path, in characters that JSON does not escape. */
+const URL_FORM = /^wss?:\/\/(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::\d{1,5})?(?:\/[\w.~:@!$&'()*+,;=%/?-]*)?$/
+
+/**
+ * Whether both can be dialled. No other address is kept or handed on, because a priest sends all addresses that it
+ * knows in its hello, which has to stay below {@link HELLO_BYTES_MAX} whatever others have told it.
+ */
+export const isAddress = ({ peer, citizens }: Address): boolean =>
+  [peer, citizens].every((url) => url.length <= URL_CHARS_MAX && URL_FORM.test(url))
