@@ -1,7 +1,8 @@
 #!/usr/bin/env node
-import { existsSync } from 'node:fs'
-
 // The command line of the package `paxon`, in a clone too.
+
+// To import `node:fs` would also load what it loads on demand.
+const { existsSync } = process.getBuiltinModule('node:fs')
 const program = new URL('../dist/parliament.js', import.meta.url)
 if (!existsSync(program)) {
   console.error(

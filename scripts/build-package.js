@@ -60,6 +60,8 @@ const NAMED = {
   x509: 'parliament/dist/charter/x509.js',
 }
 
+const LISTS = /packages.(chamber|god|law|ledger|messenger|priest|synod|wire).dist.(index|common)\.js$/
+
 /**
  * Whoever takes one name from a list of exports gets all modules of that list into its bundles, but through `export *`
  * only those that it needs. The compiler has checked the names. The list of `citizen` stays, since it is public.
@@ -67,11 +69,57 @@ const NAMED = {
 const onlyNeededModules = {
   name: 'only the modules that are needed',
   setup: (bundle) =>
-    bundle.onLoad({ filter: /packages.(chamber|god|law|ledger|priest|synod).dist.index\.js$/ }, ({ path }) => ({
+    bundle.onLoad({ filter: LISTS, namespace: 'file' }, ({ path }) => ({
       contents: readFileSync(path, 'utf8').replace(/^export \{[^}]*\}/gm, (list) =>
         list.includes(' as ') ? list : 'export *',
       ),
     })),
+}
+
+/** What `get` needs. */
+const COMMON = ['index', 'commands/get-and-put']
+
+/**
+ * esbuild makes a file for each set of entries that share a module, and each file costs Node a millisecond or more. So
+ * every part of the command line also imports what `get` needs, which then stays together in a few files.
+ */
+const commonPart = {
+  name: 'the common part of the command line',
+  setup(bundle) {
+    const parts = [NAMED.run, PROGRAMS['try-law']].map((path) => `./packages/${path}`)
+    bundle.onResolve({ filter: /^(\.|@paxon)/ }, ({ kind, path, resolveDir }) => {
+      // Embedded priests load x509 too.
+      const isPart = kind === 'entry-point' ? parts.includes(path) : kind === 'dynamic-import' && !path.includes('x509')
+      if (!isPart) return undefined
+      const file = path.startsWith('.') ? join(resolveDir, path) : fileURLToPath(import.meta.resolve(path))
+      return { path: relative(ROOT, file).split(sep).join('/'), namespace: 'part' }
+    })
+    const common = COMMON.map((name) => `export {} from './packages/parliament/dist/${name}.js'\n`).join('')
+    bundle.onLoad({ filter: /./, namespace: 'part' }, ({ path }) => ({
+      contents: `${common}export * from './${path}'`,
+      resolveDir: ROOT,
+    }))
+  },
+}
+
+/** What the sources take from `node:tls`. The build fails if a name is missing here. */
+const OF_TLS = ['checkServerIdentity', 'connect', 'createSecureContext', 'createServer']
+
+/** Loads modules of Node that most clients never need on their first use. `ws` requires three, without `node:`. */
+const lateModules = {
+  name: 'late modules of Node',
+  setup(bundle) {
+    bundle.onResolve({ filter: /^(node:tls|https|tls|zlib)$/, namespace: 'file' }, ({ path }) => ({
+      path,
+      namespace: 'late',
+    }))
+    bundle.onLoad({ filter: /./, namespace: 'late' }, ({ path }) => ({
+      contents:
+        path === 'node:tls'
+          ? OF_TLS.map((name) => `export const ${name} = (...all) => require('tls').${name}(...all)`).join('\n')
+          : `module.exports = new Proxy({}, { get: (_, name) => require('${path}')[name] })`,
+    }))
+  },
 }
 
 /** Bun has a `ws` of its own, and the real one cannot connect there. */
@@ -90,15 +138,20 @@ const wsOfBun = {
 
 const sources = sourcesHash()
 const packages = Object.keys(readJson('packages/floors.json').packages)
+const sourcesOf = (name) =>
+  readdirSync(join(ROOT, 'packages', name, 'src'), { recursive: true }).filter((source) => source.endsWith('.ts'))
 const entries = readdirSync(join(ROOT, 'packages/parliament/src/entries')).map((file) => `entries/${file.slice(0, -3)}`)
 const library = (index, others) =>
   Object.fromEntries(
     [['index', index], ...others.map((name) => [name, name])].map(([to, from]) => [to, `parliament/dist/${from}.js`]),
   )
 
-// If files in dist/ were deleted, the compiler does not notice and would not write them again.
-const isComplete = packages.every((name) => existsSync(join(ROOT, 'packages', name, 'dist/index.js')))
-execFileSync(process.execPath, [COMPILER, '-b', ROOT, ...(isComplete ? [] : ['--force'])], { stdio: 'inherit' })
+// If files in dist/ are missing, the compiler does not notice and would not write them again.
+const compile = (...flags) => execFileSync(process.execPath, [COMPILER, '-b', ROOT, ...flags], { stdio: 'inherit' })
+const hasOutput = (name, source) =>
+  ['js', 'd.ts'].every((type) => existsSync(join(ROOT, 'packages', name, 'dist', source.replace(/ts$/, type))))
+if (packages.every((name) => hasOutput(name, 'index.ts'))) compile()
+if (!packages.every((name) => sourcesOf(name).every((source) => hasOutput(name, source)))) compile('--force')
 execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js')], { stdio: 'inherit' })
 rmSync(DIST, { recursive: true, force: true })
 cpSync(join(ROOT, 'packages/chamber/dist/site'), join(DIST, 'site'), { recursive: true })
@@ -115,7 +168,7 @@ write(STAMP, sources)
 /**
  * Bundles modules of `packages/`. What they share goes into files of its own, so that each class exists once and
  * `instanceof` holds between them. esbuild splits only ES modules, so these are turned into CommonJS afterwards.
- * Nothing is minified, so that stack traces have the names of the sources.
+ * No name is shortened, so that stack traces have the names of the sources.
  * @returns {Promise<string[]>} the files that went into the bundles
  */
 async function bundle(folder, platform, format, modules) {
@@ -133,7 +186,8 @@ async function bundle(folder, platform, format, modules) {
     outdir: join(DIST, folder),
     write: false,
     metafile: true,
-    plugins: platform === 'node' ? [onlyNeededModules, wsOfBun] : [],
+    plugins:
+      platform === 'node' ? [onlyNeededModules, lateModules, wsOfBun, ...(folder === '.' ? [commonPart] : [])] : [],
     // CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled so too.
     ...(format === 'cjs' && { outExtension: { '.js': '.cjs' }, define: { 'import.meta.url': 'undefined' } }),
   })
@@ -141,9 +195,15 @@ async function bundle(folder, platform, format, modules) {
   const asCommonJs = { ...common, format, sourcefile: 'bundle.mjs', supported: { 'dynamic-import': false } }
   for (const { path, text } of outputFiles) {
     const code = format === 'cjs' ? (await transform(text, asCommonJs)).code : withRequire(withoutNodeImports(text))
-    write(path, withClassNames(code))
+    write(path, withClassNames(folder === '.' ? await withoutSpace(code) : code))
   }
   return Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs))
+}
+
+/** Node reads less. The comments that name the sources stay, and lines stay short enough for an error to quote. */
+async function withoutSpace(text) {
+  const marked = text.replace(/^\/\/ (?=\S+\.js$)/gm, '//! ')
+  return (await transform(marked, { minifyWhitespace: true, legalComments: 'inline', lineLimit: 200 })).code
 }
 
 /** To import a module of Node loads also what it would load on demand, such as all of `fetch` with `node:http`. */
@@ -165,15 +225,14 @@ function withRequire(text) {
  * `keepNames` would cost a call for each closure that is ever made.
  */
 function withClassNames(text) {
-  const names = [...text.matchAll(/^var (\w+) = class _\1\b/gm)].map(([, name]) => name)
+  const names = [...text.matchAll(/\bvar\s+(\w+)\s*=\s*class\s+_\1\b/g)].map(([, name]) => name)
   return names.length === 0 ? text : text.replace(new RegExp(`(?<![\\w$.])_(${names.join('|')})\\b`, 'g'), '$1')
 }
 
 /** Copies the declarations. They import each other by relative paths, since the scoped packages are not installed. */
 function writeTypes() {
   for (const name of packages)
-    for (const source of readdirSync(join(ROOT, 'packages', name, 'src'), { recursive: true })) {
-      if (!source.endsWith('.ts')) continue
+    for (const source of sourcesOf(name)) {
       const file = source.replace(/ts$/, 'd.ts')
       const to = join(DIST, 'types', name, file)
       const types = relative(dirname(to), join(DIST, 'types')).split(sep).join('/')

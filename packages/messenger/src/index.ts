@@ -1,49 +1,13 @@
-/** The package in Node: all that browsers have, with Node's own sockets, HMAC, warnings and channels in their place. */
-import { AsyncResource } from 'node:async_hooks'
-import { createHmac } from 'node:crypto'
-import { channel } from 'node:diagnostics_channel'
-import { doorKeyText, optionChecks } from '@paxon/wire'
-import type { DiagnosticsChannel, Trusting } from './browser.js'
-import { type Mac, type Secret, secretText } from './secret/proofs.js'
-import { onlyTrust, TlsNetwork } from './tls/network.js'
-
-export * from './browser.js'
+/**
+ * The package in Node: all that browsers have, with Node's own sockets and platform in their place. It has no code of
+ * its own, since a bundle that needed that code would get all modules of this list.
+ */
+export type { DiagnosticsChannel, Trusting } from './browser.js'
+export * from './common.js'
+export * from './node-platform.js'
 export { KEY_DOES_NOT_FIT } from './tls/certificate-checks.js'
 export { cleanCertificates, cleanPrivateKey } from './tls/clean-pem.js'
 export { TlsNetwork } from './tls/network.js'
 export { tryCertificates } from './tls/try-certificates.js'
 export { slowLookupText } from './websocket/name-lookup.js'
 export { WebSocketNetwork } from './websocket/network.js'
-
-/** @internal */
-export const trusting: Trusting = (inner, trust, clock) => new TlsNetwork(inner, onlyTrust(trust), { clock })
-
-export const nodeMac: Mac = (key, bytes, done) => done(createHmac('sha256', key).update(bytes).digest())
-export { nodeMac as platformMac }
-
-export const HTTP_DOOR = 'http'
-
-/**
- * What requests over HTTP show instead of the secret: the key of their door. It travels with each request, and
- * whoever reads it in the log of a proxy can open no other door with it.
- */
-export const httpToken = (secret: Secret): string =>
-  createHmac('sha256', secretText(secret)).update(doorKeyText(HTTP_DOOR)).digest('hex')
-
-/** @internal */
-export const diagnosticsChannel = (name: string): DiagnosticsChannel => channel(name)
-
-/** Why this platform cannot make proofs, as a sentence. Node always can. */
-export const missingMacReason = (): string | null => null
-
-/** @internal */
-export const warn = (code: string, message: string): void => process.emitWarning(`paxon: ${message}`, { code })
-
-/** @internal */
-export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
-
-/** Node has no way to leave all async contexts, so this keeps the one in which the program was loaded. */
-const background = new AsyncResource('paxon')
-
-/** @internal */
-export const inBackground = <T>(start: () => T): T => background.runInAsyncScope(start)

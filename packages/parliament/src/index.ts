@@ -4,6 +4,8 @@ import { handleOutputErrors, printFailure } from './output/print-and-exit-codes.
 import { runCommand } from './run-command.js'
 import { readPlainly } from './settings/settings.js'
 
+export { endProcess } from './output/print-and-exit-codes.js'
+
 /**
  * Runs a command line of `parliament`.
  * @param argv what follows the name of the program

@@ -8,6 +8,5 @@ outliveTerminal()
 leaveWithNpm()
 useCompileCache()
 // The rest is loaded afterwards. That takes a tenth of a second, in which a signal must end the process too.
-const { endProcess } = await import('./output/print-and-exit-codes.js')
-const { run } = await import('./index.js')
+const { endProcess, run } = await import('./index.js')
 await endProcess(await run(process.argv.slice(2)))

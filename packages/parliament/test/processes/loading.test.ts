@@ -30,15 +30,17 @@ const LIST_MODULES = `process.on('exit', () => {
 })`
 
 /** The files that Node has loaded, and the packages whose code they have. A bundle names its sources in comments. */
-async function loadedBy(...words: readonly string[]): Promise<{ files: number; packages: string[] }> {
+async function loadedBy(
+  ...words: readonly string[]
+): Promise<{ files: number; sources: string[]; packages: string[] }> {
   writeFileSync(join(folder, 'list.cjs'), LIST_MODULES)
   await run('--require', './list.cjs', ...words)
   const urls = readFileSync(join(folder, 'modules.txt'), 'utf8').match(/^file:.*/gm) ?? []
   const files = urls.map((url) => relative(ROOT, fileURLToPath(url))).filter((path) => !path.endsWith('list.cjs'))
-  const sources = files.flatMap((path) => readFileSync(join(ROOT, path), 'utf8').match(/(?<=^\/\/ )\S+\.js$/gm) ?? [])
-  const names = sources.map((path) => path.split('/')[1] ?? '')
+  const sources = files.flatMap((path) => readFileSync(join(ROOT, path), 'utf8').match(/(?<=\/\/! )\S+\.js$/gm) ?? [])
+  const names = sources.filter((path) => !path.includes(':')).map((path) => path.split('/')[1] ?? '')
   expect(files.filter((path) => !/^(bin|dist)\//.test(path))).toEqual([])
-  return { files: files.length, packages: [...new Set(names)].sort() }
+  return { files: files.length, sources, packages: [...new Set(names)].sort() }
 }
 
 const CLIENT = ['citizen', 'law', 'messenger', 'synod', 'wire', 'ws', 'zod']
@@ -54,13 +56,23 @@ test.each([
 ])('"%s" loads only bundles, with the packages of a client and %j', async (line, further) => {
   const { files, packages } = await loadedBy(PROGRAM, ...line.split(' '))
   expect(packages).toEqual([...CLIENT, 'parliament', ...further].sort())
-  expect(files).toBeLessThan(further.length === 0 ? 30 : 45)
+  expect(files).toBeLessThan(further.length === 0 ? 16 : 32)
 })
 
 test('paxon/client loads only the packages of a client', async () => {
   const { files, packages } = await loadedBy(join(ROOT, 'dist/entries/client.js'))
   expect(packages.filter((name) => name !== 'parliament')).toEqual(CLIENT)
   expect(files).toBeLessThan(10)
+})
+
+test('a command of a client loads neither the code for priests nor the modules of Node for TLS', async () => {
+  const listBuiltins = "process.on('exit', () => console.log(process.moduleLoadList.join('\\n')))"
+  writeFileSync(join(folder, 'builtins.cjs'), listBuiltins)
+  const get = [PROGRAM, ...`get x ${NOWHERE}`.split(' ')]
+  const builtins = await run('--require', './builtins.cjs', ...get)
+  expect(builtins.match(/(?<=^NativeModule )(https?|tls|zlib)$/gm)).toEqual(['http'])
+  const { sources } = await loadedBy(...get)
+  expect(sources.filter((path) => /\/(peers\/|peer-|god-|founding-|memory\/)/.test(path))).toEqual([])
 })
 
 test.each(['index.js', 'cjs/index.cjs'])('the classes of dist/%s have their names, for stack traces', async (file) => {

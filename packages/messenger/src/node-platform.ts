@@ -1,0 +1,41 @@
+/** Node's own HMAC, warnings and channels, in the place of those in `browser.ts`. */
+import { AsyncResource } from 'node:async_hooks'
+import { createHmac } from 'node:crypto'
+import { channel } from 'node:diagnostics_channel'
+import { doorKeyText, optionChecks } from '@paxon/wire'
+import type { DiagnosticsChannel, Trusting } from './browser.js'
+import { type Mac, type Secret, secretText } from './secret/proofs.js'
+import { onlyTrust, TlsNetwork } from './tls/network.js'
+
+/** @internal */
+export const trusting: Trusting = (inner, trust, clock) => new TlsNetwork(inner, onlyTrust(trust), { clock })
+
+export const nodeMac: Mac = (key, bytes, done) => done(createHmac('sha256', key).update(bytes).digest())
+export { nodeMac as platformMac }
+
+export const HTTP_DOOR = 'http'
+
+/**
+ * What requests over HTTP show instead of the secret: the key of their door. It travels with each request, and
+ * whoever reads it in the log of a proxy can open no other door with it.
+ */
+export const httpToken = (secret: Secret): string =>
+  createHmac('sha256', secretText(secret)).update(doorKeyText(HTTP_DOOR)).digest('hex')
+
+/** @internal */
+export const diagnosticsChannel = (name: string): DiagnosticsChannel => channel(name)
+
+/** Why this platform cannot make proofs, as a sentence. Node always can. */
+export const missingMacReason = (): string | null => null
+
+/** @internal */
+export const warn = (code: string, message: string): void => process.emitWarning(`paxon: ${message}`, { code })
+
+/** @internal */
+export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
+
+/** Node has no way to leave all async contexts, so this keeps the one in which the program was loaded. */
+const background = new AsyncResource('paxon')
+
+/** @internal */
+export const inBackground = <T>(start: () => T): T => background.runInAsyncScope(start)
