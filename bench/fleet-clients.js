@@ -1,10 +1,9 @@
 // A process with clients of fleet.js. It carries out one order at a time. Times are those of the day, in ms.
 
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 
-const { Citizen } = await import(pathToFileURL(join(process.argv[2], 'packages/citizen/dist/index.js')).href)
+const { Citizen } = await import(pathToFileURL(process.argv[2]).href)
 
 const JOINING_AT_ONCE = 32
 const WAIT_MS_MAX = 40_000

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { signal } from '../testing/processes/machine.js'
 import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
-import { startProduct } from './product.js'
+import { citizenIn, startProduct } from './product.js'
 import { machine, markdown, median, whole } from './report.js'
 
 /**
@@ -47,7 +47,9 @@ const sum = (numbers) => numbers.reduce((all, each) => all + each, 0)
 
 /** Starts the processes of the clients. `ask` gives each an order of fleet-clients.js, and resolves with their answers. */
 function startClients(clone) {
-  const children = Array.from({ length: processes }, () => fork(new URL('fleet-clients.js', import.meta.url), [clone]))
+  const children = Array.from({ length: processes }, () =>
+    fork(new URL('fleet-clients.js', import.meta.url), [citizenIn(clone)]),
+  )
   const ends = children.map((child) => once(child, 'exit'))
   const ask = (order, argumentOf = () => null) =>
     Promise.all(

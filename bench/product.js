@@ -12,7 +12,7 @@ export const commandIn = (clone) =>
   clone === REPOSITORY
     ? builtProgram()
     : join(clone, hasBundles(clone) ? 'bin/paxon.js' : 'packages/parliament/bin/parliament.js')
-const citizenIn = (clone) =>
+export const citizenIn = (clone) =>
   join(clone, hasBundles(clone) ? 'dist/entries/client.js' : 'packages/citizen/dist/index.js')
 
 /** Whether the packages are built. @param {string} clone folder of a clone of this repository */

@@ -23,6 +23,7 @@ import { LockTaker } from './locks/locks.js'
 import { WebLockManager, type WebLocks } from './locks/web-locks.js'
 import { type CitizenOptions, checkCitizenOptions, deadlineFrom, parliamentFrom, withPriestHere } from './options.js'
 import { timesFor } from './scaled-timeouts.js'
+import { withSharedTimers } from './shared-timers.js'
 import { OpenWatches } from './watches/watch.js'
 import { WatchFeed } from './watches/watch-feed.js'
 
@@ -45,7 +46,7 @@ export interface Parts {
 export function partsFor(given: CitizenOptions): Parts {
   checkCitizenOptions(given)
   const options = withPriestHere(given)
-  const clock = withTimersInBackground(options.clock ?? systemClock)
+  const clock = options.clock ? withTimersInBackground(options.clock) : usualClock
   const { at, chance = Math.random, learn = true, followRestore = false } = options
   const times = timesFor(roundTripFrom(options.roundTripMs))
   const { deadlineMs: givenMs = times.deadlineMs } = options
@@ -62,7 +63,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const { deadlineMs, inquiry, list } = calls
   const feed = new WatchFeed(search)
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen: () => lastSeen.decree })
-  const unhurried = sparingConnection(calls, feed)
+  const unhurried = besideWatches(calls, feed)
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock), unhurried)
   const locks = new LockTaker(calls, clock, leases, watches)
   const named = new NamedCalls(calls, search)
@@ -70,12 +71,12 @@ export function partsFor(given: CitizenOptions): Parts {
 }
 
 /**
- * While the calls have no connection, these inquiries try that of the watches first. Otherwise each client with a lease
- * would dial within seconds when the president fails, and a fleet would keep the next one busy with handshakes.
+ * These inquiries try the connection of the watches first, unless only the calls have one. Otherwise each client with a
+ * lease would dial within seconds when the president changes or is late, and a fleet would keep the priests busy.
  */
-const sparingConnection = (calls: Caller, feed: WatchFeed): Pick<LawCalls, 'inquiry'> => ({
+const besideWatches = (calls: Caller, feed: WatchFeed): Pick<LawCalls, 'inquiry'> => ({
   async inquiry(build, options, read) {
-    const answer = calls.isConnected ? null : await feed.inquire(build(), Math.ceil(calls.times().deadlineMs / 2))
+    const answer = calls.isConnected && !feed.isConnected ? null : await feed.inquire(build())
     return answer === null ? await calls.inquiry(build, options, read) : read(answer)
   },
 })
@@ -102,5 +103,7 @@ const withTimersInBackground = (clock: Clock): Clock => ({
   ...(clock.wallNow && { wallNow: clock.wallNow.bind(clock) }),
   after: (ms, call) => inBackground(() => clock.after(ms, call)),
 })
+
+const usualClock = withSharedTimers(withTimersInBackground(systemClock))
 
 const platformRandomHex = (bytes: number): string => hexOf(globalThis.crypto.getRandomValues(new Uint8Array(bytes)))

@@ -108,12 +108,19 @@ export class AddressBook {
 
   /**
    * First the given addresses in their order, then the learnt ones.
-   * @param first from [0, 1): which of the given ones comes first
+   * @param first from [0, 1): which of the given ones comes first, and which second, so that the clients of a priest
+   * that fails do not all go to the same one
    */
   all(first = 0): readonly string[] {
-    const index = Math.floor(first * this.#given.length)
-    return [...this.#given.slice(index), ...this.#given.slice(0, index), ...this.#learnt]
+    const [head, ...others] = rotated(this.#given, first)
+    const rest = [...rotated(others, (first * this.#given.length) % 1), ...this.#learnt]
+    return head === undefined ? rest : [head, ...rest]
   }
+}
+
+function rotated(list: readonly string[], by: number): string[] {
+  const index = Math.floor(by * list.length)
+  return [...list.slice(index), ...list.slice(0, index)]
 }
 
 function isAddress(text: string): boolean {

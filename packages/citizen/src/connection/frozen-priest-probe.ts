@@ -46,8 +46,8 @@ export class Probe {
     this.#clock = clock
     this.#patience = patience
     this.#owner = owner
-    this.#alarm = new SharedTimer(clock, () => this.#checkAlarm.setBy(clock.now()))
-    this.#checkAlarm = new SharedTimer(clock, (readTo) => this.#check(readTo))
+    this.#alarm = new SharedTimer(clock, (readTo) => this.#check(readTo, false))
+    this.#checkAlarm = new SharedTimer(clock, (readTo) => this.#check(readTo, true))
   }
 
   /** Something is awaited from this time on. */
@@ -71,7 +71,8 @@ export class Probe {
     this.#checkAlarm.stop()
   }
 
-  #check(readTo: number): void {
+  /** @param isSecond whether the second timer has fired, which is only needed when something is due */
+  #check(readTo: number, isSecond: boolean): void {
     const connection = this.#connection
     const { silentSince } = connection
     if (silentSince === null) return
@@ -81,6 +82,7 @@ export class Probe {
     const quietSince = Math.max(silentSince, this.#aliveAt)
     const dueAt =
       this.#askedAt === null ? quietSince + ms : Math.max(quietSince, this.#askedAt) + ms + connection.welcomeMs
+    if (!isSecond && dueAt <= now) return this.#checkAlarm.setBy(now)
     this.#alarm.setBy(readTo < dueAt ? Math.min(dueAt, Math.max(now, connection.asksAt) + ms) : now + ms)
     if (readTo < dueAt) return
     if (this.#askedAt === null) {

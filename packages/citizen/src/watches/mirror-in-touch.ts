@@ -46,6 +46,11 @@ export class Confirmations {
   #isWantedAgain = false
   /** It grows where priests are slow, or they would be left one after the other for ever. */
   #timeoutMs: number
+  /**
+   * By how much the last priest has lengthened the time between questions. It has a crowd then, so it gets as much
+   * longer for an answer: probes and new connections of thousands would keep a busy priest from recovering.
+   */
+  #slackMs = 0
   /** Of the next question, or of the answer to this one. */
   #stopTimer: (() => void) | null = null
 
@@ -70,7 +75,7 @@ export class Confirmations {
   /** Sees to it that a question is asked, if a watch wants confirmations. */
   askSoon(ms = CONFIRM_EVERY_MS): void {
     if (this.#stopTimer !== null || this.#priest === null || this.#owner.wanting() === null) return
-    this.#priest.connection.asksAt = this.#options.clock.now() + ms
+    this.#priest.connection.asksAt = this.#options.clock.now() + ms + this.#slackMs
     this.#stopTimer = this.#options.clock.after(ms, () => this.#ask())
   }
 
@@ -103,10 +108,11 @@ export class Confirmations {
 
   #send({ connection }: Priest, question: Omit<Question, 'id'>, level: Level, seen: number): void {
     const id = this.#owner.nextId()
-    const left = this.#timeoutMs
+    const timeoutMs = this.#timeoutMs
+    const left = timeoutMs + this.#slackMs
     this.#question = { ...question, id }
     this.#stopTimer = this.#options.clock.after(left + this.#options.times.graceMs, () => {
-      this.#setTimeout(2 * left)
+      this.#setTimeout(2 * timeoutMs)
       this.#owner.failed(connection, lateError(connection.url))
     })
     connection.send([{ type: 'inquiry', id, level, seen, hasSeen: true, left, body: EMPTY_QUESTION }])
@@ -120,6 +126,7 @@ export class Confirmations {
     this.#setTimeout(2 * tookMs)
     this.#owner.confirmed(question.watches, question.askedAt)
     const everyMs = Math.min(CONFIRM_EVERY_MS_MAX, Math.max(CONFIRM_EVERY_MS, decodeMirrorPace(body) ?? 0))
+    this.#slackMs = everyMs - CONFIRM_EVERY_MS
     this.askSoon(this.#isWantedAgain ? 0 : Math.max(0, everyMs - tookMs))
   }
 

@@ -100,6 +100,10 @@ export class WatchFeed implements PriestConnectionOwner {
     this.#checkAlarm = new SharedTimer(clock, () => this.#check())
   }
 
+  get isConnected(): boolean {
+    return this.#welcome !== null
+  }
+
   /** Why no priest serves the watches; null while one does, or none was tried. */
   get lastError(): ParliamentError | null {
     return this.#welcome === null ? this.#search.lastError : null
@@ -128,10 +132,12 @@ export class WatchFeed implements PriestConnectionOwner {
 
   /**
    * Asks a linearizable question over this connection, or over the next one if that is being made.
-   * @returns null if nothing is watched, or there is no answer within `left` ms
+   * @returns null if nothing is watched, a question is under way, or there is no answer in half of the usual deadline.
+   * A connection that is being made gets the whole, since a second one would come no sooner.
    */
-  inquire(body: Uint8Array, left: number): Promise<Answer | null> {
-    const { clock, lastSeen } = this.#options
+  inquire(body: Uint8Array): Promise<Answer | null> {
+    const { clock, lastSeen, times } = this.#options
+    const left = Math.ceil(times.deadlineMs / 2)
     return new Promise((resolve) => {
       if (this.#followed.size === 0 || this.#isClosed || this.#inquiry !== null) return resolve(null)
       const settle = (answer: Answer | null) => {
@@ -139,7 +145,7 @@ export class WatchFeed implements PriestConnectionOwner {
         this.#inquiry = null
         resolve(answer)
       }
-      const stopTimer = clock.after(left, () => settle(null))
+      const stopTimer = clock.after(this.isConnected ? left : times.deadlineMs, () => settle(null))
       const [id, seen] = [++this.#lastId, lastSeen.decree]
       const request = { type: 'inquiry', id, level: 'linearizable', seen, hasSeen: true, left, body } as const
       this.#inquiry = { id, request, settle }

@@ -48,7 +48,8 @@ test('a mirror costs one request a second, also while decrees pass, and the pres
   expect(frames.toPresident).toBeLessThan(3 * 60)
 })
 
-test('in a crowd mirrors read less often, stay in touch, and lose it within 5 s all the same', async () => {
+/** A mirror at a priest with a crowd. `frames` counts what it sends and gets from now on. */
+async function mirrorInCrowd() {
   const island = await Island.founded('alpha')
   const alpha = island.host('alpha')
   alpha.kill()
@@ -58,7 +59,8 @@ test('in a crowd mirrors read less often, stay in touch, and lose it within 5 s 
   const crowd = Array.from({ length: 1_024 }, () => island.greeting('alpha'))
   await island.pass(5)
   for (const each of crowd) each.say({ type: 'watch', id: 1, topic: { key: 'a' }, after: null, seen: 0 })
-  const mirror = citizenOf(island, ['alpha'], { network: new MemoryNetwork(island.hub, 'mirror') }).mirror({ key: 'a' })
+  const network = new MemoryNetwork(island.hub, 'mirror')
+  const mirror = citizenOf(island, ['alpha'], { network }).mirror({ key: 'a' })
   await settled(island, mirror.ready)
   const touches: boolean[] = []
   mirror.onTouch((inTouch) => touches.push(inTouch))
@@ -69,10 +71,26 @@ test('in a crowd mirrors read less often, stay in touch, and lose it within 5 s 
     if (to === 'mirror') frames.received += 1
     return 0
   }
+  return { island, alpha, network, mirror, frames, touches }
+}
+
+test('in a crowd mirrors read less often, stay in touch, and lose it within 5 s all the same', async () => {
+  const { island, alpha, mirror, frames, touches } = await mirrorInCrowd()
   await island.pass(9_000)
   expect([frames, touches]).toEqual([{ sent: 3, received: 3 }, []])
   alpha.freeze()
   await island.until(() => !mirror.inTouch, 5_000)
+})
+
+test('a priest with a crowd is neither probed nor left when it is 2 s late, but a frozen one is left', async () => {
+  const { island, alpha, network, frames } = await mirrorInCrowd()
+  const dial = jest.spyOn(network, 'dial')
+  const count = island.delayMs
+  island.delayMs = (...route) => count(...route) + (route[1] === 'mirror' ? 2_100 : 0)
+  await island.pass(9_000)
+  expect([frames.sent, dial.mock.calls.length]).toEqual([3, 0])
+  alpha.freeze()
+  await island.until(() => dial.mock.calls.length > 0, 9_000)
 })
 
 test('no mirror stays in touch at a priest that is cut off, and all catch up afterwards', async () => {
@@ -102,6 +120,53 @@ test('after the president was killed, a client renews its lease without a new co
   await island.pass(25_000)
   expect([lease.signal.aborted, dial.mock.calls.length]).toEqual([false, 0])
   expect(await settled(island, citizen.get('mine'))).toMatchObject({ value: 'x' })
+})
+
+test('a client with a watch renews its long lease without a new connection when the president is late', async () => {
+  const island = await Island.founded(...NAMES)
+  const { follower, president } = island
+  const network = new MemoryNetwork(island.hub, 'citizen')
+  const citizen = citizenOf(island, [follower.name], { network, learn: true })
+  await mirrorsOf(island, [citizen])
+  const lease = await settled(island, citizen.lease({ ttlMs: 20_000 }))
+  await island.pass(100)
+  const dial = jest.spyOn(network, 'dial')
+  island.delayMs = (from, to) => (from === president.name && to === 'citizen' ? 900 : 0)
+  await island.pass(25_000)
+  expect([lease.signal.aborted, dial.mock.calls.length]).toEqual([false, 0])
+})
+
+test.each([
+  ['the priest of its watches is frozen', 'freeze'],
+  ['the priest of its watches is killed', 'kill'],
+] as const)('a client keeps its long lease when %s', async (_, fault) => {
+  const island = await Island.founded(...NAMES)
+  const { follower } = island
+  const citizen = citizenOf(island, [follower.name], { learn: true })
+  await mirrorsOf(island, [citizen])
+  const lease = await settled(island, citizen.lease({ ttlMs: 20_000 }))
+  await island.pass(4_900)
+  follower[fault]()
+  await island.pass(25_000)
+  expect(lease.signal.aborted).toBe(false)
+})
+
+test('the mirrors of a priest that is killed go to both of the others', async () => {
+  const island = await Island.founded(...NAMES)
+  const names = [island.follower.name, ...NAMES.filter((name) => name !== island.follower.name)]
+  await mirrorsOf(
+    island,
+    [0.1, 0.3].map((chance) => citizenOf(island, names, { chance: () => chance })),
+  )
+  island.follower.kill()
+  const asked = new Set<string>()
+  await island.pass(1_000)
+  island.delayMs = (from, to) => {
+    if (from === 'citizen') asked.add(to)
+    return 0
+  }
+  await island.pass(2_000)
+  expect(asked).toEqual(new Set(names.slice(1)))
 })
 
 test('clients that find a priest full go to the next, and a learner makes room for more', async () => {

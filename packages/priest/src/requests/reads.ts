@@ -63,9 +63,12 @@ export class Reads {
     return standing === 'served' || standing === 'owed'
   }
 
-  /** @returns whether the inquiry waits for those of other mirrors */
+  /** @returns whether the inquiry waits for others. A client sends only such renewals beside its watches as can wait */
   gathers(request: PendingRequest): boolean {
-    if ((this.options.watches?.watchers ?? 0) < GATHERING_WATCHERS_MIN || !this.isOfMirror(request)) return false
+    const { watches } = this.options
+    if (watches === null || watches.watchers < GATHERING_WATCHERS_MIN) return false
+    const isRenewal = request.effect !== null && watches.standingOf(request.requester) !== 'no watcher'
+    if (!isRenewal && !this.isOfMirror(request)) return false
     this.gather(request)
     return true
   }
