@@ -203,7 +203,7 @@ async function bundle(folder, platform, format, modules) {
 /** Node reads less. The comments that name the sources stay, and lines stay short enough for an error to quote. */
 async function withoutSpace(text) {
   const marked = text.replace(/^\/\/ (?=\S+\.js$)/gm, '//! ')
-  return (await transform(marked, { minifyWhitespace: true, legalComments: 'inline', lineLimit: 200 })).code
+  return (await transform(marked, { minifyWhitespace: true, legalComments: 'inline', lineLimit: 100 })).code
 }
 
 /** To import a module of Node loads also what it would load on demand, such as all of `fetch` with `node:http`. */
