@@ -1,5 +1,5 @@
 import { EMPTY_QUESTION } from '@paxon/law'
-import { type CitizenReply, type CitizenRequest, decodeMirrorPace, type Level, ParliamentError } from '@paxon/wire'
+import { type CitizenReply, decodeMirrorPace, type Level, ParliamentError } from '@paxon/wire'
 import type { Answer } from '../calls/call.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
@@ -87,17 +87,6 @@ export class Confirmations {
     this.#stopTimer = this.#options.clock.after(0, () => this.#ask())
   }
 
-  /**
-   * Asks the next question now, in one frame with another request.
-   * @returns false if no question is waiting for its time. Nothing is sent then
-   */
-  askWith(request: CitizenRequest): boolean {
-    if (this.#priest === null || this.#question !== null || this.#owner.wanting() === null) return false
-    this.#priest.connection.asksAt = this.#options.clock.now() + this.#slackMs
-    this.#ask([request])
-    return true
-  }
-
   /** Looks for the reply to the question. The changes among these replies must have been passed on already. */
   received(replies: readonly CitizenReply[]): void {
     const [priest, question] = [this.#priest, this.#question]
@@ -108,22 +97,16 @@ export class Confirmations {
     }
   }
 
-  #ask(others: readonly CitizenRequest[] = []): void {
+  #ask(): void {
     this.#endQuestion()
     this.#isWantedAgain = false
     const { clock, lastSeen } = this.#options
     const watches = this.#owner.wanting()
     if (watches === null || this.#priest === null) return
-    this.#send(this.#priest, { askedAt: momentOf(clock), watches }, 'linearizable', lastSeen.decree, others)
+    this.#send(this.#priest, { askedAt: momentOf(clock), watches }, 'linearizable', lastSeen.decree)
   }
 
-  #send(
-    { connection }: Priest,
-    question: Omit<Question, 'id'>,
-    level: Level,
-    seen: number,
-    others: readonly CitizenRequest[] = [],
-  ): void {
+  #send({ connection }: Priest, question: Omit<Question, 'id'>, level: Level, seen: number): void {
     const id = this.#owner.nextId()
     const timeoutMs = this.#timeoutMs
     const left = timeoutMs + this.#slackMs
@@ -132,7 +115,7 @@ export class Confirmations {
       this.#setTimeout(2 * timeoutMs)
       this.#owner.failed(connection, lateError(connection.url))
     })
-    connection.send([{ type: 'inquiry', id, level, seen, hasSeen: true, left, body: EMPTY_QUESTION }, ...others])
+    connection.send([{ type: 'inquiry', id, level, seen, hasSeen: true, left, body: EMPTY_QUESTION }])
   }
 
   #answered(priest: Priest, question: Question, { by, decree, body }: Answer): void {

@@ -149,7 +149,7 @@ export class WatchFeed implements PriestConnectionOwner {
       const [id, seen] = [++this.#lastId, lastSeen.decree]
       const request = { type: 'inquiry', id, level: 'linearizable', seen, hasSeen: true, left, body } as const
       this.#inquiry = { id, request, settle }
-      if (this.isConnected && !this.#confirmations.askWith(request)) this.#connection?.send([request])
+      if (this.#welcome !== null) this.#connection?.send([request])
     })
   }
 

@@ -60,8 +60,7 @@ async function mirrorInCrowd() {
   await island.pass(5)
   for (const each of crowd) each.say({ type: 'watch', id: 1, topic: { key: 'a' }, after: null, seen: 0 })
   const network = new MemoryNetwork(island.hub, 'mirror')
-  const citizen = citizenOf(island, ['alpha'], { network })
-  const mirror = citizen.mirror({ key: 'a' })
+  const mirror = citizenOf(island, ['alpha'], { network }).mirror({ key: 'a' })
   await settled(island, mirror.ready)
   const touches: boolean[] = []
   mirror.onTouch((inTouch) => touches.push(inTouch))
@@ -72,7 +71,7 @@ async function mirrorInCrowd() {
     if (to === 'mirror') frames.received += 1
     return 0
   }
-  return { island, alpha, network, citizen, mirror, frames, touches }
+  return { island, alpha, network, mirror, frames, touches }
 }
 
 test('in a crowd mirrors read less often, stay in touch, and lose it within 5 s all the same', async () => {
@@ -81,20 +80,6 @@ test('in a crowd mirrors read less often, stay in touch, and lose it within 5 s 
   expect([frames, touches]).toEqual([{ sent: 3, received: 3 }, []])
   alpha.freeze()
   await island.until(() => !mirror.inTouch, 5_000)
-})
-
-test('in a crowd, renewals and the news of other decrees take no frames of their own', async () => {
-  const { island, citizen, frames } = await mirrorInCrowd()
-  // It is renewed after each 5 s, and the mirror reads once in between.
-  const lease = await settled(island, citizen.lease({ ttlMs: 19_000 }))
-  const watch = citizen.watch({ key: 'b' })
-  await settled(island, watch.next())
-  await island.pass(7_000)
-  const { decree } = await settled(island, citizenOf(island, ['alpha']).put('other', 'x'))
-  Object.assign(frames, { sent: 0, received: 0 })
-  await island.pass(25_000)
-  expect([frames, lease.signal.aborted]).toEqual([{ sent: 10, received: 10 }, false])
-  expect((await watch.next()).value).toEqual({ kind: 'seen', decree })
 })
 
 test('a priest with a crowd is neither probed nor left when it is 2 s late, but a frozen one is left', async () => {

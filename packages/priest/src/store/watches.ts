@@ -91,8 +91,6 @@ export class Watches {
   /** The decree of the last `seen`, and those of a crowd whose mirrors were answered since then. */
   private seenDecree = 0
   private readonly paced = new Set<object>()
-  /** Those who get their `seen` with the next such answer, which saves a frame. */
-  private readonly unseen = new Map<object, Watcher>()
   /** When there was a watch last. */
   private watchedAt = 0
 
@@ -130,15 +128,10 @@ export class Watches {
     return 'served'
   }
 
-  /**
-   * A mirror of this citizen is being answered, and none of its watches lacks changes.
-   * @returns after how many ms it should ask again; null for as usual
-   */
+  /** A mirror of this citizen is being answered. @returns after how many ms it should ask again; null for as usual */
   pace(citizen: object): number | null {
     if (this.watchers <= CROWD) return null
     this.paced.add(citizen)
-    this.unseen.get(citizen)?.push({ type: 'seen', decree: this.options.keeper.number })
-    this.unseen.delete(citizen)
     return PACE_MS
   }
 
@@ -188,7 +181,6 @@ export class Watches {
     for (const watch of this.byWatcher.get(watcher)?.values() ?? []) this.forget(watch)
     this.byWatcher.delete(watcher)
     this.paced.delete(watcher)
-    this.unseen.delete(watcher)
   }
 
   /** The law has applied this decree, and its outcome may be told to citizens. */
@@ -277,13 +269,10 @@ export class Watches {
     this.seenAt = now
     this.addedWhenSeen = this.recent.added
     const behind = new Set([...this.lost].map(({ watcher }) => watcher))
-    if (addedBytes > SEEN_BYTES) this.paced.clear()
-    for (const watcher of this.byWatcher.keys()) {
-      if (behind.has(watcher)) continue
-      if (!this.paced.has(watcher)) watcher.push({ type: 'seen', decree: keeper.number })
-      // While no decree passes, it would tell those nothing that the answers to their mirrors have not.
-      else if (keeper.number !== this.seenDecree) this.unseen.set(watcher, watcher)
-    }
+    // While no decree passes, it would tell those nothing that the answers to their mirrors have not.
+    if (keeper.number !== this.seenDecree) this.paced.clear()
+    for (const watcher of this.byWatcher.keys())
+      if (!behind.has(watcher) && !this.paced.has(watcher)) watcher.push({ type: 'seen', decree: keeper.number })
     this.seenDecree = keeper.number
     this.paced.clear()
   }
