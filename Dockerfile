@@ -8,12 +8,11 @@ COPY bin bin
 COPY packages packages
 RUN --mount=type=cache,target=/npm-cache npm ci --ignore-scripts --cache /npm-cache \
   && node scripts/build-package.js && npm prune --omit=dev --ignore-scripts
-# Remove what the bundles for Node replace, what only compilers and debuggers read, and binaries for other platforms.
-# The command line keeps its earlier path too.
-RUN rm -rf packages scripts node_modules/@paxon node_modules/.bin/parliament node_modules/zod/src dist/browser dist/cjs dist/types \
-  && find . \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' -o -name '*.map' -o -name '*.md' \) -type f -delete \
-  && find node_modules -path '*/prebuilds/*' -prune ! -name "linux-$(node -p process.arch)*" -exec rm -rf {} + \
-  && mkdir -p packages/parliament/bin && ln -s /app/bin/paxon.js packages/parliament/bin/parliament.js
+# Remove what only compilers, debuggers and browsers read, and binaries for other platforms. The scoped packages stay,
+# since a law that is added to the image may import them.
+RUN rm -rf packages/*/src packages/*/test packages/*/tsconfig.json scripts node_modules/zod/src dist/browser dist/cjs dist/types \
+  && find . \( -name '*.ts' -o -name '*.cts' -o -name '*.mts' -o -name '*.map' -o -name '*.tsbuildinfo' -o -name '*.md' \) -type f -delete \
+  && find node_modules -path '*/prebuilds/*' -prune ! -name "linux-$(node -p process.arch)*" -exec rm -rf {} +
 
 FROM node:24-bookworm-slim
 ENV NODE_ENV=production
