@@ -115,7 +115,8 @@ const versionIn = (answer: Uint8Array, options: (PutOptions & KeyTtl) | undefine
 /** Adds to a counter. @throws ParliamentError in its promise */
 export function increment(calls: LawCalls, key: string, options?: IncrementOptions): Promise<Incremented> {
   const body = () => {
-    if (typeof options === 'number') throw badRequest(`Write increment(key, { by: ${options} }).`)
+    if (typeof options === 'number')
+      throw badRequest(`The options must be an object, and not ${options}: write increment(key, { by: ${options} }).`)
     checkCall('increment', options, OF_INCREMENT)
     const { by = 1, ttlMs } = options ?? {}
     const step = { increment: key, by: stepFrom('by', by) }
