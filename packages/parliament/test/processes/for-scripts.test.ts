@@ -1,5 +1,6 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { eventually } from '../../../../testing/eventually.js'
 import { openMutePriest } from './mute-priest.js'
 import { Terminal } from './terminal.js'
@@ -83,16 +84,24 @@ test('a memory limit that the heap of a priest cannot hold is set, with one line
 })
 
 test('no module is loaded that a read with --at does not need', async () => {
-  const print = `export const load = (url, context, next) => { console.error(url); return next(url, context) }`
+  // Hooks run in another thread, whose console may not be written out before the process ends.
+  const print = `import { writeSync } from 'node:fs'
+    export const load = (url, context, next) => { writeSync(2, url + '\\n'); return next(url, context) }`
   const hooks = `data:text/javascript,${encodeURIComponent(print)}`
   const register = `import { register } from 'node:module'; register(${JSON.stringify(hooks)})`
   const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(register)}` }
   await run('put', 'small', '3')
   const { stdout, stderr } = await terminal.run(['get', 'small', ...at], { env })
   expect(stdout).toBe('3\n')
-  expect(stderr).toContain('/packages/citizen/')
+  // A bundle names its sources in comments.
+  const sourcesOf = (url: string) => readFileSync(fileURLToPath(url), 'utf8').match(/(?<=\/\/! )\S+\.js$/gm) ?? []
+  const loaded = stderr
+    .match(/^file:.*/gm)
+    ?.flatMap((url) => [url, ...sourcesOf(url)])
+    .join('\n')
+  expect(loaded).toContain('packages/citizen/')
   // Each of these takes a tenth of the time until the answer, or more.
-  expect(stderr).not.toMatch(/yargs|pino|fs-native-extensions|packages\/(ledger|god|priest|archive|simulator)\//)
+  expect(loaded).not.toMatch(/yargs|pino|fs-native-extensions|packages\/(ledger|god|priest|archive|simulator)\//)
 })
 
 test('the older commands keep their exit codes', async () => {

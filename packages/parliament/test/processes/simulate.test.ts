@@ -24,12 +24,14 @@ describe('parliament simulate', () => {
     expect(last).toMatchObject({ event: 'simulated', seeds: 2, failed: [], undecided: 0 })
   })
 
-  /** The bundle that declares a name. */
+  /** The bundle that declares a class. */
   function bundleOf(name: string): string {
     const dist = resolve(__dirname, '../../../../dist')
     const files = readdirSync(dist).flatMap((file) => (file.endsWith('.js') ? [resolve(dist, file)] : []))
-    const declares = (file: string) => new RegExp(`^(var|function) ${name}\\b`, 'm').test(readFileSync(file, 'utf8'))
-    return JSON.stringify(pathToFileURL(files.find(declares) ?? name).href)
+    const declares = (file: string) => new RegExp(`\\bvar\\s+${name}\\s*=\\s*class\\b`).test(readFileSync(file, 'utf8'))
+    const bundle = files.find(declares)
+    if (bundle === undefined) throw new Error(`no bundle declares ${name}`)
+    return JSON.stringify(pathToFileURL(bundle).href)
   }
 
   /** Bugs that are put into the program before it starts, and the exit code that each must cause. */
