@@ -25,6 +25,11 @@ const KEYS = 100
 const TTL_MS = 30_000
 const IDLE_MS = 8_000
 const CHANGES = 5
+/**
+ * One process stands for thousands of programs. With Node's usual young generation, all that a client keeps from one
+ * read to the next would grow old, and collecting it would take the cores from the priests, which keep their defaults.
+ */
+const YOUNG_HEAP = ['--min-semi-space-size=256', '--max-semi-space-size=256']
 
 const { values } = parseArgs({
   options: {
@@ -48,7 +53,7 @@ const sum = (numbers) => numbers.reduce((all, each) => all + each, 0)
 /** Starts the processes of the clients. `ask` gives each an order of fleet-clients.js, and resolves with their answers. */
 function startClients(clone) {
   const children = Array.from({ length: processes }, () =>
-    fork(new URL('fleet-clients.js', import.meta.url), [citizenIn(clone)]),
+    fork(new URL('fleet-clients.js', import.meta.url), [citizenIn(clone)], { execArgv: YOUNG_HEAP }),
   )
   const ends = children.map((child) => once(child, 'exit'))
   const ask = (order, argumentOf = () => null) =>
