@@ -203,7 +203,9 @@ async function bundle(folder, platform, format, modules) {
 /** Node reads less. The comments that name the sources stay, and lines stay short enough for an error to quote. */
 async function withoutSpace(text) {
   const marked = text.replace(/^\/\/ (?=\S+\.js$)/gm, '//! ')
-  return (await transform(marked, { minifyWhitespace: true, legalComments: 'inline', lineLimit: 100 })).code
+  const { code } = await transform(marked, { minifyWhitespace: true, legalComments: 'inline', lineLimit: 100 })
+  // esbuild also breaks lines within texts, where a search for a message would miss it. Other escapes stay.
+  return code.replace(/\\./gs, (pair) => (pair === '\\\n' ? '' : pair))
 }
 
 /** To import a module of Node loads also what it would load on demand, such as all of `fetch` with `node:http`. */

@@ -1,5 +1,14 @@
 import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -79,6 +88,12 @@ test.each(['index.js', 'cjs/index.cjs'])('the classes of dist/%s have their name
   const misnamed = `Object.entries(require(${JSON.stringify(join(ROOT, 'dist', file))}))
     .filter(([name, value]) => /^class/.test(value) && value.name !== name).map(([, value]) => value.name).join()`
   expect(await run('--no-warnings', '-p', misnamed)).toBe('\n')
+})
+
+test('no text in a bundle is broken over lines, so that a search finds each event and message', () => {
+  const bundles = readdirSync(join(ROOT, 'dist')).filter((file) => file.endsWith('.js'))
+  expect(bundles).toContain('parliament.js')
+  expect(bundles.filter((file) => /\\$/m.test(readFileSync(join(ROOT, 'dist', file), 'utf8')))).toEqual([])
 })
 
 test('in Bun the client takes the ws of Bun, since the copy cannot connect there', async () => {
