@@ -50,7 +50,7 @@ if (values.help || !(processes >= 1 && clients >= processes) || !victims.every(i
 
 const sum = (numbers) => numbers.reduce((all, each) => all + each, 0)
 
-/** Starts the processes of the clients. `ask` gives each an order of fleet-clients.js, and resolves with their answers. */
+/** Starts the processes of the clients. `ask` gives each an order of fleet-clients.js, and gathers their answers. */
 function startClients(clone) {
   const children = Array.from({ length: processes }, () =>
     fork(new URL('fleet-clients.js', import.meta.url), [citizenIn(clone)], { execArgv: YOUNG_HEAP }),

@@ -11,9 +11,9 @@ import { runBenchmark } from './measure.js'
 import { median } from './report.js'
 
 /**
- * Measures how long it takes to import the client, to run `get`, and to start a priest and a parliament. `--against` and
- * `--package` each name the folder of a package `paxon`: a built clone, or `node_modules/paxon` of a project. Without
- * `--package` this clone is measured. Needs `npm ci` in `bench/peers`, for `ioredis`.
+ * Measures how long it takes to import the client, to run `get`, and to start a priest and a parliament. `--against`
+ * and `--package` each name the folder of a package `paxon`: a built clone, or `node_modules/paxon` of a project.
+ * Without `--package` this clone is measured. Needs `npm ci` in `bench/peers`, for `ioredis`.
  */
 const { values } = parseArgs({
   options: { against: { type: 'string' }, package: { type: 'string' }, rounds: { type: 'string', default: '15' } },
