@@ -270,7 +270,7 @@ test('a new president takes over large decrees in steps, and presides when all h
   expect(chamber.core('beta').passedTo).toBeGreaterThanOrEqual(5)
 })
 
-test('small decrees are repeated at each beat, and large ones only when a slow network has had time for them', () => {
+test('small decrees are repeated after a beat, and large ones only when a slow network has had time for them', () => {
   for (const [bytes, beats] of [
     [1, 1],
     [1_000_000, 6],
@@ -288,6 +288,26 @@ test('small decrees are repeated at each beat, and large ones only when a slow n
     }
     expect(count).toBe(beats + 1)
   }
+})
+
+test('a decree is repeated again only to a priest that has answered the beat of the last repeat', () => {
+  const chamber = new Chamber({ silent: true })
+  chamber.install('alpha', ['beta'])
+  chamber.petition('alpha', 'x')
+  chamber.settle('alpha')
+  chamber.drop(null, null)
+  const copiesAfterBeats = () => {
+    for (let beat = 0; beat < 4; beat++) {
+      chamber.wait(chamber.timing.beatMs)
+      chamber.tick('alpha')
+    }
+    return ['beta', 'gamma'].map((to) => chamber.letters('alpha', to, 'BeginBallot').length)
+  }
+  expect(copiesAfterBeats()).toEqual([1, 1])
+  chamber.deliverAll('alpha', 'beta', 'Beat')
+  chamber.settle('beta')
+  chamber.deliverAll('beta', 'alpha', 'BeatAnswer')
+  expect(copiesAfterBeats()).toEqual([2, 1])
 })
 
 test('a roll has 31 seats at most', () => {

@@ -50,6 +50,10 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
     await expectClean(44_000_055, (plan) => ({ ...plan, limiters: [] }))
   })
 
+  it('small decrees were repeated at each beat, until a slow link was 7 s behind (seed 52001921)', async () => {
+    await expectClean(52_001_921)
+  })
+
   it('two syncs failed after all faults had ended, and each delayed a snapshot by 5 s (seed 45001618)', async () => {
     await expectClean(45_001_618)
   })

@@ -309,6 +309,7 @@ export class President {
   seatWanted(from: Identity, message: SeatWanted): void {
     const { inHand } = this
     if (inHand?.status !== 'presiding') return
+    inHand.progress.onBeatRead(from.name, message.beat ?? inHand.lastBeat)
     this.readmission.seatWanted(from, message, inHand.progress)
     inHand.rollChanger.seatWanted(from, message, this.log.passedTo)
   }
@@ -464,6 +465,7 @@ export class President {
     const { inHand } = this
     if (inHand === null || !sameBallot(message.ballot, inHand.ballot)) return
     this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)
+    inHand.progress.onBeatRead(from.name, message.beat)
     if (message.stalled) inHand.progress.onStalled(from, message.beat)
     else inHand.progress.onAnswer(from, message, this.log.passedTo)
   }

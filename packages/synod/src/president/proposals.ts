@@ -120,16 +120,21 @@ export class Proposer {
     }
   }
 
-  /** Repeats BeginBallot to those that have not voted. */
+  /**
+   * Repeats BeginBallot to those that have not voted. A president has one repeat under way to each, since on a slow
+   * link every copy delays the votes and so causes more copies. A ballot that is only tried has no beats to tell by.
+   */
   beginAgain(inHand: BallotInHand): void {
-    const { ballot } = inHand
+    const { ballot, progress } = inHand
     const { now, timing, bounds } = this.context
     const sentBefore = now - Math.max(timing.beatMs, underWayMs(this.inFlight.bytes, timing))
     const repeated: ProposedRun[] = []
-    for (const to of inHand.progress.keepingUp()) {
+    for (const to of progress.keepingUp()) {
+      if (progress.isRepeatUnderWay(to)) continue
       for (const run of this.inFlight.withoutVoteOf(to, sentBefore, bounds.pageBytes)) {
         this.context.send(to, { type: 'BeginBallot', ballot, upTo: announcePassedTo(inHand, this.log), ...run })
         repeated.push(run)
+        if (inHand.status === 'presiding') progress.onRepeated(to, inHand.lastBeat)
       }
     }
     this.inFlight.onRepeated(repeated, now - timing.beatMs)

@@ -75,6 +75,8 @@ export class ReplicaProgress {
    * keeps this president in office and confirms inquiries. For all that needs a write it counts as absent.
    */
   private readonly stalls = new Map<Name, Pick<Replica, 'who' | 'beat' | 'at'>>()
+  /** The beat with which decrees were repeated to a priest, until it has answered that one or a later one. */
+  private readonly repeatedWith = new Map<Name, number>()
   private readonly lagging: LaggingReplicas
   /** Learners that lag, and when each was last seen to, monotonic ms. */
   private readonly laggingLearners = new Map<Name, number>()
@@ -117,6 +119,19 @@ export class ReplicaProgress {
 
   onStalled(who: Identity, beat: number): void {
     if (this.context.rolls.knows(who.name)) this.stalls.set(who.name, { who, beat, at: this.context.now })
+  }
+
+  onRepeated(name: Name, beat: number): void {
+    this.repeatedWith.set(name, beat)
+  }
+
+  /** A legislator or a learner has read this beat, so what was sent with it has arrived or is lost. */
+  onBeatRead(name: Name, beat: number): void {
+    if (beat >= (this.repeatedWith.get(name) ?? 0)) this.repeatedWith.delete(name)
+  }
+
+  isRepeatUnderWay(name: Name): boolean {
+    return this.repeatedWith.has(name)
   }
 
   /** The priests that are present, and at which citizens watch. */
