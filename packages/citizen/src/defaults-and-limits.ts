@@ -83,7 +83,7 @@ export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 export const IN_TOUCH_MS = 5_000
 /** How often a citizen with mirrors asks for that, ms. */
 export const CONFIRM_EVERY_MS = 1_000
-/** A priest with a crowd of watchers may ask for a longer time, up to this. The answer then has the rest of IN_TOUCH_MS. */
+/** A priest with a crowd of watchers may ask for up to this time. The answer then has the rest of IN_TOUCH_MS. */
 export const CONFIRM_EVERY_MS_MAX = 3_000
 /** The first timeout of a confirmation. It outlasts an election, and leaves time to ask another priest. */
 export const CONFIRM_TIMEOUT_MS = 1_500

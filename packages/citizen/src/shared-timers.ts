@@ -12,7 +12,7 @@ interface Slot {
 
 /**
  * Lets long timers that end at about the same time share one timer of the clock. Each client sets several a second,
- * and they live too long for a cheap collection, so in a process with many clients they would cost more than the frames.
+ * and they live too long for a cheap collection, so in a process with many clients they cost more than the frames.
  */
 export function withSharedTimers(clock: Clock): Clock {
   const slots = new Map<number, Slot>()

@@ -1,6 +1,6 @@
 import type { Environment } from './environment.js'
 
-/** The heap allows one connection of a citizen for so many of its bytes. An idle one takes less than a tenth of them. */
+/** The heap allows one connection of a citizen for so many of its bytes. An idle one takes less than a tenth. */
 const HEAP_BYTES_OF_CONNECTION = 128 * 1024
 /** It allows this many however small it is. */
 const CONNECTIONS_MIN = 1_024

@@ -100,7 +100,7 @@ export function checkPeerHello(hello: PeerHello, connected: Identity | null, fac
 export function wrongLawReason({ law: theirs }: Founding, ours: CheckFacts['law']): string | null {
   if (theirs.name === ours.name && theirs.version === ours.version) return null
   const [kept, mine] = [theirs, ours].map(({ name, version }) => `${name} ${version}`)
-  return `the parliament was founded with the law ${kept} and keeps it, this priest has ${mine}: start it with theirs, see --law`
+  return `the parliament was founded with the law ${kept} and keeps it, this priest has ${mine}: start it with theirs, see --law; a new parliament needs another --dir`
 }
 
 /**

@@ -139,8 +139,8 @@ const requestSchema = () =>
     /** Ends a watch. There is no reply, and events that were on their way still arrive. */
     object({ type: z.literal('unwatch'), id: numberSchema }),
     /**
-     * Backups need feature level 3; a priest of an older release closes the connection. `save` becomes a decree, and all
-     * priests save the state of the law as of that decree. The answer names it.
+     * Backups need feature level 3; a priest of an older release closes the connection. `save` becomes a decree, and
+     * all priests save the state of the law as of that decree. The answer names it.
      */
     object({ type: z.literal('save'), id: numberSchema, left: leftSchema }),
     /**
@@ -218,8 +218,8 @@ const makeStatusSchema = () =>
       .nullable()
       .optional(),
     /**
-     * How full the built-in key-value store is. `limitBytes` is null where no memory limit is set; `usedPercent` is then
-     * of the limits for keys and characters. A priest with a law of another kind, or of an older release, names none.
+     * How full the built-in key-value store is. `limitBytes` is null where no memory limit is set; `usedPercent` is
+     * then of the limits for keys and characters. A priest with another law, or of an older release, names none.
      */
     store: object({
       keys: numberSchema,

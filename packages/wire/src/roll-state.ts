@@ -41,8 +41,8 @@ const rollAnswerSchema = onFirstUse(() =>
     /** The priests that are connected and have no seat. */
     learners: z.array(nameSchema),
     /**
-     * The priests that have a seat or are wanted, and could not do their part now. `why` follows the name in a sentence,
-     * and `lag` is how many decrees its law lacks.
+     * The priests that have a seat or are wanted, and could not do their part now. `why` follows the name in a
+     * sentence, and `lag` is how many decrees its law lacks.
      */
     unready: z.array(object({ name: nameSchema, why: z.string(), lag: numberSchema })),
     /** The names under which two processes dial the president; left out if there are none. */

@@ -58,7 +58,7 @@ export const recordSchema = <T extends z.ZodType>(schema: T) =>
       return Object.fromEntries(read)
     })
 
-/** Calls `make` when its result is first needed. To build a schema takes time, which every start would have to spend. */
+/** Calls `make` when its result is first needed. To build a schema takes time, which every start would spend. */
 export function onFirstUse<T>(make: () => T): () => T {
   let made: T | undefined
   return () => (made ??= make())

@@ -70,7 +70,7 @@ export const refound = command({
 })
 
 /**
- * A command that is carried out again leaves the same timers and promises behind. The priests have ignored their errors,
+ * A command that is carried out again leaves the same timers and promises behind. Priests have ignored their errors,
  * so these must not prevent a new founding. The law never sees such a promise, and only the process can catch it.
  */
 function outliveOldCommands(json: boolean): void {

@@ -28,7 +28,7 @@ export function howToStart(
     return `${numbers} Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
   return [
     `${numbers}${ownerAdvice(dir)}`,
-    `End the old priests, copy each ${join(dir, 'NAME')} to the machine of its priest, and start them. "found" is not needed:`,
+    `To replace the old parliament, end its priests, copy each ${join(dir, 'NAME')} to the machine of its priest, and start them. "found" is not needed:`,
     ...serveLines(charter, ` --dir ${shellWord(dir)}${lawFlag}`),
   ].join('\n')
 }
