@@ -90,8 +90,10 @@ afterEach(() => jest.restoreAllMocks())
 
 const linesOf = (host: Host, event: string) => host.lines.filter((line) => line.event === event)
 
+/** The decree of the key's next write. A priest at which nobody has watched before tells it in a state. */
 async function nextChange(events: AsyncIterator<WatchEvent, undefined>): Promise<number | undefined> {
   const { value } = await events.next()
+  if (value?.kind === 'state') return value.entries[0]?.version
   return value?.kind === 'seen' ? await nextChange(events) : value?.decree
 }
 
