@@ -140,7 +140,8 @@ test.each([
   [{ npm_command: 'install', npm_config_global: 'true' }, 1, /npm pack/],
   [{ npm_command: 'install', npm_config_location: 'global' }, 1, /npm pack/],
 ])('scripts/build-package.js without a compiler, run with %j, ends with exit code %d', (npm, status, advice) => {
-  cpSync(join('scripts', 'build-package.js'), join(clone, 'scripts', 'build-package.js'))
+  for (const script of ['build-package.js', 'build-stamp.cjs'])
+    cpSync(join('scripts', script), join(clone, 'scripts', script))
   write('package.json', '{ "type": "module" }')
   const options = { cwd: clone, env: { ...process.env, ...npm }, encoding: 'utf8' } as const
   const ended = spawnSync(process.execPath, ['scripts/build-package.js'], options)

@@ -1,12 +1,13 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { isBuilt, STAMP, sourcesHash } from './build-stamp.cjs'
 
 /**
  * Builds everything: the packages, the chamber page, and `dist/`, the content of the package `paxon`, which has all
- * packages in one. npm runs this script as `prepare`: before it packs the repository, and when somebody installs the
- * package from a git URL.
+ * packages in one. npm runs this script as `prepare`: before it packs the repository, when somebody installs the
+ * package from a git URL, and for `npx paxon` in a clone.
  *
  * - `dist/*.js` are the bundles for Node, of the library and of the command line.
  * - `dist/cjs` is for programs that cannot `require` ES modules, such as Jest.
@@ -20,6 +21,8 @@ import { fileURLToPath } from 'node:url'
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 const DIST = join(ROOT, 'dist')
 const readJson = (path) => JSON.parse(readFileSync(join(ROOT, path), 'utf8'))
+
+if (process.env.npm_command === 'exec' && isBuilt()) process.exit()
 
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 if (!existsSync(COMPILER)) {
@@ -36,7 +39,6 @@ if (!existsSync(COMPILER)) {
 }
 
 const { build, transform } = await import('esbuild')
-const { STAMP, sourcesHash } = await import('./build-stamp.cjs')
 
 /**
  * Packages of others that are copied into the bundles for Node, since a start would otherwise be spent on finding and
@@ -153,8 +155,9 @@ const hasOutput = (name, source) =>
 if (packages.every((name) => hasOutput(name, 'index.ts'))) compile()
 if (!packages.every((name) => sourcesOf(name).every((source) => hasOutput(name, source)))) compile('--force')
 execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js')], { stdio: 'inherit' })
-rmSync(DIST, { recursive: true, force: true })
-cpSync(join(ROOT, 'packages/chamber/dist/site'), join(DIST, 'site'), { recursive: true })
+const written = new Set([STAMP])
+const site = join(ROOT, 'packages/chamber/dist/site')
+for (const file of readdirSync(site)) write(join(DIST, 'site', file), readFileSync(join(site, file)))
 const bundling = Promise.all([
   bundle('.', 'node', 'esm', { ...library('library', entries), ...PROGRAMS, ...NAMED }),
   bundle('cjs', 'node', 'cjs', library('library', entries)),
@@ -163,6 +166,7 @@ const bundling = Promise.all([
 ])
 writeTypes()
 writeLicences((await bundling).flat())
+removeOthers(DIST)
 write(STAMP, sources)
 
 /**
@@ -263,7 +267,19 @@ function writeLicences(inputs) {
   )
 }
 
-function write(path, text) {
+/** Leaves a file alone that would not change, since a priest or a command of this clone may be loading it. */
+function write(path, content) {
+  written.add(path)
+  if (existsSync(path) && readFileSync(path).equals(Buffer.from(content))) return
   mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, text)
+  writeFileSync(path, content)
+}
+
+/** Removes what only an earlier build has written. */
+function removeOthers(folder) {
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name)
+    if (entry.isDirectory()) removeOthers(path)
+    if (entry.isDirectory() ? readdirSync(path).length === 0 : !written.has(path)) rmSync(path, { recursive: true })
+  }
 }

@@ -301,12 +301,7 @@ test('up says that a law is still loading; killed, it leaves no process behind t
     child.stderr?.on('data', (part) => String(part).includes('"law loading"') && done()),
   )
   const loads = terminal.path('loads')
-  await eventually('a process that loads it', () => existsSync(loads) || null).catch(async ({ message }: Error) => {
-    const { pids } = await leftovers(terminal.folder)
-    const { pid, signalCode } = child
-    child.kill('SIGKILL')
-    throw new Error(`${message}: ${JSON.stringify({ pid, signalCode, pids, ...(await ended) })}`)
-  })
+  await eventually('a process that loads it', () => existsSync(loads) || null)
   await soon('a word of it', told)
   child.kill('SIGKILL')
   await ended
