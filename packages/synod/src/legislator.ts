@@ -308,6 +308,7 @@ export class LegislatorCore {
       case 'PeerMet':
         this.context.linkChanged(event.peer.name, false)
         this.election.peerMet(event.peer.name)
+        this.president.peerMet(event.peer.name)
         this.catchingUp.linkChanged(event.peer.name, false)
         this.participation.peerMet(event.peer)
         if (event.level !== undefined) this.featureLevel.peerMet(event.peer, event.level)

@@ -290,14 +290,14 @@ test('small decrees are repeated after a beat, and large ones only when a slow n
   }
 })
 
-test('a decree is repeated again only to a priest that has answered the beat of the last repeat', () => {
+test('a decree is repeated again only to a priest that has answered the beat of the last repeat, or is met anew', () => {
   const chamber = new Chamber({ silent: true })
   chamber.install('alpha', ['beta'])
   chamber.petition('alpha', 'x')
   chamber.settle('alpha')
   chamber.drop(null, null)
-  const copiesAfterBeats = () => {
-    for (let beat = 0; beat < 4; beat++) {
+  const copiesAfterBeats = (beats = 4) => {
+    for (let beat = 0; beat < beats; beat++) {
       chamber.wait(chamber.timing.beatMs)
       chamber.tick('alpha')
     }
@@ -308,6 +308,9 @@ test('a decree is repeated again only to a priest that has answered the beat of 
   chamber.settle('beta')
   chamber.deliverAll('beta', 'alpha', 'BeatAnswer')
   expect(copiesAfterBeats()).toEqual([2, 1])
+  const peer = chamber.core('gamma').me
+  chamber.step('alpha', { type: 'PeerMet', peer, remembers: 0, remembersBefore: 0, remembersLater: false })
+  expect(copiesAfterBeats(2)).toEqual([2, 2])
 })
 
 test('a roll has 31 seats at most', () => {

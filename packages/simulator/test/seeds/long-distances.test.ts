@@ -90,11 +90,9 @@ afterEach(() => jest.restoreAllMocks())
 
 const linesOf = (host: Host, event: string) => host.lines.filter((line) => line.event === event)
 
-/** The decree of the key's next write. A priest at which nobody has watched before tells it in a state. */
-async function nextChange(events: AsyncIterator<WatchEvent, undefined>): Promise<number | undefined> {
+async function nextChange(events: AsyncIterator<WatchEvent, undefined>): Promise<WatchEvent | undefined> {
   const { value } = await events.next()
-  if (value?.kind === 'state') return value.entries[0]?.version
-  return value?.kind === 'seen' ? await nextChange(events) : value?.decree
+  return value?.kind === 'seen' ? await nextChange(events) : value
 }
 
 test.each([800, 2_000])(
@@ -113,7 +111,7 @@ test.each([800, 2_000])(
     const events = other.watch({ key: 'colour' })
     expect((await world.done(events.next())).value).toMatchObject({ kind: 'state' })
     const { decree } = await world.done(citizen.put('colour', 'blue'))
-    expect(await world.done(nextChange(events))).toBe(decree)
+    expect(await world.done(nextChange(events))).toMatchObject({ kind: 'change', decree })
     expect(await world.done(other.get('colour'))).toMatchObject({ value: 'blue' })
     const held = await world.done(citizen.acquire('printer'))
     await world.until(() => mirror.inTouch)
@@ -128,7 +126,9 @@ test.each([800, 2_000])(
     president.kill()
     const after = await world.done(citizen.put('colour', 'red'))
     expect(world.president).not.toBe(president)
-    expect(await world.done(nextChange(events))).toBe(after.decree)
+    // A priest at which nobody has watched before tells of the write in a state.
+    const told = await world.done(nextChange(events))
+    expect(told?.kind === 'state' ? told.entries[0]?.version : told?.decree).toBe(after.decree)
     expect(await world.done(held.release())).toBe(true)
     expect((await world.done(next)).token).toBeGreaterThan(held.token)
   },

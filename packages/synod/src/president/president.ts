@@ -305,6 +305,11 @@ export class President {
     this.proposer.proposeFree(inHand, [{ decree, tag: null }])
   }
 
+  /** What was repeated over the last connection may be lost. To learn that from a beat would take a round trip more. */
+  peerMet(name: Name): void {
+    this.inHand?.progress.forgetRepeat(name)
+  }
+
   /** A learner has answered a beat. */
   seatWanted(from: Identity, message: SeatWanted): void {
     const { inHand } = this

@@ -127,7 +127,11 @@ export class ReplicaProgress {
 
   /** A legislator or a learner has read this beat, so what was sent with it has arrived or is lost. */
   onBeatRead(name: Name, beat: number): void {
-    if (beat >= (this.repeatedWith.get(name) ?? 0)) this.repeatedWith.delete(name)
+    if (beat >= (this.repeatedWith.get(name) ?? 0)) this.forgetRepeat(name)
+  }
+
+  forgetRepeat(name: Name): void {
+    this.repeatedWith.delete(name)
   }
 
   isRepeatUnderWay(name: Name): boolean {
