@@ -26,6 +26,17 @@ export interface PeerSender {
   flush(): void
   /** Bytes that the peer has not taken yet. */
   bufferedBytes(to: Name): number
+  /** All bytes that were flushed to it, taken or not. */
+  sentBytes(to: Name): number
+}
+
+interface SentPage {
+  /** The number after which it began. */
+  readonly after: number
+  /** The bytes of its decrees. */
+  bytes: number
+  /** About where it ends among all the bytes sent to the peer. */
+  end: number
 }
 
 /** Who wants to know what becomes of petitions and inquiries. */
@@ -122,8 +133,8 @@ export class PriestLoop {
   private leftNotice: Notice | null = null
   /** Peers for which a page is being read from the ledger. */
   private readonly readingFor = new Set<Name>()
-  /** By peer, since it last connected: after which number its last page began, and the bytes of its decrees. */
-  private readonly lastPages = new Map<Name, { readonly after: number; bytes: number }>()
+  /** By peer, since it last connected. */
+  private readonly lastPages = new Map<Name, SentPage>()
   /** By peer: the page that it asked for while it could not be sent. */
   private readonly postponedPages = new Map<Name, number>()
   /** This priest's last question for a page, if its law is so far behind that it need not catch up faster. */
@@ -378,9 +389,9 @@ export class PriestLoop {
       return
     }
     this.postponedPages.delete(to)
-    // The last page may still wait to be sent. Over a slow link, each copy would hold up the heartbeats for seconds.
-    if (last?.after === after && last.bytes > 0 && messenger.bufferedBytes(to) >= last.bytes) return
-    const sent = { after, bytes: 0 }
+    // Over a slow link, each copy would hold up the heartbeats for seconds.
+    if (last?.after === after && this.isBuffered(to, last)) return
+    const sent = { after, bytes: 0, end: 0 }
     this.lastPages.set(to, sent)
     this.readingFor.add(to)
     this.afterSync(() =>
@@ -394,10 +405,18 @@ export class PriestLoop {
         const page: Message = { type: 'Page', from: run.from, decrees, passedTo: core.passedTo }
         if (to === me.name) return this.post({ type: 'Received', from: me, message: page })
         sent.bytes = decrees.reduce((sum, { length }) => sum + length, 0)
+        sent.end = messenger.sentBytes(to) + sent.bytes
         this.send(to, page)
         this.schedule()
       }),
     )
+  }
+
+  /** The size of the buffer alone does not tell: on a busy link, later messages keep it as full as the page did. */
+  private isBuffered(to: Name, { bytes, end }: SentPage): boolean {
+    const { messenger } = this.options
+    const buffered = messenger.bufferedBytes(to)
+    return bytes > 0 && buffered >= bytes && messenger.sentBytes(to) - buffered < end
   }
 
   /** A page for this priest itself goes to its law, which may be slower than its disk. */

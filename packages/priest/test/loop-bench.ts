@@ -48,6 +48,7 @@ export class Bench {
   readonly broken: Error[] = []
   /** Bytes that no peer has taken yet. */
   bufferedBytes = 0
+  sentBytes = 0
   timers: { readonly due: number; readonly call: () => void }[] = []
   turns: (() => void)[] = []
   syncs: (() => void)[] = []
@@ -124,6 +125,7 @@ export class Bench {
         },
         flush: () => this.trace.push('flush'),
         bufferedBytes: () => this.bufferedBytes,
+        sentBytes: () => this.sentBytes,
       },
       law: new LawExecutor(new KeyValueLaw()),
       clock,

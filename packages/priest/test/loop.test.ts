@@ -327,6 +327,25 @@ test('one page at a time is read for a peer, however often it asks, and none whi
   expect(reads).toBe(2)
 })
 
+test.each([25, 100 * KIB])('a lost page of %i bytes is sent again, though later bytes wait for the peer', (bytes) => {
+  const bench = new Bench()
+  bench.ledger.read = (after, _, done) => done({ from: after + 1, decrees: [new Uint8Array(bytes)] }, null)
+  const pagesAfterAsking = () => {
+    bench.hear({ type: 'PageWanted', after: 0 })
+    bench.turn()
+    return bench.said.filter(({ type }) => type === 'Page').length
+  }
+  bench.sentBytes = 10 * bytes
+  expect(pagesAfterAsking()).toBe(1)
+  // The page waits, with other messages behind it.
+  bench.bufferedBytes = 2 * bytes
+  bench.sentBytes += 2 * bytes
+  expect(pagesAfterAsking()).toBe(1)
+  // It has left, and the buffer is as full as before.
+  bench.sentBytes += bytes
+  expect(pagesAfterAsking()).toBe(2)
+})
+
 test('a page for which there was no room is sent as soon as there is: the last that was asked for, and none that is on its way', () => {
   const bench = new Bench()
   const reads: number[] = []

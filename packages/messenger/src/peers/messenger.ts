@@ -160,6 +160,11 @@ export class Messenger {
     return this.queue(name)?.connection.bufferedBytes ?? 0
   }
 
+  /** How many bytes were flushed to the peer over its present connection, with those that still wait. */
+  sentBytes(name: Name): number {
+    return this.queue(name)?.sentBytes ?? 0
+  }
+
   /** An absent priest has no connection to any peer, and accepts none. When it is present again, it dials at once. */
   setPresent(present: boolean): void {
     if (this.state === 'closed' || present === (this.state === 'present')) return

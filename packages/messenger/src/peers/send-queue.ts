@@ -40,6 +40,8 @@ export interface SendQueueOptions {
  */
 export class PeerSendQueue {
   readonly connection: Connection
+  /** The bytes of all frames that the connection was given. */
+  sentBytes = 0
   private readonly options: SendQueueOptions
   private readonly stalls: StallDetector
   private pending = new PendingFrame()
@@ -79,7 +81,10 @@ export class PeerSendQueue {
       dropped.overloaded += sent.count
       return onOverloaded({ code: CLOSE.OVERLOADED, reason: `${buffered} bytes are waiting to be sent to the peer` })
     }
-    for (const frame of encoder.encode(sent)) this.connection.send(frame)
+    for (const frame of encoder.encode(sent)) {
+      for (const part of frame) this.sentBytes += part.length
+      this.connection.send(frame)
+    }
     this.stalls.afterSending()
   }
 

@@ -211,6 +211,18 @@ describe('backpressure', () => {
     expect(alpha.messenger.isConnected(BETA)).toBe(true)
   })
 
+  test('sent bytes count what is buffered and what was taken, but nothing that was dropped', () => {
+    const { network, alpha, buffered } = connected()
+    alpha.send(BETA, page(1, KIB))
+    const taken = buffered()
+    network.settle()
+    expect([buffered(), alpha.messenger.sentBytes(BETA)]).toEqual([0, taken])
+    network.hub.cut(ALPHA, BETA)
+    for (let number = 2; number <= 11; number++) alpha.send(BETA, page(number, MIB))
+    expect(alpha.dropped.overloaded).toBe(3)
+    expect(alpha.messenger.sentBytes(BETA)).toBe(taken + buffered())
+  })
+
   test('the limit also holds within one flush', () => {
     const { network, alpha, buffered } = connected()
     network.hub.cut(ALPHA, BETA)

@@ -54,6 +54,10 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
     await expectClean(52_001_921)
   })
 
+  it('a lost page of 25 bytes was not sent again, so a newcomer never learnt of its seat (seed 54002792)', async () => {
+    await expectClean(54_002_792)
+  })
+
   it('two syncs failed after all faults had ended, and each delayed a snapshot by 5 s (seed 45001618)', async () => {
     await expectClean(45_001_618)
   })
