@@ -58,6 +58,10 @@ describe('seeds that found bugs of the product or of the simulator are clean', (
     await expectClean(54_002_792)
   })
 
+  it('a priest with a slow disk waited for a candidate that had restarted (seed 55002787, on Node 24)', async () => {
+    await expectClean(55_002_787)
+  })
+
   it('two syncs failed after all faults had ended, and each delayed a snapshot by 5 s (seed 45001618)', async () => {
     await expectClean(45_001_618)
   })

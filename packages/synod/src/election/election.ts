@@ -129,6 +129,7 @@ export class Election {
    */
   asked(from: Identity, message: Ask, role: 'legislator' | 'learner'): void {
     this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)
+    this.presidentWatch.suspect(from.name)
     this.context.send(from.name, {
       type: 'AskAnswer',
       round: message.round,
@@ -171,6 +172,7 @@ export class Election {
   /** @param refused its address refuses connections, so its process is gone */
   peerLost(name: Name, refused: boolean): void {
     this.answers.delete(name)
+    this.presidentWatch.suspect(name)
     if (!refused || !this.context.rolls.knows(name)) return
     this.gone.add(name)
     this.presidentWatch.lost(name, null)

@@ -20,6 +20,8 @@ export class PresidentWatch {
   /** When that beat came, also after its author is lost. */
   private beatAt = Number.NEGATIVE_INFINITY
   private promise: (Heard & { readonly proposes: boolean }) | null = null
+  /** The author of the promised ballot may still be waiting for the promises of others. */
+  private isAuthorWaiting = false
   /** The last ballot that was promised in vain. */
   private lastInVain: Ballot | null = null
   /**
@@ -47,6 +49,7 @@ export class PresidentWatch {
   /** This priest has promised the ballot, or voted in it: its author is given time to preside. */
   promised(ballot: Ballot, proposes: boolean): void {
     this.promise = { ballot, at: this.context.now, proposes }
+    this.isAuthorWaiting = !proposes
     this.waitingSince = this.context.now
   }
 
@@ -85,6 +88,11 @@ export class PresidentWatch {
     }
   }
 
+  /** The priest has probably restarted or given up, so a ballot of its own gets no extra time for slow disks. */
+  suspect(name: Name): void {
+    if (this.promise?.ballot.by.name === name) this.isAuthorWaiting = false
+  }
+
   /** The ballot whose author is heard to preside; null when nobody is. A promise alone does not count. */
   presidingBallot(): Ballot | null {
     return this.isCurrent(this.beat) ? this.beat.ballot : null
@@ -104,7 +112,7 @@ export class PresidentWatch {
   awaitedBallot(): Ballot | null {
     const { context, promise } = this
     // If this priest's promise took long to write, those of the others may too, and the author is waiting for them.
-    const isPatient = promise?.proposes === false && context.isSlow(context.stalledAt)
+    const isPatient = this.isAuthorWaiting && context.isSlow(context.stalledAt)
     return this.presidingBallot() ?? (this.isCurrent(promise, isPatient) ? promise.ballot : null)
   }
 

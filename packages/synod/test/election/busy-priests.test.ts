@@ -63,3 +63,46 @@ describe('a priest that is catching up when its president is killed', () => {
     expect(chamber.core('alpha').lastTried).not.toBeNull()
   })
 })
+
+describe('a priest whose promise took long to write', () => {
+  function promisedSlowly(): Chamber {
+    const chamber = living(3)
+    chamber.elect('gamma', ['alpha', 'beta'])
+    chamber.settle('gamma')
+    chamber.deliverAll('gamma', 'beta', 'NextBallot')
+    chamber.tick('beta', { stalledMs: TIMING.electionMs })
+    chamber.settle('beta')
+    chamber.drop(null, null)
+    return chamber
+  }
+
+  function asksAfter(chamber: Chamber, electionTimes: number): boolean {
+    chamber.wait(electionTimes * TIMING.electionMs)
+    chamber.tick('beta')
+    return chamber.letters('beta', null, 'Ask').length > 0
+  }
+
+  test('gives the author several election times, whatever becomes of other priests', () => {
+    const chamber = promisedSlowly()
+    chamber.wait(2 * TIMING.electionMs)
+    chamber.tick('alpha')
+    chamber.deliverAll('alpha', 'beta', 'Ask')
+    chamber.step('beta', { type: 'PeerLost', name: chamber.core('alpha').me.name, refused: false })
+    expect([asksAfter(chamber, 5), asksAfter(chamber, 2)]).toEqual([false, true])
+  })
+
+  test('gives only one to an author that has restarted and asks for a president', () => {
+    const chamber = promisedSlowly()
+    chamber.crash('gamma')
+    chamber.restart('gamma')
+    chamber.tick('gamma')
+    chamber.deliverAll('gamma', 'beta', 'Ask')
+    expect([asksAfter(chamber, 0.5), asksAfter(chamber, 1)]).toEqual([false, true])
+  })
+
+  test('gives only one to an author whose connection is lost', () => {
+    const chamber = promisedSlowly()
+    chamber.step('beta', { type: 'PeerLost', name: chamber.core('gamma').me.name, refused: false })
+    expect([asksAfter(chamber, 0.5), asksAfter(chamber, 1)]).toEqual([false, true])
+  })
+})
