@@ -344,6 +344,9 @@ test.each([25, 100 * KIB])('a lost page of %i bytes is sent again, though later 
   // It has left, and the buffer is as full as before.
   bench.sentBytes += bytes
   expect(pagesAfterAsking()).toBe(2)
+  // The messenger has dropped that copy, so the count of sent bytes does not reach its end.
+  bench.bufferedBytes = 0
+  expect(pagesAfterAsking()).toBe(3)
 })
 
 test('a page for which there was no room is sent as soon as there is: the last that was asked for, and none that is on its way', () => {
