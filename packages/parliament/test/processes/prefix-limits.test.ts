@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
+import { LATEST_LEVEL } from '@paxon/law'
 import { PROGRAM, run } from '../../../../testing/processes/command.js'
 import { runShort } from '../../../../testing/processes/command-server.js'
 import { haveEnded, Island } from '../../../../testing/processes/island.js'
@@ -73,7 +74,10 @@ test('citizens of all releases get a code that they know from a full prefix, and
   const refused = { code: 'REFUSED_BY_LAW', outcome: 'none' }
   for (const release of releases)
     expect(await asCitizenOf(release, "(c) => c.put('logins/2', 'x'.repeat(100_000))")).toEqual(refused)
-  expect(await asCitizenOf(last, '(c) => c.status()')).toMatchObject({ level: 5, store: { limitBytes: 2 ** 27 } })
+  expect(await asCitizenOf(last, '(c) => c.status()')).toMatchObject({
+    level: LATEST_LEVEL,
+    store: { limitBytes: 2 ** 27 },
+  })
 })
 
 test('the audit accepts the limit, and a restored and a refounded parliament have it', async () => {
