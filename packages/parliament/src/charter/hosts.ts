@@ -32,11 +32,21 @@ export function hostFrom(given: string): Host {
   const address = text.slice(at + 1).toLowerCase()
   const [, inBrackets, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(address) ?? []
   const host = isIP(address) === 6 ? ipv6From(address) : (ipv6From(inBrackets) ?? nameOrIpv4From(plain))
+  if (plain?.endsWith('.')) throw new RangeError('leave out the dot at its end, which a certificate cannot have')
   if (host === null) throw new RangeError('write a name or an IP address, such as a.example.org or delta=10.0.0.4:4711')
   if (isWildcard(host)) throw new RangeError('write the address that others dial, and not that for all addresses')
   if (port !== undefined && (Number(port) < 1 || Number(port) > 65_535))
     throw new RangeError('write a port from 1 to 65535')
   return { name: at < 0 ? null : nameFrom(text.slice(0, at)), host, port: port === undefined ? null : Number(port) }
+}
+
+/** A name or an address for a certificate. @throws RangeError which says what to write */
+export function bareHostFrom(given: string): string {
+  if (!/[=/*]/.test(given)) {
+    const { host, port } = hostFrom(given)
+    if (port === null) return host
+  }
+  throw new RangeError('write only a name or an IP address, such as paxon.example.org, without a port or a wildcard')
 }
 
 const ipv6From = (text = ''): string | null =>
@@ -64,7 +74,7 @@ export const hostText = (founder: Founder, all: readonly Founder[]): string =>
 export function foundersFrom(texts: readonly string[]): readonly Founder[] {
   if (texts.length === 0 || texts.length > SEATS_MAX)
     throw usage(`there are ${texts.length} hosts: name from 1 to ${SEATS_MAX}, usually three or five`)
-  const hosts = texts.map(hostOrRefuse)
+  const hosts = texts.map((text) => hostOrRefuse(text, hostFrom))
   const free = ISLAND_NAMES.filter((name) => hosts.every((host) => host.name !== name))
   const founders = hosts.map((host, at) => founderAt(host.name ?? free.shift() ?? nameFrom(`priest-${at + 1}`), host))
   for (const founder of founders) {
@@ -79,9 +89,10 @@ export function foundersFrom(texts: readonly string[]): readonly Founder[] {
   return founders
 }
 
-function hostOrRefuse(text: string): Host {
+/** @throws ParliamentError USAGE in place of the RangeError of `read` */
+export function hostOrRefuse<T>(text: string, read: (text: string) => T): T {
   try {
-    return hostFrom(text)
+    return read(text)
   } catch (error) {
     throw error instanceof RangeError ? usage(`${quoted(hideCredentials(text))} is no host: ${error.message}`) : error
   }

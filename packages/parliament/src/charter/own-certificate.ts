@@ -11,6 +11,7 @@ import { ParliamentError } from '@paxon/wire'
 import { refuseUnaccepted, type TlsFiles } from '../reloading/certificates.js'
 import { type Files, Reread } from '../reloading/reread.js'
 import { charterFiles } from './charter.js'
+import { bareHostFrom, hostOrRefuse } from './hosts.js'
 import type { Authority } from './x509.js'
 
 export const CERTIFICATE_MS = 90 * 86_400_000
@@ -20,13 +21,15 @@ export interface OwnCertificateOptions {
   readonly charter: string
   /** The names and addresses that others dial, without ports or brackets. Those of loopback are added. */
   readonly hosts: readonly string[]
+  /** More of them, as a user has written them. */
+  readonly tlsNames?: readonly string[] | undefined
   readonly allowPlain?: boolean | undefined
   /** The next certificate is issued after a third of it. Default: {@link CERTIFICATE_MS} */
   readonly lifetimeMs?: number | undefined
   readonly clock?: Clock | undefined
 }
 
-/** For commands and probes on the priest's own machine, and for a port that is forwarded. */
+/** For commands and probes on the priest's own machine, for a forwarded port, and for nginx, which checks one name. */
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 /**
@@ -38,7 +41,8 @@ export async function ownCertificate(options: OwnCertificateOptions): Promise<Tl
   const { allowPlain, lifetimeMs = CERTIFICATE_MS, clock = systemClock } = options
   const { newCertificate } = await import('./x509.js')
   const paths = charterFiles(options.charter)
-  const hosts = [...new Set([...options.hosts, ...LOOPBACK])]
+  const names = [options.tlsNames ?? []].flat().map((name) => hostOrRefuse(String(name), bareHostFrom))
+  const hosts = [...new Set([...options.hosts, ...names, ...LOOPBACK])]
   const origins = { cert: `the certificate from ${paths.caKey}`, key: paths.caKey, ca: paths.ca }
   let last: { readonly at: number; readonly pems: Buffer; readonly tls: TlsCertificates } | null = null
 

@@ -56,7 +56,7 @@ function issue(name: string, by: Authority | null, now: number, lifetimeMs: numb
     by === null
       ? { subject, subjectPublicKeyInfo }
       : AsnConvert.parse(by.certificate.raw, x509.Certificate).tbsCertificate
-  const keyIdentifier = new x509.KeyIdentifier(keyId(issuer.subjectPublicKeyInfo))
+  const keyIdentifier = keyIdOf(issuer)
   const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm: ECDSA_WITH_SHA256 })
   const tbsCertificate = new x509.TBSCertificate({
     version: x509.Version.v3,
@@ -86,6 +86,13 @@ function issue(name: string, by: Authority | null, now: number, lifetimeMs: numb
 
 const extension = (extnID: string, content: object, critical = false): x509.Extension =>
   new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(content)) })
+
+/** A user's own CA may name its key in any way, and OpenSSL finds it only by that very identifier. */
+function keyIdOf(issuer: Pick<x509.TBSCertificate, 'subjectPublicKeyInfo' | 'extensions'>): x509.KeyIdentifier {
+  const stated = issuer.extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier)
+  if (stated === undefined) return new x509.KeyIdentifier(keyId(issuer.subjectPublicKeyInfo))
+  return AsnConvert.parse(stated.extnValue, x509.KeyIdentifier)
+}
 
 /** The usual identifier of a key (RFC 5280, 4.2.1.2). It only names the key, so SHA-1 protects nothing here. */
 const keyId = ({ subjectPublicKey }: x509.SubjectPublicKeyInfo): Uint8Array =>

@@ -15,7 +15,7 @@ export const chamber = command({
   settings: { ...godSettings, 'chamber-token': chamberToken },
   examples: [['chamber --charter charter', 'the page of the first founder that answers']],
   run: async ({ values, origins, json }) => {
-    const { secret } = secretFrom(values['secret-file'])
+    const { secret } = secretFrom(values['secret-file'], values.url)
     const { tls } = await tlsFilesFrom(values)
     const gods = givenGods({ values, origins }) ?? [godOf(values.dir)]
     await tryGodsInTurn(gods, values.deadline, async (god, { reachMs }) => {
@@ -43,7 +43,8 @@ async function pageOf(god: string, { ca }: TlsOptions, ms: number): Promise<{ or
   const url = new URL('/parliament.json', god.replace(/^ws/, 'http'))
   const isSecure = url.protocol === 'https:'
   const trusted = ca === undefined ? {} : { ca: [ca].flat().map((pem) => Buffer.from(pem)) }
-  const options = { ...trusted, agent: false, signal: AbortSignal.timeout(ms) }
+  // Also with NODE_TLS_REJECT_UNAUTHORIZED=0, since the answer decides which page gets the secret.
+  const options = { ...trusted, rejectUnauthorized: true, agent: false, signal: AbortSignal.timeout(ms) }
   const answer = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = isSecure ? secureGet(url, options, resolve) : plainGet(url, options, resolve)
     request.on('error', ({ name, message }) => {

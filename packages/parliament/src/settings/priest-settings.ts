@@ -53,7 +53,7 @@ export const priestSettings = {
     orNull('the address at which citizens reach it', url, 'that for other priests', 'PARLIAMENT_ADVERTISE_CITIZENS'),
     { option: (advertiseCitizens) => ({ advertiseCitizens }) },
   ),
-  law: row(orNull('a module with your own law', path, 'keys and values'), {
+  law: row(orNull('a module with your own law', path, 'keys and values', 'PARLIAMENT_LAW'), {
     up: true,
     option: async (file) => ({ law: await lawFrom(file) }),
   }),

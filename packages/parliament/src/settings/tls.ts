@@ -1,4 +1,4 @@
-import { flag, type Reader, type Setting, value } from './settings.js'
+import { flag, list, type Reader, type Setting, value } from './settings.js'
 import { secretPath } from './value-parsers.js'
 
 /**
@@ -23,6 +23,13 @@ export const tlsCa = pemFile(
   'a PEM file with the authorities to trust for wss://',
   'PARLIAMENT_TLS_CA',
   'those that Node knows',
+)
+
+/** `--tls-name` of `serve`. */
+export const tlsName = list<readonly string[]>(
+  "another name or IP address for the certificate that it issues, such as a load balancer's; repeatable",
+  (texts) => texts,
+  { env: 'PARLIAMENT_TLS_NAME', defaultText: 'none', default: [] },
 )
 
 /** The flags of `god` and `priest`. */
