@@ -87,7 +87,8 @@ export function followDeployment(sandbox: Sandbox, tarball: string, node: string
     },
     async 'DEPLOYMENT: Backups'() {
       const folder = join(hosts.folderOf(DESK), 'backups')
-      const files = readdirSync(folder).map((file) => readFileSync(join(folder, file), 'latin1'))
+      const names = readdirSync(folder).filter((name) => name !== '.gitignore')
+      const files = names.map((file) => readFileSync(join(folder, file), 'latin1'))
       expect(files).toEqual([expect.stringContaining('ultramarine')])
     },
     async 'DEPLOYMENT: Learners'() {

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import {
   appendFileSync,
@@ -81,6 +82,7 @@ describe('hosts', () => {
     [['fd00::4', '[fd00:0::4]'], '[fd00::4]:4701 stands twice'],
     [['ada=a', 'ada=b'], 'ada stands twice'],
     [['localhost', 'b'], 'localhost'],
+    [['a.test.:4701'], 'the dot at its end'],
     [[], '0 hosts'],
     [Array.from({ length: 32 }, (_, at) => `h${at}`), '32 hosts'],
   ])('%j are refused, and nothing is written', async (hosts, why) => {
@@ -94,7 +96,7 @@ describe('a charter', () => {
   test('is for its owner alone, and has no folders', () => {
     const modes = [charter, ...Object.values(files)].map((path) => statSync(path).mode.toString(8))
     expect(modes).toEqual(['40700', ...Array(5).fill('100600')])
-    expect(readdirSync(charter)).toHaveLength(5)
+    expect(readdirSync(charter)).toHaveLength(6)
   })
 
   test('is never overwritten, nor is what is left of it added to', async () => {
@@ -221,7 +223,26 @@ describe("a priest's certificate", () => {
     const found = [own.checkHost('a.example.org'), ...['10.0.0.4', 'fd00::4', '127.0.0.1'].map((ip) => own.checkIP(ip))]
     expect([found.includes(undefined), own.checkHost('b.example.org')]).toEqual([false, undefined])
     expect(await tryCertificates(tls)).toBeNull()
-    expect(readdirSync(charter)).toHaveLength(5)
+    expect(readdirSync(charter)).toHaveLength(6)
+  })
+
+  test('is also for the names of a load balancer', async () => {
+    const withNames = (...tlsNames: string[]) => ownCertificate({ charter, hosts: HOSTS, tlsNames })
+    const own = new X509Certificate(`${(await withNames('LB.example.org', '[fd00::9]')).tls.cert}`)
+    expect([own.checkHost('lb.example.org'), own.checkIP('fd00::9')]).toEqual(['lb.example.org', 'fd00::9'])
+    for (const name of ['lb:443', 'https://lb', '*.example.org', 'ada=lb'])
+      await expect(withNames(name)).rejects.toEqual(refusal('write only a name'))
+  })
+
+  test("is accepted under a user's own CA, however that names its key", async () => {
+    const config = join(charter, 'openssl.cnf')
+    writeFileSync(
+      config,
+      '[req]\ndistinguished_name=dn\n[dn]\n[ca]\nbasicConstraints=CA:true\nsubjectKeyIdentifier=0102\n',
+    )
+    const words = 'req -new -x509 -sha256 -subj /CN=own -extensions ca -config'.split(' ')
+    execFileSync('openssl', [...words, config, '-key', files.caKey, '-out', files.ca])
+    expect(await tryCertificates((await ownCertificate({ charter, hosts: HOSTS })).tls)).toBeNull()
   })
 
   test('is issued again long before an alert would fire, until the authority itself ends', async () => {

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { firstStateInPieces, type OldLeases, type Pieces } from '@paxon/law'
-import { asErrno, DISK_RESERVE_BYTES, type Disk, isDiskFullError, NodeDisk, writeAll } from '@paxon/ledger'
+import { asErrno, DISK_RESERVE_BYTES, type Disk, IGNORE_FILE, isDiskFullError, NodeDisk, writeAll } from '@paxon/ledger'
 import { birthOf, type Founding, type Name } from '@paxon/synod'
 import { type OptionNames, ParliamentError } from '@paxon/wire'
 import { GOD_LOCK } from '../island/folders.js'
@@ -149,6 +149,7 @@ async function writeWhole(
   try {
     // A command that was killed may have left something.
     for (const name of contents()) removeFolder(join(unfinished, name))
+    if (!isThere) disk.keepOutOfGit?.(unfinished, () => true)
     await write(unfinished)
     await sync(unfinished)
     requireEmpty(disk, dir)
@@ -171,9 +172,9 @@ async function writeWhole(
   }
 }
 
-/** The root of a new volume has `lost+found`. */
+/** The root of a new volume has `lost+found`, and `rm -r DIR/*` leaves the ignore file. */
 function requireEmpty(disk: Disk, dir: string): void {
-  const found = (disk.list(dir) ?? []).find((name) => name !== UNFINISHED && name !== 'lost+found')
+  const found = (disk.list(dir) ?? []).find((name) => ![UNFINISHED, 'lost+found', IGNORE_FILE].includes(name))
   if (found !== undefined)
     throw new ParliamentError(
       'USAGE',

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { type Disk, lockedDescriptor, lockHolder } from '@paxon/ledger'
 import { ParliamentError, shellWord } from '@paxon/wire'
 
-type Locks = Pick<Disk, 'lock' | 'list' | 'makeFolder'>
+type Locks = Pick<Disk, 'lock' | 'list' | 'makeFolder' | 'keepOutOfGit'>
 
 export const GOD_LOCK = 'god.lock'
 /** The ledger locks this file in the folder of its priest. */
@@ -19,6 +19,7 @@ const PROCESS_LOCK = 'process.lock'
 export function lockIsland(disk: Locks, dir: string): () => void {
   const unlock = withFolder(dir, () => {
     disk.makeFolder(dir)
+    disk.keepOutOfGit?.(dir)
     return disk.lock(join(dir, GOD_LOCK), 'signed')
   })
   if (unlock !== null) return unlock

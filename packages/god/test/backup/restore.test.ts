@@ -42,7 +42,7 @@ test('all priests begin with the state of the backup, in a parliament of their o
     leases: { ended: false, count: { leases: 0, holders: 0, waiters: 0, keys: 0 }, leases: [], holders: [] },
   })
   expect(parliament).not.toBe(PARLIAMENT)
-  expect(readdirSync(dir).sort()).toEqual(['alpha', 'beta', 'gamma', 'god.lock', 'island.json'])
+  expect(readdirSync(dir).sort()).toEqual(['.gitignore', 'alpha', 'beta', 'gamma', 'god.lock', 'island.json'])
   expect(readIsland(dir)).toMatchObject({ parliament, pid: null, priests: [{ name: 'alpha' }, { name: 'beta' }, {}] })
   const births = new Set<string>()
   for (const name of restored.priests) {
@@ -153,7 +153,7 @@ test('what a killed command has left is removed, and no island is started over i
   expect(() => islandIn(there, { size: null, port: null })).toThrow(/has not finished/)
   for (const dir of [fresh, there]) await restore({ file: backupOf(), dir, priests: ['ada'] })
   expect([fresh, there].map((dir) => readdirSync(dir).filter((name) => name !== 'god.lock'))).toEqual([
-    ['ada', 'island.json'],
+    ['.gitignore', 'ada', 'island.json'],
     ['ada', 'island.json'],
   ])
   expect(left.filter(existsSync)).toEqual([])

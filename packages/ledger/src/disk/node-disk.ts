@@ -11,6 +11,7 @@ import {
   noSpaceError,
   zeroParts,
 } from './disk.js'
+import { keepOutOfGit } from './keep-out-of-git.js'
 import { closeDescriptor, takeKernelLock } from './kernel-lock.js'
 
 type Failure = NodeJS.ErrnoException
@@ -48,6 +49,10 @@ export class NodeDisk implements Disk {
       }
     }
     syncNames(above)
+  }
+
+  keepOutOfGit(folder: string, isOwn?: (name: string) => boolean): void {
+    keepOutOfGit(this.absolute(folder), isOwn)
   }
 
   list(folder: string): string[] | null {

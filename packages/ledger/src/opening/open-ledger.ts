@@ -262,6 +262,7 @@ function lockFolder(disk: Disk, folder: string, pagesFolder: string): (() => voi
     // Both are made, even if the first exists: whoever made it may have been killed before its name was durable.
     disk.makeFolder(folder)
     disk.makeFolder(pagesFolder)
+    disk.keepOutOfGit?.(folder, () => true)
     return disk.lock(`${folder}/lock`, 'signed')
   } catch (error) {
     const code = errorCode(error)

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
+import { keepOutOfGit } from '@paxon/ledger'
 import { checkOptionsOf, secretWeakness } from '@paxon/messenger'
 import { listOf, ParliamentError } from '@paxon/wire'
 import { charterFiles, configOf } from './charter.js'
@@ -7,7 +8,7 @@ import { type Founder, foundersFrom } from './hosts.js'
 
 /** The options of {@link writeCharter}. */
 export interface WriteCharterOptions {
-  /** The folder for it. It is made if it does not exist. */
+  /** The folder for it. It is made if it does not exist, and a new or empty one gets a `.gitignore`. */
   readonly charter: string
   /** Where the founders will run, each as `HOST` or `NAME=HOST:PORT`. Default names: alpha, beta…; default port: 4701. */
   readonly hosts: readonly string[]
@@ -53,6 +54,7 @@ export async function writeAllOrNone(dir: string, ifExists: string, texts: Recor
   const made = new Map<string, FileHandle>()
   try {
     await mkdir(dir, { recursive: true, mode: 0o700 })
+    keepOutOfGit(dir)
     for (const [path, text] of Object.entries(texts)) {
       const file = await open(path, 'wx', 0o600)
       made.set(path, file)

@@ -1,6 +1,6 @@
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { asErrno } from '@paxon/ledger'
+import { asErrno, keepOutOfGit } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { writeBackupFile } from './backup-target.js'
 
@@ -13,6 +13,7 @@ export async function makeBackupFolder(folder: string): Promise<void> {
     // Its parent must exist, since that may be a disk which is not mounted.
     await mkdir(folder, { mode: 0o700 }).catch((error) => asErrno(error).code === 'EEXIST' || Promise.reject(error))
     await readdir(folder)
+    keepOutOfGit(folder, (name) => /^parliament-.*\.backup/.test(name))
   } catch (error) {
     const why = `${folder} cannot be used as a folder (${asErrno(error).code}): with --keep, give --to a folder that you may write`
     throw new ParliamentError('USAGE', why)

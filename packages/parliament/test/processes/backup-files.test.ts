@@ -84,7 +84,7 @@ test('--keep deletes only earlier backups of its own parliament, and only after 
   expect(await terminal.run(words, { shell: FILLING })).toMatchObject({ code: 1 })
   expect(files()).toEqual(before)
   const second = await add()
-  expect(files()).toEqual([...others, first, second].sort())
+  expect(files()).toEqual(['.gitignore', ...others, first, second].sort())
   expect(await terminal.run(['restore', `kept/${second}`, '--dir', 'from-kept'])).toMatchObject({ code: 0 })
   for (const to of [[], ['--to', 'kept/notes.txt'], ['--to', 'not/mounted']])
     expect(await terminal.run(['backup', '--keep', '2', ...to])).toMatchObject({ code: 2, stdout: '' })

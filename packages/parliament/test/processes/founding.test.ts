@@ -133,7 +133,7 @@ async function diesBefore(moment: string): Promise<void> {
   // A parliament that a priest had already voted for is the one that was founded.
   for (const founded of votedBefore) expect(founded).toBe(parliament)
   expect(audit(new NodeDisk(), dir, {})).toMatchObject({ violationCount: 0 })
-  expect(readdirSync(dir).sort()).toEqual(['alpha', 'beta', 'god.lock', 'island.json'])
+  expect(readdirSync(dir).sort()).toEqual(['.gitignore', 'alpha', 'beta', 'god.lock', 'island.json'])
   expect(JSON.parse(readFileSync(`${dir}/island.json`, 'utf8'))).toMatchObject({
     parliament,
     priests: names.map((name) => ({ name, pid: expect.any(Number) })),

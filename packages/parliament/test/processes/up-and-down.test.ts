@@ -73,7 +73,7 @@ describe('an island of three real processes', () => {
   test('keeps no messagebook that nobody asked for', () => {
     const files = first.priests.map(({ name }) => readdirSync(join(island.dir, name)))
     const others = files.map((of) =>
-      of.filter((file) => !['ledger', 'lock', 'log.jsonl', 'process.lock'].includes(file)),
+      of.filter((file) => !['.gitignore', 'ledger', 'lock', 'log.jsonl', 'process.lock'].includes(file)),
     )
     expect(others).toEqual([[], [], []])
   })
