@@ -47,6 +47,8 @@ export interface ServeOptions extends Omit<PriestOptions, (typeof DECIDED)[numbe
   readonly allowPlain?: boolean | undefined
   /** The origins of web pages, `https://host`, that may connect as citizens. */
   readonly allowOrigins?: readonly string[] | undefined
+  /** More names or IP addresses for the certificate that it issues, such as a load balancer's. */
+  readonly tlsNames?: readonly string[] | undefined
   /** How long its own certificates last; default 90 days. It issues the next after a third of that. */
   readonly certificateLifetimeMs?: number | undefined
   /**
@@ -66,6 +68,7 @@ const OPTIONS: OptionNames = {
   at: 'rare',
   allowPlain: true,
   allowOrigins: true,
+  tlsNames: true,
   certificateLifetimeMs: true,
   files: 'rare',
 }
@@ -199,5 +202,5 @@ function certificatesOf(charter: Charter, urls: readonly string[], options: Serv
   if (ca !== undefined)
     throw new ParliamentError('USAGE', `without a certificate from elsewhere, add the authority to ${charter.files.ca}`)
   const hosts = urls.map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ''))
-  return ownCertificate({ charter: charter.dir, hosts, allowPlain, lifetimeMs })
+  return ownCertificate({ charter: charter.dir, hosts, allowPlain, lifetimeMs, tlsNames: options.tlsNames })
 }
