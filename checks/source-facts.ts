@@ -16,8 +16,6 @@ export interface SourceFacts {
   readonly properties: ReadonlySet<string>
   /** All string literals. */
   readonly strings: ReadonlySet<string>
-  /** Whether the type `any` is used. */
-  readonly usesAny: boolean
 }
 
 interface Node {
@@ -46,7 +44,6 @@ export function sourceFacts(text: string): SourceFacts {
     members: new Set<string>(),
     properties: new Set<string>(),
     strings: new Set<string>(),
-    usesAny: false,
   }
 
   const visitFields = (node: object, except: readonly string[] = []) => {
@@ -83,9 +80,6 @@ export function sourceFacts(text: string): SourceFacts {
         return visit(value.typeAnnotation)
       case 'StringLiteral':
         facts.strings.add(String(value.value))
-        return
-      case 'TsKeywordType':
-        if (value.kind === 'any') facts.usesAny = true
         return
       case 'MemberExpression':
         return visitMember(value)

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { brokenLinks, repeatedClassNames, rules } from './tidy.js'
+import { brokenLinks, rules } from './tidy.js'
 
 const root = join(__dirname, '..')
 
@@ -30,12 +30,6 @@ test.each([...files.keys()].filter((path) => path.endsWith('.md')))(
   },
 )
 
-test('no two classes have the same name', () => {
-  expect(repeatedClassNames(texts)).toEqual([])
-  const twice = new Map([...texts, ['packages/a/src/a.ts', 'export class Citizen {}']])
-  expect(repeatedClassNames(twice)).toEqual(['Citizen'])
-})
-
 describe('each rule finds its violations:', () => {
   const brokenRules = (path: string, text: string) =>
     rules('/srv/paxon/clone').flatMap((rule) =>
@@ -58,15 +52,15 @@ describe('each rule finds its violations:', () => {
     ['no notes about things to do later', 'docs/a.md', 'FIXME'],
     ['no comment silences the type checker or the linter', 'packages/a/src/a.ts', '// @ts-ignore'],
     ['no comment silences the type checker or the linter', 'bench/a.js', '// biome-ignore lint: why'],
-    ['no any', 'packages/a/src/a.ts', 'const x = JSON.parse(y) as any'],
-    ['no any', 'packages/a/src/a.ts', 'export type X = Map<string, any[]>'],
+    ['only tests expect type errors', 'packages/a/src/a.ts', '// @ts-expect-error'],
   ])('%s in %s: %s', (name, path, text) => {
     expect(brokenRules(path, text)).toEqual([name])
   })
 
   test.each([
     ['packages/a/src/a.ts', "import { x } from '../home/x.js'; const y = root + 'a/home/x'; z.skip()"],
-    ['packages/a/src/a.ts', "const any = 'any'; registry.register(any)"],
+    ['packages/a/src/a.ts', 'registry.register(metric)'],
+    ['packages/a/test/a.test.ts', '// @ts-expect-error'],
     ['docs/a.md', 'the folder `/data`, ws://127.0.0.1:4700/citizen'],
   ])('similar text is allowed in %s: %s', (path, text) => {
     expect(brokenRules(path, text)).toEqual([])

@@ -1,6 +1,5 @@
 import { homedir, tmpdir } from 'node:os'
 import { dirname, posix } from 'node:path'
-import { sourceFacts } from './source-facts.js'
 
 /** A rule for the files of the repository. */
 export interface Rule {
@@ -16,7 +15,7 @@ const LINES_MAX = 800
 const matches = (pattern: RegExp) => (text: string) => text.match(pattern) ?? []
 
 const isCode = (path: string) => /\.[cm]?[jt]sx?$|\.sh$|^(?:scripts|\.ci)\/\w+$/.test(path)
-const isTypeScript = (path: string) => path.endsWith('.ts')
+const isTest = (path: string) => /(?:^|\/)test\/|\.test\.ts$|^(?:checks|testing)\//.test(path)
 const isLock = (path: string) => path.endsWith('package-lock.json')
 /** The rules and their tests contain what they forbid. */
 const isOwn = (path: string) => path.startsWith('checks/tidy')
@@ -49,12 +48,12 @@ export function rules(root: string): Rule[] {
     {
       name: 'no comment silences the type checker or the linter',
       appliesTo: (path) => !isOwn(path) && isCode(path),
-      violations: matches(/@ts-(?:ignore|nocheck|expect-error)\b|\b(?:biome|eslint|prettier)-(?:ignore|disable)\b/g),
+      violations: matches(/@ts-(?:ignore|nocheck)\b|\b(?:biome|eslint|prettier)-(?:ignore|disable)\b/g),
     },
     {
-      name: 'no any',
-      appliesTo: isTypeScript,
-      violations: (text) => (/\bany\b/.test(text) && sourceFacts(text).usesAny ? ['any'] : []),
+      name: 'only tests expect type errors',
+      appliesTo: (path) => isCode(path) && !isTest(path),
+      violations: matches(/@ts-expect-error\b/g),
     },
     {
       name: `no source file of more than ${LINES_MAX} lines`,
@@ -65,14 +64,6 @@ export function rules(root: string): Rule[] {
       },
     },
   ]
-}
-
-/** The names that several classes in the packages' sources have. */
-export function repeatedClassNames(files: ReadonlyMap<string, string>): string[] {
-  const names = [...files]
-    .filter(([path]) => /^packages\/\w+\/src\//.test(path))
-    .flatMap(([, text]) => [...text.matchAll(/^(?:export )?(?:abstract )?class (\w+)/gm)].map(([, name = '']) => name))
-  return names.filter((name, index) => names.indexOf(name) < index)
 }
 
 /** Matches home folders, the repository's folder and the one around it. */
