@@ -1,14 +1,12 @@
 // Makes the ledgers of an island with many decrees, and measures how long `audit` and `ledger` take to read them.
 // node bench/long-ledgers.js FOLDER [DECREES …]
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { encodeEnvelope, KeyValueLaw, putBody } from '@paxon/law'
 import { NodeDisk, openLedger } from '@paxon/ledger'
 import { birthOf, nameOf } from '@paxon/synod'
-import { builtProgram } from '../scripts/build-stamp.cjs'
+import { measureCommand } from './measure-command.js'
 
-const PROGRAM = builtProgram()
 const NAMES = ['alpha', 'beta', 'gamma'].map(nameOf)
 const DECREE_BYTES = 100
 /** How many decrees share a vote, and so a batch. */
@@ -71,38 +69,13 @@ async function write(island, name, place, count) {
   await new Promise((done) => ledger.close(done))
 }
 
-/** Runs before a command, and has it say at its end what it took. */
-const REPORT = `process.on('exit', () => {
-  const { userCPUTime, systemCPUTime, maxRSS } = process.resourceUsage()
-  process.stderr.write('\\n' + JSON.stringify({ cpu: (userCPUTime + systemCPUTime) / 1e6, MB: maxRSS >> 10 }))
-})`
-
-/** Seconds until the first line, seconds of CPU time in all, and the most memory that the process had. */
-function measure(...words) {
-  const begun = performance.now()
-  const report = `data:text/javascript,${encodeURIComponent(REPORT)}`
-  const child = spawn(process.execPath, ['--import', report, PROGRAM, ...words])
-  let firstLine = Number.NaN
-  let errors = ''
-  child.stdout.once('data', () => {
-    firstLine = (performance.now() - begun) / 1_000
-  })
-  child.stdout.resume()
-  child.stderr.on('data', (bytes) => {
-    errors += bytes
-  })
-  return new Promise((done) => {
-    child.on('close', (exit) => done({ exit, firstLine, ...JSON.parse(errors.split('\n').at(-1) ?? '') }))
-  })
-}
-
 const [folder, ...counts] = process.argv.slice(2)
 if (folder === undefined) throw new Error('name a folder for the ledgers')
 const rows = {}
 for (const count of counts.length === 0 ? [50_000, 100_000, 200_000] : counts.map(Number)) {
   const island = resolve(folder, `${count}`)
   if (!existsSync(island)) for (const [place, name] of NAMES.entries()) await write(island, name, place, count)
-  rows[`audit, ${count} decrees`] = await measure('audit', island)
-  rows[`ledger, ${count} decrees`] = await measure('ledger', join(island, NAMES[0]), '--json')
+  rows[`audit, ${count} decrees`] = await measureCommand('audit', island)
+  rows[`ledger, ${count} decrees`] = await measureCommand('ledger', join(island, NAMES[0]), '--json')
 }
 console.table(rows)

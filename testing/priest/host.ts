@@ -41,6 +41,8 @@ export class Host {
   syncMs = () => 1
   /** How far this machine's clock is ahead of the others, ms. */
   skewMs = 0
+  /** What its calendar says, as Unix time in ms. While that is no number, its decrees have no dates. */
+  date = () => Number.NaN
   heapLimitBytes = 2 ** 32
   /** This leaves room for 1,024 connections of citizens. */
   openFilesMax = 4_096
@@ -143,6 +145,7 @@ export class Host {
       stoppedNote: this.note,
       environment: {
         clock: { now: () => Math.max(clock.now(), this.busyUntil) + this.skewMs, after },
+        date: () => this.date(),
         network,
         disk: this.disk,
         chance,

@@ -1,6 +1,6 @@
 /**
  * Reads the ledgers and messagebooks of priests, which may be running. `audit/` checks ledgers, `trace/` replays
- * messagebooks against the protocol, `ledger/` and `messagebook/` print them.
+ * messagebooks against the protocol, `ledger/` and `messagebook/` print them, and `history/` tells what keys were.
  */
 export { type AuditOptions, audit } from './audit/audit.js'
 export { figure } from './audit/figure.js'
@@ -9,6 +9,8 @@ export { type AuditReport, auditJson, auditProse, type PriestReport } from './au
 export type { RollReport } from './audit/roll-tally.js'
 export * from './browser.js'
 export { type LedgerRoll, openArchive, openBook, rollIn } from './folders.js'
+export type { PastChange } from './history/cause.js'
+export { PastStore } from './history/past-store.js'
 export { LEDGER_FORMATS, type LedgerFormat, ledgerLines } from './ledger/print-ledger.js'
 export { BOOK_FILE, readBook } from './messagebook/book-file.js'
 export { bookFirst, bookJson, bookProse } from './messagebook/print-book.js'

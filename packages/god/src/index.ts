@@ -1,6 +1,7 @@
 export { ISLAND_NAMES } from '@paxon/synod'
 export { KILL_AFTER_MS as LEAVE_MS } from '@paxon/wire'
 export { type Access, askPriest, type PriestAnswer } from './ask-priest.js'
+export { BackupSource } from './backup/backup-source.js'
 export { type Refounded, type RefoundOptions, refound } from './backup/refound.js'
 export { type Restored, type RestoreOptions, restore } from './backup/restore.js'
 export * from './chamber-server.js'

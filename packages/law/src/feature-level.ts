@@ -29,5 +29,7 @@ export const LOCK_MODES_LEVEL = 4
 export const EXPIRY_LEVEL = 4
 /** From this level on sessions and leases may have an owner, without which rights could not protect them. */
 export const RIGHTS_LEVEL = 4
+/** From this level on a president notes its date in the decrees that can change a key. */
+export const DATES_LEVEL = 6
 /** From this level on a decree can limit the memory of the keys with a prefix. */
 export const PREFIX_LIMITS_LEVEL = 5

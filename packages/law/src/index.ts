@@ -22,6 +22,7 @@ export {
 export { isOfFinishedCall, type State } from './defined/state.js'
 export { countJsonFields, isCostlyJson, writeDecimal } from './encoding.js'
 export { exactJson, InexactJson, pathText } from './exact-json.js'
+export { type DateNote, isDate, readDate } from './executor/date.js'
 export {
   type BallotNumber,
   type DecreeEnvelope,
@@ -31,6 +32,7 @@ export {
   type Envelope,
   EXPIRED_MAX,
   type ExpireEnvelope,
+  encodeDated,
   encodeEnvelope,
   encodeEnvelopes,
   type InquireEnvelope,
@@ -56,7 +58,14 @@ export {
   SESSIONS_MAX,
   UNACKED_ANSWERS_MAX,
 } from './executor/sessions.js'
-export { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from './feature-level.js'
+export {
+  DATES_LEVEL,
+  FIRST_LEVEL,
+  LATEST_LEVEL,
+  MEMBERSHIP_LEVEL,
+  RIGHTS_LEVEL,
+  SNAPSHOTS_LEVEL,
+} from './feature-level.js'
 export { memoryOf } from './key-value/entries.js'
 export * from './key-value/key-value-law.js'
 export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'

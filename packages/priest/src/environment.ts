@@ -7,6 +7,8 @@ import { type Clock, type Network, systemClock, WebSocketNetwork } from '@paxon/
 /** Everything outside of a priest that it uses. The simulator provides its own. */
 export interface Environment {
   readonly clock: Clock
+  /** The Unix time in ms, which a president notes in decrees for `history`. Without it they have no dates. */
+  readonly date?: () => number
   readonly network: Network
   readonly disk: Disk
   /** A random number in [0, 1). */
@@ -60,6 +62,7 @@ function openFilesMax(): number {
 
 export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Environment => ({
   clock: systemClock,
+  date: () => Date.now(),
   network,
   disk: new NodeDisk(),
   chance: Math.random,

@@ -178,7 +178,7 @@ export class Member implements LoopListener, MemberFacts {
     const { clock, chance, endOfTurn, endOfCall } = environment
     this.options = options
     this.lastDecrees = lastDecrees
-    this.time = new ParliamentTime(clock)
+    this.time = new ParliamentTime(clock, environment.date)
     const core = new LegislatorCore({
       me,
       founding,
@@ -244,7 +244,7 @@ export class Member implements LoopListener, MemberFacts {
       },
       onBroken: options.onBroken,
     })
-    this.own = new OwnDecrees(core, this.lawKeeper, this.loop)
+    this.own = new OwnDecrees(core, this.lawKeeper, this.loop, () => this.time.dateNote(this.lawKeeper.level))
     const shared = { me: me.name, core, loop: this.loop, clock, time: this.time }
     this.store = Store.of(options.law, { ...shared, keeper: this.lawKeeper, own: this.own, log })
     this.requestTable = new RequestTable({

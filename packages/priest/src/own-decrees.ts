@@ -1,4 +1,4 @@
-import { type BallotNumber, type Envelope, encodeEnvelope } from '@paxon/law'
+import { type BallotNumber, type DateNote, type Envelope, encodeDated } from '@paxon/law'
 import { type Ballot, compareBallots, type LegislatorCore, type Tag } from '@paxon/synod'
 import type { LawKeeper } from './law/law-keeper.js'
 import type { PriestLoop } from './loop.js'
@@ -14,12 +14,19 @@ export class OwnDecrees {
   private readonly core: Pick<LegislatorCore, 'presides' | 'presidingBallot' | 'petitionRoom'>
   private readonly law: Pick<LawKeeper, 'namedBallot'>
   private readonly loop: Pick<PriestLoop, 'step'>
+  private readonly dateNote: () => DateNote | null
   private readonly proposers: Proposer[] = []
 
-  constructor(core: OwnDecrees['core'], law: OwnDecrees['law'], loop: OwnDecrees['loop']) {
+  constructor(
+    core: OwnDecrees['core'],
+    law: OwnDecrees['law'],
+    loop: OwnDecrees['loop'],
+    dateNote: OwnDecrees['dateNote'] = () => null,
+  ) {
     this.core = core
     this.law = law
     this.loop = loop
+    this.dateNote = dateNote
   }
 
   /** The ballot with which this priest presides; null if it does not. */
@@ -36,7 +43,8 @@ export class OwnDecrees {
   propose(proposer: Proposer, envelope: Envelope): void {
     if (!this.proposers.includes(proposer)) this.proposers.push(proposer)
     const tag = -1 - this.proposers.indexOf(proposer)
-    this.loop.step({ type: 'Petition', petitions: [{ decree: encodeEnvelope(envelope), tag }] })
+    const petitions = encodeDated([envelope], this.dateNote()).map((decree) => ({ decree, tag }))
+    this.loop.step({ type: 'Petition', petitions })
   }
 
   proposerOf(tag: Tag): Proposer | undefined {

@@ -1,4 +1,5 @@
 import { decodeUtf8, encodeUtf8, INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
+import { DATE_BYTES, type DateNote, envelopeAt, writeDate } from './date.js'
 import { OWNED, type Owned, ownerBytesOf, readOwned, writeOwner } from './owner.js'
 
 /**
@@ -163,7 +164,7 @@ export const EXPIRED_MAX = 1_000
 /** The first byte. Envelopes with another one are not read. */
 const VERSION = 1
 
-/** The second byte. New kinds of envelopes take the next numbers; 14 is {@link OWNED}. */
+/** The second byte. New kinds of envelopes take the next numbers; 14 is {@link OWNED}, and 32 is a date. */
 const DECREE = 1
 const SESSION = 2
 /** An inquiry whose `uniqueId` is 0. */
@@ -231,7 +232,7 @@ const NAME_AT = NAME_LENGTH_AT + 1
 const SWEEP_SHIFT = INTEGER_BYTES
 const NAME = /^[a-z][a-z0-9-]{0,30}$/
 
-/** The most bytes that an envelope adds to its body, beside its owner. */
+/** The most bytes that an envelope adds to its body, beside its owner and its date. */
 export const ENVELOPE_HEAD_BYTES_MAX = DECREE_HEAD_BYTES
 
 /** @throws RangeError if a number is no integer or out of range, or a birth or name is malformed */
@@ -246,18 +247,26 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
  * @returns views of that buffer
  * @throws RangeError as {@link encodeEnvelope} does
  */
-export function encodeEnvelopes(envelopes: readonly Envelope[]): Uint8Array[] {
+export const encodeEnvelopes = (envelopes: readonly Envelope[]): Uint8Array[] => encodeDated(envelopes, null)
+
+/** As {@link encodeEnvelopes}, with a date before each envelope that can change a key. */
+export function encodeDated(envelopes: readonly Envelope[], note: DateNote | null): Uint8Array[] {
   let length = 0
-  for (const envelope of envelopes) length += lengthOf(envelope)
+  for (const envelope of envelopes) length += lengthOf(envelope) + (getsDate(envelope, note) ? DATE_BYTES : 0)
   const buffer = new ArrayBuffer(length)
   const bytes = new Uint8Array(buffer)
   let at = 0
   return envelopes.map((envelope) => {
     const from = at
-    at = write(bytes, from, envelope)
+    at = write(bytes, getsDate(envelope, note) ? writeDate(bytes, from, note.date) : from, envelope)
     return new Uint8Array(buffer, from, at - from)
   })
 }
+
+const getsDate = (envelope: Envelope, note: DateNote | null): note is DateNote =>
+  note !== null &&
+  (envelope.kind === 'decree' || envelope.kind === 'sweep' || envelope.kind === 'expire') &&
+  lengthOf(envelope) + DATE_BYTES <= note.decreeBytesMax
 
 function lengthOf(envelope: Envelope): number {
   switch (envelope.kind) {
@@ -374,10 +383,12 @@ function writeBallot(bytes: Uint8Array, at: number, [round, name, incarnation]: 
 
 /**
  * Reads an envelope, which has exactly one encoding. Null for bytes that are none. The body is a view: whoever keeps it
- * keeps the whole buffer in memory.
+ * keeps the whole buffer in memory. A date before the envelope is skipped.
  */
-export function decodeEnvelope(bytes: Uint8Array): Envelope | null {
-  if (bytes[0] === VERSION && bytes[1] === DECREE) return readPetition(bytes)
+export function decodeEnvelope(decree: Uint8Array): Envelope | null {
+  const at = envelopeAt(decree)
+  if (decree[at] === VERSION && decree[at + 1] === DECREE) return readPetition(decree, at)
+  const bytes = withoutDate(decree)
   if (bytes[0] === VERSION && bytes[1] === OWNED) return readOwnedEnvelope(bytes)
   if (bytes[0] === VERSION && bytes[1] === READMIT) return readWords('readmit', bytes)
   if (bytes[0] === VERSION && bytes[1] === WANT) return readWords('want', bytes)
@@ -387,7 +398,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope | null {
   if (bytes[0] === VERSION && bytes[1] === SAVE) return bytes.length === SAVE_BYTES ? { kind: 'save' } : null
   if (bytes[0] === VERSION && (bytes[1] === PRESIDES || bytes[1] === EXPIRE)) return readPresidents(bytes)
   if (bytes[0] === VERSION && bytes[1] === SWEEP) return readSweep(bytes)
-  const time = readTime(bytes)
+  const time = readTime(decree)
   if (time === null) return null
   switch (bytes[1]) {
     case SESSION:
@@ -404,23 +415,27 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope | null {
   }
 }
 
+const withoutDate = (decree: Uint8Array): Uint8Array =>
+  envelopeAt(decree) === 0 ? decree : decree.subarray(DATE_BYTES)
+
 const readUniqueId = (bytes: Uint8Array): number =>
   bytes.length < HEAD_WITH_ID_BYTES ? 0 : readInteger(bytes, UNIQUE_ID_AT)
 
 /** Most envelopes are petitions, so this is written for speed: each number is read only once. */
-function readPetition(bytes: Uint8Array): DecreeEnvelope | null {
-  if (bytes.length < DECREE_HEAD_BYTES) return null
-  const time = readInteger(bytes, TIME_AT)
-  const session = readInteger(bytes, SESSION_AT)
-  const seq = readInteger(bytes, SEQ_AT)
-  const acked = readInteger(bytes, ACKED_AT)
+function readPetition(bytes: Uint8Array, at: number): DecreeEnvelope | null {
+  if (bytes.length < at + DECREE_HEAD_BYTES) return null
+  const time = readInteger(bytes, at + TIME_AT)
+  const session = readInteger(bytes, at + SESSION_AT)
+  const seq = readInteger(bytes, at + SEQ_AT)
+  const acked = readInteger(bytes, at + ACKED_AT)
   if (Math.max(time, session, seq, acked) > Number.MAX_SAFE_INTEGER) return null
-  return { kind: 'decree', session, seq, acked, time, body: bytes.subarray(DECREE_HEAD_BYTES) }
+  return { kind: 'decree', session, seq, acked, time, body: bytes.subarray(at + DECREE_HEAD_BYTES) }
 }
 
 function readOwnedEnvelope(bytes: Uint8Array): DecreeEnvelope | SessionEnvelope | null {
   const owned = readOwned(bytes)
-  const inner = owned === null || owned.inner[1] === OWNED ? null : decodeEnvelope(owned.inner)
+  const inner =
+    owned === null || owned.inner[1] === OWNED || envelopeAt(owned.inner) > 0 ? null : decodeEnvelope(owned.inner)
   if (owned === null || (inner?.kind !== 'decree' && inner?.kind !== 'session')) return null
   if (inner.kind === 'session') return { ...inner, owner: owned.owner }
   const { kind, session, seq, acked, time, body } = inner
@@ -475,7 +490,8 @@ function readBallot(bytes: Uint8Array): BallotNumber | null {
 }
 
 /** The time in an envelope. Null where it has none, and for bytes that are no envelope. */
-export function readTime(bytes: Uint8Array): number | null {
+export function readTime(decree: Uint8Array): number | null {
+  const bytes = withoutDate(decree)
   if (bytes[0] === VERSION && bytes[1] === OWNED) return readOwnedEnvelope(bytes)?.time ?? null
   return isEnvelope(bytes) ? readInteger(bytes, TIME_AT) : null
 }

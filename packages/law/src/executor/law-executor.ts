@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, joined } from '../encoding.js'
 import {
+  DATES_LEVEL,
   EXPIRY_LEVEL,
   FIRST_LEVEL,
   LATEST_LEVEL,
@@ -10,6 +11,7 @@ import {
 } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law } from '../law.js'
+import { envelopeAt } from './date.js'
 import { Digest } from './digest.js'
 import {
   type BallotNumber,
@@ -379,6 +381,7 @@ export class LawExecutor {
 
   private carryOut(number: number, decree: Uint8Array): DecreeOutcome {
     if (decree.length === 0) return OLIVE_DAY
+    if (this.featureLevel < DATES_LEVEL && envelopeAt(decree) > 0) return UNREADABLE
     const envelope = decodeEnvelope(decree)
     if (envelope === null || (this.featureLevel < RIGHTS_LEVEL && 'owner' in envelope)) return UNREADABLE
     switch (envelope.kind) {

@@ -52,6 +52,15 @@ export interface LockChange {
 }
 export type Change = KeyChange | LockChange
 
+/** A key as a list gives it, and what ends it if anything does. */
+export interface StoredKey {
+  readonly key: string
+  readonly value: string
+  readonly version: number
+  readonly ttlMs?: number
+  readonly lease?: number
+}
+
 /** A key as it was before a decree wrote it. */
 interface Written {
   readonly key: string
@@ -540,6 +549,19 @@ export class KeyValueLaw implements Law {
     if (entry === undefined) return NO_ENTRY
     const { value, version, expiry } = entry
     return expiry === null ? { value, version } : { value, version, ttlMs: this.leftUntil(expiry.endsAt, time) }
+  }
+
+  /**
+   * All keys with a prefix, in order. No decree may be carried out while they are drawn.
+   * @param time parliament time in ms
+   * @internal
+   */
+  *storedKeys(prefix: string, time: number): Generator<StoredKey, undefined> {
+    for (const [key, { value, version, expiry, lease }] of this.entries.inOrder(prefix)) {
+      if (!key.startsWith(prefix)) return
+      const ttl = expiry && { ttlMs: this.leftUntil(expiry.endsAt, time) }
+      yield { key, value, version, ...ttl, ...(lease !== 0 && { lease }) }
+    }
   }
 
   /** How many leases have not ended. */

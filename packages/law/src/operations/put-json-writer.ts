@@ -1,4 +1,5 @@
 import { encodeUtf8, writeDecimal } from '../encoding.js'
+import { envelopeAt } from '../executor/date.js'
 import { DECREE_HEAD_BYTES, INTEGERS_AT, isDecree } from '../executor/envelope.js'
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
 
@@ -179,16 +180,18 @@ export class PutJsonWriter {
    */
   write(at: number, number: number, decree: Uint8Array): number {
     const { target, view, head } = this
-    if (decree.length < DECREE_HEAD_BYTES) return -1
+    const from = envelopeAt(decree)
+    const headBytes = from + DECREE_HEAD_BYTES
+    if (decree.length < headBytes) return -1
     let bodyAt = at + head.text.length
-    target.set(decree, bodyAt - DECREE_HEAD_BYTES)
+    target.set(decree, bodyAt - headBytes)
     if (!head.turnToNext(number, view, bodyAt - DECREE_HEAD_BYTES)) {
-      if (!isDecree(decree)) return -1
+      if (!isDecree(decree.subarray(from))) return -1
       head.turnTo(number, view, bodyAt - DECREE_HEAD_BYTES)
       bodyAt = at + head.text.length
-      target.set(decree, bodyAt - DECREE_HEAD_BYTES)
+      target.set(decree, bodyAt - headBytes)
     }
-    const end = bodyAt + decree.length - DECREE_HEAD_BYTES
+    const end = bodyAt + decree.length - headBytes
     if (!isPlainPutIn(view, bodyAt, end)) return -1
     target.set(head.text, at)
     target[end] = BRACE

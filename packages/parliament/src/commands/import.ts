@@ -1,8 +1,9 @@
 import { withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { putAbsent } from '../importing/put-absent.js'
 import { FORMATS, type Format, readEntries } from '../importing/read-entries.js'
-import { EXIT, print, printLines, progressLine } from '../output/print-and-exit-codes.js'
+import { counted, EXIT, print, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, readOrRefuse, type Settings, value } from '../settings/settings.js'
 import { oneOf, path, utf8Argument } from '../settings/value-parsers.js'
@@ -22,6 +23,7 @@ const settings = {
     default: null,
     isFlagOnly: true,
   }),
+  'if-absent': { ...flag('write only the keys that do not exist, and say how many were skipped'), isFlagOnly: true },
   'dry-run': flag('check the file, and print its keys and values as list would; no parliament is asked'),
   ...citizenSettings,
 } satisfies Settings
@@ -38,6 +40,7 @@ export const importKeys = command({
     ['import flags.json --dry-run', 'show what {"dark":"on"} would write'],
     ['import app.json --separator /', '{"db":{"port":80}} becomes the key db/port'],
     ['import < keys.jsonl', 'what list --json has printed, or consul kv export'],
+    ['import keys.jsonl --if-absent', 'bring back deleted keys from an export, and overwrite nothing'],
   ],
   run: async ({ values, args: { file: given = '-' }, json }) => {
     const file = given === '-' ? null : readOrRefuse({ read: () => path(given) }, 'the file', [given])
@@ -48,11 +51,11 @@ export const importKeys = command({
     const separator = partOfKeys('--separator', values.separator)
     if (separator !== null && format !== null && format !== 'object')
       throw new ParliamentError('USAGE', `--separator is for a JSON object, not for --format ${format}: give one`)
-    const entries = await readEntries(file, { format, prefix, separator })
-    const keys = `${entries.size} ${entries.size === 1 ? 'key' : 'keys'}`
+    const entries = await readEntries(file, { format, prefix, separator, onExpiring })
+    const keys = counted(entries.size, 'key')
     if (values['dry-run']) {
       await printLines(linesOf(entries, json))
-      process.stderr.write(`parliament: ${keys} would be written\n`)
+      printNote(`${keys} would be written${values['if-absent'] ? ', except for those that exist' : ''}`)
       return EXIT.DONE
     }
     const show = progressLine(json)
@@ -61,17 +64,20 @@ export const importKeys = command({
         if (written === 1) onServed()
         show(`writing ${keys}: ${Math.floor((100 * written) / entries.size)} %`)
       }
-      return await citizen.putAll(entries, { signal, onProgress }).finally(() => show(''))
+      const options = { signal, onProgress }
+      const writing = values['if-absent'] ? putAbsent(citizen, entries, options) : citizen.putAll(entries, options)
+      return await writing.finally(() => show(''))
     })
-    const { decree, written } = result
-    print(
-      json,
-      { decree, result: { written } },
-      `wrote ${keys}${written === 0 ? '' : `, the last by decree ${decree}`}`,
-    )
+    const { decree, ...counts } = result
+    const last = counts.written === 0 ? '' : `, the last by decree ${decree}`
+    const skipped = 'skipped' in counts ? `; skipped ${counts.skipped} that already existed` : ''
+    print(json, { decree, result: counts }, `wrote ${counted(counts.written, 'key')}${last}${skipped}`)
     return EXIT.DONE
   },
 })
+
+const onExpiring = (count: number): void =>
+  printNote(`warning: import drops the TTL or lease of ${counted(count, 'key')}, since what it writes never expires`)
 
 function partOfKeys(name: string, given: string | null): string | null {
   if (given === '')

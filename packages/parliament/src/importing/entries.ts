@@ -9,7 +9,7 @@ export const IMPORT_KEYS_MAX = 1_000_000
 export const IMPORT_BYTES_MAX = 128 * 1024 * 1024
 
 /** JSON needs up to six bytes for a code unit, so shorter values certainly fit into a decree. */
-const SHORT_CHARS = BODY_BYTES_MAX / 8
+export const SHORT_CHARS = BODY_BYTES_MAX / 8
 
 /**
  * The keys and values of a text that is being read. Each fault is a RangeError, which ends a sentence that begins with
@@ -18,6 +18,8 @@ const SHORT_CHARS = BODY_BYTES_MAX / 8
 export class ImportEntries {
   readonly text: string
   readonly all = new Map<string, string>()
+  /** How many of them had a TTL or a lease where they come from. */
+  expiring = 0
   private readonly prefix: string
   /** Where each key of `all` stands in the text, in the same order. */
   private readonly offsets: number[] = []

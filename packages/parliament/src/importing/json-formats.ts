@@ -68,10 +68,15 @@ function addRecord(entries: ImportEntries, object: FlatObject, format: Exclude<J
     return field
   }
   const key = (format === 'etcd' ? base64In : textIn)(entries, only('key'), 'key')
+  if (object.fields.some(endsKey)) entries.expiring += 1
   if (format === 'etcd' && fieldOf(object, 'value') === undefined) return entries.add(key, '', object.at)
   const value = only('value')
   entries.add(key, format === 'list' ? textIn(entries, value, key) : base64In(entries, value, key), object.at)
 }
+
+/** Consul calls a lease a session, and etcd may write the lease 0 for none. */
+const endsKey = ({ name, value }: Field): boolean =>
+  /^(?:ttlMs|lease|session)$/i.test(name) && Boolean(value) && value !== '0'
 
 /** Consul's HTTP interface writes the names with capitals. */
 const fieldOf = ({ fields }: FlatObject, name: string): Field | undefined =>

@@ -15,6 +15,8 @@ interface Reading {
   readonly prefix: string
   /** Joins the names of nested JSON. The format is `object` then. */
   readonly separator?: string | null
+  /** Called if the file gives keys a TTL or a lease, which are not read. */
+  readonly onExpiring?: (count: number) => void
 }
 
 /**
@@ -34,7 +36,7 @@ export async function readEntries(file: string | null, reading: Reading): Promis
 /** @throws RangeError which ends a sentence that begins with the name of the file */
 export function entriesIn(
   bytes: Uint8Array,
-  { format, prefix, separator = null }: Reading,
+  { format, prefix, separator = null, onExpiring }: Reading,
 ): ReadonlyMap<string, string> {
   const entries = new ImportEntries(fileText(bytes), prefix)
   const first = entries.text.trimStart().charAt(0)
@@ -44,6 +46,7 @@ export function entriesIn(
   if (separator !== null) readJson(entries, 'object', separator)
   else if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
   else readJson(entries, format, null)
+  if (entries.expiring > 0) onExpiring?.(entries.expiring)
   return entries.all
 }
 

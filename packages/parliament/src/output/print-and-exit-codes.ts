@@ -167,6 +167,14 @@ export function progressLine(json: boolean): (text: string) => void {
   }
 }
 
+/** Says something beside the result, on stderr, so that it stays out of a file or a pipe. */
+export function printNote(text: string): void {
+  process.stderr.write(`parliament: ${forReader(process.stderr, text)}\n`)
+}
+
+/** Such as `1 key` and `2 keys`. */
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
+
 export function printText(text: string): void {
   process.stdout.write(text)
 }

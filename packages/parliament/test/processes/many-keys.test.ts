@@ -1,5 +1,4 @@
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { writeFileSync } from 'node:fs'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import { Terminal } from './terminal.js'
@@ -42,27 +41,6 @@ test('import joins the names of nested JSON with --separator, which no other for
   expect(await run('--separator', '/')).toMatchObject({ code: 0, stdout: 'db/port\t80\n' })
   for (const flags of [[], ['--separator', ''], ['--separator', '/', '--format', 'env']])
     expect(await run(...flags)).toMatchObject({ code: 2, stderr: expect.stringContaining('--separator') })
-})
-
-test('the recipes of the manual bring deleted keys back, and write nothing where they cannot read them', async () => {
-  const page = readFileSync(join(__dirname, '../../../../docs/BACKUP.md'), 'utf8')
-  const [one = '', many = ''] = page.match(/^parliament (?:get|list) .*/gm) ?? []
-  const run = async (recipe: string) =>
-    (await terminal.run([], { shell: `cli=$1; parliament() { "$0" "$cli" "$@"; }; ${recipe}` })).code
-  const other = new Terminal()
-  const restored = new Citizen({ at: (await other.raiseOnePriest()).url })
-  try {
-    expect(await run(many)).toBe(2)
-    symlinkSync(other.path('island'), terminal.path('island2'))
-    expect([await run(one), (await citizen.get('KEY')).value]).toEqual([4, null])
-    for (const key of ['KEY', 'PREFIX/a']) await restored.put(key, 'two\nlines\n')
-    expect([await run(one), await run(many)]).toEqual([0, 0])
-    for (const key of ['KEY', 'PREFIX/a']) expect((await citizen.get(key)).value).toBe('two\nlines\n')
-  } finally {
-    await citizen.delete('KEY')
-    restored.close()
-    await other.clear()
-  }
 })
 
 test('import writes nothing with --dry-run, with a fault in the last line, or with too much input', async () => {

@@ -1,5 +1,6 @@
-import { readTime } from '@paxon/law'
+import { DATES_LEVEL, type DateNote, isDate, readTime } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
+import { DECREE_BYTES_MAX } from '@paxon/wire'
 
 /**
  * The time that a president writes into each decree, ms. No wall clock is involved. When a priest begins to preside,
@@ -9,11 +10,13 @@ import type { Clock } from '@paxon/messenger'
  */
 export class ParliamentTime {
   private readonly clock: Clock
+  private readonly date: (() => number) | undefined
   private base = 0
   private since = 0
   private last = 0
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, date?: () => number) {
+    this.date = date
     this.clock = clock
   }
 
@@ -27,6 +30,13 @@ export class ParliamentTime {
     for (const decree of later) this.base = Math.max(this.base, readTime(decree) ?? 0)
     this.since = this.clock.now()
     this.last = this.base
+  }
+
+  /** The date for the decrees that are proposed now. It stands beside parliament time, and has no effect on it. */
+  dateNote(level: number): DateNote | null {
+    if (level < DATES_LEVEL || this.date === undefined) return null
+    const date = Math.floor(this.date())
+    return isDate(date) ? { date, decreeBytesMax: DECREE_BYTES_MAX } : null
   }
 
   now(): number {

@@ -1,4 +1,4 @@
-import { type DecreeOutcome, encodeEnvelopes } from '@paxon/law'
+import { type DecreeOutcome, encodeDated } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeRollAnswer, encodeSessionId } from '@paxon/wire'
@@ -84,7 +84,7 @@ export class Writes {
       const next = queue.take(left, Math.min(core.petitionRoomBytes, STEP_BYTES_MAX))
       const taken = next.filter((request) => !request.done && !this.refusedAsLate(request, now))
       const envelopes = taken.map((request) => envelopeOf(request, parliamentTime, law.level, this.nextUnique))
-      const decrees = encodeEnvelopes(envelopes)
+      const decrees = encodeDated(envelopes, time.dateNote(law.level))
       const petitions = taken.map((request, i) => ({ decree: decrees[i] ?? NO_BYTES, tag: open.tag(request, now) }))
       if (petitions.length > 0) loop.step({ type: 'Petition', petitions })
       left = Math.min(left - next.length, core.petitionRoom)

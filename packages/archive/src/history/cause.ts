@@ -1,0 +1,38 @@
+import { decodeEnvelope, readDate, readOperation, STEP_NAMES } from '@paxon/law'
+
+/** When a decree was proposed, by whom, and what it was. */
+interface Cause {
+  /** In ISO 8601, by the clock of the president that proposed it; null where the decree has no date. */
+  readonly time: string | null
+  /** The entry of the rights; null for the parliament's own secret, and for what a president does by itself. */
+  readonly who: string | null
+  /** `put`, `delete`, `cas`, `increment`, `deletePrefix`, `transact`, `ttl` or `leaseEnd`. */
+  readonly operation: string
+}
+
+/** What a decree did to a key. */
+export interface PastChange extends Cause {
+  readonly decree: number
+  readonly key: string
+  /** Null for a deletion. */
+  readonly value: string | null
+}
+
+/** @param decree one that has changed a key */
+export function causeOf(decree: Uint8Array, level: number): Cause {
+  const date = readDate(decree)
+  const time = date === null ? null : new Date(date).toISOString()
+  const envelope = decodeEnvelope(decree)
+  if (envelope?.kind !== 'decree')
+    return { time, who: null, operation: envelope?.kind === 'sweep' ? 'ttl' : 'leaseEnd' }
+  return { time, who: envelope.owner ?? null, operation: operationIn(envelope.body, level) }
+}
+
+function operationIn(body: Uint8Array, level: number): string {
+  const operation = readOperation(body, level)
+  if (typeof operation === 'string') throw new RangeError(`a decree that was refused has changed a key: ${operation}`)
+  if (!('then' in operation)) return operation.op === 'end' ? 'leaseEnd' : operation.op
+  // Clients send `increment`, `deletePrefix` and a put with a TTL as a transaction of that one step.
+  const [step = {}] = operation.if.length === 0 && operation.then.length === 1 ? operation.then : []
+  return STEP_NAMES.find((name) => name in step) ?? 'transact'
+}

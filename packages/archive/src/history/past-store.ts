@@ -1,0 +1,176 @@
+import { createHash } from 'node:crypto'
+import { resolve } from 'node:path'
+import { BrokenLawError, type Change, KeyValueLaw, LawExecutor, NewerLevelError, type StoredKey } from '@paxon/law'
+import { type BackupHead, type Disk, isFileError, type LedgerReading, readSnapshot } from '@paxon/ledger'
+import type { Founding } from '@paxon/synod'
+import { ParliamentError } from '@paxon/wire'
+import { openArchive } from '../folders.js'
+import { causeOf, type PastChange } from './cause.js'
+
+/** A step of the reading ends after so many decrees or bytes, which bounds the memory of its changes. */
+const STEP_DECREES = 256
+const STEP_BYTES = 256 * 1024
+
+/**
+ * The key-value store as it was in the past. It carries out the decrees of a ledger once more, as a priest does at its
+ * start, so it holds only one state at a time and can only move forward.
+ */
+export class PastStore {
+  private readonly law = new KeyValueLaw()
+  private readonly executor: LawExecutor
+  /** The folder or file, as messages name it. */
+  private readonly source: string
+  private readonly reading: LedgerReading | null
+  /** The first decree whose changes are known. The state before it is known too. */
+  readonly from: number
+  /** The last decree that is known to have passed; `from - 1` if only one state is known. */
+  readonly to: number
+
+  /**
+   * Begins with the oldest state that a priest's folder has. The priest may be running.
+   * @throws ParliamentError USAGE or LEDGER_FAILED
+   */
+  static ofFolder(disk: Disk, folder: string): PastStore {
+    const reading = openArchive(disk, folder)
+    const { founding, doubted } = reading.durableState
+    const [refused] = reading.refused
+    if (refused !== undefined)
+      throw new ParliamentError('USAGE', `${folder} cannot be read (${refused.why}): run this as the priest's user`)
+    const doubt = reading.doubt ?? doubted
+    if (doubt !== null) throw unusable(folder, `is damaged or in doubt (${doubt})`)
+    if (founding === null) throw unusable(folder, 'belongs to no parliament yet')
+    requireKeys(folder, founding.law)
+    return new PastStore(folder, founding, reading.keptFrom > 1 ? oldestSnapshot(disk, folder, reading) : null, reading)
+  }
+
+  /** @throws ParliamentError USAGE or LEDGER_FAILED, and what `snapshot` throws */
+  static async ofBackup(file: string, head: BackupHead, snapshot: AsyncIterable<Uint8Array>): Promise<PastStore> {
+    requireKeys(file, head.law)
+    const pieces: Uint8Array[] = []
+    for await (const piece of snapshot) pieces.push(piece)
+    return new PastStore(
+      file,
+      { roll: [], alpha: head.alpha, format: head.level },
+      Buffer.concat(pieces.splice(0)),
+      null,
+    )
+  }
+
+  private constructor(
+    source: string,
+    { roll, alpha, format }: Pick<Founding, 'roll' | 'alpha' | 'format'>,
+    snapshot: Uint8Array | null,
+    reading: LedgerReading | null,
+  ) {
+    this.source = source
+    this.reading = reading
+    this.executor = new LawExecutor(this.law, { seats: roll, alpha, level: format })
+    try {
+      if (snapshot !== null) this.executor.restore(snapshot)
+    } catch (error) {
+      throw this.explained(error)
+    }
+    this.from = this.decree + 1
+    this.to = Math.max(this.decree, reading?.durableState.writtenTo ?? 0)
+  }
+
+  /** Whether the ledger tells of decrees after {@link to}. A client may have been told that they have passed. */
+  get hasLater(): boolean {
+    const state = this.reading?.durableState
+    return (
+      state !== undefined && (state.passedTo > this.to || [...state.entries.within()].some(({ to }) => to > this.to))
+    )
+  }
+
+  /** The present state is the one after this decree. */
+  get decree(): number {
+    return this.executor.number
+  }
+
+  /** The keys of the present state, in the order of a list. */
+  keys(prefix: string): Iterable<StoredKey> {
+    return this.law.storedKeys(prefix, this.executor.time)
+  }
+
+  /**
+   * Moves on to the state after a decree, in short steps. Each step yields what it has changed in the wanted keys.
+   * @throws ParliamentError LEDGER_FAILED if a decree on the way cannot be read
+   */
+  *advance(
+    to: number,
+    isWanted: ((key: string) => boolean) | null = null,
+  ): Generator<readonly PastChange[], undefined> {
+    if (this.decree >= to) return
+    const changed: Change[] = []
+    this.law.onChanges = isWanted && ((_, changes) => changed.push(...changes))
+    const step: PastChange[] = []
+    let bytes = 0
+    try {
+      for (const { number, decree, passed } of this.reading?.decrees() ?? []) {
+        if (number <= this.decree) continue
+        if (number > this.decree + 1 || !passed) break
+        if (this.executor.apply(number, decree).kind === 'save') this.compareWithSnapshot()
+        let cause: ReturnType<typeof causeOf> | undefined
+        for (const change of changed.splice(0)) {
+          if (!('key' in change && isWanted?.(change.key))) continue
+          cause ??= causeOf(decree, this.executor.level)
+          const { time, who, operation } = cause
+          step.push({ decree: number, time, who, operation, key: change.key, value: change.value })
+        }
+        if (number === to) break
+        bytes += decree.length
+        if (number % STEP_DECREES !== 0 && bytes < STEP_BYTES && step.length < STEP_DECREES) continue
+        bytes = 0
+        yield step.splice(0)
+      }
+    } catch (error) {
+      throw this.explained(error)
+    }
+    yield step
+    if (this.decree < to)
+      throw unusable(
+        this.source,
+        `lacks decree ${this.decree + 1}, since a file is damaged or was removed`,
+        'try again if the priest has just cut its ledger, or ',
+      )
+  }
+
+  /** A law that extends the built-in one may have kept its name. Only the states that it has saved show that. */
+  private compareWithSnapshot(): void {
+    const saved = this.reading?.snapshots.find(({ number, agreed }) => agreed && number === this.decree)
+    if (saved === undefined) return
+    const hash = createHash('sha256')
+    for (const piece of this.executor.snapshotInPieces()) hash.update(piece)
+    if (!hash.digest('hex').startsWith(saved.digest))
+      throw ownLaw(this.source, `its snapshot of decree ${saved.number} differs from what the built-in law gives`)
+  }
+
+  private explained(error: unknown): unknown {
+    if (error instanceof NewerLevelError) return new ParliamentError('USAGE', `${this.source}: ${error.message}`)
+    const isOfData = error instanceof RangeError || error instanceof BrokenLawError || isFileError(error)
+    return isOfData && !(error instanceof ParliamentError)
+      ? unusable(this.source, `cannot be read (${(error as Error).message})`)
+      : error
+  }
+}
+
+function oldestSnapshot(disk: Disk, folder: string, { snapshots, keptFrom }: LedgerReading): Uint8Array {
+  for (const info of snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)) {
+    const bytes = readSnapshot(disk, resolve(folder), info)
+    if (bytes !== null) return bytes
+  }
+  throw unusable(folder, `has no intact snapshot that can be read for the decrees before ${keptFrom}`)
+}
+
+function requireKeys(source: string, { name, version }: Founding['law']): void {
+  if (name !== KeyValueLaw.NAME || version !== 1) throw ownLaw(source, `${name}, version ${version}`)
+}
+
+const ownLaw = (source: string, which: string): ParliamentError =>
+  new ParliamentError(
+    'USAGE',
+    `${source} has a law of your own (${which}), and only the built-in key-value store can be read: "parliament ledger" prints the decrees of any law`,
+  )
+
+const unusable = (source: string, why: string, first = ''): ParliamentError =>
+  new ParliamentError('LEDGER_FAILED', `${source} ${why}: ${first}use another priest's folder or a backup`, 'none')

@@ -1,0 +1,152 @@
+import { statSync } from 'node:fs'
+import { type PastChange, PastStore } from '@paxon/archive'
+import { BackupSource } from '@paxon/god'
+import { withoutControls } from '@paxon/law'
+import { NodeDisk } from '@paxon/ledger'
+import { ParliamentError } from '@paxon/wire'
+import { command } from '../define-command.js'
+import { counted, EXIT, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
+import { flag, type Settings, value } from '../settings/settings.js'
+import { keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
+
+export const history = command({
+  usage: 'history <folder> <key>',
+  describe:
+    "print each change of a key: decree, time, who, operation, key and value. It only reads a priest's folder, so the priest may be running",
+  settings: { prefix: { ...flag('show all keys that begin with <key>'), isFlagOnly: true } } satisfies Settings,
+  args: { folder: 'the folder of a priest, DIR/NAME', key: 'the key, UTF-8' },
+  examples: [
+    ['history island/alpha flags/dark', 'a line for each change, the oldest first'],
+    ['history island/alpha flags/ --prefix --json', 'for all keys with a prefix; "value" is null for a deletion'],
+  ],
+  run: async ({ values, args: { folder = '', key: given = '' }, json }) => {
+    const key = keyArgument(given)
+    if (key === '' && !values.prefix)
+      throw new ParliamentError('USAGE', 'the key is empty: name one, or add --prefix for all keys')
+    if (isFile(folder))
+      throw new ParliamentError(
+        'USAGE',
+        `${folder} is a file: name the folder of a priest. A backup has no history, but "parliament export" prints its keys`,
+      )
+    const store = openFolder(folder)
+    const isWanted = (each: string) => (values.prefix ? each.startsWith(key) : each === key)
+    let count = 0
+    for (const changes of withProgress(store, store.to, isWanted)) {
+      count += changes.length
+      await printLines([changes.map((change) => (json ? JSON.stringify(change) : lineOf(change))).join('\n')])
+    }
+    const hint = count === 0 && !values.prefix ? '; add --prefix for the keys that begin with this one' : ''
+    printNote(`${knownIn(folder, store)}; found ${counted(count, 'change')}${hint}`)
+    return EXIT.DONE
+  },
+})
+
+const exportSettings = {
+  before: value<number | null>('print the keys just before this decree', wholeNumber(1, Number.MAX_SAFE_INTEGER), {
+    default: null,
+    defaultText: 'the latest state',
+    isFlagOnly: true,
+  }),
+  expiring: { ...flag('also print keys with a TTL or a lease, which import makes permanent'), isFlagOnly: true },
+} satisfies Settings
+
+export const exportKeys = command({
+  usage: 'export <source> [prefix]',
+  describe:
+    "print the keys of a priest's folder or of a backup as list --json does, for import. The priest may be running",
+  settings: exportSettings,
+  args: {
+    source: 'the folder of a priest, DIR/NAME, or a backup, also compressed with gzip; - for a backup on stdin',
+    prefix: 'only keys that begin with this text, UTF-8',
+  },
+  examples: [
+    ['export island/alpha flags/ --before 8121 > keys.jsonl', 'the keys just before decree 8121'],
+    ['export paxon.backup flags/ > keys.jsonl', 'the keys of a backup'],
+  ],
+  run: async ({ values, args: { source = '', prefix: given = '' } }) => {
+    const prefix = utf8Argument('the prefix', given, 'leave its last character out')
+    const name = source === '-' ? 'the backup' : source
+    const store = source === '-' || isFile(source) ? await openBackup(source, name) : openFolder(source)
+    const before = values.before ?? store.to + 1
+    if (before < store.from || before > store.to + 1)
+      throw new ParliamentError(
+        'USAGE',
+        `--before ${before} is out of reach, since ${knownIn(name, store)}: try another priest's folder or a backup from that time; priests with "--history all" keep every decree`,
+      )
+    for (const _ of withProgress(store, before - 1, null));
+    const count = { printed: 0, leftOut: 0 }
+    function* lines(): Generator<string, undefined> {
+      for (const entry of store.keys(prefix)) {
+        const isLeftOut = !values.expiring && ('ttlMs' in entry || 'lease' in entry)
+        count[isLeftOut ? 'leftOut' : 'printed'] += 1
+        if (!isLeftOut) yield JSON.stringify(entry)
+      }
+    }
+    await printLines(lines())
+    printNote(`${knownIn(name, store)}; exported ${counted(count.printed, 'key')} as of decree ${store.decree}`)
+    if (count.leftOut > 0)
+      printNote(`left out ${counted(count.leftOut, 'key')} with a TTL or a lease; --expiring includes such keys`)
+    return EXIT.DONE
+  },
+})
+
+/** A pipe counts as a file. */
+function isFile(path: string): boolean {
+  try {
+    return !statSync(path).isDirectory()
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    const why = code === 'ENOENT' ? 'does not exist' : `cannot be read (${code})`
+    throw new ParliamentError('USAGE', `"${path}" ${why}: check the path, and run this on the machine that has it`)
+  }
+}
+
+function openFolder(folder: string): PastStore {
+  const show = progressLine(false)
+  show('reading the oldest state')
+  try {
+    return PastStore.ofFolder(new NodeDisk(), folder)
+  } finally {
+    show('')
+  }
+}
+
+async function openBackup(file: string, name: string): Promise<PastStore> {
+  if (file === '-' && process.stdin.isTTY)
+    throw new ParliamentError('USAGE', 'stdin is a terminal: name the file of the backup, or pipe it into the command')
+  const backup = new BackupSource(file === '-' ? process.stdin : file)
+  const show = progressLine(false)
+  show('reading the backup')
+  try {
+    return await PastStore.ofBackup(name, await backup.head(), backup.snapshot())
+  } finally {
+    show('')
+    await backup.close()
+  }
+}
+
+/** Yields only steps that have changes. The progress makes way for them if they go to the terminal too. */
+function* withProgress(store: PastStore, to: number, isWanted: ((key: string) => boolean) | null) {
+  const show = progressLine(false)
+  const first = store.decree
+  try {
+    for (const changes of store.advance(to, isWanted)) {
+      if (changes.length > 0) {
+        if (process.stdout.isTTY) show('')
+        yield changes
+      }
+      show(`reading ${counted(to - first, 'decree')}: ${Math.floor((100 * (store.decree - first)) / (to - first))} %`)
+    }
+  } finally {
+    show('')
+  }
+}
+
+const knownIn = (source: string, { from, to, hasLater }: PastStore): string =>
+  `${source} knows ${from > to ? `only the state after decree ${to}` : `decrees ${from} to ${to}`}${hasLater ? ' (later ones may have passed)' : ''}`
+
+/** The value stands in quotes, so that none can be taken for a deletion. */
+const lineOf = ({ decree, time, who, operation, key, value }: PastChange): string =>
+  [`${decree}`, time ?? '-', who ?? '-', operation, key, value === null ? '(deleted)' : JSON.stringify(value)]
+    .map((part) => withoutControls(part))
+    .join('\t')

@@ -1,0 +1,179 @@
+import { relative } from 'node:path'
+import { PastStore } from '@paxon/archive'
+import type { Citizen, Entry } from '@paxon/citizen'
+import { DATES_LEVEL, KeyValueLaw, leaseBody } from '@paxon/law'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
+import { drawer, type Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { putAbsent } from '../../src/importing/put-absent.js'
+
+/** What `history` and `export` read from the ledgers of real priests in memory. */
+
+const ALL = ['alpha', 'beta', 'gamma']
+
+/** The simulated disk of a host knows its paths only as relative ones. */
+function storeOf({ disk, name }: Host): PastStore {
+  const view = Object.create(disk)
+  for (const call of ['list', 'size', 'read'] as const)
+    view[call] = (path: string, from: number, length: number) => disk[call](relative('.', path), from, length)
+  return PastStore.ofFolder(view, `island/${name}`)
+}
+const changesIn = (store: PastStore) => [...store.advance(store.to, () => true)].flat()
+
+/** A lease that nobody renews. */
+const shortLease = async (citizen: Citizen) => (await citizen.propose(leaseBody(2_000))).decree
+
+function randomWrite(citizen: Citizen, draw: (below: number) => number): Promise<unknown> {
+  const [key, other] = [`k/${draw(3)}/${draw(3)}`, `k/${draw(3)}/Π`]
+  const value = `${draw(1_000)}\n`.repeat(draw(600))
+  const writes = [
+    () => citizen.put(key, value),
+    () => citizen.put(other, value),
+    () => citizen.put(key, value, { ttlMs: 1 + draw(200) }),
+    () => citizen.delete(key),
+    () => citizen.deletePrefix(key.slice(0, 4)),
+    () => citizen.cas(key, { ifAbsent: true, to: value }),
+    () => citizen.increment(`k/${draw(3)}/count`),
+    () =>
+      citizen.transact({
+        if: [{ key, is: null }],
+        then: [{ put: key, value }, { delete: other }],
+        else: [{ put: other, value }, { delete: other }],
+      }),
+    async () => citizen.put(`k/leased/${draw(9)}`, value, { lease: await shortLease(citizen) }),
+    async () => {
+      const lease = await citizen.lease()
+      await citizen.put(key, value, { lease })
+      await lease.end()
+    },
+  ]
+  return writes[draw(writes.length)]?.() ?? Promise.resolve()
+}
+
+test.each([1, 2, 3, 4])('seed %d: the history is what a watch saw, and each state what a list gave', async (seed) => {
+  const chance = drawer(seed)
+  const draw = (below: number) => Math.floor(chance() * below)
+  const island = new Island(...ALL)
+  const start = (host: Host) => {
+    host.date = () => island.clock.now()
+    void host.start({ history: host.name === 'alpha' ? 'all' : 0, snapshotIntervals: { decrees: 30 + 5 * seed } })
+  }
+  const hosts = ALL.map((name) => island.host(name))
+  island.god()
+  hosts.forEach(start)
+  await island.until(() => hosts.every(({ status }) => status.president !== null))
+  const citizen = citizenOf(island, ALL)
+  const watcher = citizenOf(island, [island.follower.name])
+  const events = watcher.watch({ prefix: 'k/' })
+  await settled(island, events.next())
+  const seen: { decree: number; key: string; value: string | null }[] = []
+  const watching = (async () => {
+    for await (const event of events)
+      if (event.kind === 'change')
+        seen.push(...event.changes.map(({ key, value }) => ({ decree: event.decree, key, value })))
+  })()
+  const lists = new Map<number, readonly Entry[]>()
+  const killAt = draw(60)
+  let comparedAfterCuts = 0
+  for (let round = 0; round < 80; round++) {
+    const writes = Promise.all([randomWrite(citizen, draw), randomWrite(citizen, draw)])
+    if (round === killAt) {
+      await island.pass(1)
+      const { president } = island
+      president.kill()
+      start(president)
+    }
+    await settled(island, writes)
+    const { decree, entries } = await settled(island, citizen.page({ prefix: 'k/' }))
+    lists.set(decree, entries)
+    if (round % 20 !== 19) continue
+    await island.pass(1_100)
+    for (const host of hosts) {
+      const store = storeOf(host)
+      const { from, to } = store
+      expect(to).toBeGreaterThanOrEqual(decree)
+      expect(changesIn(storeOf(host))).toMatchObject(seen.filter(({ decree }) => decree >= from && decree <= to))
+      for (const [at, listed] of [...lists].filter(([at]) => at >= from - 1)) {
+        Array.from(store.advance(at))
+        expect([...store.keys('k/')]).toMatchObject(listed)
+        if (from > 1) comparedAfterCuts += 1
+      }
+    }
+  }
+  expect(comparedAfterCuts).toBeGreaterThan(10)
+  const operations = new Set(changesIn(storeOf(island.host('alpha'))).map(({ operation }) => operation))
+  expect([...operations].sort().join(' ')).toBe('cas delete deletePrefix increment leaseEnd put transact ttl')
+  citizen.close()
+  watcher.close()
+  await watching
+})
+
+test('a change has its entry of the rights and the date of its own president; idling writes nothing', async () => {
+  const island = await RightsIsland.with({ ada: { write: ['k'] } })
+  const [early, late] = ['2001-01-01T00:00:00.000Z', '2030-01-01T00:00:00.000Z']
+  const { president, follower } = island
+  for (const name of ALL) island.host(name).date = () => Date.parse(name === president.name ? late : early)
+  const ada = island.as('ada')
+  await settled(island, ada.put('k', '1'))
+  president.kill()
+  await settled(island, ada.put('k', '2', { ttlMs: 10 }))
+  await island.pass(200)
+  await settled(island, island.as('shared', follower).put('k', '3', { lease: await settled(island, shortLease(ada)) }))
+  await island.pass(2_500)
+  expect(changesIn(storeOf(follower)).map(({ time, who, operation }) => [time, who, operation])).toEqual([
+    [late, 'ada', 'put'],
+    [early, 'ada', 'put'],
+    [early, null, 'ttl'],
+    [early, null, 'put'],
+    [early, null, 'leaseEnd'],
+  ])
+  const { passed } = follower.status
+  await island.pass(3_000)
+  expect(follower.status.passed).toBe(passed)
+  island.closeCitizens()
+})
+
+test.each([
+  [DATES_LEVEL - 1, 1],
+  [DATES_LEVEL, -1],
+])('at level %d with the date %d, a write passes without one', async (holdLevel, date) => {
+  const island = await Island.foundedWith({ holdLevel }, 'alpha')
+  island.president.date = () => date
+  const citizen = citizenOf(island, ['alpha'])
+  await settled(island, citizen.put('k', '1'))
+  await island.pass(200)
+  expect(changesIn(storeOf(island.president))).toMatchObject([{ time: null, value: '1' }])
+  citizen.close()
+})
+
+test('a law that has only the name of the built-in one is refused at its snapshot', async () => {
+  const island = await Island.foundedWith({ law: new KeyValueLaw(1), snapshotIntervals: { decrees: 5 } }, 'alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  for (const key of 'abcdefg') await failure(island, citizen.put(key, '1'))
+  await island.pass(500)
+  expect(() => changesIn(storeOf(island.president))).toThrow(/law of your own/)
+  citizen.close()
+})
+
+test('an import of absent keys loses no concurrent increment, and says when it ends halfway', async () => {
+  const island = await Island.founded(...ALL)
+  const [importer, rival] = [citizenOf(island, ALL), citizenOf(island, ALL)]
+  const keys = Array.from({ length: 600 }, (_, i) => `n/${i}`)
+  const counting = Promise.all(keys.toReversed().map((key) => rival.increment(key)))
+  const { written, skipped } = await settled(island, putAbsent(importer, new Map(keys.map((key) => [key, '100']))))
+  await settled(island, counting)
+  const { entries } = await settled(island, rival.page({ prefix: 'n/' }))
+  const count = (wanted: string) => entries.filter(({ value }) => value === wanted).length
+  expect([count('101'), count('1'), written + skipped]).toEqual([written, skipped, 600])
+  expect(Math.min(written, skipped)).toBeGreaterThan(0)
+  await settled(island, rival.limitPrefix('full/', 300))
+  const tooMany = new Map([
+    ['full/a', ''],
+    ['full/b', ''],
+  ])
+  expect(await failure(island, putAbsent(importer, tooMany))).toEqual(said('REFUSED_BY_LAW', 'unknown', /1 of the 2/))
+  expect(await failure(island, putAbsent(importer, tooMany))).toEqual(said('REFUSED_BY_LAW', 'none'))
+  importer.close()
+  rival.close()
+})

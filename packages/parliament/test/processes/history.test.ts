@@ -1,0 +1,123 @@
+import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { eventually } from '../../../../testing/eventually.js'
+import { unpack } from './released.js'
+import { Terminal } from './terminal.js'
+
+/** `history`, `export` and `import --if-absent`. */
+
+const terminal = Terminal.forEachTest()
+const run = (line: string) => terminal.run(line.split(' '))
+const json = (line: string) => terminal.json(line.split(' '))
+const refusal = (code: number, words: RegExp) => ({ code, stdout: '', stderr: expect.stringMatching(words) })
+
+/** Waits until the ledger says that all writes so far have passed. */
+async function recorded(): Promise<void> {
+  const [status] = await json('status')
+  await eventually('the ledger', async () =>
+    (await run(`export island/alpha --before ${Number(status?.passed) + 1}`)).code === 0 ? true : null,
+  )
+}
+
+test('the blocks of the manual print what it shows', async () => {
+  await terminal.raiseOnePriest()
+  const page = readFileSync(join(__dirname, '../../../../docs/HISTORY.md'), 'utf8')
+  const shell = (lines: string) =>
+    terminal.run([], { shell: `set -e; exec 2>&1; cli=$1; parliament() { "$0" "$cli" "$@"; }\n${lines}` })
+  const undated = (text: string) => text.replace(/\d{4}-[\d-]+T[\d:.]+Z/g, 'DATE')
+  const blocks = [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)]
+  expect(blocks).toHaveLength(6)
+  for (const [, kind, block = ''] of blocks) {
+    await recorded()
+    const { code, stdout } = await shell(kind === 'sh' ? block : (block.match(/(?<=^\$ ).*/gm) ?? []).join('\n'))
+    expect({ code, stdout }).toMatchObject({ code: 0 })
+    if (kind === 'console') expect(undated(stdout)).toBe(undated(block.replace(/^\$ .*\n/gm, '')))
+  }
+  await recorded()
+  expect((await run('export island/alpha')).stdout).toBe((await run('list --json')).stdout)
+})
+
+test.each([
+  ['2527c30-islands', 'key-value'],
+  ['1718b970-data', 'level-2'],
+  ['1718b970-data', 'level-3'],
+  ['1718b970-data', 'level-3.backup'],
+  ['86f9fde1-data', 'level-4'],
+  ['86f9fde1-data', 'level-4.backup'],
+  ['0.4.0-data', 'level-5'],
+  ['0.4.0-data', 'level-5.backup'],
+  ['0.4.0-data', 'served'],
+])('%s: %s is read', async (archive, name) => {
+  unpack(`${archive}.tar.gz`, terminal.folder)
+  const expected = JSON.parse(readFileSync(terminal.path('expected.json'), 'utf8'))
+  const keys = Object.entries<{ value: string | null; version: number }>((expected[name] ?? expected).keys)
+  // In `level-4` only gamma knows that the last decree has passed.
+  const source = name.endsWith('.backup') ? name : `${name}/${name === 'level-4' ? 'gamma' : 'alpha'}`
+  const byKey = async (line: string) => new Map((await json(line)).map((entry) => [entry.key, entry]))
+  const exported = await byKey(`export ${source} --expiring`)
+  for (const [key, { value, version }] of keys)
+    expect(exported.get(key) ?? { value: null, version: null }).toMatchObject({ value, version })
+  if (source === name) return
+  const last = await byKey(`history ${source}  --prefix`)
+  const from = Number(/decrees (\d+) to/.exec((await run(`history ${source} x`)).stderr)?.[1])
+  const known = keys.filter(([, { version }]) => version >= from)
+  expect(known.length).toBeGreaterThan(0)
+  for (const [key, { value, version }] of known)
+    expect(last.get(key)).toMatchObject({ decree: version, value, time: null })
+})
+
+test('a folder that has only a vote for the last decree says that there may be more', async () => {
+  unpack('86f9fde1-data.tar.gz', terminal.folder)
+  expect((await run('export level-4/alpha')).stderr).toContain('to 14043 (later')
+  expect((await run('export level-4/gamma')).stderr).toContain('to 14044;')
+})
+
+describe('with stored data', () => {
+  beforeEach(() => unpack('0.4.0-data.tar.gz', terminal.folder))
+
+  test('keys that expire are exported only on request, and then import warns', async () => {
+    const [plain, all] = [await run('export level-5.backup'), await run('export level-5.backup --expiring')]
+    const left = all.stdout.split('\n').filter((line) => !plain.stdout.includes(line))
+    expect(new Set(left.map((line) => Object.keys(JSON.parse(line))[3]))).toEqual(new Set(['ttlMs', 'lease']))
+    expect(plain.stderr).toContain(`left out ${left.length} keys`)
+    const imported = async (input: string) => (await terminal.run(['import', '--dry-run'], { input })).stderr
+    expect(await imported(all.stdout)).toContain(`TTL or lease of ${left.length} keys`)
+    expect(await imported(plain.stdout)).not.toContain('TTL')
+  })
+
+  test('each change is one line without control characters', async () => {
+    const lines = (await run('history level-5/alpha in- --prefix')).stdout.trimEnd().split('\n')
+    expect(lines).toHaveLength((await json('history level-5/alpha in- --prefix')).length)
+    for (const line of lines) expect(line.match(/\p{Cc}/gu)?.join('')).toBe('\t'.repeat(5))
+  })
+
+  test('a compressed backup and a restored folder have the keys of the backup', async () => {
+    writeFileSync(terminal.path('backup.gz'), gzipSync(readFileSync(terminal.path('level-5.backup'))))
+    await json('restore level-5.backup --dir restored')
+    for (const source of ['backup.gz', 'restored/alpha'])
+      expect(await json(`export ${source}`)).toEqual(await json('export level-5.backup'))
+  })
+
+  test('what cannot be answered is refused', async () => {
+    for (const words of ['level-5/alpha --before 1', 'level-5/alpha --before 9999999', 'level-5.backup --before 2'])
+      expect(await run(`export ${words}`)).toMatchObject(refusal(2, /backup.*--history/))
+    expect(await run('history defined-law/alpha x')).toMatchObject(refusal(2, /law of your own/))
+    expect(await run('history level-5.backup x')).toMatchObject(refusal(2, /export/))
+    expect(await run('export level-5')).toMatchObject(refusal(2, /level-5\/alpha/))
+    expect(await run('export nowhere')).toMatchObject(refusal(2, /nowhere/))
+    truncateSync(terminal.path('level-5.backup'), 1_000)
+    expect(await run('export level-5.backup')).toMatchObject(refusal(2, /cut short/))
+  })
+
+  test('a later snapshot stands in for a damaged one, until none is left', async () => {
+    const folder = terminal.path('level-5/alpha/snapshots')
+    const [older = '', newer = ''] = readdirSync(folder).sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
+    const { stdout } = await run('export level-5/alpha')
+    truncateSync(join(folder, older), 4_100)
+    const stderr = expect.stringContaining(`decrees ${Number.parseInt(newer, 10) + 1} to`)
+    expect(await run('export level-5/alpha')).toMatchObject({ code: 0, stdout, stderr })
+    truncateSync(join(folder, newer), 4_100)
+    expect(await run('export level-5/alpha')).toMatchObject(refusal(1, /snapshot/))
+  })
+})
