@@ -1,3 +1,5 @@
+import { realTime, type Time } from './real-time.js'
+
 /**
  * Time and timers. Everything that needs them is given a clock: the system's, a simulated one, or one that a test
  * moves by hand.
@@ -27,21 +29,22 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1
  * closed.
  */
 export const systemClock: Clock = {
-  now: () => performance.now(),
-  wallNow: () => Date.now(),
+  now: () => realTime().performance.now(),
+  wallNow: () => realTime().Date.now(),
 
   after(ms, call) {
-    const due = performance.now() + ms
-    let timer = setTimeout(fire, Math.min(ms, TIMEOUT_MS_MAX))
+    const time = realTime()
+    const due = time.performance.now() + ms
+    let timer = time.setTimeout(fire, Math.min(ms, TIMEOUT_MS_MAX))
     let cancelCall = () => {}
     // Node counts whole milliseconds and may fire up to one too early, which `after` does not allow.
     function fire(): void {
-      const left = due - performance.now()
-      if (left > 0) timer = setTimeout(fire, Math.min(left, TIMEOUT_MS_MAX))
-      else cancelCall = afterReading(call)
+      const left = due - time.performance.now()
+      if (left > 0) timer = time.setTimeout(fire, Math.min(left, TIMEOUT_MS_MAX))
+      else cancelCall = afterReading(time, call)
     }
     return () => {
-      clearTimeout(timer)
+      time.clearTimeout(timer)
       cancelCall()
     }
   },
@@ -51,13 +54,13 @@ export const systemClock: Clock = {
  * To be called by a timer. Node's event loop fires all timers that are due, then reads what has arrived, then runs the
  * immediates. Browsers have no immediates; there a new timer comes after what is waiting already.
  */
-function afterReading(call: () => void): () => void {
-  if (typeof setImmediate === 'function') {
-    const immediate = setImmediate(call)
-    return () => clearImmediate(immediate)
+function afterReading(time: Time, call: () => void): () => void {
+  if (typeof time.setImmediate === 'function') {
+    const immediate = time.setImmediate(call)
+    return () => time.clearImmediate(immediate)
   }
-  const timer = setTimeout(call, 0)
-  return () => clearTimeout(timer)
+  const timer = time.setTimeout(call, 0)
+  return () => time.clearTimeout(timer)
 }
 
 /** To connect over TLS to a host name takes four turns of the event loop: lookup, TCP, TLS, and the answer to HTTP. */

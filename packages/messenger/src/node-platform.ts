@@ -4,6 +4,7 @@ import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
 import { doorKeyText, optionChecks } from '@paxon/wire'
 import type { DiagnosticsChannel, Trusting } from './browser.js'
+import { isTimeFrozen } from './real-time.js'
 import { type Mac, type Secret, secretText } from './secret/proofs.js'
 import { onlyTrust, TlsNetwork } from './tls/network.js'
 
@@ -30,6 +31,13 @@ export const missingMacReason = (): string | null => null
 
 /** @internal */
 export const warn = (code: string, message: string): void => process.emitWarning(`paxon: ${message}`, { code })
+
+if (isTimeFrozen())
+  warn(
+    'PAXON_FAKE_TIMERS',
+    'The timers were faked before this package was imported, so its calls can hang. Call useFakeTimers() after the ' +
+      'import, for example in beforeEach. See docs/TESTING.md.',
+  )
 
 /** @internal */
 export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)

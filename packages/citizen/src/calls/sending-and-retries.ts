@@ -1,4 +1,4 @@
-import { inBackground, SharedTimer } from '@paxon/messenger'
+import { inBackground, realTime, SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
 import { type CitizenReply, decodeSessionId, ParliamentError, ROLL_VERSION } from '@paxon/wire'
 import { ConnectionManager, type ConnectionManagerOwner } from '../connection/connection-manager.js'
@@ -160,7 +160,7 @@ export class PendingCalls implements ConnectionManagerOwner {
     if (this.#isSendingDue) return
     this.#isSendingDue = true
     inBackground(() =>
-      queueMicrotask(() => {
+      realTime().queueMicrotask(() => {
         this.#isSendingDue = false
         this.#send()
       }),

@@ -6,6 +6,7 @@ import {
   type Door,
   type Listener,
   type Network,
+  realTime,
   systemClock,
   WebSocketNetwork,
 } from '@paxon/messenger'
@@ -47,7 +48,7 @@ export class TestPriest {
     this.options = options
     this.disk = new SimulatedDisk({
       random: Math.random,
-      later: (call) => void setImmediate(() => this.running?.process.run(call)),
+      later: (call) => void realTime().setImmediate(() => this.running?.process.run(call)),
     })
   }
 
@@ -78,7 +79,7 @@ export class TestPriest {
         chance: Math.random,
         randomHex: nodeRandomHex,
         endOfTurn: process.endOfTurn,
-        endOfCall: (call) => queueMicrotask(() => process.run(call)),
+        endOfCall: (call) => realTime().queueMicrotask(() => process.run(call)),
         residentBytes: () => globalThis.process.memoryUsage.rss(),
         pid: globalThis.process.pid,
       },
@@ -144,8 +145,8 @@ class KillableTimers implements Timers {
 }
 
 const soon = (call: () => void): (() => void) => {
-  const immediate = setImmediate(call)
-  return () => clearImmediate(immediate)
+  const immediate = realTime().setImmediate(call)
+  return () => realTime().clearImmediate(immediate)
 }
 
 /** The sockets of a process that can be killed. */

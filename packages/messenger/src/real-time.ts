@@ -1,0 +1,29 @@
+type Name = 'setTimeout' | 'clearTimeout' | 'setImmediate' | 'clearImmediate' | 'queueMicrotask'
+export type Time = Pick<typeof globalThis, Name | 'performance' | 'Date'>
+
+/** The fake timers of Vitest, Jest and Sinon have a `clock`, which has an interval if it advances by itself. */
+const fakeClock = () => (setTimeout as { clock?: { attachedInterval?: unknown } }).clock
+
+/** Browsers refuse another `this`, and have no immediates. */
+const bound = <N extends Name>(name: N) => globalThis[name]?.bind(globalThis) as Time[N]
+
+const atLoad: Time | null = fakeClock()
+  ? null
+  : {
+      setTimeout: bound('setTimeout'),
+      clearTimeout: bound('clearTimeout'),
+      setImmediate: bound('setImmediate'),
+      clearImmediate: bound('clearImmediate'),
+      queueMicrotask: bound('queueMicrotask'),
+      performance,
+      Date,
+    }
+
+/** Whether the timers were faked so early that there are no real ones to fall back on, and stand still. */
+export const isTimeFrozen = (): boolean => atLoad === null && !fakeClock()?.attachedInterval
+
+/**
+ * Timers and clocks that go on by themselves. Fake timers that stand still in a user's test would hang a call, so these
+ * are the ones from before the faking. Fake timers that advance are followed, so that a test can skip to a deadline.
+ */
+export const realTime = (): Time => (atLoad === null || fakeClock()?.attachedInterval ? globalThis : atLoad)
