@@ -1,0 +1,23 @@
+/** Does each run of a job that is due and not yet done, oldest first. Call it regularly on every instance. */
+export async function runDue(citizen, { name, everyMs, offsetMs = 0 }, work, now = Date.now()) {
+  const key = `jobs/${name}`
+  const held = await citizen.acquire(key, { waitMs: 0 })
+  if (held === null) return // Another instance is at work.
+
+  const firstAfter = (time) => (Math.floor((time - offsetMs) / everyMs) + 1) * everyMs + offsetMs
+  const saveProgress = (time) => citizen.atomically((tx) => tx.put(key, new Date(time).toISOString()), { lock: held })
+  try {
+    const { value: doneUntil } = await citizen.get(key)
+    if (doneUntil === null) return await saveProgress(now) // The job is new, so it has missed nothing.
+    if (Number.isNaN(Date.parse(doneUntil))) throw new Error(`${key} does not contain a date`)
+
+    for (let due = firstAfter(Date.parse(doneUntil)); due <= now; due += everyMs) {
+      held.signal.throwIfAborted()
+      await work(new Date(due), held)
+      held.signal.throwIfAborted() // The work may have stopped halfway because the lock was lost.
+      await saveProgress(due)
+    }
+  } finally {
+    await held.release()
+  }
+}
