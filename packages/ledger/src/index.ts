@@ -9,7 +9,7 @@ export {
   readSkippingBadSectors,
   writeAll,
 } from './disk/disk.js'
-export { IGNORE_FILE, keepOutOfGit } from './disk/keep-out-of-git.js'
+export { IGNORE_FILE, isKeptOutOfGit, keepOutOfGit } from './disk/keep-out-of-git.js'
 export { closeDescriptor, lockedDescriptor, lockHolder } from './disk/kernel-lock.js'
 export * from './disk/node-disk.js'
 export * from './disk/simulated-disk.js'

@@ -1,5 +1,6 @@
 import { ParliamentError } from '@paxon/wire'
 import type { Command } from './define-command.js'
+import { warn } from './output/print-and-exit-codes.js'
 import { resolveSettings } from './settings/settings.js'
 import { variableWarnings } from './settings/variables.js'
 
@@ -18,15 +19,16 @@ export async function runCommand(
 ): Promise<number> {
   const [file, second] = [flags.config ?? []].flat()
   if (second !== undefined) throw new ParliamentError('USAGE', `--config ${file} and ${second}: give it once`)
-  for (const warning of await variableWarnings(process.env, command.settings))
-    process.stderr.write(`parliament: warning: ${warning}\n`)
+  for (const warning of await variableWarnings(process.env, command.settings)) warn(warning)
   // The reader of JSON is loaded only where there is a file, so that other calls start sooner.
   const reader = file === undefined ? null : await import('./settings/config-file.js')
   const config = (await reader?.readConfig(String(file), command.settings)) ?? null
   const resolved = resolveSettings(command.settings, { flags, env: process.env, config })
-  for (const [name, { supply }] of Object.entries(command.settings)) {
+  for (const [name, { check, supply }] of Object.entries(command.settings)) {
     const value = resolved.values[name] ?? null
-    if (value !== null) Object.assign(resolved.values, await supply?.(value, resolved))
+    if (value === null) continue
+    for (const warning of (await check?.(value, resolved)) ?? []) warn(warning)
+    Object.assign(resolved.values, await supply?.(value, resolved))
   }
   const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
     const arg = args[index]

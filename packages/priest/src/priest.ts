@@ -368,6 +368,9 @@ export class Priest {
     this.tls.set(certificates)
   }
 
+  /** @internal Whoever reads its secrets and certificates from files replaces this. */
+  hasUnusableFiles = (): boolean => false
+
   /** @internal What a logger prints. Its fields have secrets and keys. */
   toJSON(): object {
     return { name: this.name }
@@ -392,6 +395,7 @@ export class Priest {
       ledgerBytes: this.parts?.ledger.bytes ?? 0,
       snapshots: this.parts?.snapshots.status ?? {},
       onOtherSecrets: this.access.connectionsOnOthers,
+      ...(this.hasUnusableFiles() ? { unusableFiles: true } : {}),
       environment: this.environment,
     })
   }

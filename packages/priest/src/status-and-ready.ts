@@ -21,6 +21,7 @@ export interface StatusFacts {
   readonly snapshots: Pick<PriestStatus, 'keptFrom' | 'snapshot'>
   /** Null where the priest has no secret. */
   readonly onOtherSecrets: number | null
+  readonly unusableFiles?: boolean
   readonly environment: Environment
 }
 

@@ -246,6 +246,8 @@ const makeStatusSchema = () =>
      * secret is still needed. Only a priest with a secret names it, and none of an older release.
      */
     onOtherSecrets: numberSchema.optional(),
+    /** True while a file with its secrets, rights or certificates cannot be used, so that its next start would fail. */
+    unusableFiles: z.boolean().optional(),
     /** The entry of the rights whose secret the citizen has. `law` is null for it, since digests can betray values. */
     entry: z.string().optional(),
     ledgerBytes: numberSchema,

@@ -1,4 +1,4 @@
-import { readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDiskFullError } from './disk.js'
 
@@ -24,5 +24,14 @@ export function keepOutOfGit(folder: string, isOwn: (name: string) => boolean = 
     }
   } catch {
     // Whoever writes the data reports a folder that cannot be used.
+  }
+}
+
+/** Whether the folder has an ignore file that names all of its files. */
+export function isKeptOutOfGit(folder: string): boolean {
+  try {
+    return /^\*$/m.test(readFileSync(join(folder, IGNORE_FILE), 'utf8'))
+  } catch {
+    return false
   }
 }

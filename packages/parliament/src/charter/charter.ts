@@ -29,7 +29,7 @@ export interface Charter {
   readonly authorities: readonly string[]
 }
 
-const CONFIG_BYTES_MAX = 65_536
+export const CONFIG_BYTES_MAX = 65_536
 
 /**
  * Reads what it takes to connect. The rights and the authority's key are read where they are used, by priests.
@@ -45,7 +45,7 @@ export function readCharter(dir: string): Charter {
   return {
     dir,
     files,
-    founders: charterFile(files.config, CONFIG_BYTES_MAX, (bytes) => foundersIn(inputJson(bytes))),
+    founders: charterFile(files.config, CONFIG_BYTES_MAX, foundersIn),
     secret: charterFile(files.secret, SECRET_BYTES_MAX, secretIn),
     authorities: charterFile(files.ca, PEM_BYTES_MAX, (bytes) => cleanCertificates(bytes, files.ca)),
   }
@@ -100,8 +100,9 @@ export const configOf = (founders: readonly Founder[]) => ({
   at: founders.map(({ url }) => url),
 })
 
-function foundersIn(json: unknown): readonly Founder[] {
-  const { priests, at, ...others } = Object(json) as Record<string, unknown>
+/** @throws RangeError which ends a sentence that begins with the path of `config.json` */
+export function foundersIn(bytes: Uint8Array): readonly Founder[] {
+  const { priests, at, ...others } = Object(inputJson(bytes)) as Record<string, unknown>
   if (!Array.isArray(priests) || !Array.isArray(at) || priests.length !== at.length)
     throw new RangeError('does not name the founders: write their names as "priests", and as many addresses as "at"')
   const [other] = Object.keys(others)

@@ -59,7 +59,11 @@ export async function ownCertificate(options: OwnCertificateOptions): Promise<Tl
     return tls
   }
   const reread = await Reread.start('the certificates', read)
-  return { tls: { ...reread.value, allowPlain, origins }, follow: (log, use) => reread.follow(log, use, clock) }
+  return {
+    tls: { ...reread.value, allowPlain, origins },
+    follow: (log, use) => reread.follow(log, use, clock),
+    isUnusable: () => reread.isUnusable,
+  }
 }
 
 const SET_BACK_MS = 3_600_000

@@ -119,6 +119,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   diskFreeBytes: null,
   roll: null,
   onOtherSecrets: null,
+  unusableFiles: null,
   entry: null,
   ledgerBytes: null,
   rss: null,
@@ -140,7 +141,7 @@ export function accessWith(
   secretFile: string | null,
   tls: TlsOptions,
   url?: ParliamentUrl | null,
-): Access & { readonly network: TlsNetwork } {
+): Access & { readonly network: TlsNetwork; readonly secret?: string } {
   const environment = godEnvironment()
   const network = new TlsNetwork(environment.network, tls, { clock: systemClock, warn: warningsOnStderr.warn })
   return { ...environment, network, ...secretFrom(secretFile, url) }

@@ -1,9 +1,10 @@
+import { isKeptOutOfGit } from '@paxon/ledger'
 import { shellWord } from '@paxon/wire'
 import { writeCharter } from '../charter/write-charter.js'
 import { command } from '../define-command.js'
 import { serveLines } from '../output/how-to-start.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { charterDir } from '../settings/charter.js'
+import { EXIT, print, warn } from '../output/print-and-exit-codes.js'
+import { charterPath } from '../settings/charter.js'
 import { secretFile, secretFrom } from '../settings/shared-flags.js'
 
 const CHARTER = 'charter'
@@ -12,7 +13,7 @@ export const init = command({
   usage: 'init <host...>',
   describe: 'write the charter of a new parliament: its founders, a secret, and an authority for TLS',
   settings: {
-    charter: { ...charterDir, describe: 'the folder to write', defaultText: `./${CHARTER}` },
+    charter: { ...charterPath, describe: 'the folder to write', defaultText: `./${CHARTER}` },
     'secret-file': { ...secretFile, describe: 'keep the secret of a parliament that runs', defaultText: 'a new one' },
   },
   args: { host: 'where each founder will run: HOST, or NAME=HOST:PORT; by default alpha, beta… at port 4701' },
@@ -21,9 +22,21 @@ export const init = command({
     ['init 127.0.0.1:4701 127.0.0.1:4702 127.0.0.1:4703', 'three priests on this machine'],
     ['init ada=10.0.0.1 bob=10.0.0.2 eve=10.0.0.3 --secret-file secret', 'for a parliament that runs already'],
   ],
-  run: async ({ values, all, json }) => {
+  run: async ({ values, origins, all, json }) => {
     const charter = values.charter ?? CHARTER
     const founders = await writeCharter({ charter, hosts: all, ...secretFrom(values['secret-file']) })
+    if (values['secret-file'] !== null && origins['secret-file'] !== '--secret-file')
+      warn(
+        `the secret was copied from ${origins['secret-file']}: if this is to be another parliament, delete the new charter, unset that, and run init again`,
+      )
+    for (const { host } of founders.filter(({ host }) => /_|-(?:\.|$)/.test(host)))
+      warn(
+        `Java and some other clients refuse the host ${host}: prefer a name without "_", and with no "-" at the end of a part`,
+      )
+    if (!isKeptOutOfGit(charter))
+      warn(
+        `${charter} is not a folder for the charter alone, so Paxon has not hidden it from git and npm: keep secret and ca.key out of both yourself`,
+      )
     print(
       json,
       { charter, founders: founders.map(({ name, url }) => ({ name, url })) },

@@ -17,6 +17,7 @@ import {
   storeOf,
 } from '../output/status-table.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
+import { followSecret } from '../reloading/client-secret.js'
 import { timesOf } from '../scaled-timeouts.js'
 import { charter } from '../settings/charter.js'
 import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
@@ -60,6 +61,8 @@ export const status = command({
     const tlsFiles = await tlsFilesFrom(values)
     const access = accessWith(values['secret-file'], tlsFiles.tls, values.url)
     if (values.watch) tlsFiles.follow(warningsOnStderr, (tls) => access.network.set(tls))
+    if (values.watch)
+      await followSecret(values['secret-file'], access.secret ?? null, (secret) => Object.assign(access, { secret }))
     const times = timesOf(values)
     const answerMs = values.watch ? times.watchedStatusMs : times.statusMs
     const asTable = !json && process.stdout.isTTY

@@ -273,3 +273,6 @@ export const wantsColours = (
   { isTTY }: { readonly isTTY?: boolean },
   env: Readonly<Record<string, string | undefined>> = process.env,
 ): boolean => isTTY === true && (env.NO_COLOR === undefined || env.NO_COLOR === '')
+
+/** Says on stderr that the command goes on with something that the user may not have meant. */
+export const warn = (text: string): void => void process.stderr.write(`parliament: warning: ${text}\n`)

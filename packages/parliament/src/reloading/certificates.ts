@@ -20,6 +20,8 @@ export interface TlsFiles {
   readonly tls: TlsOptions
   /** As {@link Reread.follow}. */
   follow(log: Log, use: (certificates: TlsCertificates) => void): () => void
+  /** As {@link Reread.isUnusable}. */
+  isUnusable?(): boolean
 }
 
 const KEY_TRIES = 13
@@ -50,7 +52,11 @@ export async function tlsFilesFrom(
     }
   }
   const reread = await Reread.start('the files of TLS', readAll)
-  return { tls: { ...reread.value, allowPlain, origins }, follow: (log, use) => reread.follow(log, use) }
+  return {
+    tls: { ...reread.value, allowPlain, origins },
+    follow: (log, use) => reread.follow(log, use),
+    isUnusable: () => reread.isUnusable,
+  }
 }
 
 /**

@@ -5,6 +5,7 @@ import type { SecretFiles } from './secrets.js'
 
 /** Gives a priest its secrets and certificates whenever their files change, until it has ended. */
 export function followFiles(priest: Priest, log: Log, secrets: Reread<SecretFiles> | null, tlsFiles: TlsFiles): void {
+  priest.hasUnusableFiles = () => secrets?.isUnusable === true || tlsFiles.isUnusable?.() === true
   const stops = [
     secrets?.follow(log, (files) => priest.setSecrets(files.secrets)),
     tlsFiles.follow(log, (certificates) => priest.setTls(certificates)),

@@ -50,6 +50,11 @@ export class Reread<T> {
     return this.#value
   }
 
+  /** Whether something could not be used at the last reading. A start would fail for that. */
+  get isUnusable(): boolean {
+    return this.#complaints.length > 0
+  }
+
   /**
    * Reads the files again and again, one reading at a time. What cannot be used changes nothing, and is logged once.
    * @param use puts a setting in force that differs from the last one; it may refuse it by throwing
@@ -89,7 +94,7 @@ export class Reread<T> {
       if (!this.#complaints.includes(why))
         log.warn(
           { event: 'files unusable', what: this.#what, why },
-          `cannot use a file: ${why}; what was in force stays in force`,
+          `cannot use a file: ${why}; what was in force stays in force, but the next start would fail`,
         )
     this.#complaints = complaints
   }

@@ -1,6 +1,7 @@
 import { dirname, resolve } from 'node:path'
 import { ACCEPTED_SECRETS_MAX, checkSecrets, ENTRY_SECRETS_MAX, entriesIn, type Secrets } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
+import { CONFIG_BYTES_MAX, charterFiles, foundersIn } from '../charter/charter.js'
 import { inputJson } from '../settings/json-input.js'
 import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from '../settings/shared-flags.js'
 import { type Files, Reread } from './reread.js'
@@ -48,6 +49,13 @@ export async function readSecrets(values: SecretValues): Promise<Reread<SecretFi
     const secret = await orAsBefore(files, before?.secrets.secret, ownSecretAt(files, own))
     const ofFolder =
       accepted === null ? {} : await orAsBefore(files, before?.ofFolder, folderAt(files, accepted, prefix, before))
+    // Only a start needs the founders, but by then nobody remembers what has spoilt their file.
+    if (charter !== null && before !== null)
+      await orAsBefore(
+        files,
+        [],
+        files.read("the charter's file", charterFiles(charter).config, CONFIG_BYTES_MAX, foundersIn),
+      )
     const shared = { secret, acceptSecrets: Object.values(ofFolder) }
     if (file === null) return { secrets: shared, ofFolder, ofEntries: {} }
     const joined = ({ rights, ofEntries }: Rights): SecretFiles => {

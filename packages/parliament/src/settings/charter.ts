@@ -1,22 +1,35 @@
 import { withTls } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { orNull, type Setting, value } from './settings.js'
+import { orNull, type Resolved, type Setting, type Settings, value } from './settings.js'
+import { mayMix } from './shared-flags.js'
 import { keyTtl, secretPath } from './value-parsers.js'
 
-/** `--charter` where a command does nothing else with it than to read the path. */
-export const charterDir = value<string | null>('the folder that "parliament init" has written', secretPath, {
+/** `--charter` of `init`, where there is none yet. */
+export const charterPath = value<string | null>('the folder that "parliament init" has written', secretPath, {
   env: 'PARLIAMENT_CHARTER',
   default: null,
   isSecret: true,
 })
 
+/** `--charter` of commands that read its files themselves. */
+export const charterDir: Setting<string | null> = {
+  ...charterPath,
+  check: async (dir, resolved) => (mayMix(resolved) ? (await mixing()).besideCharter(dir, resolved, false) : []),
+}
+
+const mixing = () => import('./mixing.js')
+
+/** A flag that names an island wins over the variable. */
+const givesWay = ({ origins }: Resolved<Settings>) => origins.dir === '--dir' && origins.charter !== '--charter'
+
 /** `--charter` of every command that connects. It stands for the addresses, the secret and the authority. */
 export const charter: Setting<string | null> = {
   ...charterDir,
   describe: 'the folder that "parliament init" has written, for addresses, secret and authority',
+  check: async (dir, resolved) =>
+    mayMix(resolved) && !givesWay(resolved) ? (await mixing()).besideCharter(dir, resolved, true) : [],
   async supply(dir, { values, origins }) {
-    // A flag that names an island wins over the variable.
-    if (origins.dir === '--dir' && origins.charter !== '--charter') return { charter: null }
+    if (givesWay({ values, origins })) return { charter: null }
     const { files, founders } = (await import('../charter/charter.js')).readCharter(dir)
     // With a charter no connection is plain, however its address is written.
     const urls = ((values.at ?? values.god) as readonly string[] | null)?.map(withTls) ?? founders.map(({ url }) => url)

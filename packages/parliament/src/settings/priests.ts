@@ -1,10 +1,12 @@
+import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
-import { isOfTls } from '@paxon/messenger'
+import { AuthenticatedNetwork, isOfTls, platformMac, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { ParliamentError, shellWord } from '@paxon/wire'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
+import { followSecret } from '../reloading/client-secret.js'
 import { type Times, timesOf } from '../scaled-timeouts.js'
 import { onSignals } from '../signals.js'
 import { charter } from './charter.js'
@@ -39,7 +41,14 @@ export const priestNames: Setting<readonly Name[] | null> = list<readonly Name[]
 export const endLeases = flag('leave out all leases, with their locks and their keys')
 
 /** `--dir` of commands that do without one. */
-export const dir = orNull('the folder of the island', path, `${ISLAND}, if it exists`, 'PARLIAMENT_DIR')
+export const dir: Setting<string | null> = {
+  ...orNull('the folder of the island', path, `${ISLAND}, if it exists`, 'PARLIAMENT_DIR'),
+  // The flag wins over addresses from a variable or a config file, which may be those of another parliament.
+  supply: async (_, { origins }) =>
+    origins.dir === '--dir' && ['at', 'url', 'charter'].every((name) => origins[name] !== `--${name}`)
+      ? { at: null }
+      : {},
+}
 
 export const at: Setting<readonly string[] | null> = list<readonly string[] | null>(
   'the address of a priest, ws://host:port; repeatable',
@@ -145,8 +154,16 @@ export async function asCitizen<T>(
 ): Promise<T> {
   const { urls, guessed, folder, parliament } = await priestAddresses(values)
   const tlsFiles = await tlsFilesFrom(values)
+  const { secret = null } = secretFrom(values['secret-file'], values.url)
+  // The network proves the secret in place of the citizen, so that it can be replaced while the command runs.
+  const network = new AuthenticatedNetwork(new WebSocketNetwork(), {
+    secret,
+    clock: systemClock,
+    randomHex,
+    mac: platformMac,
+  })
   const options = {
-    ...secretFrom(values['secret-file'], values.url),
+    network,
     ...(parliament === null ? {} : { parliament }),
     tls: tlsFiles.tls,
     at: urls,
@@ -155,6 +172,9 @@ export async function asCitizen<T>(
   }
   const citizen = new Citizen(options)
   const stopRereading = tlsFiles.follow(warningsOnStderr, (tls) => citizen.setTls(tls))
+  const stopRereadingSecret = await followSecret(values['secret-file'], secret, (next) =>
+    network.keyring?.replace(next, []),
+  )
   const noMoreWaiting = explainWaiting(options, timesOf(values), guessed ? 'the default ports' : urls.join(', '))
   const interrupt = new AbortController()
   const ignoreSignals = onSignals(() => interrupt.abort(), ['SIGINT', 'SIGTERM'])
@@ -172,10 +192,13 @@ export async function asCitizen<T>(
   } finally {
     noMoreWaiting()
     stopRereading()
+    stopRereadingSecret()
     citizen.close()
     ignoreSignals()
   }
 }
+
+const randomHex = (bytes: number): string => randomBytes(bytes).toString('hex')
 
 /**
  * Tells a person at a terminal why there is no result yet, if that is because no priest answers or none presides. The

@@ -30,6 +30,11 @@ export interface Setting<T> {
   readonly read: (texts: readonly string[]) => T
   /** The text that `read` takes for a value, where that is not the value itself: `300ms` for 300. */
   write?(value: T): string
+  /**
+   * Compares its value with the other settings, before `supply`. It is not called for null.
+   * @returns warnings. @throws ParliamentError USAGE
+   */
+  check?(value: NonNullable<T>, resolved: Resolved<Settings>): Promise<readonly string[]>
   /** For a setting that stands for several others: the values that replace theirs. It is not called for null. */
   supply?(value: NonNullable<T>, resolved: Resolved<Settings>): Promise<Readonly<Record<string, unknown>>>
 }
@@ -39,6 +44,14 @@ export type Values<S extends Settings> = { readonly [K in keyof S]: S[K] extends
 
 /** Where a value came from, as users know it: `--listen`, `PARLIAMENT_LISTEN`, `listen in FILE` or `default`. */
 export type Origin = string
+
+export const RANK = { DEFAULT: 0, CONFIG: 1, VARIABLE: 2, FLAG: 3 } as const
+
+/** A flag counts more than a variable, and that more than a config file. */
+export function rankOf(origin: Origin = 'default'): number {
+  if (origin === 'default') return RANK.DEFAULT
+  return origin.startsWith('--') ? RANK.FLAG : origin.startsWith('PARLIAMENT_') ? RANK.VARIABLE : RANK.CONFIG
+}
 
 export interface Resolved<S extends Settings> {
   readonly values: Values<S>

@@ -1,6 +1,6 @@
 import { isLoopback, secretWeakness } from '@paxon/messenger'
 import { cleanText, fileText, ParliamentError, type ParliamentUrl, ROUND_TRIP_MS, stretch } from '@paxon/wire'
-import { flag, type Setting, value } from './settings.js'
+import { flag, type Resolved, type Setting, type Settings, value } from './settings.js'
 import { duration, fileBytes, type HostPort, roundTripTime, secretPath, shownPath } from './value-parsers.js'
 
 // Flags that several commands share.
@@ -57,6 +57,12 @@ export const rightsFile = value<string | null>(
     isSecret: true,
   },
 )
+
+/** Whether any setting is given that can replace a part of a charter or a URL. Only then is `mixing.ts` loaded. */
+export const mayMix = ({ origins }: Resolved<Settings>): boolean =>
+  ['at', 'god', 'secret-file', 'tls-ca', 'rights', 'accept-secrets'].some(
+    (name) => (origins[name] ?? 'default') !== 'default',
+  )
 
 /** No secret is longer. A larger file is not the one that the user meant. */
 export const SECRET_BYTES_MAX = 4_096

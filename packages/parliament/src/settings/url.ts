@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { withTls } from '@paxon/messenger'
 import { ParliamentError, type ParliamentUrl, readUrl } from '@paxon/wire'
-import { type Origin, type Setting, value } from './settings.js'
+import { rankOf, type Setting, value } from './settings.js'
+import { mayMix } from './shared-flags.js'
 import { urls } from './value-parsers.js'
 
 function urlFrom(text: string): ParliamentUrl {
@@ -15,12 +16,6 @@ function urlFrom(text: string): ParliamentUrl {
   return { ...read, at: urls(read.at) }
 }
 
-/** A flag counts more than a variable, and that more than a config file. */
-function rankOf(origin: Origin = 'default'): number {
-  if (origin === 'default') return 0
-  return origin.startsWith('--') ? 3 : origin.startsWith('PARLIAMENT_') ? 2 : 1
-}
-
 /**
  * `--url` of every command that connects. It must stand before `charter` in their settings. A setting for the addresses,
  * the secret or the authorities replaces that part of it, unless it comes from a place that counts less.
@@ -31,6 +26,7 @@ export const parliamentUrl: Setting<ParliamentUrl | null> = {
     default: null,
     isSecret: true,
   }),
+  check: async (url, resolved) => (mayMix(resolved) ? (await import('./mixing.js')).besideUrl(url, resolved) : []),
   async supply(url, { values, origins }) {
     const lead = (name: string) => rankOf(origins[name]) - rankOf(origins.url)
     if (lead('dir') > 0 || lead('charter') > 0) return { url: null }

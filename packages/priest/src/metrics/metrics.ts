@@ -61,6 +61,11 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
     gauge('paxon_feature_level', status.level, 'The feature level of the parliament.'),
     gauge('paxon_feature_level_supported', status.latestLevel, 'The highest feature level of its release.'),
     gauge('paxon_certificate_end_seconds', end && end / 1_000, 'When its certificate or an authority ends, Unix time.'),
+    gauge(
+      'paxon_files_unusable',
+      status.unusableFiles === true,
+      'Whether a file that its next start needs is unusable.',
+    ),
     histogram('paxon_loop_stall_seconds', counts.stalls, 'Times in which it was paused or busy for over 150 ms.'),
   ]
 }
