@@ -84,6 +84,11 @@ test('the Service of deploy/kubernetes gives the pods the names that their chart
   expect(variablesOf(KUBERNETES).PARLIAMENT_HOST).toBe('parliament-0=parliament-0.parliament.default.svc')
 })
 
+test('the certificates in Kubernetes are also for the names of the Service', () => {
+  const names = resolved(serve.settings, KUBERNETES, 'serve').values['tls-name']
+  expect(names).toEqual(expect.arrayContaining(['parliament', 'parliament.default.svc']))
+})
+
 test('every container in Kubernetes requests a processor and memory, so that it is not the first to be evicted', () => {
   const requests = read(KUBERNETES).match(/resources: \{ requests: \{ cpu: \w+, memory: \w+ \} \}/g)
   expect(requests).toHaveLength(commandsOf(KUBERNETES).length)

@@ -10,6 +10,7 @@
 #
 #   docker compose exec priest parliament found
 #
+# The charter must keep its owner when you copy a changed one: docs/SECURITY.md has the line for rsync.
 # parliament.env takes every variable of "parliament serve --help", such as PARLIAMENT_HOLD_LEVEL=4.
 name: parliament
 

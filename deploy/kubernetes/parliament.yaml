@@ -6,6 +6,7 @@
 #   parliament init $(for n in 0 1 2; do echo parliament-$n=parliament-$n.parliament.default.svc; done)
 #   kubectl create secret generic parliament-charter --from-file=charter
 #   kubectl apply -f parliament.yaml
+#   kubectl wait --for=create --timeout=10m pod/parliament-0   # needs kubectl 1.31
 #   kubectl wait --for=jsonpath={.status.phase}=Running --timeout=10m pod/parliament-0
 #   kubectl exec parliament-0 -- parliament found
 #
@@ -74,6 +75,8 @@ spec:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: PARLIAMENT_HOST, value: "$(POD)=$(POD).parliament.$(NAMESPACE).svc" }
+            # The names of the Service, for clients of HTTP that dial it and not a pod.
+            - { name: PARLIAMENT_TLS_NAME, value: "parliament,parliament.$(NAMESPACE),parliament.$(NAMESPACE).svc,parliament.$(NAMESPACE).svc.cluster.local" }
             - { name: PARLIAMENT_CHARTER, value: /charter }
           # Without requests a pod is the first to be evicted. Raise the memory with the store: see docs/LIMITS.md. There
           # is no limit, since a priest whose processor is throttled misses heartbeats.

@@ -6,6 +6,7 @@ import { certificateLifetime, charterDir, requiredCharter } from '../settings/ch
 import { optionsOf, priestSettings } from '../settings/priest-settings.js'
 import { at } from '../settings/priests.js'
 import { orNull, type Values } from '../settings/settings.js'
+import { tlsName } from '../settings/tls.js'
 import { hostPort } from '../settings/value-parsers.js'
 import { printConfig, runPriest } from './priest.js'
 
@@ -21,6 +22,7 @@ const settings = {
     'PARLIAMENT_HOST',
   ),
   at: { ...at, describe: 'a priest to ask, where the founders have been replaced; repeatable', defaultText: 'none' },
+  'tls-name': tlsName,
   'certificate-lifetime': certificateLifetime,
   ...rows,
   god: { ...rows.god, describe: 'a god of its own process, while a parliament changes over; repeatable' },
@@ -75,6 +77,7 @@ function run(values: Values<typeof settings>): Promise<number> {
       at: values.at ?? [],
       allowPlain: values['allow-plain'],
       allowOrigins: values['allow-origin'],
+      tlsNames: values['tls-name'],
       certificateLifetimeMs: values['certificate-lifetime'] ?? undefined,
       files: {
         secret: values['secret-file'] ?? undefined,

@@ -5,9 +5,10 @@ import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { DEADLINE_MS, eventually, soon } from '../../../../testing/eventually.js'
-import { PROGRAM, run } from '../../../../testing/processes/command.js'
+import { type Command, PROGRAM, run } from '../../../../testing/processes/command.js'
 import { ownEnvironment } from '../../../../testing/processes/command-server.js'
 import { Island } from '../../../../testing/processes/island.js'
+import { freePorts } from '../../../../testing/processes/machine.js'
 
 const ROOT = join(__dirname, '../../../..')
 const PAGE = readFileSync(join(ROOT, 'docs/HTTP.md'), 'utf8')
@@ -21,13 +22,18 @@ function testWith(program: string, name: string, check: () => Promise<void>): vo
 }
 
 let island: Island
+/** The priests of `serve`, in the test that has them in place of `up`. */
+let served: { readonly url: string; readonly priest: Command }[] = []
 beforeEach(() => {
+  served = []
   island = new Island()
 })
 afterEach(async () => {
   // `down` would need the secret.
-  island.up.kill('SIGTERM')
-  await island.up.end()
+  if (served.length === 0) {
+    island.up.kill('SIGTERM')
+    await island.up.end()
+  }
   await island.remove()
 })
 
@@ -105,6 +111,20 @@ testWith(
   },
 )
 
+const charter = () => ['--charter', join(folder(), 'charter')]
+
+/** @returns the token for HTTP */
+async function serveThree(): Promise<string> {
+  const hosts = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  await run('init', ...hosts, ...charter())
+  served = hosts.map((host, at) => ({
+    url: `http://${host}`,
+    priest: island.start('serve', ...charter(), '--host', host, '--dir', join(folder(), `data-${at}`)),
+  }))
+  expect(await island.start('found', ...charter()).ended).toBe(0)
+  return String((await run('token', ...charter())).said[0]?.token)
+}
+
 /** Runs the block of the manual, with 2 s for an answer instead of 60. */
 async function behindNginx(check: (url: string) => Promise<void>): Promise<void> {
   const free = createServer().listen(0, '127.0.0.1')
@@ -112,7 +132,9 @@ async function behindNginx(check: (url: string) => Promise<void>): Promise<void>
   const host = `127.0.0.1:${(free.address() as AddressInfo).port}`
   await once(free.close(), 'close')
   const block = (/^```nginx\n(.*?)^```$/ms.exec(PAGE)?.[1] ?? '')
-    .replace(/127\.0\.0\.1:(?:470(\d)|8080)/g, (_, n) => (n ? new URL(urls()[n - 1] ?? '').host : host))
+    .replace('127.0.0.1:8080', host)
+    .replace(/([abc])\.example\.org:4701/g, (_, letter) => new URL(served['abc'.indexOf(letter)]?.url ?? '').host)
+    .replace('/etc/nginx/paxon-ca.crt', join(folder(), 'charter/ca.crt'))
     .replace('proxy_read_timeout 60s', 'proxy_read_timeout 2s')
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`)
   const file = join(folder(), 'nginx.conf')
@@ -139,38 +161,36 @@ assert Lock.wait_per_request + 15 < 60
 Lock.wait_per_request = 0.5
 began = time.monotonic()
 try:
-    Lock(sys.argv[1:], "held", wait=2.5).__enter__()
+    Lock(sys.argv[2:], "held", wait=2.5, bearer=sys.argv[1]).__enter__()
 except Refused as refusal:
     print(refusal.code, time.monotonic() - began > 2.4)
 `
 
 testWith('nginx', 'behind nginx as in the manual, waits harm nobody, keys stay, and no write is repeated', async () => {
-  await island.raise('--no-restart')
+  const bearer = await serveThree()
+  const headers = { authorization: `Bearer ${bearer}` }
   await behindNginx(async (url) => {
-    const ask = (method: string, path: string, body: string) => fetch(`${url}/v1/${path}`, { method, body })
+    const ask = (method: string, path: string, body: string) => fetch(`${url}/v1/${path}`, { method, body, headers })
     const post = (call: string, given: object) => ask('POST', call, JSON.stringify(given))
     /** nginx takes its priests in turn. */
     const atEach = async (send: () => Promise<Response>) =>
-      (await Promise.all(urls().map(send))).map(({ status }) => status).sort()
+      (await Promise.all(served.map(send))).map(({ status }) => status).sort()
     const { lease, token } = JSON.parse(await (await post('lock', { name: 'held', ttlMs: 600_000 })).text())
     expect(await atEach(() => post('lock', { name: 'held' }))).toEqual([504, 504, 504])
     expect(await atEach(() => post('renew', { lease, token }))).toEqual([200, 200, 200])
 
     const options = { cwd: join(ROOT, 'examples/python'), env: { ...process.env, no_proxy: '*' }, timeout: DEADLINE_MS }
-    expect((await promisify(execFile)('python3', ['-B', '-c', WAITING, url], options)).stdout).toBe('LOCKED True\n')
+    expect((await promisify(execFile)('python3', ['-B', '-c', WAITING, bearer, url], options)).stdout).toBe(
+      'LOCKED True\n',
+    )
 
     expect(await ask('PUT', 'keys/a//b%2F', 'whole')).toMatchObject({ status: 200 })
-    expect(await (await fetch(`${urls()[0]}/v1/keys/a//b/`)).text()).toBe('whole')
-    expect(await (await fetch(`${url}/v1/keys/a//b/`)).text()).toBe('whole')
+    expect(await (await post('get', { key: 'a//b/' })).json()).toMatchObject({ value: 'whole' })
+    expect(await (await fetch(`${url}/v1/keys/a//b/`, { headers })).text()).toBe('whole')
     expect(await post('put', { key: 'large', value: 'x'.repeat(1024 * 1024) })).toMatchObject({ status: 200 })
 
-    process.kill(island.ready.priests[0]?.pid ?? Number.NaN, 'SIGKILL')
-    await eventually('the end of a priest', () =>
-      fetch(`${urls()[0]}/live`).then(
-        () => null,
-        () => true,
-      ),
-    )
+    served[0]?.priest.kill('SIGKILL')
+    await served[0]?.priest.end()
     expect(await atEach(() => ask('PUT', 'keys/k', ''))).toContain(502)
     expect(await atEach(() => post('get', { key: 'k', level: 'local' }))).toEqual([200, 200, 200])
   })
