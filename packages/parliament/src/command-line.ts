@@ -2,9 +2,10 @@ import { readFileSync } from 'node:fs'
 import { hideCredentials, nearestName, ParliamentError } from '@paxon/wire'
 import yargs, { type Argv } from 'yargs'
 import { Parser } from 'yargs/helpers'
-import { COMMANDS, commandName, type Entry, nameOfOther } from './command-list.js'
+import { COMMANDS, commandName, type Entry, HELP_SECTIONS, nameOfOther } from './command-list.js'
 import { type Command, mostArguments, splitProgram } from './define-command.js'
 import { EXIT, printText } from './output/print-and-exit-codes.js'
+import { wrap } from './output/wrap.js'
 import { runCommand } from './run-command.js'
 import { readOrRefuse, type Setting, yesOrNo } from './settings/settings.js'
 import { shownPath } from './settings/value-parsers.js'
@@ -30,7 +31,9 @@ export async function runCommandLine(argv: readonly string[]): Promise<number> {
   if (asksForHelp) {
     // Declared only here: yargs would also accept a flag by the name of an argument.
     for (const [name, describe] of Object.entries(command?.args ?? {})) line.positional(name, { describe })
-    printText(`${await line.getHelp()}\n`)
+    const help = await line.getHelp()
+    // yargs can group flags, but not commands.
+    printText(`${target.commands === COMMANDS ? help.replace(/^Commands:\n.*?\n\n/ms, commandSections) : help}\n`)
     return EXIT.DONE
   }
   if (flags.version === true) return EXIT.DONE
@@ -125,8 +128,21 @@ const EXAMPLES = [
   ['up', 'run three priests, with their data in ./island'],
   ['put x 3', 'write 3 under x'],
   ['get x', 'read it'],
+  ['put --help', 'show the arguments and flags of a command'],
 ] as const
 const HELP_WIDTH_MAX = 110
+const helpWidth = (): number => Math.min(HELP_WIDTH_MAX, process.stdout.columns || HELP_WIDTH_MAX)
+
+function commandSections(): string {
+  const indent = Math.max(...COMMANDS.map((entry) => commandName(entry).length)) + 4
+  const linesOf = (name: string) =>
+    COMMANDS.filter((entry) => commandName(entry) === name)
+      .flatMap(({ describe }) => wrap(describe, helpWidth() - indent))
+      .map((text, index) => `${(index === 0 ? `  ${name}` : '').padEnd(indent)}${text}\n`)
+  return Object.entries(HELP_SECTIONS)
+    .map(([title, names]) => `${title}:\n${names.flatMap(linesOf).join('')}\n`)
+    .join('')
+}
 
 /** @param choices for completions only: gives yargs the allowed values, about which its messages are several lines */
 function parserFor({ path, describe, command, commands }: Target, choices = false): Argv {
@@ -139,7 +155,7 @@ function parserFor({ path, describe, command, commands }: Target, choices = fals
     .usage(`${['$0', ...args].join(' ')}\n\n${describe}`)
     .parserConfiguration(PARSING)
     .locale('en')
-    .wrap(Math.min(HELP_WIDTH_MAX, process.stdout.columns ?? HELP_WIDTH_MAX))
+    .wrap(helpWidth())
     // yargs' own help would also answer to a last argument `help`, which may be a key or a value.
     .help(false)
     .options(COMMON_FLAGS)

@@ -19,12 +19,12 @@ export const commandName = ({ usage }: Pick<Entry, 'usage'>): string => usage.sp
 export const COMMANDS: readonly Entry[] = [
   {
     usage: 'up',
-    describe: 'start a parliament on this machine, a new one or that of the folder',
+    describe: 'start a parliament on this machine',
     load: async () => (await import('./commands/up.js')).up,
   },
   {
     usage: 'down',
-    describe: 'end god and all priests of a folder',
+    describe: 'stop the parliament that "up" started',
     load: async () => (await import('./commands/down.js')).down,
   },
   {
@@ -34,7 +34,7 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'authority',
-    describe: 'write a new authority for TLS into a charter',
+    describe: 'write a new certificate authority (CA) into a charter',
     load: async () => (await import('./commands/authority.js')).authority,
   },
   {
@@ -59,7 +59,7 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'get <key>',
-    describe: 'print the value of a key alone',
+    describe: 'print the value of a key',
     load: async () => (await import('./commands/get-and-put.js')).get,
   },
   {
@@ -84,7 +84,7 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'decree',
-    describe: 'the writes above with the number of the decree, and decrees for a law of your own',
+    describe: 'run a transaction, set a memory limit, or make another write',
     load: async () => (await import('./commands/decree.js')).decrees,
   },
   {
@@ -109,7 +109,7 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'import [file]',
-    describe: 'write all keys of a file: JSON, an env file, or an export of Consul',
+    describe: 'load keys from JSON, an env file, or a dump of etcd or Consul',
     load: async () => (await import('./commands/import.js')).importKeys,
   },
   {
@@ -149,17 +149,17 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'status',
-    describe: 'show each priest: its role, its president, and how many decrees it has',
+    describe: 'show the role, president and progress of each priest',
     load: async () => (await import('./commands/status.js')).status,
   },
   {
     usage: 'health',
-    describe: 'say in one line, and by the exit code, whether a write could pass now',
+    describe: 'check whether writes work, and name any problems',
     load: async () => (await import('./commands/health.js')).health,
   },
   {
     usage: 'roll',
-    describe: 'show who has a seat, and add, remove or replace priests while the parliament runs',
+    describe: 'show, add, remove or replace the voting priests',
     byDefault: 'show',
     load: async () => (await import('./commands/roll.js')).rollCommands,
   },
@@ -215,22 +215,22 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'restore <file>',
-    describe: 'found another parliament with the state of a backup',
+    describe: 'found a new parliament from a backup',
     load: async () => (await import('./commands/restore.js')).restore,
   },
   {
     usage: 'refound <folder...>',
-    describe: 'found another parliament from the ledgers that are left of a lost one',
+    describe: 'found a new parliament from the surviving ledgers',
     load: async () => (await import('./commands/refound.js')).refound,
   },
   {
     usage: 'citizen',
-    describe: 'play a client that writes and takes a lock again and again, and log what it is told',
+    describe: 'run a demo client that keeps writing and taking a lock',
     load: async () => (await import('./commands/citizen.js')).citizen,
   },
   {
     usage: 'simulate',
-    describe: 'run whole parliaments over a simulated network, clock and disk, each from one seed',
+    describe: 'test parliaments on a simulated network, clock and disk',
     load: async () => (await import('./commands/simulate.js')).simulate,
   },
   {
@@ -244,6 +244,20 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/completion.js')).completion,
   },
 ]
+
+/** The sections of `parliament --help`, with the everyday commands first. */
+export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
+  'Everyday commands': ['up', 'down', 'get', 'put', 'delete', 'list', 'watch', 'lock', 'status', 'health'],
+  'More about keys and locks': ['cas', 'increment', 'decree', 'inquire', 'locks', 'unlock'],
+  'Connect a program or a browser': ['url', 'token', 'chamber'],
+  'Run on several machines': ['init', 'serve', 'found', 'roll', 'preside', 'authority'],
+  'Back up and recover': ['backup', 'restore', 'refound', 'export', 'import'],
+  'Find out what happened': ['logs', 'history', 'ledger', 'messagebook', 'audit'],
+  'Use your own state machine (law)': ['call', 'ask', 'law'],
+  'Try out Paxos and failures': ['synod', 'simulate', 'citizen', 'absent', 'present'],
+  'Run without a charter': ['god', 'priest'],
+  'Set up your shell': ['completion'],
+}
 
 /**
  * Looks for names in the settings of all commands. It loads only as many commands as that takes, and usually none.

@@ -98,6 +98,24 @@ gamma  present      legislator  gamma      3:gamma    1200     1199    0    12%
   expect(statusTable(LINES, false, 154)).toEqual(statusTable(LINES, false))
 })
 
+test('80 columns have room for numbers of 16 digits, and long reasons stand below the table', () => {
+  const passed = 3_771_553_369_227_266
+  const restored = { ...PRESENT, name: nameOf('parliament-0'), president: 'parliament-0', passed, applied: passed }
+  const why = 'its birth is not on the roll'
+  const law = { state: 'not deterministic', decrees: '', answers: '' } as const
+  const learner = { ...restored, name: nameOf('parliament-1'), state: 'catching up', why, law } as const
+  expect(statusTable([restored, learner, UNREACHABLE], false, 80).join('\n')).toBe(
+    `
+                           role         president               passed  lag
+parliament-0  present      legislator   parliament-0  3771553369227266    1
+parliament-1  present      catching up  parliament-0  3771553369227266    1
+beta          unreachable
+parliament-1: catching up (its ledger is not the one that has the vote), law
+not deterministic
+`.slice(1, -1),
+  )
+})
+
 test('it says who runs an older release, and whether that keeps the level or the priest back', () => {
   const newer = { ...PRESENT, name: nameOf('gamma'), level: 1, latestLevel: 2 }
   const behind = expect.stringMatching(/ 1 .*alpha\.$/)

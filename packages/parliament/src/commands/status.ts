@@ -5,17 +5,13 @@ import {
   changeText,
   disputeText,
   fullStoreText,
-  levelOf,
   otherSecretsText,
   prefixTexts,
   redrawn,
   releaseText,
-  roleText,
-  snapshotOf,
-  standingText,
   statusTable,
-  storeOf,
 } from '../output/status-table.js'
+import { wrap } from '../output/wrap.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { followSecret } from '../reloading/client-secret.js'
 import { timesOf } from '../scaled-timeouts.js'
@@ -29,6 +25,8 @@ import { duration } from '../settings/value-parsers.js'
 import { accessWith, askStatus, type StatusLine, surveyPriests } from './ask-all-priests.js'
 
 const WATCH_MS = 1_000
+/** Where the width is not known. Through `ssh` or `kubectl exec`, a pipe ends on a terminal too. */
+const COLUMNS = 80
 /** Clears the terminal. */
 const CLEAR = '\u001b[2J'
 
@@ -45,6 +43,7 @@ const settings = {
   }),
   'round-trip': roundTrip,
   watch: flag('repeat it every second, until Ctrl-C; on a terminal the table is redrawn in place'),
+  wide: flag('show all columns, also those that do not fit'),
 } satisfies Settings
 
 export const status = command({
@@ -65,8 +64,7 @@ export const status = command({
       await followSecret(values['secret-file'], access.secret ?? null, (secret) => Object.assign(access, { secret }))
     const times = timesOf(values)
     const answerMs = values.watch ? times.watchedStatusMs : times.statusMs
-    const asTable = !json && process.stdout.isTTY
-    const redraws = asTable && values.watch
+    const redraws = !json && process.stdout.isTTY && values.watch
     if (redraws) printText(CLEAR)
     for (let isFirst = true; ; isFirst = false) {
       const leftMs = values.deadline === null && values.watch ? () => answerMs : countdown(values.deadline ?? answerMs)
@@ -84,14 +82,14 @@ export const status = command({
         otherSecretsText(lines),
         ...lines.map(unresolvedText),
       ].filter((note) => note !== null)
-      if (asTable) {
+      if (json) for (const line of lines) print(json, { ...line, standing: standingOf(line, lines) }, '')
+      else {
         // Some terminals do not know their size, and report 0 columns.
-        const table = statusTable(lines, wantsColours(process.stdout), process.stdout.columns || undefined)
-        const shown = [...table, ...notes]
+        const columns = process.stdout.columns || COLUMNS
+        const table = statusTable(lines, wantsColours(process.stdout), values.wide ? undefined : columns)
+        // In a pipe a note stays one line, for grep.
+        const shown = [...table, ...notes.flatMap((note) => (process.stdout.isTTY ? wrap(note, columns - 1) : note))]
         printText(redraws ? redrawn(shown) : `${shown.join('\n')}\n`)
-      } else {
-        for (const line of lines) print(json, { ...line, standing: standingOf(line, lines) }, lineText(line, lines))
-        if (!json) for (const note of notes) printText(`${note}\n`)
       }
       if (!values.watch) return lines.some((line) => line.pid !== null) ? EXIT.DONE : EXIT.NOT_DONE
       await new Promise((resolve) => setTimeout(resolve, WATCH_MS))
@@ -102,19 +100,3 @@ export const status = command({
 
 const unresolvedText = (line: StatusLine): string | null =>
   line.pid === null && line.unresolved ? `${line.name ?? line.url} was not asked, since ${line.unresolved}.` : null
-
-/** Empty while the law answers. */
-const lawText = ({ law }: StatusLine): string => (law === null || law.state === 'good' ? '' : `  law ${law.state}`)
-
-function lineText(line: StatusLine, all: readonly StatusLine[]): string {
-  const name = (line.name ?? '?').padEnd(8)
-  if (line.pid === null)
-    return `${name} ${line.url}  ${line.absent ? 'absent' : 'unreachable'}  ${standingText(line, all)}`.trimEnd()
-  const ballot = line.ballot === null ? '-' : `${line.ballot[0]}:${line.ballot[1]}`
-  const megabytes = (bytes: number) => `${(bytes / 2 ** 20).toFixed(1)} MiB`
-  return (
-    `${name} ${line.url}  ${line.present ? 'present' : 'absent'}  ${roleText(line, all)}  president ${line.president ?? '-'}  ` +
-    `ballot ${ballot}  passed ${line.passed}  applied ${line.applied}${lawText(line)}  lag ${line.lag}  level ${levelOf(line)}  ` +
-    `kept from ${line.keptFrom ?? 1}  snapshot ${snapshotOf(line)}  ledger ${megabytes(line.ledgerBytes)}  memory ${megabytes(line.rss)}  pid ${line.pid}  store ${storeOf(line)}`
-  )
-}

@@ -3,6 +3,7 @@ import { whyText } from '@paxon/synod'
 import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 import { changeOf, rollOf, standingOf } from './roll-standing.js'
+import { wrap } from './wrap.js'
 
 const HEADS = [
   '',
@@ -55,7 +56,7 @@ const OPTIONAL = [
 
 /**
  * The priests as a table for a terminal: one line each under a heading, the president in bold, priests that are needed
- * and cannot be reached in red.
+ * and cannot be reached in red. Reasons that would crowd out the main columns stand below the table.
  * @param columns of the terminal
  * @returns lines without line ends
  */
@@ -65,7 +66,25 @@ export function statusTable(
   columns: number = Number.POSITIVE_INFINITY,
 ): string[] {
   const { bold, red, dim } = styles(colours)
-  const rows = lines.map((line) => cellsOf(line, lines).map((cell) => withoutControls(cell)))
+  const whole = layOut(lines, (line) => roleText(line, lines), columns)
+  const briefly = (line: StatusLine) => line.state ?? ''
+  const { texts } = whole.hasMainColumns ? whole : layOut(lines, briefly, columns)
+  const shortened = whole.hasMainColumns ? [] : lines.filter((line) => roleText(line, lines) !== briefly(line))
+  const [heading = '', ...rows] = texts
+  return [
+    dim(heading),
+    ...lines.map((line, index) => {
+      const text = rows[index] ?? ''
+      if (line.pid === null) return isSpare(line, lines) ? dim(text) : red(text)
+      return line.president === line.name ? bold(text) : text
+    }),
+    ...shortened.flatMap((line) => wrap(withoutControls(`${line.name}: ${roleText(line, lines)}`), columns - 1)),
+  ]
+}
+
+/** The heading and a row for each priest, with as many columns as fit. */
+function layOut(lines: readonly StatusLine[], roleOf: (line: StatusLine) => string, columns: number) {
+  const rows = lines.map((line) => cellsOf(line, roleOf(line)).map((cell) => withoutControls(cell)))
   const widths = HEADS.map((head, column) => Math.max(head.length, ...rows.map((row) => (row[column] ?? '').length)))
   // A priest without a name is known only by its URL.
   const isNameless = lines.some(({ name }) => name === null)
@@ -84,32 +103,27 @@ export function statusTable(
     shown.add(head)
     if (!fits()) shown.delete(head)
   }
-  return [
-    dim(lineOf(HEADS)),
-    ...lines.map((line, index) => {
-      const text = lineOf(rows[index] ?? [])
-      if (line.pid === null) return isSpare(line, lines) ? dim(text) : red(text)
-      return line.president === line.name ? bold(text) : text
-    }),
-  ]
+  return { texts: [HEADS, ...rows].map(lineOf), hasMainColumns: shown.has('president') && shown.has('passed') }
 }
 
 /** Draws these lines over what the terminal shows. Each line is overwritten in place, so nothing flickers. */
 export const redrawn = (lines: readonly string[]): string =>
   `\u001b[H${lines.map((line) => `${line}\u001b[K\n`).join('')}\u001b[J`
 
-/** The role of a priest and the reason for it, and its parliament if the priests belong to several. */
-export function roleText(line: StatusLine, all: readonly StatusLine[]): string {
-  const { state, why, parliament } = line
+/** The role of a priest with its reason, its parliament if there are several, and its law if that is silent. */
+function roleText(line: StatusLine, all: readonly StatusLine[]): string {
+  if (line.pid === null) return standingText(line, all)
+  const { state, why, parliament, law } = line
   // A learner tells itself why it has no seat.
   const standing = why !== null && isSpare(line, all) ? '' : standingText(line, all)
   const role = `${why === null ? state : `${state} (${whyText(why)})`}${standing === '' ? '' : `, ${standing}`}`
   const areOfOne = new Set(all.flatMap((line) => line.parliament ?? [])).size <= 1
-  return areOfOne || parliament === null ? role : `${role} of parliament ${parliament.slice(0, 8)}…`
+  const whose = areOfOne || parliament === null ? '' : ` of parliament ${parliament.slice(0, 8)}…`
+  return `${role}${whose}${law === null || law.state === 'good' ? '' : `, law ${law.state}`}`
 }
 
 /** Empty for a priest that has a seat and keeps it. */
-export function standingText(line: StatusLine, all: readonly StatusLine[]): string {
+function standingText(line: StatusLine, all: readonly StatusLine[]): string {
   const standing = standingOf(line, all)
   return standing === null || standing === 'seat' ? '' : standing
 }
@@ -126,7 +140,7 @@ export function changeText(lines: readonly StatusLine[]): string | null {
 }
 
 /** The feature level of its parliament. Priests of the first release name none. */
-export const levelOf = ({ level }: StatusLine): number => level ?? FIRST_LEVEL
+const levelOf = ({ level }: StatusLine): number => level ?? FIRST_LEVEL
 
 /** Says which priests run an older release than others, and what follows from it; null where none does. */
 export function releaseText(lines: readonly StatusLine[]): string | null {
@@ -143,10 +157,10 @@ export function releaseText(lines: readonly StatusLine[]): string | null {
 }
 
 /** The last decree of its newest snapshot. */
-export const snapshotOf = ({ snapshot }: StatusLine): string => (snapshot ? `${snapshot.decree}` : '-')
+const snapshotOf = ({ snapshot }: StatusLine): string => (snapshot ? `${snapshot.decree}` : '-')
 
 /** How full its key-value store is. */
-export const storeOf = ({ store }: StatusLine): string => (store ? `${store.usedPercent}%` : '-')
+const storeOf = ({ store }: StatusLine): string => (store ? `${store.usedPercent}%` : '-')
 
 /** The store as the priest knows it that has got furthest. */
 const latestStoreOf = (lines: readonly StatusLine[]) =>
@@ -183,15 +197,14 @@ export function disputeText(lines: readonly StatusLine[]): string | null {
   return `No majority has the same state as ${names.join(', ')}, so no more decrees are cut from the ledger there.`
 }
 
-function cellsOf(line: StatusLine, all: readonly StatusLine[]): string[] {
+function cellsOf(line: StatusLine, role: string): string[] {
   const name = line.name ?? '?'
-  if (line.pid === null) return [name, line.url, line.absent ? 'absent' : 'unreachable', standingText(line, all)]
-  const law = line.law === null || line.law.state === 'good' ? '' : `, law ${line.law.state}`
+  if (line.pid === null) return [name, line.url, line.absent ? 'absent' : 'unreachable', role]
   return [
     name,
     line.url,
     line.present ? 'present' : 'absent',
-    `${roleText(line, all)}${law}`,
+    role,
     line.president ?? '-',
     line.ballot === null ? '-' : `${line.ballot[0]}:${line.ballot[1]}`,
     `${line.passed}`,

@@ -285,9 +285,11 @@ describe('help', () => {
     }
   })
 
-  test('parliament --help lists all commands, without colours where there is no terminal', async () => {
+  test('parliament --help lists each command once, the everyday ones first, without colours where there is no terminal', async () => {
     const { stdout } = await terminal.run(['--help'])
-    for (const name of names) expect(stdout).toContain(`  parliament ${name}`)
+    const listed = [...stdout.matchAll(/^ {2}([a-z]+) {2}/gm)].map(([, name]) => name)
+    expect(listed.toSorted()).toEqual(names.toSorted())
+    expect(listed.slice(0, 10)).toEqual(expect.arrayContaining(['up', 'get', 'put', 'status']))
     expect(stdout.split('Examples:\n')[1]).toContain('  parliament up')
     expect(stdout).not.toContain('\u001b')
   })
