@@ -243,12 +243,16 @@ withPrometheus('the alert rules', () => {
   })
 })
 
-test('each alert has a cause here and a row in the manual, and a disk is nearly full for it as for `health`', () => {
+test('each alert has a cause here and its steps in the runbook, and a disk is nearly full for it as for `health`', () => {
   const rules = readFileSync(RULES, 'utf8')
   const namesIn = (text: string, pattern: RegExp) => new Set([...text.matchAll(pattern)].map(([, name]) => name))
   const alerts = namesIn(rules, /- alert: (\w+)/g)
   expect(new Set(CAUSES.flatMap(({ fires }) => fires))).toEqual(alerts)
   const page = readFileSync(join(MONITORING, '../../docs/MONITORING.md'), 'utf8')
   expect(namesIn(page, /^\| `(Paxon\w+)`/gm)).toEqual(alerts)
+  const linksIn = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, name, link]) => [name, link])
+  const links = linksIn(rules, /- alert: (\w+).*?runbook: docs\/(\S+)/gs)
+  expect(links).toHaveLength(alerts.size)
+  expect(linksIn(page, /^\| `(Paxon\w+)`.*\((RUNBOOK\.md#[\w-]+)\) \|$/gm)).toEqual(links)
   expect(rules).toContain(`paxon_disk_free_bytes < ${DISK_WARN_BYTES} + paxon_snapshot_bytes`)
 })

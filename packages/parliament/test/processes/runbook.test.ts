@@ -1,0 +1,176 @@
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { eventually } from '../../../../testing/eventually.js'
+import { freePorts } from '../../../../testing/processes/machine.js'
+import { type Running, type StartOptions, Terminal } from './terminal.js'
+
+/** Causes the troubles of docs/RUNBOOK.md in three `serve` processes, and types each command of the page into a shell. */
+
+const page = readFileSync(join(__dirname, '../../../../docs/RUNBOOK.md'), 'utf8')
+const sections = new Map(
+  page.split(/^## /m).map((section) => {
+    const steps = [...section.matchAll(/```\w+\n(.*?)```/gs)]
+      .flatMap(([, block = '']) => block.split(/^ *\$ /m).filter((step) => step !== ''))
+      .map((step) => ({ line: step.slice(0, step.indexOf('\n')), shown: step.slice(step.indexOf('\n')) }))
+    return [section.slice(0, section.indexOf('\n')), steps]
+  }),
+)
+const SETUP = 'Before you start'
+
+const terminal = new Terminal()
+const [ALPHA, BETA, GAMMA] = [0, 1, 2]
+const priests: Running[] = []
+let hosts: string[] = []
+
+const parliament = (...words: string[]) => terminal.json([...words, '--charter', 'charter'])
+const untilHealthy = () => eventually('health', () => parliament('health').catch(() => null))
+
+/** The shell is on gamma's machine, so the others keep their data elsewhere. */
+function start(priest: number, options?: StartOptions): Running {
+  const dir = priest === GAMMA ? [] : ['--dir', `machine-${priest}`]
+  priests[priest] = terminal.start(['serve', '--charter', 'charter', '--host', `${hosts[priest]}`, ...dir], options)
+  return priests[priest]
+}
+
+async function bringBack(...some: number[]): Promise<void> {
+  await Promise.all(some.map((priest) => start(priest).line('"listening"')))
+  await untilHealthy()
+}
+
+async function kill(...some: number[]): Promise<void> {
+  await parliament('preside', 'alpha')
+  for (const priest of some) priests[priest]?.child.kill('SIGKILL')
+  await Promise.all(some.map((priest) => priests[priest]?.ended))
+}
+
+/** A limit on the size of files fails a write as a full disk does, and needs no root. */
+async function failGammasDisk(): Promise<void> {
+  await kill(GAMMA)
+  expect(await start(GAMMA, { shell: 'ulimit -f 1; exec "$0" "$@"' }).ended).toMatchObject({ code: 74 })
+  expect(existsSync(terminal.path('data/gamma/STOPPED.json'))).toBe(true)
+}
+
+const withOurHosts = (text: string) =>
+  text.replace(/([abc])\.example\.org:4701/g, (_, letter) => `${hosts['abc'.indexOf(letter)]}`)
+
+/** The president and numbers of several digits differ from run to run, and `…` stands for any text. */
+function patternOf(shown: string): RegExp {
+  const pattern = withOurHosts(shown.trim())
+    .replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
+    .replace(/\d{2,}/g, '\\d+')
+    .replace(', alpha presides', ', \\w+ presides')
+    .replace(/ ?… ?/g, '.+')
+    .replace(/\s+/g, '\\s+')
+  return new RegExp(`^${pattern}\\s*$`, 's')
+}
+
+/** Runs the section's next command, and compares its output with the page. */
+type Next = (options?: { readonly code?: number; readonly token?: string }) => Promise<string>
+
+const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
+  async 'No majority'(next) {
+    await kill(BETA, GAMMA)
+    await next({ code: 1 })
+    await bringBack(BETA, GAMMA)
+    await next()
+  },
+  async 'A priest is down'(next) {
+    await kill(GAMMA)
+    await next({ code: 7 })
+    await bringBack(GAMMA)
+  },
+  async 'A priest that stopped by itself'(next) {
+    await failGammasDisk()
+    expect(await start(GAMMA).ended).toMatchObject({ code: 74 })
+    await next()
+    await next()
+    await bringBack(GAMMA)
+  },
+  'A priest is not ready': (next) => next(),
+  async 'A lost disk'(next) {
+    await kill(GAMMA)
+    await next({ code: 7 })
+    await next()
+    await start(GAMMA).line('has its vote back')
+    await untilHealthy()
+    await next()
+  },
+  async 'A full disk'(next) {
+    await failGammasDisk()
+    await next()
+    expect(await next()).toContain('ledger')
+    await next()
+    await bringBack(GAMMA)
+  },
+  async 'A full store'(next) {
+    const put = (key: string) => terminal.run(['put', key, '-', '--charter', 'charter'], { input: 'x'.repeat(1e6) })
+    await parliament('decree', 'limit', '1MiB')
+    expect([await put('cache/a'), await put('cache/b')]).toMatchObject([{ code: 0 }, { code: 1 }])
+    await next({ code: 7 })
+    await next()
+    await next()
+    expect(await put('cache/b')).toMatchObject({ code: 0 })
+    await next()
+    await next()
+    expect(await put('cache/c')).toMatchObject({ code: 0 })
+  },
+  async 'A stuck lock'(next) {
+    const lock = ['lock', 'jobs/nightly', '--charter', 'charter']
+    const job = ['sh', '-c', 'echo working; exec sleep 100']
+    const holder = terminal.start([...lock, '--ttl', '1h', '--value', 'worker-3', '--', ...job])
+    await holder.line('working')
+    holder.child.kill('SIGKILL')
+    const [, token = ''] = /token (\d+)/.exec(await next()) ?? []
+    await next({ token })
+    expect(await terminal.start([...lock, '--', 'true']).ended).toMatchObject({ code: 0 })
+  },
+  async 'A slow or hung disk'(next) {
+    await parliament('preside', 'gamma')
+    await next()
+  },
+  'Too much load': (next) => next(),
+  async 'A change of the roll waits'(next) {
+    const adding = terminal.start(['roll', 'add', 'delta', '--charter', 'charter'], { shell: 'exec "$0" "$@" 2>&1' })
+    await adding.line('has not come')
+    await next()
+    await next()
+    expect(await parliament('health')).toMatchObject([{ rollChange: null, seats: 3 }])
+  },
+  'A certificate expires': (next) => next(),
+}
+
+beforeAll(async () => {
+  hosts = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
+  await terminal.json(['init', ...hosts])
+  await Promise.all([ALPHA, BETA, GAMMA].map((priest) => start(priest).line('"listening"')))
+  await parliament('found')
+  await parliament('put', 'colour', 'green')
+})
+afterAll(() => terminal.clear())
+
+test('each section that has commands is followed here', () => {
+  const titles = [...sections].flatMap(([title, steps]) => (steps.length > 0 ? title : []))
+  expect(titles).toEqual([SETUP, ...Object.keys(TROUBLES)])
+})
+
+test('status fits 80 columns in a pipe too, and --wide has the other columns', async () => {
+  const status = async (...flags: string[]) => (await terminal.run(['status', '--charter', 'charter', ...flags])).stdout
+  expect(await status()).toMatch(/^(?:.{40,79}\n){4}$/)
+  expect(await status('--wide')).toMatch(/^ +url .* level .* pid\n/)
+})
+
+test.each(Object.entries(TROUBLES))('%s', async (title, follow) => {
+  const steps = [...(sections.get(title) ?? [])]
+  const setup = sections.get(SETUP)?.map(({ line }) => line) ?? []
+  await follow(async ({ code = 0, token } = {}) => {
+    const { line = 'exit 99', shown = '' } = steps.shift() ?? {}
+    const typed = withOurHosts(line).replace(/--token \d+/, `--token ${token}`)
+    const shell = ['program=$1; parliament() { "$0" "$program" "$@"; }', ...setup, typed].join('\n')
+    const ended = await terminal.run([], { shell })
+    expect({ line, ...ended }).toMatchObject({ line, code, stdout: expect.stringMatching(patternOf(shown)) })
+    return ended.stdout
+  })
+  expect(steps).toEqual([])
+  await untilHealthy()
+  expect(await parliament('get', 'colour')).toMatchObject([{ value: 'green' }])
+})
