@@ -243,6 +243,5 @@ await runBenchmark(async (folder, started) => {
     rows.splice(1, 0, await repeat('leader of etcd frozen', rounds, () => freezeLeader(etcd)))
   }
   const head = ['fault', 'times', 'writes wait', 'the slowest client', 'its watches wait']
-  const goals = ['goal', '', 'under 1 s', '2 s', 'under 3 s', ttlMs >= 3_000 ? '0' : '']
-  console.log(`\n${markdown([...head, `locks of ${ttlMs / 1000} s lost`], [...rows, goals])}`)
+  console.log(`\n${markdown([...head, `locks of ${ttlMs / 1000} s lost`], rows)}`)
 })

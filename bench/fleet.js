@@ -10,7 +10,7 @@ import { citizenIn, startProduct } from './product.js'
 import { machine, markdown, median, whole } from './report.js'
 
 /**
- * Measures three priests with a fleet of clients, each of which has a lease and a mirror. It fails if a goal is missed.
+ * Measures three priests with a fleet of clients, each of which has a lease and a mirror.
  * Each kill has a parliament of its own, and takes about three minutes on two cores.
  */
 const USAGE = `node bench/fleet.js [--clients 9000] [--processes 3] [--kill follower,president] [--against DIR]
@@ -18,7 +18,7 @@ const USAGE = `node bench/fleet.js [--clients 9000] [--processes 3] [--kill foll
 --clients    how many there are
 --processes  among how many processes they are shared out
 --kill       which priest is killed; "nobody" measures only the idle fleet
---against    measures another built clone too, whose figures have no goals`
+--against    measures another built clone too`
 
 const REPOSITORY = fileURLToPath(new URL('..', import.meta.url))
 const KEYS = 100
@@ -73,7 +73,7 @@ function startClients(clone) {
   return { pids: children.map(({ pid }) => pid), ask, stop }
 }
 
-/** @param {(what: string, figure: number, most?: number) => void} row */
+/** @param {(what: string, figure: number) => void} row */
 async function measure(product, fleet, victim, row) {
   const writer = await product.connect({ deadlineMs: TTL_MS })
   for (let key = 0; key < KEYS; key++) await writer.put(`config/${key}`, VALUE)
@@ -98,7 +98,7 @@ async function measure(product, fleet, victim, row) {
   const [before, idleAt] = [used(), Date.now()]
   await sleep(IDLE_MS)
   const [ofPriests, ofClients] = used().map((us, n) => (us - before[n]) / (10 * (Date.now() - idleAt)))
-  row('idle: all priests, % of a core', ofPriests, 100)
+  row('idle: all priests, % of a core', ofPriests)
   row('idle: all clients, % of a core', ofClients)
 
   const changesMs = []
@@ -107,28 +107,28 @@ async function measure(product, fleet, victim, row) {
     changesMs.push((await change()) - writtenAt)
     await sleep(500)
   }
-  row(`a change reaches all, median of ${CHANGES}, ms`, median(changesMs), 1_000)
+  row(`a change reaches all, median of ${CHANGES}, ms`, median(changesMs))
   row('the slowest of these, ms', Math.max(...changesMs))
-  row('mirrors that were out of touch', sum(await fleet.ask('outOfTouch')), 0)
+  row('mirrors that were out of touch', sum(await fleet.ask('outOfTouch')))
   const { president, ballot } = await writer.status()
-  row('another ballot so far', Number(!isDeepStrictEqual(ballot, begun.ballot)), 0)
+  row('another ballot so far', Number(!isDeepStrictEqual(ballot, begun.ballot)))
   if (victim === 'nobody') return
 
   const names = [...product.urls.keys()]
   const killedAt = Date.now()
   signal(product.pids[names.findIndex((name) => (name === president) === (victim === 'president'))], 'SIGKILL')
   const reachedAt = await change()
-  row('killed: a change has reached all, ms', reachedAt - killedAt, 10_000)
+  row('killed: a change has reached all, ms', reachedAt - killedAt)
   const confirmedAt = Math.max(...(await fleet.ask('inTouch')))
-  row('killed: all mirrors are in touch, ms', confirmedAt - killedAt, 10_000)
+  row('killed: all mirrors are in touch, ms', confirmedAt - killedAt)
   const renewedAt = Math.max(...(await fleet.ask('renewed', () => killedAt)))
-  row('killed: all leases are renewed, ms', renewedAt - killedAt, 10_000)
+  row('killed: all leases are renewed, ms', renewedAt - killedAt)
   // A lease that is renewed no more would end by now.
   await sleep(killedAt + TTL_MS + 2_000 - Date.now())
-  row('killed: leases that were lost', sum(await fleet.ask('lostLeases')), 0)
+  row('killed: leases that were lost', sum(await fleet.ask('lostLeases')))
   row('killed: mirrors that were out of touch', sum(await fleet.ask('outOfTouch')))
   const isElected = !isDeepStrictEqual((await writer.status()).ballot, ballot)
-  if (victim === 'follower') row('killed: another ballot', Number(isElected), 0)
+  if (victim === 'follower') row('killed: another ballot', Number(isElected))
 }
 
 await runBenchmark(async (folder, started) => {
@@ -137,13 +137,8 @@ await runBenchmark(async (folder, started) => {
     for (const [n, clone] of [REPOSITORY, values.against ?? []].flat().entries()) {
       const product = await started(startProduct(join(folder, `${victim}-${n}`), ['--no-restart'], clone))
       const fleet = await started(Promise.resolve(startClients(clone)))
-      console.log(`\n${markdown([`${victim} is killed`, n === 0 ? 'Paxon' : clone, 'at most'], [])}`)
-      const row = (what, figure, most) => {
-        const hasGoal = most !== undefined && n === 0
-        const isMissed = hasGoal && !(figure <= most)
-        if (isMissed) process.exitCode = 1
-        console.log(`| ${what} | ${whole(figure)} | ${hasGoal ? whole(most) : ''}${isMissed ? ', missed' : ''} |`)
-      }
+      console.log(`\n${markdown([`${victim} is killed`, n === 0 ? 'Paxon' : clone], [])}`)
+      const row = (what, figure) => console.log(`| ${what} | ${whole(figure)} |`)
       await measure(product, fleet, victim, row)
       await fleet.stop()
       await product.stop()

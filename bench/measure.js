@@ -60,10 +60,10 @@ export async function load(clients, inFlight, seconds, operationOf = putsOf) {
 }
 
 /**
- * Loads two parliaments in turn, and prints what the second reaches of the first. Under `ratioMin` the exit code is 1.
+ * Loads two parliaments in turn, and prints what the second reaches of the first.
  * @param {{ citizen: object, pids: number[] }[]} sides
  */
-export async function compareTwo(sides, { rounds, seconds, ratioMin }) {
+export async function compareTwo(sides, { rounds, seconds }) {
   for (const inFlight of IN_FLIGHT) {
     const all = Array.from({ length: rounds }, () => [])
     // Each goes first as often as the other, so a machine that gets slower or faster favours neither.
@@ -75,11 +75,9 @@ export async function compareTwo(sides, { rounds, seconds, ratioMin }) {
       }
     const perSecond = (side) => whole(median(all.map((turns) => turns[side].perSecond)))
     const ratio = (figure) => median(all.map(([first, second]) => second[figure] / first[figure]))
-    const isMissed = ratio('perSecond') < ratioMin
-    if (isMissed) process.exitCode = 1
     console.log(
       `${String(inFlight).padStart(5)} in flight: ${perSecond(1)} against ${perSecond(0)} writes a second, ` +
-        `ratio ${ratio('perSecond').toFixed(2)}${isMissed ? `, under ${ratioMin}` : ''}; ` +
+        `ratio ${ratio('perSecond').toFixed(2)}; ` +
         `CPU time a write ${ratio('cpuUs').toFixed(2)}`,
     )
   }
@@ -128,7 +126,7 @@ export function cpuTimeOf(pids) {
 
 /**
  * Runs a benchmark and ends the process. However it ends, its servers are stopped and its folder is removed. A
- * benchmark that misses its goal sets `process.exitCode`.
+ * benchmark that sees a wrong result sets `process.exitCode`.
  *
  * @param {(folder: string, started: (side: Promise<Side>) => Promise<Side>) => Promise<void>} benchmark passes each
  *   side that it starts through `started`

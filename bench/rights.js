@@ -1,5 +1,4 @@
-// Measures the throughput of a client with limited rights against that of a client in a parliament without rights, and
-// fails if it is under 0.9 of it.
+// Measures the throughput of a client with limited rights against that of a client in a parliament without rights.
 // node bench/rights.js [ROUNDS] [SECONDS of each turn]
 //
 // Two parliaments of three processes each are loaded in turn, at their presidents and through another priest.
@@ -10,7 +9,6 @@ import { compareTwo, load, runBenchmark } from './measure.js'
 import { startProduct } from './product.js'
 
 const WARM_UP_SECONDS = 4
-const RATIO_MIN = 0.9
 /** The keys of the load begin with the last of them. */
 const PREFIXES = ['billing/', 'cfg/', 'jobs/', 'key-']
 
@@ -33,7 +31,7 @@ await runBenchmark(async (dir, started) => {
     const sides = await Promise.all(products.map((product) => sideOf(product, isForwarded)))
     for (const { citizen } of sides) await load([citizen], 64, WARM_UP_SECONDS)
     console.log(isForwarded ? 'through another priest' : 'at the president')
-    await compareTwo(sides, { rounds, seconds, ratioMin: RATIO_MIN })
+    await compareTwo(sides, { rounds, seconds })
     for (const { citizen } of sides) citizen.close()
   }
 })

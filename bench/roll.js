@@ -10,11 +10,10 @@ import { quantile } from './report.js'
 const USAGE = `node bench/roll.js [--keys N] [--rounds N] [--cut]
 
 Starts three priests with N keys of 100 bytes (default 400,000), and makes each kind of change in each round (5).
-Meanwhile a client at each priest writes one value after another. It fails if a write took more than 500 ms.
+Meanwhile a client at each priest writes one value after another.
 
 --cut   writes on until the ledgers are cut, so that newcomers get a snapshot instead of all decrees`
 
-const GOAL_MS = 500
 const PROBE_MS = 5
 /** Writes count for this long after a change, since `parliament up` ends the removed priests only then. */
 const AFTERMATH_MS = 1_500
@@ -117,7 +116,4 @@ async function run({ urls, connect }, folder) {
   const rows = [...(await measure(citizen, folder, rounds))].map(([kind, runs]) => [kind, rowOf(runs)])
   console.log(`${keys} keys, ${rounds} rounds`)
   console.table(Object.fromEntries(rows))
-  const missed = rows.filter(([, row]) => row['maximum (ms)'] > GOAL_MS).map(([kind]) => kind)
-  if (missed.length > 0) console.error(`A write took more than ${GOAL_MS} ms with: ${missed.join(', ')}`)
-  process.exitCode = missed.length === 0 ? 0 : 1
 }

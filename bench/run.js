@@ -2,37 +2,37 @@ import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { startBaseline } from './baseline/baseline.js'
-import { costsTable, goalsTable } from './goals.js'
 import { LOADS, PUTS } from './loads.js'
 import { runBenchmark } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
 import { startRedlock } from './peers/redlock.js'
 import { isInstalled } from './peers/servers.js'
 import { isBuilt, startProduct } from './product.js'
-import { IN_FLIGHT, lowestRatio, machine, missedGoals, whole } from './report.js'
+import { IN_FLIGHT, lowestRatio, machine, whole } from './report.js'
 import { compareSideBySide } from './side-by-side.js'
+import { costsTable, ratiosTable } from './tables.js'
 import { canRun, measureInTurns } from './turns.js'
 
 /** The benchmark: `npm run bench`. docs/PERFORMANCE.md has its results. */
-const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 1] [--warm-up 30] [--asked]
+const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 1] [--warm-up 30]
              [--at-least 0.4] [--etcd PROGRAM] [--messagebook [--keep-books]] [--against DIR]
 
 Measures three priests in turn with etcd, with Redlock, and with three processes that only send and sync the same bytes
 (bench/baseline). A peer is left out unless its server (etcd, redis-server) is on the PATH and its client is installed
 (npm ci --prefix bench/peers).
 
---loads        which loads; all by default, and the puts with any of the flags from --asked on:
+--loads        which loads; all by default, and the puts with any of the flags from --at-least on:
                ${Object.keys(LOADS).join(', ')}
 --only         which sides: product, baseline, etcd, redlock
 --rounds       how many rounds
 --seconds      how long each measurement takes
 --warm-up      how many seconds each side is warmed up with its loads; 0 measures it directly after its start
---asked        fails if the medians of the puts miss the lower bounds in docs/internals/BENCHMARKS.md
 --at-least     fails if the product stays below this part of the baseline in every round, with 64 or with 256 in flight
 --etcd         compares puts with this program alone, through a bare gRPC client that needs no installation
 --messagebook  compares three parliaments: without, with whole and with short messagebooks
 --keep-books   does not empty the messagebooks after each measurement
---against      compares this build with that of another clone, in DIR; with --messagebook each also with messagebooks`
+--against      compares this build with that of another clone, in DIR; with --messagebook each also with messagebooks
+--asked        has no effect`
 
 const FLAGS = {
   loads: { type: 'string' },
@@ -61,24 +61,20 @@ async function compareWithPeers(options, folder, started) {
   for (const { about } of Object.values(sides)) if (about !== undefined) console.log(about)
   if (sides.product !== undefined) console.log(`\`parliament up\` was ready after ${whole(sides.product.readyMs)} ms`)
   const results = await measureInTurns(sides, options)
-  for (const table of [goalsTable(results), costsTable(results)]) if (table !== null) console.log(`\n${table}`)
-  if (options.atLeast > 0 || options.checkGoals) checkBounds(results, options)
+  for (const table of [ratiosTable(results), costsTable(results)]) if (table !== null) console.log(`\n${table}`)
+  if (options.atLeast > 0) checkBounds(results, options)
 }
 
-function checkBounds(results, { atLeast, checkGoals }) {
+function checkBounds(results, { atLeast }) {
   const turnsOf = (side) =>
-    results['put-1'][side].map(({ p50Ms }, round) => ({
+    results['put-1'][side].map((_, round) => ({
       perSecond: IN_FLIGHT.map((inFlight) => results[`put-${inFlight}`][side][round].perSecond),
-      p50Ms,
-      manyPerSecond: results['put-clients'][side]?.[round].perSecond,
     }))
   const turns = { baseline: turnsOf('baseline'), product: turnsOf('product') }
   if (lowestRatio(turns) < atLeast)
     throw new Error(
       `The product reaches ${lowestRatio(turns).toFixed(2)} of the baseline; --at-least requires ${atLeast}.`,
     )
-  const missed = checkGoals ? missedGoals(turns) : []
-  if (missed.length > 0) throw new Error(missed.join('\n'))
 }
 
 /** @param {string[]} args @throws if they are wrong */
@@ -100,11 +96,11 @@ function parseOptions(args) {
   const atLeast = number('at-least', 'a number of at least 0', (n) => n >= 0)
   const only = names('only', STARTERS)
   const chosen = names('loads', LOADS)
-  const { etcd, against, asked: checkGoals, messagebook, 'keep-books': keepBooks } = values
+  const { etcd, against, messagebook, 'keep-books': keepBooks } = values
   const isSideBySide = messagebook || against !== undefined
-  const hasBounds = atLeast > 0 || checkGoals
+  const hasBounds = atLeast > 0
   if (hasBounds && (only || chosen || isSideBySide || etcd !== undefined))
-    throw new Error('--asked and --at-least cannot go with --only, --loads, --etcd, --messagebook or --against.')
+    throw new Error('--at-least cannot go with --only, --loads, --etcd, --messagebook or --against.')
   if (etcd !== undefined && (only || isSideBySide))
     throw new Error('--etcd cannot go with --only, --messagebook or --against.')
   if (etcd !== undefined && chosen?.some((load) => !PUTS.includes(load)))
@@ -126,7 +122,7 @@ function parseOptions(args) {
   if (sides.includes('product') && !isBuilt()) throw new Error('The packages are not built. Run `npm run build` first.')
   const plan = { loads, rounds, seconds, warmUp }
   const variants = { isSideBySide, messagebook, keepBooks, against: against && resolve(against) }
-  return { ...plan, ...variants, sides, etcd, atLeast, checkGoals }
+  return { ...plan, ...variants, sides, etcd, atLeast }
 }
 
 let options

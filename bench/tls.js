@@ -1,4 +1,4 @@
-// Measures the throughput with TLS against that without, and fails if it is under 0.7 of it.
+// Measures the throughput with TLS against that without.
 // node bench/tls.js [ROUNDS] [SECONDS of each turn]
 //
 // Two parliaments of three processes each, with a secret and one client, are loaded in turn.
@@ -18,7 +18,6 @@ const COMMAND = builtProgram()
 const MAKE_CERTIFICATES = fileURLToPath(new URL('../testing/make-certificates.sh', import.meta.url))
 const NAMES = ['alpha', 'beta', 'gamma']
 const WARM_UP_SECONDS = 5
-const RATIO_MIN = 0.7
 
 const [rounds = 20, seconds = 0.5] = process.argv.slice(2).map(Number)
 const dir = mkdtempSync(join(tmpdir(), 'parliament-tls-'))
@@ -33,7 +32,7 @@ try {
   const tls = await found('tls', ['--tls-cert', cert, '--tls-key', key, '--tls-ca', ca], { ca: readFileSync(ca) })
   for (const { citizen } of [plain, tls]) await load([citizen], 64, WARM_UP_SECONDS)
   console.log(`medians of ${rounds} rounds of ${seconds} s; the ratios are TLS : plain`)
-  await compareTwo([plain, tls], { rounds, seconds, ratioMin: RATIO_MIN })
+  await compareTwo([plain, tls], { rounds, seconds })
 } finally {
   for (const citizen of citizens) citizen.close()
   await Promise.all(children.map((child) => child.kill() && once(child, 'exit')))

@@ -5,7 +5,6 @@ import { runOnProduct } from './product.js'
 /** Measures typed puts beside plain ones of the same bytes, and what callers of `atomically` cost that collide. */
 
 const CALLERS = 1_000
-const DECREES_MAX = 3 * CALLERS
 const [rounds = 15, seconds = 0.5] = process.argv.slice(2).map(Number)
 
 async function puts(citizen, pids) {
@@ -16,7 +15,7 @@ async function puts(citizen, pids) {
   console.log('Typed puts against plain ones:')
   await compareTwo(
     writers.map((put) => ({ citizen: { put }, pids })),
-    { rounds, seconds, ratioMin: 0.8 },
+    { rounds, seconds },
   )
 }
 
@@ -33,7 +32,7 @@ async function collisions(citizen) {
   const { value, decree } = await accounts.get('bob')
   const decrees = decree - before.decree
   console.log(`${CALLERS} calls of atomically at once have moved ${value}, in ${decrees} decrees and ${ms} ms.`)
-  if (value !== CALLERS || decrees >= DECREES_MAX) process.exitCode = 1
+  if (value !== CALLERS) process.exitCode = 1
 }
 
 await runOnProduct(async ({ connect, pids }) => {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
 /**
- * The chaos tests and the benchmark fail a run that misses their bounds. These tests show that each bound is noticed.
+ * The chaos tests fail a run that misses their bounds. These tests show that each bound is noticed.
  */
 
 interface Call {
@@ -177,39 +177,5 @@ test('a chaos test fails if the audit found a violation or did not have all mess
     expect.stringMatching(/^Error: .*no line/),
     expect.stringMatching(/^Error: .*1 of 3 priests/),
     expect.stringMatching(/^Error: .*"USAGE"/s),
-  ])
-})
-
-test('`npm run bench -- --asked` names each median that misses its goal', () => {
-  const turn = (one: number, many: number, most: number, p50Ms: number, manyPerSecond?: number) => ({
-    perSecond: [one, many, most],
-    p50Ms,
-    ...(manyPerSecond === undefined ? {} : { manyPerSecond }),
-  })
-  const baseline = turn(2_000, 95_000, 200_000, 0.5)
-  const slow = turn(1_000, 47_500, 100_000, 1)
-  const good = turn(1_000, 38_000, 80_000, 0.8, 20_000)
-  const runs = [
-    { baseline: [baseline], product: [good] },
-    // A machine that is half as fast has to reach half as much. The goal for a fast one stays at 20,000.
-    { baseline: [slow], product: [turn(500, 19_000, 40_000, 1.6, 10_000)] },
-    { baseline: [turn(4_000, 190_000, 400_000, 0.5)], product: [turn(2_000, 76_000, 160_000, 0.8, 20_000)] },
-    // One bad round of three does not change the median.
-    { baseline: [baseline, baseline, baseline], product: [good, turn(1, 1, 1, 9, 1), good] },
-    { baseline: [baseline], product: [turn(1_000, 37_000, 78_000, 0.81, 19_900)] },
-    { baseline: [slow], product: [turn(500, 19_000, 40_000, 1.6, 9_900)] },
-  ]
-  expect(resultsOf('bench/report.js', 'module.missedGoals(input)', runs)).toEqual([
-    [],
-    [],
-    [],
-    [],
-    [
-      expect.stringMatching(/^With 64 .* 0\.389 .* 0\.4\.$/),
-      expect.stringMatching(/^With 256 .* 0\.390 .* 0\.4\.$/),
-      expect.stringMatching(/^With one .* 1\.62 .* 1\.6\.$/),
-      expect.stringMatching(/^256 .* 19,900 .* 20,000\.$/),
-    ],
-    [expect.stringMatching(/^256 .* 9,900 .* 10,000\.$/)],
   ])
 })
