@@ -75,11 +75,15 @@ test('the package names the repository of the run, and npm publish --dry-run tak
   const packed = JSON.parse((await sandbox.run(job, 'tar', '-xOzf', tarball, 'package/package.json')).stdout)
   expect(packed.repository).toEqual({ type: 'git', url: 'git+https://example.org/Owner/name.git' })
 
-  for (const token of ['', 'made-up']) {
+  // The release runs with the latest Node 24. An older npm here can only try the step without a token.
+  const canStage = spawnSync('npm', ['stage', '--help']).status === 0
+  if (!canStage) console.warn('The first release is not tried, because this npm cannot stage a package.')
+  for (const token of canStage ? ['', 'made-up'] : ['']) {
     const { code, stdout, stderr } = await runStep(job, 'Publish', [`NPM_TOKEN=${token}`], ' --dry-run')
-    expect([code, stdout]).toEqual([0, `+ paxon@${manifest.version}\n`])
+    expect([code, stdout]).toEqual([0, `+ paxon@${manifest.version}${token === '' ? '' : ' (staged)'}\n`])
     expect(stderr).not.toContain('auto-corrected')
     expect(stderr.includes('requires you to be logged in')).toBe(token === '')
   }
   expect(methods).not.toContain('PUT')
+  expect(methods).not.toContain('POST')
 })

@@ -92,21 +92,25 @@ jobs:
     permissions:
       id-token: write
     steps:
-      # Trusted publishing needs npm 11.5.1 or later, which this Node has.
+      # Staging needs npm 11.15 or later, which the latest Node 24 has.
       - uses: actions/setup-node@v7
         with:
           node-version: "24"
+          check-latest: true
           package-manager-cache: false
       - uses: actions/download-artifact@v8
         with:
           name: package
-      # npm lets only a package that exists name a trusted publisher, so the first version needs a token.
+      # npm lets only a package that exists name a trusted publisher, so the first version needs a token. That
+      # version is only staged, and the owner approves it with the second factor.
       - name: Publish
         env:
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
         run: |
+          command=(publish)
           if [ -n "$NPM_TOKEN" ]; then
             address=$(npm config get registry)
             echo "${address#*:}:_authToken=\${NPM_TOKEN}" > .npmrc
+            command=(stage publish)
           fi
-          npm publish ./paxon-*.tgz --provenance --access public
+          npm "${command[@]}" ./paxon-*.tgz --provenance --access public
