@@ -1,6 +1,11 @@
 #!/usr/bin/env node
 // The command line of the package `paxon`, in a clone too.
 
+if (process.getBuiltinModule === undefined) {
+  console.error(`parliament: Node ${process.version} is too old. Install Node 20 (from 20.19), 22 (from 22.12) or 24`)
+  process.exit(2)
+}
+
 // To import `node:fs` would also load what it loads on demand.
 const { existsSync } = process.getBuiltinModule('node:fs')
 const program = new URL('../dist/parliament.js', import.meta.url)

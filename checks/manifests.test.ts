@@ -42,7 +42,9 @@ test.each(names)('package.json of @paxon/%s has what a published package needs',
     : main
   expect(JSON.stringify(exports)).toBe(`{".":${forBrowsers},"./package.json":"./package.json"}`)
   // Exact versions, because the packages are tested together and only with these dependencies.
-  for (const version of Object.values(dependencies)) expect(version).toMatch(/^\d+\.\d+\.\d+$/)
+  // Only ws has a range: it faces the network, so `npm update` must be able to bring its fixes.
+  for (const [other, version] of Object.entries(dependencies))
+    expect(version).toMatch(other === 'ws' ? /^\^\d+\.\d+\.\d+$/ : /^\d+\.\d+\.\d+$/)
   for (const [other, version] of Object.entries(dependencies))
     if (other.startsWith('@paxon/')) expect(version).toBe(repository.version)
 })

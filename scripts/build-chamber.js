@@ -1,44 +1,17 @@
-import { copyFileSync, readFileSync } from 'node:fs'
+import { copyFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 
 /**
  * Bundles the chamber page into static files, which any web server or a double click can open. `live.html` shows a
  * living parliament, whose god serves it. By default they go to
- * `packages/chamber/dist/site`; `node scripts/build-chamber.js FOLDER` puts them elsewhere. The packages must be built.
+ * `packages/chamber/dist/site`; `node scripts/build-chamber.js FOLDER` puts them elsewhere, and prints their size.
+ * The packages must be built.
  */
 const PACKAGE = fileURLToPath(new URL('../packages/chamber', import.meta.url))
 const [, , folder = join(PACKAGE, 'dist/site')] = process.argv
-
-/**
- * Each schema of zod refers to the code that would turn it into JSON Schema, so a bundler keeps 17 kB that no page
- * calls. If another version of zod writes these lines differently, nothing is removed, and the bundle only grows.
- */
-const withoutJsonSchema = {
-  name: 'zod without JSON Schema',
-  setup: (bundle) =>
-    bundle.onLoad({ filter: /zod[\\/]v4[\\/]classic[\\/]schemas\.js$/ }, ({ path }) => ({
-      contents: readFileSync(path, 'utf8')
-        .replaceAll(/^ *inst\._zod\.processJSONSchema = .*;$/gm, '')
-        .replaceAll(/create(?:Standard|To)JSONSchemaMethod\(this, [^)]*\)/g, 'undefined'),
-    })),
-}
-
-/** A bundler keeps every method of a class. These modules serve only calls of `Citizen` that no page makes. */
-const withoutUnusedCalls = {
-  name: 'Citizen without the calls that no page makes',
-  setup: (bundle) =>
-    bundle.onLoad(
-      {
-        filter:
-          /citizen.dist.(json.json-keys|keys.(atomically|put-all-and-delete-prefix)|locks.(run-once|web-locks))\.js$/,
-      },
-      () => ({
-        contents: 'export let JsonKeys, atomically, putAll, deletePrefix, runOnce, WebLockManager',
-      }),
-    ),
-}
 
 await build({
   // Both pages have one script, since they share the drawing and much of the protocol.
@@ -54,7 +27,13 @@ await build({
   minify: true,
   logLevel: 'warning',
   outdir: folder,
-  plugins: [withoutJsonSchema, withoutUnusedCalls],
 })
 for (const file of ['index.html', 'live.html', 'icon.svg'])
   copyFileSync(join(PACKAGE, 'page', file), join(folder, file))
+
+// Without a folder this is a part of `npm pack`, whose output scripts read.
+if (process.argv.length > 2) {
+  const files = readdirSync(folder, { withFileTypes: true }).filter((entry) => entry.isFile())
+  const bytes = files.reduce((sum, { name }) => sum + gzipSync(readFileSync(join(folder, name))).length, 0)
+  console.log(`The chamber page has ${Math.round(bytes / 1_000)} kB, compressed.`)
+}

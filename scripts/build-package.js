@@ -42,9 +42,10 @@ const { build, transform } = await import('esbuild')
 
 /**
  * Packages of others that are copied into the bundles for Node, since a start would otherwise be spent on finding and
- * loading their many files. No object of theirs is passed to a program or taken from one.
+ * loading their many files. No object of theirs is passed to a program or taken from one. `ws` faces the network, so
+ * it stays in node_modules, where users can update it.
  */
-const COPIED = ['pino', 'sorted-btree', 'ws', 'zod']
+const COPIED = ['pino', 'sorted-btree', 'zod']
 
 /** Modules that the code starts as processes. It looks for each beside its own file. */
 const PROGRAMS = {
@@ -62,7 +63,7 @@ const NAMED = {
   x509: 'parliament/dist/charter/x509.js',
 }
 
-const LISTS = /packages.(chamber|god|law|ledger|messenger|priest|synod|wire).dist.(index|common)\.js$/
+const LISTS = /packages.(chamber|god|law|ledger|messenger|priest|simulator|synod|wire).dist.(index|common)\.js$/
 
 /**
  * Whoever takes one name from a list of exports gets all modules of that list into its bundles, but through `export *`
@@ -99,40 +100,6 @@ const commonPart = {
     const common = COMMON.map((name) => `export {} from './packages/parliament/dist/${name}.js'\n`).join('')
     bundle.onLoad({ filter: /./, namespace: 'part' }, ({ path }) => ({
       contents: `${common}export * from './${path}'`,
-      resolveDir: ROOT,
-    }))
-  },
-}
-
-/** What the sources take from `node:tls`. The build fails if a name is missing here. */
-const OF_TLS = ['checkServerIdentity', 'connect', 'createSecureContext', 'createServer']
-
-/** Loads modules of Node that most clients never need on their first use. `ws` requires three, without `node:`. */
-const lateModules = {
-  name: 'late modules of Node',
-  setup(bundle) {
-    bundle.onResolve({ filter: /^(node:tls|https|tls|zlib)$/, namespace: 'file' }, ({ path }) => ({
-      path,
-      namespace: 'late',
-    }))
-    bundle.onLoad({ filter: /./, namespace: 'late' }, ({ path }) => ({
-      contents:
-        path === 'node:tls'
-          ? OF_TLS.map((name) => `export const ${name} = (...all) => require('tls').${name}(...all)`).join('\n')
-          : `module.exports = new Proxy({}, { get: (_, name) => require('${path}')[name] })`,
-    }))
-  },
-}
-
-/** Bun has a `ws` of its own, and the real one cannot connect there. */
-const wsOfBun = {
-  name: 'ws of Bun',
-  setup(bundle) {
-    bundle.onResolve({ filter: /^ws$/, namespace: 'file' }, () => ({ path: 'ws', namespace: 'choice' }))
-    bundle.onLoad({ filter: /^ws$/, namespace: 'choice' }, () => ({
-      contents: `const ws = process.versions.bun ? process.getBuiltinModule('ws') : require('./node_modules/ws/index.js')
-        export const { WebSocketServer } = ws
-        export default ws`,
       resolveDir: ROOT,
     }))
   },
@@ -191,7 +158,7 @@ async function bundle(folder, platform, format, modules) {
     write: false,
     metafile: true,
     plugins:
-      platform === 'node' ? [onlyNeededModules, lateModules, wsOfBun, ...(folder === '.' ? [commonPart] : [])] : [],
+      platform === 'node' ? [onlyNeededModules, ...(folder === '.' ? [commonPart] : [])] : [],
     // CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled so too.
     ...(format === 'cjs' && { outExtension: { '.js': '.cjs' }, define: { 'import.meta.url': 'undefined' } }),
   })
@@ -199,17 +166,9 @@ async function bundle(folder, platform, format, modules) {
   const asCommonJs = { ...common, format, sourcefile: 'bundle.mjs', supported: { 'dynamic-import': false } }
   for (const { path, text } of outputFiles) {
     const code = format === 'cjs' ? (await transform(text, asCommonJs)).code : withRequire(withoutNodeImports(text))
-    write(path, withClassNames(folder === '.' ? await withoutSpace(code) : code))
+    write(path, withClassNames(code))
   }
   return Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs))
-}
-
-/** Node reads less. The comments that name the sources stay, and lines stay short enough for an error to quote. */
-async function withoutSpace(text) {
-  const marked = text.replace(/^\/\/ (?=\S+\.js$)/gm, '//! ')
-  const { code } = await transform(marked, { minifyWhitespace: true, legalComments: 'inline', lineLimit: 100 })
-  // esbuild also breaks lines within texts, where a search for a message would miss it. Other escapes stay.
-  return code.replace(/\\./gs, (pair) => (pair === '\\\n' ? '' : pair))
 }
 
 /** To import a module of Node loads also what it would load on demand, such as all of `fetch` with `node:http`. */
@@ -220,7 +179,7 @@ function withoutNodeImports(text) {
   )
 }
 
-/** The copied packages that are CommonJS require the modules of Node, and `ws` its optional native code. */
+/** The copied packages that are CommonJS require the modules of Node. */
 function withRequire(text) {
   if (!text.includes('var __require =')) return text
   return `const require = process.getBuiltinModule("node:module").createRequire(import.meta.url ?? __filename);\n${text}`

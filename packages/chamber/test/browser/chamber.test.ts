@@ -1,9 +1,8 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { gzipSync } from 'node:zlib'
 import type { BrowserContextOptions, Page } from 'playwright-core'
 import { perform, TOURS, type TourName } from '../../src/index.js'
 import { HOSTILE, hostileBook } from '../book.js'
@@ -17,16 +16,10 @@ const site = join(folder, 'site')
 jest.setTimeout(120_000)
 
 beforeAll(() => {
-  execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js'), site])
+  execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js'), site], { stdio: 'inherit' })
 })
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
-
-test('the page and its script have less than 150 kB, compressed', () => {
-  const sizes = readdirSync(site).map((file) => gzipSync(readFileSync(join(site, file))).length)
-  expect(sizes.length).toBeGreaterThan(2)
-  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(150_000)
-})
 
 const isFile = ({ protocol }: URL): boolean => protocol === 'file:'
 

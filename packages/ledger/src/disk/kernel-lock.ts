@@ -16,7 +16,7 @@ interface Addon {
  * Loaded at the first lock, so that programs which lock nothing run where there is no build of it. The file is named
  * here because the package would look for another build on Alpine, and there is none. This one needs nothing that musl
  * lacks, and so all priests of a machine take the same kind of lock.
- * @throws ParliamentError USAGE where there is no build for this system
+ * @throws ParliamentError USAGE where the package is missing, or has no build for this system
  */
 function loadAddon(): Addon {
   const system = `${process.platform}-${process.arch}`
@@ -25,12 +25,12 @@ function loadAddon(): Addon {
     return createRequire(import.meta.url ?? __filename)(`${PACKAGE}/prebuilds/${system}/${PACKAGE}.node`) as Addon
   } catch (cause) {
     const why = cause instanceof Error ? (cause.message.split('\n', 1)[0] ?? '') : String(cause)
-    throw new ParliamentError(
-      'USAGE',
-      `files cannot be locked on this system, ${system} (${why}): run priests and god on Linux or macOS, on x64 or arm64`,
-      'none',
-      { cause },
-    )
+    // The package has a build for each of these systems, so there the package itself is missing.
+    const isMissing = errorCode(cause) === 'MODULE_NOT_FOUND' && /^(linux|darwin)-(x64|arm64)$/.test(system)
+    const message = isMissing
+      ? `the package ${PACKAGE}, which locks files, was not found. A bundle cannot contain it: leave paxon out of the bundle, or run "npm install ${PACKAGE}" or "pnpm add ${PACKAGE}" where the program runs`
+      : `files cannot be locked on this system, ${system} (${why}): run priests and god on Linux or macOS, on x64 or arm64`
+    throw new ParliamentError('USAGE', message, 'none', { cause })
   }
 }
 

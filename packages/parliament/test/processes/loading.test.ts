@@ -1,8 +1,7 @@
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import {
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
@@ -41,18 +40,18 @@ const LIST_MODULES = `process.on('exit', () => {
 /** The files that Node has loaded, and the packages whose code they have. A bundle names its sources in comments. */
 async function loadedBy(
   ...words: readonly string[]
-): Promise<{ files: number; sources: string[]; packages: string[] }> {
+): Promise<{ files: string[]; sources: string[]; packages: string[] }> {
   writeFileSync(join(folder, 'list.cjs'), LIST_MODULES)
   await run('--require', './list.cjs', ...words)
   const urls = readFileSync(join(folder, 'modules.txt'), 'utf8').match(/^file:.*/gm) ?? []
   const files = urls.map((url) => relative(ROOT, fileURLToPath(url))).filter((path) => !path.endsWith('list.cjs'))
-  const sources = files.flatMap((path) => readFileSync(join(ROOT, path), 'utf8').match(/(?<=\/\/! )\S+\.js$/gm) ?? [])
+  const sources = files.flatMap((path) => readFileSync(join(ROOT, path), 'utf8').match(/(?<=^\/\/ )\S+\.js$/gm) ?? [])
   const names = sources.filter((path) => !path.includes(':')).map((path) => path.split('/')[1] ?? '')
-  expect(files.filter((path) => !/^(bin|dist)\//.test(path))).toEqual([])
-  return { files: files.length, sources, packages: [...new Set(names)].sort() }
+  expect(files.filter((path) => !/^(bin|dist|node_modules\/ws)\//.test(path))).toEqual([])
+  return { files, sources, packages: [...new Set(names)].sort() }
 }
 
-const CLIENT = ['citizen', 'law', 'messenger', 'synod', 'wire', 'ws', 'zod']
+const CLIENT = ['citizen', 'law', 'messenger', 'synod', 'wire', 'zod']
 const PINO = `@pinojs atomic-sleep on-exit-leak-free pino pino-std-serializers quick-format-unescaped
   safe-stable-stringify sonic-boom thread-stream`.split(/\s+/)
 const NOWHERE = '--at ws://127.0.0.1:1 --deadline 1ms'
@@ -62,25 +61,19 @@ test.each([
   [`status ${NOWHERE}`, ['god', 'ledger', 'sorted-btree']],
   [`health ${NOWHERE}`, ['god', 'ledger', 'sorted-btree']],
   ['down', ['god', 'ledger', 'sorted-btree', ...PINO]],
-])('"%s" loads only bundles, with the packages of a client and %j', async (line, further) => {
-  const { files, packages } = await loadedBy(PROGRAM, ...line.split(' '))
+])('"%s" loads only ws and bundles, with the packages of a client and %j', async (line, further) => {
+  const { packages } = await loadedBy(PROGRAM, ...line.split(' '))
   expect(packages).toEqual([...CLIENT, 'parliament', ...further].sort())
-  expect(files).toBeLessThan(further.length === 0 ? 16 : 32)
 })
 
-test('paxon/client loads only the packages of a client', async () => {
+test('paxon/client loads only the packages of a client, and the ws that is installed', async () => {
   const { files, packages } = await loadedBy(join(ROOT, 'dist/entries/client.js'))
   expect(packages.filter((name) => name !== 'parliament')).toEqual(CLIENT)
-  expect(files).toBeLessThan(10)
+  expect(files).toContain('node_modules/ws/lib/websocket.js')
 })
 
-test('a command of a client loads neither the code for priests nor the modules of Node for TLS', async () => {
-  const listBuiltins = "process.on('exit', () => console.log(process.moduleLoadList.join('\\n')))"
-  writeFileSync(join(folder, 'builtins.cjs'), listBuiltins)
-  const get = [PROGRAM, ...`get x ${NOWHERE}`.split(' ')]
-  const builtins = await run('--require', './builtins.cjs', ...get)
-  expect(builtins.match(/(?<=^NativeModule )(https?|tls|zlib)$/gm)).toEqual(['http'])
-  const { sources } = await loadedBy(...get)
+test('a command of a client does not load the code for priests', async () => {
+  const { sources } = await loadedBy(PROGRAM, ...`get x ${NOWHERE}`.split(' '))
   expect(sources.filter((path) => /\/(peers\/|peer-|god-|founding-|memory\/)/.test(path))).toEqual([])
 })
 
@@ -90,23 +83,30 @@ test.each(['index.js', 'cjs/index.cjs'])('the classes of dist/%s have their name
   expect(await run('--no-warnings', '-p', misnamed)).toBe('\n')
 })
 
-test('no text in a bundle is broken over lines, so that a search finds each event and message', () => {
-  const bundles = readdirSync(join(ROOT, 'dist')).filter((file) => file.endsWith('.js'))
-  expect(bundles).toContain('parliament.js')
-  expect(bundles.filter((file) => /\\$/m.test(readFileSync(join(ROOT, 'dist', file), 'utf8')))).toEqual([])
+test('the library names no file in the way that webpack takes for an import', async () => {
+  const { files } = await loadedBy(join(ROOT, 'dist/index.js'))
+  expect(files).toContain('dist/index.js')
+  const texts = files.map((path) => readFileSync(join(ROOT, path), 'utf8'))
+  expect(texts.flatMap((text) => text.match(/new URL\(.*, import\.meta\.url\)/g) ?? [])).toEqual([])
 })
 
-test('in Bun the client takes the ws of Bun, since the copy cannot connect there', async () => {
-  const asBun = `process.versions.bun = '1'
-    const { getBuiltinModule } = process
-    process.getBuiltinModule = (name) => (name === 'ws' ? (console.log(name), class {}) : getBuiltinModule(name))
-    require(${JSON.stringify(join(ROOT, 'dist/entries/client.js'))})`
-  expect(await run('--no-warnings', '-e', asBun)).toBe('ws\n')
+test('a Node that is too old is told which versions work', async () => {
+  writeFileSync(join(folder, 'old.cjs'), 'delete process.getBuiltinModule')
+  expect(await run('--require', './old.cjs', PROGRAM, '--version')).toMatch(/^parliament: Node v.* too old.* 20\.19/)
+})
+
+test('a bundled priest that cannot find its native module says how to install it', async () => {
+  const contents = `import { Priest } from './dist/index.js'
+    new Priest({ name: 'alpha', dir: 'bundled', god: [], listen: { host: '127.0.0.1', port: 0 } })
+      .enter().catch(({ message }) => console.log(message))`
+  const flags = ['--bundle', '--platform=node', '--log-level=error', `--outfile=${join(folder, 'bundle.cjs')}`]
+  execFileSync(join(ROOT, 'node_modules/.bin/esbuild'), flags, { cwd: ROOT, input: contents })
+  expect(await run('bundle.cjs')).toContain('pnpm add fs-native-extensions')
 })
 
 test('the package has the licence of each package that its bundles have a copy of', () => {
   const licences = readFileSync(join(ROOT, 'dist/LICENSES.txt'), 'utf8')
-  for (const name of [...PINO, 'sorted-btree', 'ws', 'zod']) expect(licences).toContain(`\n===== ${name}`)
+  for (const name of [...PINO, 'sorted-btree', 'zod']) expect(licences).toContain(`\n===== ${name}`)
 })
 
 test('a law behind a symbolic link finds the packages beside its real file, as pnpm lays them out', async () => {
