@@ -40,7 +40,7 @@ x-priest: &priest
 
 x-logs: &logs
   PARLIAMENT_LOG_LEVEL: ${PARLIAMENT_LOG_LEVEL:-info}
-  # `PARLIAMENT_LOG_FORMAT=pretty docker compose up` makes the logs readable for people.
+  # `cp tour.env .env` makes the logs readable for people.
   PARLIAMENT_LOG_FORMAT: ${PARLIAMENT_LOG_FORMAT:-json}
 
 x-client-settings: &client-settings
@@ -99,6 +99,8 @@ services:
         PARLIAMENT_SECRET_FILE: /secret/secret,
         PARLIAMENT_LISTEN: "0.0.0.0:4700",
         PARLIAMENT_GOD: "ws://127.0.0.1:4700",
+        # For `docker compose exec god parliament url`, whose URL is for programs on the host.
+        PARLIAMENT_AT: "ws://127.0.0.1:4701,ws://127.0.0.1:4702,ws://127.0.0.1:4703,ws://127.0.0.1:4704,ws://127.0.0.1:4705",
         # The chamber page. Whoever opens it with #token=… may make priests absent, if a token is set.
         PARLIAMENT_CHAMBER: "http://127.0.0.1:4700",
         PARLIAMENT_CHAMBER_TOKEN: "${PARLIAMENT_CHAMBER_TOKEN:-}",
