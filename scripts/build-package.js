@@ -157,8 +157,7 @@ async function bundle(folder, platform, format, modules) {
     outdir: join(DIST, folder),
     write: false,
     metafile: true,
-    plugins:
-      platform === 'node' ? [onlyNeededModules, ...(folder === '.' ? [commonPart] : [])] : [],
+    plugins: platform === 'node' ? [onlyNeededModules, ...(folder === '.' ? [commonPart] : [])] : [],
     // CommonJS has no `import.meta`. The library must do without it in any case, since programs are bundled so too.
     ...(format === 'cjs' && { outExtension: { '.js': '.cjs' }, define: { 'import.meta.url': 'undefined' } }),
   })

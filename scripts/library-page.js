@@ -180,7 +180,10 @@ const docBefore = (gap) =>
 /** Leaves out what only the compiler needs, and shows a getter as the field that it looks like. */
 const tidy = (code) =>
   code
-    .replace(/\b(?:declare|readonly) |(?<=^ *(?:(?:readonly )?(?:\w+|\[.*\])\?: |\}).*) \| undefined(?=;)|import\(".*?"\)\.| +$/gm, '')
+    .replace(
+      /\b(?:declare|readonly) |(?<=^ *(?:(?:readonly )?(?:\w+|\[.*\])\?: |\}).*) \| undefined(?=;)|import\(".*?"\)\.| +$/gm,
+      '',
+    )
     .replace(/^get (\w+)\(\)/, '$1')
     .replace(/;$/, '')
 

@@ -4,8 +4,9 @@ import { CLOSE } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
 import { changesText } from '../src/live/follower.js'
 import { PageHistory, SAMPLES_MAX } from '../src/live/history.js'
-import { type LivePriest, liveScene, pauseOf, presidentOf } from '../src/live/live-scene.js'
+import { type LivePriest, liveScene, pauseOf, presidentOf, wholeParliament } from '../src/live/live-scene.js'
 import { rollOf } from '../src/live/priest-rows.js'
+import { shortNumber } from '../src/scene/labels.js'
 
 const KNOWN = { url: 'ws://127.0.0.1:4701', president: 'beta', ballot: [3, 'beta'], passed: 7, applied: 7 }
 const STATUS = legislator('alpha', KNOWN as Partial<PriestStatus>)
@@ -175,4 +176,45 @@ test('the roll tells seats from learners, and what a change waits for', () => {
   })
   expect(change).toContain('delta lags')
   expect(rollOf(null, healthy())).toMatchObject({ change: null, rows: Array(3).fill({ place: 'seat' }) })
+})
+
+describe('the whole parliament', () => {
+  const unreached = (name: string): LivePriest => ({ name, status: null, silence: 'no connection', ledger: [] })
+  const absences = (...asked: LivePriest[]) => liveScene(wholeParliament(asked)).priests.map(({ absence }) => absence)
+
+  test('has its president and its decrees where the browser reaches only one follower', () => {
+    const priests = wholeParliament([priest('alpha', ALL), unreached('beta'), unreached('gamma')])
+    const scene = liveScene(priests)
+    expect(scene.priests.map(({ isPresent }) => isPresent)).toEqual([true, true, true])
+    expect([scene.pause, ...scene.ballots.keys()]).toEqual([null, 7])
+    const history = new PageHistory()
+    history.add(0, priests)
+    expect(history.happenings.map(({ text }) => text)).toEqual(['Beta presides in ballot 3:beta.'])
+  })
+
+  test('tells a priest that the others hear from one that they miss, and from one that nobody can judge', () => {
+    const others = [unreached('beta'), unreached('gamma')]
+    expect(absences(priest('alpha', hearing('alpha', 'beta')), ...others)).toEqual([null, 'out of sight', 'away'])
+    expect(absences(priest('alpha', ALL, 'silent'), ...others)).toEqual(Array(3).fill('no answer'))
+  })
+
+  test('believes the president and god more than a follower', () => {
+    const [follower, president] = [priest('alpha', ALL), priest('beta', hearing('alpha', 'beta'))]
+    expect(absences(follower, president, unreached('gamma'))).toEqual([null, null, 'away'])
+    expect(absences(follower, killed('beta'), priest('gamma', ALL))).toEqual([null, 'killed', null])
+  })
+
+  test('has a seat whose address is unknown, as after a restore', () => {
+    const two = hearing('alpha', 'beta')
+    expect(absences(priest('alpha', two), priest('beta', two))).toEqual([null, null, 'away'])
+  })
+
+  test('sits in the order of the Greek alphabet', () => {
+    const names = ['alpha', 'beta', 'gamma', 'delta', 'epsilon', 'a2', 'a10']
+    expect(wholeParliament([...names].sort().map(unreached)).map(({ name }) => name)).toEqual(names)
+  })
+})
+
+test('only the end of a long decree number is shown', () => {
+  expect([52, 99_999_999, 1_798_416_000_000_052].map(shortNumber)).toEqual(['52', '99999999', '…00052'])
 })

@@ -2,7 +2,7 @@ import { Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxo
 import { systemClock } from '@paxon/messenger'
 import type { Absence, Line } from '../scene/scene.js'
 import { PageHistory } from './history.js'
-import type { LivePriest } from './live-scene.js'
+import { type LivePriest, wholeParliament } from './live-scene.js'
 import { oneLine } from './value-texts.js'
 
 /** How often each priest is asked for its status, and how long it may take to answer. */
@@ -78,7 +78,7 @@ export class Follower {
     const { priests } = options
     this.known = new Map(priests.map(({ name }) => [name, { name, status: null, silence: null, ledger: [] }]))
     this.citizen = this.citizenOf(priests.map(({ url }) => url))
-    this.priests = [...this.known.values()]
+    this.priests = wholeParliament([...this.known.values()])
     void this.askAll(new Map(priests.map(({ name, url }) => [name, this.citizenOf([url])])))
   }
 
@@ -139,13 +139,14 @@ export class Follower {
 
   /** @param open the questions that have no answer yet, by priest */
   private endRound(open: ReadonlyMap<string, Question>): void {
-    this.priests = [...this.known.values()].map((priest) => {
+    const asked = [...this.known.values()].map((priest) => {
       const trouble = this.troubles[priest.name]
       // A question fails only at its deadline. Until then a killed president would be shown beside its successor.
       const askedAt = open.get(priest.name)?.askedAt
       if (trouble === undefined || askedAt === undefined || priest.silence !== null) return { ...priest, trouble }
       return { ...priest, trouble, askedAt, silence: `Its process is ${trouble}.` }
     })
+    this.priests = wholeParliament(asked)
     this.history.add(systemClock.now(), this.priests)
     this.options.onChange()
   }

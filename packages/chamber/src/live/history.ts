@@ -1,6 +1,7 @@
 import { ballotText } from '@paxon/synod'
 import { asSentence } from '../scene/explain.js'
-import { absenceOf, type LivePriest, passedOf, pauseOf, presidentOf, seatedOf } from './live-scene.js'
+import { compareNames } from '../scene/labels.js'
+import { absenceOf, isOutOfSight, type LivePriest, passedOf, pauseOf, presidentOf, seatedOf } from './live-scene.js'
 
 /** So many samples are kept, one a second. */
 export const SAMPLES_MAX = 60
@@ -39,7 +40,7 @@ export class PageHistory {
     if (priests.some(({ status, silence }) => status === null && silence === null)) return
     this.sample(at, priests)
     for (const priest of priests) {
-      const absence = absenceOf(priest)
+      const absence = isOutOfSight(priest) ? null : absenceOf(priest)
       const back = `${priest.name} is back.`
       const text = absence === null ? back : `${priest.name} is not there: ${absence}.`
       // The page misses a priest only at the deadline of its question. By then the others may have elected a successor.
@@ -57,7 +58,9 @@ export class PageHistory {
       if (this.note('president', { at, kind: 'election', text }, '') && !isFirst) this.electedAt = at
     } else if (pause === 'election') this.note('president', { at, kind: 'election', text: 'An election begins.' }, '')
     if (priests.every(({ status }) => status === null)) return
-    const names = seatedOf(priests).map(({ name }) => name)
+    const names = seatedOf(priests)
+      .map(({ name }) => name)
+      .sort(compareNames)
     const roll = `The roll is now ${names.join(', ')}.`
     this.note('roll', { at, kind: 'roll', text: roll }, roll)
   }

@@ -1,6 +1,7 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { type Ballot, ballotText, legislatorText, parseBallot, parseLegislator, SEATS_MAX } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
+import { compareNames } from '../scene/labels.js'
 import type { Absence, Line, PriestInScene, Scene } from '../scene/scene.js'
 
 /** What is known of a living priest. */
@@ -14,9 +15,37 @@ export interface LivePriest {
   readonly askedAt?: number | undefined
   /** What god says of its process. */
   readonly trouble?: Absence | undefined
+  /** What the priests that answer say of one that does not. `presides` is the ballot in which they follow it. */
+  readonly hearsay?: { readonly isHeard: boolean; readonly presides: Ballot | null }
   /** The last decrees in its ledger, as far as they were heard of. */
   readonly ledger: readonly Line[]
 }
+
+/**
+ * Completes what the page has learnt by asking: it adds the seats whose address it does not know, and what the others
+ * say of each silent priest. A browser may fail to reach a healthy priest, above all for its certificate.
+ */
+export function wholeParliament(asked: readonly LivePriest[]): LivePriest[] {
+  const unasked = seatedOf(asked)
+    .filter((priest) => !asked.includes(priest))
+    .map((priest) => ({ ...priest, silence: 'Its address is not known yet.' }))
+  const there = asked.filter(isPresent)
+  // Only the president hears from all others, so it is the first to miss one that is frozen.
+  const president = there.find((priest) => sceneName(priest) === presidentOf(asked)?.name)
+  const witnesses = president === undefined ? there : [president]
+  const withHearsay = (priest: LivePriest): LivePriest => {
+    const seats = witnesses.flatMap(({ status }) => status?.seats?.find(({ name }) => name === priest.name) ?? [])
+    if (absenceOf(priest) !== 'no answer' || seats.length === 0) return priest
+    const isHeard = seats.some(({ present }) => present)
+    const followed = witnesses.filter(({ status }) => status?.president === priest.name).map(ballotOf)
+    const presides = followed.find((ballot) => isHeard && ballot?.by.name === priest.name) ?? null
+    return { ...priest, hearsay: { isHeard, presides } }
+  }
+  return [...asked, ...unasked].map(withHearsay).sort((a, b) => compareNames(a.name, b.name))
+}
+
+/** It works, as the other priests say, and only this browser cannot reach it. */
+export const isOutOfSight = (priest: LivePriest): boolean => absenceOf(priest) === 'out of sight'
 
 /**
  * The scene of a living parliament. Letters are not told to clients, so it has only those that must have been sent.
@@ -52,7 +81,9 @@ function nextBallots(priests: readonly LivePriest[]): Scene['letters'] {
 
 /** The last decree that a majority is known to have. Under load each priest answers at another one. */
 export function passedOf(priests: readonly LivePriest[]): number {
-  const passed = seatedOf(priests).map(({ status }) => status?.passed ?? 0)
+  // Priests that are out of sight tell no number, but a majority has voted for what any priest knows to have passed.
+  const furthest = Math.max(0, ...priests.map(({ status }) => status?.passed ?? 0))
+  const passed = seatedOf(priests).map((priest) => (isOutOfSight(priest) ? furthest : (priest.status?.passed ?? 0)))
   return passed.sort((a, b) => b - a)[Math.floor(passed.length / 2)] ?? 0
 }
 
@@ -83,14 +114,15 @@ export function pauseOf(priests: readonly LivePriest[]): NonNullable<Scene['paus
   // A president that only the page cannot reach may go on presiding.
   const isGone = (name: string) =>
     isDeserted(name, priests) ||
-    priests.some((priest) => priest.name === name && ![null, 'no answer'].includes(absenceOf(priest)))
+    priests.some((priest) => priest.name === name && ![null, 'no answer', 'out of sight'].includes(absenceOf(priest)))
   const isLed = priests.filter(isPresent).some(({ status }) => status?.president && !isGone(status.president))
   return isLed ? null : 'election'
 }
 
 /** Null for a priest that is there, or has not been asked yet. */
-export function absenceOf({ status, silence, trouble }: LivePriest): Absence | null {
+export function absenceOf({ status, silence, trouble, hearsay }: LivePriest): Absence | null {
   if (silence === null) return status?.present === false ? 'cut off' : null
+  if (hearsay !== undefined) return hearsay.isHeard ? 'out of sight' : 'away'
   return trouble ?? (silence.includes(`(${CLOSE.ABSENT}`) ? 'cut off' : 'no answer')
 }
 
@@ -118,8 +150,8 @@ export function presidentOf(priests: readonly LivePriest[]): { readonly name: st
 export const hasOwnLaw = (priests: readonly LivePriest[]): boolean =>
   priests.some(({ status }) => status?.roll !== undefined && status.store === undefined)
 
-const ballotOf = ({ status }: LivePriest): Ballot | null =>
-  status === null || status.ballot === null ? null : parseBallot(status.ballot)
+const ballotOf = ({ status, hearsay }: LivePriest): Ballot | null =>
+  hearsay?.presides ?? (status === null || status.ballot === null ? null : parseBallot(status.ballot))
 
 const isPresent = ({ status, silence }: LivePriest): boolean => silence === null && status?.present === true
 
@@ -140,6 +172,7 @@ function sceneName({ name, status }: LivePriest): string {
 }
 
 function presides(priest: LivePriest): boolean {
+  if (priest.hearsay?.presides) return true
   const president = priest.status?.president ?? null
   return isPresent(priest) && president !== null && (president === priest.name || president === sceneName(priest))
 }
@@ -149,7 +182,7 @@ function priestInScene(priest: LivePriest, isElecting: boolean): PriestInScene {
   const isPresident = presides(priest)
   return {
     name: sceneName(priest),
-    isPresent: isPresent(priest),
+    isPresent: isPresent(priest) || isOutOfSight(priest),
     absence: absenceOf(priest),
     role: isPresident ? 'presides' : isElecting && isPresent(priest) ? 'stands' : 'none',
     ballot: isPresident ? ballot : null,

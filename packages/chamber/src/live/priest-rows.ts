@@ -1,4 +1,5 @@
 import type { RollStatus } from '@paxon/citizen'
+import { compareNames } from '../scene/labels.js'
 import { absenceOf, type LivePriest, seatedOf } from './live-scene.js'
 
 export interface RollRow {
@@ -12,6 +13,7 @@ export interface RollRow {
 /** What the table of priests says of one. */
 export function stateOf(priest: LivePriest): string {
   const absence = absenceOf(priest)
+  if (absence === 'out of sight') return 'up, out of sight'
   return absence === 'cut off' ? 'cut off (absent)' : (absence ?? priest.status?.state ?? '…')
 }
 
@@ -35,7 +37,7 @@ export function rollOf(
     return learners.includes(name) ? 'learner' : 'no seat'
   }
   const names = new Set([...seated, ...wanted, ...leaving, ...learners, ...priests.map(({ name }) => name)])
-  const rows = [...names].map((name) => {
+  const rows = [...names].sort(compareNames).map((name) => {
     const priest = priests.find((one) => one.name === name)
     const why = unready.find((one) => one.name === name)?.why
     const state = [priest && stateOf(priest), why].filter(Boolean).join('; ') || '–'

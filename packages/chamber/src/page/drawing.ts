@@ -1,5 +1,6 @@
 import { type Ballot, ballotText, compareBallots } from '@paxon/synod'
 import type { LetterInScene, SceneEvent } from '../scene/events.js'
+import { initialOf, shortNumber } from '../scene/labels.js'
 import type { Absence, Line, PriestInScene, Scene } from '../scene/scene.js'
 import { svg } from './elements.js'
 
@@ -60,18 +61,14 @@ const GRID = 12
 const DETOUR = 10
 /** How many colours the style sheet has for priests. */
 const COLOURS = 9
-const GREEK = 'αβγδεζηθικλμνξοπρστυφχψω'
-const GREEK_NAMES =
-  'alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu nu xi omicron pi rho sigma tau upsilon phi chi psi omega'.split(
-    ' ',
-  )
 /** As long as the transitions in the style sheet take. */
 const LEAVING_MS = 700
 
-/** What stands in a medallion instead of the initial: a cross, a snowflake or a question mark. */
+/** What stands in a medallion instead of the initial: a cross, a dash, a snowflake or a question mark. */
 const SIGNS: Readonly<Partial<Record<Absence, string>>> = {
   killed: 'M-13 -13L13 13M13 -13L-13 13',
   ended: 'M-13 -13L13 13M13 -13L-13 13',
+  away: 'M-13 0H13',
   frozen: 'M0 -18V18M-16 -9L16 9M16 -9L-16 9M-5 -16L0 -11L5 -16M-5 16L0 11L5 16',
   'no answer': 'M-8 -8a8 8 0 1 1 12 7q-4 2 -4 7M0 14v1',
 }
@@ -232,7 +229,7 @@ export class Drawing {
       }),
     )
     this.vote.replaceChildren(
-      svg('text', { y: -14 }, `decree ${number}`),
+      svg('text', { y: -14 }, `decree ${shortNumber(number)}`),
       svg('text', { class: 'ballot', y: 3 }, `ballot ${ballotText(last.ballot)}`),
       ...discs,
     )
@@ -313,7 +310,7 @@ export class Drawing {
     const { middle, width, height } = this.ledgerBox(name)
     const [left, top] = [middle.x - width / 2, middle.y - height / 2]
     const shown = ledger.slice(-this.ledgerLines)
-    const digits = `${shown.at(-1)?.number ?? ''}`.length
+    const digits = Math.max(...shown.map(({ number }) => shortNumber(number).length))
     const margin = hasWords ? 8 + DIGIT_WIDTH * Math.max(2, digits) : 9
     return svg(
       'g',
@@ -345,7 +342,7 @@ export class Drawing {
       'g',
       { class: `line ${state} ${colour}` },
       svg('rect', { class: 'ink', x: 1, y: y + 1, width: width - 2, height: LINE_HEIGHT - 2 }),
-      svg('text', { class: 'number', x: margin - 5, y: middle, dy: '0.34em' }, `${line.number}`),
+      svg('text', { class: 'number', x: margin - 5, y: middle, dy: '0.34em' }, shortNumber(line.number)),
       svg(
         'text',
         { class: 'decree', x: margin + 6, y: middle, dy: '0.34em' },
@@ -523,9 +520,6 @@ function onEnter(element: Element, act: () => void): void {
 
 const authorOf = ({ by }: Ballot): string => (by.incarnation === 1 ? by.name : `${by.name}.${by.incarnation}`)
 
-/** A readmitted priest, such as `alpha.2`, keeps its letter. */
-const initialOf = (name: string): string => GREEK[GREEK_NAMES.indexOf(name.split('.')[0] ?? '')] ?? name.slice(0, 1)
-
 const pen = document.createElement('canvas').getContext('2d')
 
 /** As much of a decree as has room in this width. */
@@ -543,6 +537,7 @@ function shortened(text: string, width: number): string {
 const shortKind = (kind: string): string => kind.replaceAll(/[^A-Z]/g, '')
 
 function noteOf({ isPresent, absence, role, ballot, promised }: PriestInScene): string {
+  if (absence === 'out of sight') return 'up, but out of sight'
   if (!isPresent) return absence ?? 'absent'
   if (role === 'presides') return `presides ${ballotText(ballot)}`
   if (role === 'stands') return ballot === null ? 'seeks a president' : `stands ${ballotText(ballot)}`

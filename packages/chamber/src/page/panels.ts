@@ -1,5 +1,6 @@
 import { type BrokenInvariant, ballotText } from '@paxon/synod'
 import { headingOf, invariantVerdicts, type Verdict, verdicts } from '../scene/conditions.js'
+import { shortNumber } from '../scene/labels.js'
 import type { Recording } from '../scene/recording.js'
 import type { Scene } from '../scene/scene.js'
 import { byId, html } from './elements.js'
@@ -54,7 +55,7 @@ export function showLedgers({ priests }: Scene): void {
             ...ledger.map(({ number, decree, ballot, hasPassed }) =>
               html(
                 'li',
-                { value: number, class: hasPassed ? 'passed' : 'voted' },
+                { 'data-number': shortNumber(number), class: hasPassed ? 'passed' : 'voted' },
                 decree,
                 ...(hasPassed ? [] : [html('small', {}, ` vote in ${ballotText(ballot)}`)]),
               ),

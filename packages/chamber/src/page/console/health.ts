@@ -4,6 +4,7 @@ import { SAMPLES_MAX, type Sample, storeOf } from '../../live/history.js'
 import { attendanceOf, type LivePriest, pauseOf } from '../../live/live-scene.js'
 import { rollOf, stateOf } from '../../live/priest-rows.js'
 import { bytesText, countText, oneLine, timeText } from '../../live/value-texts.js'
+import { shortNumber } from '../../scene/labels.js'
 import { byId, html, patch, remark, svg, table } from '../elements.js'
 
 // The panels of the live page that only show how the parliament is.
@@ -11,14 +12,20 @@ import { byId, html, patch, remark, svg, table } from '../elements.js'
 const DECREES_SHOWN = 40
 const PLOT_HEIGHT = 30
 
+const numbered = (tag: 'span' | 'small', number: number) =>
+  html(tag, { title: `decree ${number}` }, shortNumber(number))
+
 /** A lost majority is said above every view, and in the title of the tab. */
 export function showAlarm(priests: readonly LivePriest[]): void {
   const isLost = pauseOf(priests) === 'no majority'
   const { present, seats } = attendanceOf(priests)
+  // Priests that the page cannot ask may be a majority on the other side of a broken network.
+  const unknown = priests.filter((priest) => priest.hearsay !== undefined).length
+  const doubt = 2 * unknown > seats ? ' through the priests that this browser reaches' : ''
   const text =
     present === 0
       ? 'No majority can be seen: no priest with a seat answers this page.'
-      : `No majority: only ${present} of ${seats} priests can vote together, and a decree needs ${Math.floor(seats / 2) + 1}. Nothing can be written.`
+      : `No majority: only ${present} of ${seats} priests can vote together, and a decree needs ${Math.floor(seats / 2) + 1}. Nothing can be written${doubt}.`
   patch(byId('alarm'), ...(isLost ? [text] : []))
   document.title = isLost ? 'No majority! The Chamber' : 'The Chamber: live'
 }
@@ -27,7 +34,13 @@ export function showPriests(priests: readonly LivePriest[]): void {
   const rows = priests.map((priest) => {
     const { name, status, silence } = priest
     const said = silence === null ? status : null
-    const cells = [name, stateOf(priest), said?.president ?? '–', `${status?.passed ?? '–'}`, `${said?.lag ?? '–'}`]
+    const cells = [
+      name,
+      stateOf(priest),
+      said?.president ?? '–',
+      status === null ? '–' : numbered('span', status.passed),
+      `${said?.lag ?? '–'}`,
+    ]
     return { id: name, cells, attributes: { title: silence } }
   })
   patch(byId('priests'), html('h2', {}, 'Priests'), table(['priest', 'state', 'president', 'passed', 'lag'], rows))
@@ -88,7 +101,7 @@ export function showDecrees(follower: Follower): void {
   const items = latest.map(({ number, text }, index) => {
     const count = number - (latest[index + 1]?.number ?? number)
     const said = text === 'olive-day' && count > 1 ? `olive-day, the last of ${count} decrees that do nothing` : text
-    return html('li', {}, html('small', {}, `${number}`), said)
+    return html('li', {}, numbered('small', number), said)
   })
   patch(byId('decrees'), html('h2', {}, 'Decrees'), ...(why === null ? [] : [remark(why)]), html('ol', {}, ...items))
 }

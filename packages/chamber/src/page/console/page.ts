@@ -2,7 +2,16 @@ import { systemClock } from '@paxon/messenger'
 import { ballotText } from '@paxon/synod'
 import { Follower } from '../../live/follower.js'
 import { type Basis, changeKey } from '../../live/keys.js'
-import { hasOwnLaw, type LivePriest, liveScene, pauseOf, presidentOf, seatedOf } from '../../live/live-scene.js'
+import {
+  absenceOf,
+  hasOwnLaw,
+  isOutOfSight,
+  type LivePriest,
+  liveScene,
+  pauseOf,
+  presidentOf,
+  seatedOf,
+} from '../../live/live-scene.js'
 import type { SceneEvent } from '../../scene/events.js'
 import { asSentence, contents } from '../../scene/explain.js'
 import type { Absence, Scene } from '../../scene/scene.js'
@@ -15,6 +24,7 @@ import { editKey } from './editor.js'
 import { showAlarm, showDecrees, showHappenings, showPlots, showPriests, showRoll } from './health.js'
 import { KeysView, LocksView } from './lists.js'
 import { about, actionsFor } from './priest-actions.js'
+import { ReachNotice } from './reach-notice.js'
 
 /** What god tells at `/parliament.json`. */
 interface Facts {
@@ -38,6 +48,7 @@ const HINT = 'Choose a priest to see what you can do to it. Writes pass while a 
 /** Shows a living parliament. God serves this page and says where the priests are; they tell the rest themselves. */
 class LivePage {
   private readonly facts: Facts
+  private readonly notice: ReachNotice
   private view = 'overview'
   private lists: Readonly<Record<string, KeysView | LocksView>> = {}
   private readonly drawing = new Drawing({
@@ -61,6 +72,7 @@ class LivePage {
 
   constructor(facts: Facts) {
     this.facts = facts
+    this.notice = new ReachNotice(facts.priests)
   }
 
   private get token(): string | null {
@@ -176,6 +188,7 @@ class LivePage {
 
   private draw(follower: Follower): void {
     showAlarm(follower.priests)
+    this.notice.show(follower.priests, systemClock.now())
     if (this.view === 'overview') this.drawOverview(follower)
     else if (this.view === 'roll') showRoll(follower)
     else this.lists[this.view]?.draw()
@@ -251,8 +264,11 @@ function news(before: Scene, { priests, letters }: Scene): SceneEvent[] {
 }
 
 function captionOf(priests: readonly LivePriest[]): string {
+  if (priests.every((priest) => absenceOf(priest) === 'no answer'))
+    return 'This browser reaches no priest, so it cannot tell whether they run.'
   const president = presidentOf(priests)
-  const away = seatedOf(priests).filter(({ status, silence }) => silence !== null || status?.present === false)
+  const seated = seatedOf(priests)
+  const away = priests.filter((one) => seated.includes(one) && absenceOf(one) !== null && !isOutOfSight(one))
   const nobody = pauseOf(priests) === 'election' ? 'The priests elect a president.' : 'Nobody presides.'
   const who = president === null ? nobody : `${president.name} presides in ballot ${ballotText(president.ballot)}.`
   if (away.length === 0) return asSentence(who)

@@ -23,7 +23,9 @@ interface Acting {
 export function actionsFor(priest: LivePriest, acting: Acting): MenuItem[] {
   const absence = absenceOf(priest)
   return acting.changes
-    .filter((change) => absence === 'no answer' || (change === 'back') === (absence !== null))
+    .filter(
+      (change) => absence === 'no answer' || priest.hearsay !== undefined || (change === 'back') === (absence !== null),
+    )
     .map((change) => ({ label: LABELS[change] ?? change, act: () => void perform(priest.name, change, acting) }))
 }
 
@@ -42,6 +44,10 @@ export function about(name: string, priest: LivePriest | undefined): string {
   const { status = null, silence = null } = priest ?? {}
   const absence = priest ? absenceOf(priest) : null
   if (absence === 'no answer') return `${name} does not answer. ${silence}`
+  if (absence === 'out of sight') return `This browser cannot reach ${name}, but other priests can. ${silence}`
+  if (absence === 'away') return `${name} does not answer, and the other priests miss it too. ${silence}`
   if (absence !== null) return `${name} neither votes nor answers: ${absence}.`
-  return status === null ? name : `${name}: ${status.state}; it has ${status.passed} decrees. ${status.why ?? ''}`
+  return status === null
+    ? name
+    : `${name}: ${status.state}; it has the decrees up to ${status.passed}. ${status.why ?? ''}`
 }

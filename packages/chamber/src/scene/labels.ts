@@ -1,0 +1,20 @@
+const GREEK = 'αβγδεζηθικλμνξοπρστυφχψω'
+const GREEK_NAMES =
+  'alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu nu xi omicron pi rho sigma tau upsilon phi chi psi omega'.split(
+    ' ',
+  )
+
+/** A readmitted priest, such as `alpha.2`, keeps its letter. Other names come after omega. */
+function placeOf(name: string): number {
+  const place = GREEK_NAMES.indexOf(name.split('.')[0] ?? '')
+  return place < 0 ? GREEK.length : place
+}
+
+export const initialOf = (name: string): string => GREEK[placeOf(name)] ?? name.slice(0, 1)
+
+/** Greek letters in their own order, and then other names, with `p2` before `p10`. */
+export const compareNames = (a: string, b: string): number =>
+  placeOf(a) - placeOf(b) || a.localeCompare(b, 'en', { numeric: true })
+
+/** The number of a decree where room is short. After a restore it has 16 digits, of which only the last ones change. */
+export const shortNumber = (number: number): string => (number < 1e8 ? `${number}` : `…${`${number}`.slice(-5)}`)
