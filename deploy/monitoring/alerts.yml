@@ -103,3 +103,10 @@ groups:
         annotations:
           summary: "The certificate at {{ $labels.instance }} has {{ $value | humanizeDuration }} left."
           runbook: docs/RUNBOOK.md#a-certificate-expires
+      - alert: PaxonFilesUnusable
+        expr: paxon_files_unusable == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The priest at {{ $labels.instance }} cannot use a file that its next start needs."
+          runbook: docs/RUNBOOK.md#an-unusable-charter

@@ -195,7 +195,7 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'audit <folder>',
-    describe: 'check the ledgers and messagebooks of an island, running or stopped',
+    describe: 'check that ledgers and messagebooks obey the rules of Paxos',
     load: async () => (await import('./commands/audit.js')).audit,
   },
   {

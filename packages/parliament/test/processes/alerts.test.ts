@@ -68,6 +68,13 @@ const CAUSES: readonly Cause[] = [
   { what: 'writes pass', fires: [], options: certifiedFor(15), again: write },
   { what: 'certificates end in 13 days', fires: ['PaxonCertificateEnds'], options: certifiedFor(13) },
   {
+    what: 'a priest cannot use its files',
+    fires: ['PaxonFilesUnusable'],
+    once: ({ follower }) => {
+      follower.priest.hasUnusableFiles = () => true
+    },
+  },
+  {
     what: 'each priest is restarted once, as in an upgrade',
     fires: [],
     again: ({ island }, scrape) => scrape < NAMES.length && restart(island, island.president),
