@@ -1,6 +1,7 @@
 import { exactJson, InexactJson, pathText } from '@paxon/law'
 import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { isThenable } from '../keys/time-budget.js'
+import { fingerprint } from './fingerprint.js'
 
 /** A schema of zod, valibot, ArkType or any other library that follows Standard Schema, version 1. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -46,11 +47,11 @@ export interface Decoded<Output> {
 
 /** Turns typed values into texts and back. It throws or rejects only with `InvalidValue`. */
 export class JsonCodec<Output> {
-  readonly #schema: StandardSchema<unknown, Output>['~standard'] | undefined
+  readonly #schema: StandardSchema<unknown, Output> | undefined
 
   constructor(schema: StandardSchema<unknown, Output> | undefined) {
-    this.#schema = schema?.['~standard']
-    if (schema !== undefined && typeof this.#schema?.validate !== 'function')
+    this.#schema = schema
+    if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
       throw badRequest(
         `schema is ${nameValue(schema)}: give a Standard Schema, such as one of zod 3.24 or valibot 1, or leave it out.`,
       )
@@ -62,6 +63,22 @@ export class JsonCodec<Output> {
    */
   encode(key: string, value: unknown): Soon<Decoded<Output>> {
     return this.decode(key, jsonOf(key, value), 'The value for')
+  }
+
+  /** Whether the schema has given the value as it is stored. */
+  isExact({ text, value }: Decoded<Output>): boolean {
+    return this.#schema === undefined || fingerprint(value) === fingerprint(JSON.parse(text))
+  }
+
+  /**
+   * Whether the `if` of a `cas` names the stored value, as it was written or as it is read. The latter does not count
+   * if it is also the input for another value: 5000 may mean seconds, while a stored 5 is read as 5000 ms.
+   */
+  async matches(key: string, stored: string, expected: string): Promise<boolean> {
+    if (isSameJson(stored, expected)) return true
+    const wanted = fingerprint(JSON.parse(expected))
+    const readsSo = async (text: string) => fingerprint((await this.decode(key, text)).value) === wanted
+    return (await readsSo(stored)) && (await readsSo(expected).catch(() => true))
   }
 
   decode(key: string, text: string, what = 'The stored value of'): Soon<Decoded<Output>> {
@@ -85,12 +102,37 @@ export class JsonCodec<Output> {
       throw invalid('is no JSON: write it again, or delete it.', [], error)
     }
     try {
-      verdict = this.#schema === undefined ? { value: value as Output } : this.#schema.validate(value)
+      verdict = this.#schema === undefined ? { value: value as Output } : validate(this.#schema, value)
     } catch (error) {
       return threw(error)
     }
     return isThenable(verdict) ? Promise.resolve(verdict).then(judge, threw) : judge(verdict)
   }
+}
+
+interface Zod4<Output> {
+  readonly _zod?: { run?(payload: object, context: object): Soon<{ value: Output; issues?: readonly unknown[] }> }
+  safeParseAsync?(value: unknown): Promise<{ data: Output; error?: { issues: readonly Issue[] } }>
+}
+
+/**
+ * zod's `validate` first runs a schema synchronously, and drops the promise of an asynchronous refinement. If that
+ * rejects, Node ends the program. `run` drops none, and unlike `safeParseAsync` it keeps a synchronous schema so.
+ */
+function validate<Output>(
+  schema: StandardSchema<unknown, Output> & Zod4<Output>,
+  value: unknown,
+): Soon<Verdict<Output>> {
+  const { _zod: zod } = schema
+  if (zod?.run === undefined || schema.safeParseAsync === undefined) return schema['~standard'].validate(value)
+  const parse = schema.safeParseAsync.bind(schema)
+  const ran = zod.run({ value, issues: [] }, { async: true })
+  return andThen(ran, (result): Soon<Verdict<Output>> => {
+    if (result.issues?.length === 0) return { value: result.value }
+    // Only the public calls give the issues their messages.
+    if (!isThenable(ran)) return schema['~standard'].validate(value)
+    return parse(value).then(({ data, error }) => (error ? { issues: error.issues } : { value: data }))
+  })
 }
 
 export function jsonOf(key: string, value: unknown): string {
@@ -104,7 +146,7 @@ export function jsonOf(key: string, value: unknown): string {
 }
 
 /** Whether two texts are the same JSON, whatever their spaces and the order of their properties. */
-export function isSameJson(one: string, other: string): boolean {
+function isSameJson(one: string, other: string): boolean {
   const sorted = (_: string, value: unknown) =>
     typeof value !== 'object' || value === null || Array.isArray(value)
       ? value

@@ -43,13 +43,13 @@ import {
   andThen,
   type Decoded,
   type InvalidValue,
-  isSameJson,
   JsonCodec,
   jsonOf,
   type Soon,
   type StandardSchema,
 } from './json-codec.js'
 import { type JsonChange, TypedReader } from './typed-entries.js'
+import { TypedUpdate } from './typed-update.js'
 
 /** Options of `json`. */
 export interface JsonOptions {
@@ -135,7 +135,8 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   /**
-   * Compare and set. `if` is compared with the value as it was written, in any order of its properties.
+   * Compare and set. `if` is compared with the value as it was written, or as `get` gave it, in any order of its
+   * properties. Use `ifVersion` if the schema converts values. `to` replaces the whole value.
    * @throws InvalidValue also if the condition does not hold, and the stored value does not fit
    */
   cas(key: string, change: CasChange<Input>, options?: PutOptions): Promise<Swapped<Output>> {
@@ -152,17 +153,23 @@ export class JsonKeys<Input, Output = Input> {
         cas(this.#parts.calls, whole, { ...plain, to, ...more } as CasChange, { ...rest, ...budget.rest() })
       let swapped = await swap()
       // The law compares texts, and the same value may be written in other ways.
-      while (!swapped.ok && swapped.value !== null && plain.if !== undefined && isSameJson(swapped.value, plain.if))
+      while (
+        !swapped.ok &&
+        swapped.value !== null &&
+        plain.if !== undefined &&
+        (await budget.awaitProgram(schemaOf(whole), this.#codec.matches(whole, swapped.value, plain.if)))
+      )
         swapped = await swap({ if: swapped.value })
       return swapped.ok ? { ...swapped, value } : { ...(await this.#typed(whole, swapped, budget)), ok: false }
     })
   }
 
   /**
-   * Reads, changes and writes a key, and begins again if somebody else has written it in between.
+   * Reads, changes and writes a key, and begins again if somebody else has written it in between. Stored fields that the
+   * schema does not know stay, and so do those that `change` hands back unchanged. All else is the schema's input.
    * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. A stored
    * `null` comes with `exists`, and stays if null is returned.
-   * @throws InvalidValue if the stored value or the new one does not fit
+   * @throws InvalidValue if the stored value or the new one does not fit, or if an untouched field cannot be kept
    */
   update(
     key: string,
@@ -174,8 +181,10 @@ export class JsonKeys<Input, Output = Input> {
       let last = null as Decoded<Output> | null
       const changeText = async (text: string | null) => {
         const old = text === null ? null : await this.#codec.decode(whole, text)
+        const typed = old === null || this.#codec.isExact(old) ? null : new TypedUpdate(this.#codec, whole, old)
         const to = await change(old === null ? null : old.value, old !== null)
-        last = to !== null ? await this.#codec.encode(whole, to) : old?.value === null ? old : null
+        if (to === null) last = old?.value === null ? old : null
+        else last = await (typed?.encode(to) ?? this.#codec.encode(whole, to))
         return last?.text ?? null
       }
       const updated = await update(this.#parts, whole, changeText, rest)

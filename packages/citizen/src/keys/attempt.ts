@@ -96,9 +96,13 @@ export class Attempt implements Tx {
 
   /** `put` for typed values. */
   putLater(key: string, value: string | PromiseLike<string>, options: TxPutOptions = {}): void {
+    const earlier = this.writes.get(key)
+    // Only the last write of a key is sent, so it must bring along the TTL that the earlier one would have left.
+    const inherits = options?.keepTtl === true && options.ttlMs === undefined && earlier !== undefined
+    const { ttlMs, keepTtl }: TxPutOptions = (inherits ? earlier : options) ?? {}
     const stepWith = (text: string): PutStep => {
       checkPut(key, text)
-      return { put: key, value: text, lease: options.lease, ttlMs: options.ttlMs, keepTtl: options.keepTtl }
+      return { put: key, value: text, lease: options.lease, ttlMs, keepTtl }
     }
     const check = isThenable(value) ? Promise.resolve(value).then(stepWith) : null
     check?.catch(() => {})

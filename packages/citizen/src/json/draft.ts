@@ -1,0 +1,199 @@
+import { DEPTH_MAX, type Fields, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.js'
+import { groupBy, type Origin, shapeBelow } from './origins.js'
+
+export type Path = readonly (string | number)[]
+
+/** A part that the function has handed back as it got it, and that is stored in another form. */
+export interface Untouched {
+  readonly path: Path
+  readonly shape: string
+  readonly print: string
+  /** Without it, the part can only be checked, and not be restored. */
+  readonly origin?: Origin | undefined
+}
+
+/** How to write a draft. Each set has shapes. */
+export interface Choice {
+  /** The stored fields to carry over. */
+  readonly carried: ReadonlySet<string>
+  /** The untouched parts to write as they were stored. */
+  readonly restored: ReadonlySet<string>
+}
+
+type Writer = (choice: Choice) => unknown
+
+/** What the function of `update` has returned, with each part traced to the stored part that it comes from. */
+export class Draft {
+  readonly write: Writer
+  readonly untouched: Untouched[] = []
+  /** The shapes of stored fields that neither the function's argument nor its result has under that name. */
+  readonly missing = new Set<string>()
+  /** The same for fields that cannot be carried over, since the object at this path may or may not be theirs. */
+  readonly homeless = new Map<string, Path>()
+  /** A list that was changed, of which the function has not seen all items. */
+  partialList: Path | null = null
+  readonly #byIdentity = new Map<unknown, Origin>()
+  /** All objects in the result. */
+  readonly #returned = new Set<unknown>()
+  readonly #traced = new Set<Origin>()
+  readonly #parents = new Set<unknown>()
+  /** The objects without a known origin. Each may be new, or a changed copy, most likely of one of `near`. */
+  readonly #strangers: { value: unknown; path: Path; near: readonly Origin[] }[] = []
+
+  constructor(root: Origin, result: unknown) {
+    for (const origin of root.all()) if (isObject(origin.seen)) this.#byIdentity.set(origin.seen, origin)
+    this.#returned.add(result)
+    for (const part of this.#returned)
+      if (isContainer(part)) for (const inner of Object.values(part)) if (isObject(inner)) this.#returned.add(inner)
+    this.write = this.#trace(result, root, [])
+    this.#suspectCopies(root)
+  }
+
+  /** An object is known by its identity, and otherwise by its name in a known object. */
+  #trace(value: unknown, atPlace: Origin | undefined, path: Path, near: readonly Origin[] = NONE): Writer {
+    // `exactJson` refuses these later, with its own words.
+    if (path.length > DEPTH_MAX || this.#parents.has(value)) return () => value
+    let origin = atPlace?.seen === value ? atPlace : (this.#byIdentity.get(value) ?? atPlace)
+    const isSame = origin !== undefined && fingerprint(value) === origin.seenPrint
+    let suspects = near
+    if (origin !== undefined && !isSame) {
+      const hasMoved = origin.seen !== value && isFields(origin.seen) && this.#returned.has(origin.seen)
+      if (hasMoved || origin.isGuessed) [origin, suspects] = [undefined, [origin]]
+    }
+    if (origin !== undefined) this.#traced.add(origin)
+    if (origin !== undefined && isSame) {
+      if (origin.isExact) return () => value
+      const hasParts = isFields(value) ? isFields(origin.stored) : Array.isArray(value) && Array.isArray(origin.stored)
+      if (!hasParts || origin.hidesItems || origin.isReordered) return this.#keep(value, origin, path)
+      if (origin.isGuessed) this.#expect(value, path)
+    }
+    if (!isContainer(value)) return () => value
+    if (origin === undefined) this.#strangers.push({ value, path, near: suspects })
+    this.#parents.add(value)
+    const writer = isFields(value)
+      ? this.#traceFields(value, origin, path)
+      : this.#traceItems(value, origin, path, isSame)
+    this.#parents.delete(value)
+    return writer
+  }
+
+  #keep(value: unknown, origin: Origin, path: Path): Writer {
+    const shape = this.#expect(value, path, origin)
+    for (const part of origin.all()) this.#traced.add(part)
+    return ({ restored }) => (restored.has(shape) ? origin.stored : value)
+  }
+
+  #expect(value: unknown, path: Path, origin?: Origin): string {
+    const shape = path.reduce(shapeBelow, '')
+    this.untouched.push({ path, shape, print: fingerprint(value), origin })
+    return shape
+  }
+
+  #traceFields(value: Fields, origin: Origin | undefined, path: Path): Writer {
+    const fields = [...(origin?.fields ?? [])]
+    const replaced = new Set(
+      fields.flatMap(([name, { seen, seenPrint }]) =>
+        isFields(seen) && fingerprint(fieldOf(value, name)) !== seenPrint ? [seenPrint] : [],
+      ),
+    )
+    const writers = namesOf(value).map((name): [string, Writer] => {
+      const [field, atPlace] = [value[name], origin?.fields.get(name)]
+      const print = isFields(field) && replaced.size > 1 ? fingerprint(field) : ''
+      // It equals what another name had, so copies may have changed places.
+      const isSwapped = atPlace !== undefined && print !== atPlace.seenPrint && replaced.has(print)
+      return [name, this.#trace(field, isSwapped ? undefined : atPlace, [...path, name], isSwapped ? [atPlace] : NONE)]
+    })
+    for (const [name, field] of fields) {
+      if (field.seen !== undefined || field.stored === undefined || Object.hasOwn(value, name)) continue
+      this.missing.add(field.shape)
+      writers.push([name, ({ carried }) => (carried.has(field.shape) ? field.stored : undefined)])
+    }
+    return (choice) => ({ ...value, ...Object.fromEntries(writers.map(([name, write]) => [name, write(choice)])) })
+  }
+
+  /** An item is known by its identity or by its whole content, and never by its index. */
+  #traceItems(list: unknown[], origin: Origin | undefined, path: Path, isSame: boolean): Writer {
+    if (origin?.hidesItems) this.partialList = path
+    const free = (origin?.items ?? []).filter(({ seen }) => !this.#returned.has(seen))
+    const seen = groupBy(free.toReversed(), ({ seenPrint }) => seenPrint)
+    const stored = new Set(free.map(({ storedPrint }) => storedPrint))
+    const prints = list.map((item) => fingerprint(item))
+    // With [1, 1000] stored and [1000, 1000000] seen, only the other items say which of the two a 1000 is.
+    const hasInput = prints.some((print) => stored.has(print) && !seen.has(print))
+    const hasOutput = isSame || prints.some((print) => seen.has(print) && !stored.has(print))
+    for (const [print, twins] of seen)
+      if (!isSame && twins.some((twin) => isContainer(twin.seen) && twin.storedPrint !== twins[0]?.storedPrint))
+        seen.delete(print)
+    const origins = prints.map((print, i) => {
+      const twin = this.#byIdentity.has(list[i]) ? undefined : seen.get(print)?.pop()
+      if (twin === undefined || twin.isExact || !stored.has(print) || (hasOutput && !hasInput)) return twin
+      if (hasInput === hasOutput) this.#expect(list[i], [...path, i])
+      return undefined
+    })
+    const taken = new Set(origins)
+    const gone = free.filter((item) => !taken.has(item))
+    const writers = list.map((item, i) => this.#trace(item, origins[i], [...path, i], gone))
+    return (choice) =>
+      Object.assign(
+        [],
+        list,
+        writers.map((write) => write(choice)),
+      )
+  }
+
+  /** An object may also be a copy of one that is gone from another place, if it has all of its fields. */
+  #suspectCopies(root: Origin): void {
+    for (const [near, strangers] of groupBy(this.#strangers, (stranger) => stranger.near))
+      this.#suspect(strangers, near)
+    if (this.#strangers.length === 0) return
+    const gone = [...root.all((part) => part.isExact)].filter((part) => isFields(part.seen) && !this.#traced.has(part))
+    for (const origins of groupBy(gone, ({ seen }) => String(namesOf(seen))).values()) {
+      const names = namesOf(origins[0]?.seen)
+      const alike = this.#strangers.filter(({ value }) => names.every((name) => fieldOf(value, name) !== undefined))
+      if (names.length > 0) this.#suspect(alike, origins)
+    }
+  }
+
+  /** Notes what would change if these objects were copies of those origins, and were written as they are. */
+  #suspect(strangers: readonly { value: unknown; path: Path }[], origins: readonly Origin[]): void {
+    if (strangers.length === 0 || origins.length === 0) return
+    const [seen, stored] = [new Set<string>(), new Set<string>()]
+    const unseen = new Map<string, string>()
+    for (const origin of origins)
+      for (const part of origin.all((inner) => this.#returned.has(inner.seen))) {
+        const within = part.shape.slice(origin.shape.length)
+        seen.add(within + part.seenPrint)
+        stored.add(within + part.storedPrint)
+        if (part.hidesItems) this.partialList = strangers[0]?.path ?? []
+        if (part.seen === undefined && part.stored !== undefined && within.endsWith('"')) unseen.set(part.shape, within)
+      }
+    const expected = new Set(this.untouched.map(({ path }) => JSON.stringify(path)))
+    for (const stranger of strangers) {
+      const written = new Set<string>()
+      for (const { value, path, shape } of partsOf(stranger.value)) {
+        written.add(shape)
+        if (isContainer(value)) continue
+        const [print, whole] = [shape + fingerprint(value), [...stranger.path, ...path]]
+        if (seen.has(print) && !stored.has(print) && !expected.has(JSON.stringify(whole))) this.#expect(value, whole)
+      }
+      for (const [shape, within] of unseen) if (!written.has(within)) this.homeless.set(shape, stranger.path)
+    }
+  }
+}
+
+/** A value and all that is in it. */
+export function* partsOf(
+  value: unknown,
+  path: Path = [],
+  shape = '',
+  parents: readonly unknown[] = [],
+): Generator<{ value: unknown; path: Path; shape: string }> {
+  yield { value, path, shape }
+  if (!isContainer(value) || parents.includes(value) || path.length > DEPTH_MAX) return
+  for (const [step, part] of Array.isArray(value) ? value.entries() : Object.entries(value))
+    yield* partsOf(part, [...path, step], shapeBelow(shape, step), [...parents, value])
+}
+
+const NONE: readonly Origin[] = []
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null
+const isContainer = (value: unknown): value is Fields | unknown[] => isFields(value) || Array.isArray(value)

@@ -1,0 +1,89 @@
+import { DEPTH_MAX, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.js'
+
+/** The shape of a part is its path without the indexes of lists, so it stays the same where a schema sorts them. */
+export const shapeBelow = (shape: string, step: string | number): string =>
+  shape + (typeof step === 'number' ? '[]' : JSON.stringify(step))
+
+/**
+ * A part of a stored value, beside what the schema has made of it. It is recorded before the function of `update` runs,
+ * which may change its argument in place. Either side is undefined where only the other one has the part.
+ */
+export class Origin {
+  readonly stored: unknown
+  readonly seen: unknown
+  readonly shape: string
+  readonly storedPrint: string
+  readonly seenPrint: string
+  readonly fields = new Map<string, Origin>()
+  readonly items: Origin[] = []
+  /** The schema leaves out items of this list. */
+  hidesItems = false
+  /** The schema gives the items of this list in another order. */
+  isReordered = false
+  /** Only its place in a list says that `seen` was made of `stored`, and the schema may have sorted that list. */
+  isGuessed = false
+
+  constructor(stored: unknown, seen: unknown, shape = '', parents: readonly unknown[] = []) {
+    this.stored = stored
+    this.seen = seen
+    this.shape = shape
+    this.storedPrint = fingerprint(stored)
+    this.seenPrint = fingerprint(seen)
+    if (parents.length > DEPTH_MAX || (seen !== undefined && parents.includes(seen))) return
+    const below = (step: string | number, storedPart: unknown, seenPart: unknown) =>
+      new Origin(storedPart, seenPart, shapeBelow(shape, step), [...parents, seen])
+    for (const name of new Set([...namesOf(stored), ...namesOf(seen)]))
+      this.fields.set(name, below(name, fieldOf(stored, name), fieldOf(seen, name)))
+    if (Array.isArray(seen)) this.#pair(Array.isArray(stored) ? stored : [], seen, (...pair) => below(0, ...pair))
+    else if (Array.isArray(stored)) this.items = stored.map((item) => below(0, item, undefined))
+  }
+
+  /** Whether the schema gives this part as it is stored. */
+  get isExact(): boolean {
+    return this.storedPrint === this.seenPrint
+  }
+
+  /** This part and those in it. @param skips leaves out an inner part with all that is in it */
+  *all(skips: (part: Origin) => boolean = () => false): Generator<Origin> {
+    yield this
+    for (const part of [...this.fields.values(), ...this.items]) if (!skips(part)) yield* part.all(skips)
+  }
+
+  /** Pairs the items of a list by what the schema leaves as it is, such as their ids. */
+  #pair(stored: unknown[], seen: unknown[], originOf: (stored: unknown, seen: unknown) => Origin): void {
+    const names = namesOf(seen.find(isFields))
+    const marks = [(item: unknown) => item, ...names.map((name) => (item: unknown) => fieldOf(item, name))].filter(
+      (mark) =>
+        isAmong(
+          seen.map((item) => fingerprint(mark(item))),
+          stored.map((item) => fingerprint(mark(item))),
+        ),
+    )
+    const markOf = (item: unknown) => fingerprint(marks.map((mark) => mark(item)))
+    this.isReordered = seen.some((item, i) => markOf(item) !== markOf(stored[i]))
+    const left = groupBy(stored, markOf)
+    for (const [mark, group] of groupBy(seen, markOf)) {
+      const sources = left.get(mark) ?? []
+      const items = group.map((item, i) => originOf(sources[i], item))
+      const isGuessed = sources.length !== group.length || items.some((item) => item.seenPrint !== items[0]?.seenPrint)
+      for (const item of items) this.items.push(Object.assign(item, { isGuessed: isGuessed && !item.isExact }))
+    }
+    const paired = new Set(this.items.map((item) => item.storedPrint))
+    this.hidesItems = stored.some((item) => !paired.has(fingerprint(item)))
+  }
+}
+
+export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): Map<Key, Item[]> {
+  const groups = new Map<Key, Item[]>()
+  for (const item of items) {
+    const key = keyOf(item)
+    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item])
+  }
+  return groups
+}
+
+/** Whether each string is at least as often among the others. */
+export function isAmong(prints: readonly string[], others: readonly string[]): boolean {
+  const left = groupBy(others, (print) => print)
+  return prints.every((print) => left.get(print)?.pop() !== undefined)
+}

@@ -1,0 +1,152 @@
+import { pathText } from '@paxon/law'
+import { quoted } from '@paxon/wire'
+import { type Choice, Draft, type Path, partsOf, type Untouched } from './draft.js'
+import { agrees, fingerprint, isFields } from './fingerprint.js'
+import { type Decoded, InvalidValue, type JsonCodec, jsonOf } from './json-codec.js'
+import { groupBy, isAmong, Origin, shapeBelow } from './origins.js'
+
+/** How many characters of JSON one update may give to its schema in order to find the fields that it ignores. */
+const PROBED_MAX = 32 * 1024 * 1024
+const COPY_ADVICE = 'Change items in place instead of copying them, or replace the whole value with cas.'
+
+/**
+ * The function of `update` gets a schema's output, and its result is stored as the schema's input. This class keeps
+ * that round trip from changing what the function has not touched. A Standard Schema can be neither inspected nor
+ * inverted, so each way of writing the result is tried by reading it again.
+ */
+export class TypedUpdate<Output> {
+  readonly #codec: JsonCodec<Output>
+  readonly #key: string
+  readonly #text: string
+  readonly #root: Origin
+  #probed = 0
+
+  /** Call it before the function, which may change `old.value`. */
+  constructor(codec: JsonCodec<Output>, key: string, old: Decoded<Output>) {
+    this.#codec = codec
+    this.#key = key
+    this.#text = old.text
+    this.#root = new Origin(JSON.parse(old.text), old.value)
+  }
+
+  /** @throws InvalidValue if the result does not fit, or cannot be stored without a change that nobody has asked for */
+  async encode(result: unknown): Promise<Decoded<Output>> {
+    const draft = new Draft(this.#root, result)
+    if (draft.partialList !== null)
+      throw this.#refusal(
+        draft.partialList,
+        'would lose stored items that the schema leaves out. To drop them, use cas.',
+      )
+    const carried = new Set(await this.#ignoredAmong([...new Set([...draft.missing, ...draft.homeless.keys()])]))
+    for (const [shape, path] of draft.homeless)
+      if (carried.has(shape))
+        throw this.#refusal(
+          path,
+          `may be a copy that would lose stored fields which the schema does not know. ${COPY_ADVICE}`,
+        )
+    if ([...draft.missing].every((shape) => carried.has(shape))) return await this.#write(draft, carried, true)
+    // The function has seen the other fields under other names. They stay only if it has handed those back.
+    return await this.#write(draft, carried, false).catch(async (error) => {
+      const whole = await this.#write(draft, draft.missing, false).catch(() => null)
+      if (whole === null || fingerprint(whole.value) !== fingerprint(result)) throw error
+      const restored = new Set(draft.untouched.map(({ shape }) => shape))
+      return (await this.#readsAs(whole, draft.write({ carried: draft.missing, restored }))) ?? whole
+    })
+  }
+
+  /** Those of these stored fields without which the value reads the same, so that the function cannot have seen them. */
+  async #ignoredAmong(shapes: readonly string[]): Promise<readonly string[]> {
+    if (shapes.length === 0) return []
+    this.#probed += this.#text.length
+    if (this.#probed > PROBED_MAX)
+      throw this.#refusal([], 'has too many fields that the schema renames. Replace the whole value with cas.')
+    const whole = await this.#codec.decode(this.#key, this.#text)
+    if (await this.#readsAs(whole, without(this.#root.stored, new Set(shapes)))) return shapes
+    if (shapes.length === 1) return []
+    const half = shapes.length >> 1
+    return [...(await this.#ignoredAmong(shapes.slice(0, half))), ...(await this.#ignoredAmong(shapes.slice(half)))]
+  }
+
+  /**
+   * Restores as little as it must at first, since a schema that migrates old values would migrate the function's
+   * changes too if it got the old version number back. The rest is restored where that makes no difference to a read.
+   * @param mayDerive whether a field that the schema computes from others may change with them
+   */
+  async #write(draft: Draft, carried: Choice['carried'], mayDerive: boolean): Promise<Decoded<Output>> {
+    const shapesWhere = (holds: (origin: Origin) => boolean) =>
+      new Set(draft.untouched.filter(({ origin }) => origin && holds(origin)).map(({ shape }) => shape))
+    const encode = async (restored: Choice['restored']) => ({
+      restored,
+      ...(await this.#codec.encode(this.#key, draft.write({ carried, restored }))),
+    })
+    const needed = (origin: Origin) =>
+      origin.hidesItems || (origin.isReordered && Array.isArray(origin.stored)) || !isJson(origin.seen)
+    let best = await encode(shapesWhere(needed))
+      .catch(() => encode(shapesWhere((origin) => needed(origin) || typeof origin.seen !== typeof origin.stored)))
+      .catch(() => encode(shapesWhere(() => true)))
+    let changed = changedIn(best.value, draft.untouched)
+    if (changed.length > 0) {
+      const others = new Set(best.restored)
+      for (const { shape, origin } of changed)
+        if ((origin && needed(origin)) || !others.delete(shape)) others.add(shape)
+      best = await encode(others).catch(() => best)
+      changed = changedIn(best.value, draft.untouched)
+    }
+    const culprit = changed.find(({ origin }) => origin === undefined) ?? changed[0]
+    if (culprit !== undefined) {
+      const omitted = new Set(changed.map(({ shape }) => shape))
+      const bare = without(JSON.parse(best.text), omitted)
+      const areFields = changed.every(({ path }) => typeof path.at(-1) === 'string')
+      if (!(mayDerive && areFields && (await this.#readsAs(best, bare))))
+        throw this.#refusal(culprit.path, `was handed back unchanged, but would read differently. ${COPY_ADVICE}`)
+    }
+    const restored = new Set([...best.restored, ...shapesWhere(({ stored }) => stored !== undefined)])
+    if (restored.size === best.restored.size) return best
+    return (await this.#readsAs(best, draft.write({ carried, restored }))) ?? best
+  }
+
+  /** @returns null unless this input reads as the other one does */
+  async #readsAs({ text, value }: Decoded<Output>, input: unknown): Promise<Decoded<Output> | null> {
+    try {
+      const read = await this.#codec.encode(this.#key, input)
+      if (fingerprint(read.value) === fingerprint(value)) return read
+      return agrees(value, read.value, (await this.#codec.decode(this.#key, text)).value) ? read : null
+    } catch {
+      return null
+    }
+  }
+
+  #refusal(path: Path, why: string): InvalidValue {
+    const message = `The update of ${quoted(this.#key)} was not written: ${pathText(path) || 'the value'} ${why}`
+    return new InvalidValue(message, this.#key, path, undefined)
+  }
+}
+
+/** One untouched part for each shape at which the output lacks some. */
+function changedIn(output: unknown, untouched: readonly Untouched[]): Untouched[] {
+  if (untouched.length === 0) return []
+  const found = groupBy(partsOf(output), ({ shape }) => shape)
+  return [...groupBy(untouched, ({ shape }) => shape)].flatMap(([shape, parts]) => {
+    const prints = (found.get(shape) ?? []).map(({ value }) => fingerprint(value))
+    const expected = parts.map(({ print }) => print).filter((print) => print !== 'undefined')
+    const present = new Set(prints)
+    return isAmong(expected, prints) ? [] : (parts.find(({ print }) => !present.has(print)) ?? parts.slice(0, 1))
+  })
+}
+
+/** A copy of JSON without the fields of these shapes. */
+function without(json: unknown, shapes: ReadonlySet<string>, shape = ''): unknown {
+  if (Array.isArray(json)) return json.map((item) => without(item, shapes, shapeBelow(shape, 0)))
+  if (!isFields(json)) return json
+  const kept = Object.entries(json).filter(([name]) => !shapes.has(shapeBelow(shape, name)))
+  return Object.fromEntries(kept.map(([name, field]) => [name, without(field, shapes, shapeBelow(shape, name))]))
+}
+
+function isJson(value: unknown): boolean {
+  try {
+    jsonOf('', value)
+    return true
+  } catch {
+    return false
+  }
+}
