@@ -11,6 +11,11 @@ export function checkAdapter(
   if (typeof Reflect.get(Object(citizen), 'transact') !== 'function')
     throw badRequest(`The first argument of ${what} must be a Citizen: await Citizen.connect(url) gives one.`)
   checkOptionsOf(what, options, names)
+  for (const name of Object.keys(names).filter((each) => each !== 'prefix')) {
+    const given: unknown = Reflect.get(options, name)
+    if (given !== undefined && typeof given !== 'boolean')
+      throw badRequest(`${name} of ${what} is ${nameValue(given)}: it must be true or false.`)
+  }
   const { prefix } = options
   if (prefix !== undefined && (typeof prefix !== 'string' || prefix === ''))
     throw badRequest(`The prefix of ${what} is ${nameValue(prefix)}: it must be a text that is not empty.`)

@@ -1,12 +1,26 @@
 /** What programs import as `paxon/express-rate-limit`. */
 
-import type { Citizen } from '@paxon/citizen'
+import { createHash } from 'node:crypto'
+import type { Citizen, ParliamentError, TransactStep } from '@paxon/citizen'
+import { KEY_BYTES_MAX } from '@paxon/law'
+import { warn } from '@paxon/messenger'
 import { checkAdapter } from '../adapter-checks.js'
+
+interface Counter {
+  readonly value: number
+  readonly ttlMs?: number | undefined
+  /** What to report, if that is not the stored value. */
+  readonly hits?: number
+}
 
 interface Hits {
   totalHits: number
   resetTime: Date
 }
+
+/** The parliament may report this much more of a TTL than is left. */
+const TTL_SLACK_MS = 1_000
+const WARN_EVERY_MS = 60_000
 
 /**
  * A `Store` of express-rate-limit that counts for all servers together. Each request costs a synced write. Strangers
@@ -16,6 +30,9 @@ export class PaxonStore {
   readonly prefix: string
   readonly #citizen: Citizen
   #windowMs = 60_000
+  /** Null if a function computes it for each request. */
+  #limit: number | null = null
+  #warnedAt = Number.NEGATIVE_INFINITY
 
   /** @param options `prefix` begins the key of each client, and each limiter needs its own. Default `rate/`. */
   constructor(citizen: Citizen, options: { readonly prefix?: string | undefined } = {}) {
@@ -24,27 +41,83 @@ export class PaxonStore {
     this.prefix = options.prefix ?? 'rate/'
   }
 
-  init({ windowMs }: { readonly windowMs: number }): void {
+  init({ windowMs, limit }: { readonly windowMs: number; readonly limit?: unknown }): void {
     this.#windowMs = windowMs
+    this.#limit = typeof limit === 'number' ? limit : null
   }
 
-  async get(key: string): Promise<Hits | undefined> {
-    const { value, ttlMs } = await this.#citizen.get(this.prefix + key)
-    return value === null ? undefined : this.#hits(Number(value), ttlMs)
+  async get(client: string): Promise<Hits | undefined> {
+    const { value, ttlMs } = await this.#citizen.get(this.#keyOf(client))
+    return value === null ? undefined : this.#hits(Math.max(0, Number(value)), ttlMs)
   }
 
-  async increment(key: string): Promise<Hits> {
-    const { value, ttlMs } = await this.#citizen.increment(this.prefix + key, { ttlMs: this.#windowMs })
-    return this.#hits(value, ttlMs)
+  async increment(client: string): Promise<Hits> {
+    const key = this.#keyOf(client)
+    const { value, ttlMs, hits = value } = await this.#count(key).catch((error) => this.#uncounted(key, error))
+    // The counter is from a longer window, or somebody has written it without a TTL.
+    if (ttlMs === undefined || ttlMs > this.#windowMs + TTL_SLACK_MS)
+      await this.#ifPresent(key, { put: key, value: String(value), ttlMs: this.#windowMs })
+        // A full prefix has no room for a TTL.
+        .catch((error) => (error.code === 'REFUSED_BY_LAW' ? this.resetKey(client) : Promise.reject(error)))
+        .catch((error) => this.#warn('shorten a window', error))
+    return this.#hits(hits, ttlMs)
   }
 
-  /** The window may have ended meanwhile, so this neither creates the key nor goes below 0. */
-  async decrement(key: string): Promise<void> {
-    await this.#citizen.update(this.prefix + key, (old) => old && String(Math.max(0, Number(old) - 1)))
+  /**
+   * The window may have ended meanwhile, so this neither creates the key nor leaves it below 0. It never rejects, since
+   * express-rate-limit 8.6 would leave that unhandled.
+   */
+  async decrement(client: string): Promise<void> {
+    const key = this.#keyOf(client)
+    try {
+      const [counter] = (await this.#ifPresent(key, { increment: key, by: -1 })).results
+      if (counter === undefined || counter.value >= 0) return
+      const { version } = counter
+      await this.#citizen.transact({ if: [{ key, version }], then: [{ put: key, value: '0', keepTtl: true }] })
+    } catch (error) {
+      this.#warn('take a hit back', error as Error)
+    }
   }
 
-  async resetKey(key: string): Promise<void> {
-    await this.#citizen.delete(this.prefix + key)
+  async resetKey(client: string): Promise<void> {
+    await this.#citizen.delete(this.#keyOf(client))
+  }
+
+  /** A hit that only makes up for a decrement below 0 is counted again. */
+  async #count(key: string): Promise<Counter> {
+    const ttlMs = this.#windowMs
+    for (;;) {
+      const counter = await this.#citizen.increment(key, { ttlMs })
+      if (counter.value > 0) return counter
+      const { ok } = await this.#citizen.cas(key, { ifVersion: counter.version, to: '1', ttlMs })
+      if (ok) return { value: 1, ttlMs }
+    }
+  }
+
+  /** In a full prefix a counter cannot get another digit. With `passOnStoreError`, an error would free its client. */
+  async #uncounted(key: string, error: ParliamentError): Promise<Counter> {
+    if (error.code !== 'REFUSED_BY_LAW') throw error
+    const { value, ttlMs } = await this.#citizen.get(key)
+    if (value === null || !/^[1-9]\d*$/.test(value) || Number(value) < (this.#limit ?? 0)) throw error
+    this.#warn('count a hit, and blocks its client', error)
+    return { value: Number(value), ttlMs, hits: this.#limit === null ? Number.MAX_SAFE_INTEGER : Number(value) + 1 }
+  }
+
+  #ifPresent<const Step extends TransactStep>(key: string, step: Step) {
+    return this.#citizen.transact({ if: [{ key, version: null }], then: [], else: [step] })
+  }
+
+  /** Clients choose their names, so one that cannot be a key is hashed. */
+  #keyOf(client: string): string {
+    const key = this.prefix + client
+    if (Buffer.byteLength(key) <= KEY_BYTES_MAX && !/\p{Surrogate}/u.test(key)) return key
+    return `${this.prefix}#${createHash('sha256').update(key, 'utf16le').digest('base64url')}`
+  }
+
+  #warn(what: string, { message }: Error): void {
+    if (performance.now() - this.#warnedAt < WARN_EVERY_MS) return
+    this.#warnedAt = performance.now()
+    warn('PAXON_RATE_LIMIT', `The rate limiter of "${this.prefix}" could not ${what}: ${message}`)
   }
 
   #hits(totalHits: number, leftMs = this.#windowMs): Hits {

@@ -1,6 +1,6 @@
 /** What programs import as `paxon/openfeature`. */
 
-import type { CallOptions, Citizen, Mirror } from '@paxon/citizen'
+import type { CallOptions, Citizen, Mirror, ParliamentError } from '@paxon/citizen'
 import { checkAdapter } from '../adapter-checks.js'
 
 type Handler = (details?: unknown) => unknown
@@ -42,7 +42,14 @@ class FlagEvents {
 interface Resolved<T> {
   value: T
   reason: 'STATIC' | 'STALE'
+  /** A plain value has no name, so a short one stands for itself. */
+  variant?: string
+  flagMetadata: { key: string }
 }
+
+const VARIANT_LENGTH_MAX = 64
+/** Waiting does not cure these. */
+const FATAL = ['WRONG_SECRET', 'WRONG_PARLIAMENT', 'FORBIDDEN', 'BAD_REQUEST', 'USAGE']
 
 /** For how long a provider whose start has failed goes on waiting for the parliament: the longest deadline. */
 const LATE_START_MS = 3_600_000
@@ -58,22 +65,30 @@ export class PaxonProvider {
   readonly events = new FlagEvents()
   readonly #citizen: Citizen
   readonly #prefix: string
+  readonly #isJson: boolean
   #mirror: Mirror | null = null
   #isReady = false
 
-  /** @param options `prefix` begins the key of each flag. Default `flags/`. */
-  constructor(citizen: Citizen, options: { readonly prefix?: string | undefined } = {}) {
-    checkAdapter('a PaxonProvider', citizen, options)
+  /**
+   * @param options `prefix` begins the key of each flag. Default `flags/`. With `json`, strings are JSON too, as
+   * `citizen.json(prefix)` writes them, so that `true` and `"true"` have different types.
+   */
+  constructor(
+    citizen: Citizen,
+    options: { readonly prefix?: string | undefined; readonly json?: boolean | undefined } = {},
+  ) {
+    checkAdapter('a PaxonProvider', citizen, options, { prefix: true, json: 'rare' })
+    this.#isJson = options.json ?? false
     this.#citizen = citizen
     this.#prefix = options.prefix ?? 'flags/'
   }
 
   /** If the parliament cannot be reached, this rejects, and the provider becomes ready when it can within an hour. */
   async initialize(): Promise<void> {
-    const first = this.#follow()
-    await first.ready.catch((error) => {
-      if (this.#mirror === first) this.#follow({ deadlineMs: LATE_START_MS }).ready.then(this.#tellReady, () => {})
-      throw error
+    await this.#follow().ready.catch((cause: ParliamentError) => {
+      throw FATAL.includes(cause.code)
+        ? Object.assign(new Error(cause.message, { cause }), { code: 'PROVIDER_FATAL' })
+        : cause
     })
   }
 
@@ -98,8 +113,6 @@ export class PaxonProvider {
     return this.#resolve(flag, 'object')
   }
 
-  readonly #tellReady = () => this.events.emit('PROVIDER_READY')
-
   #follow(options?: CallOptions): Mirror {
     this.#mirror?.close()
     const mirror = this.#citizen.mirror({ prefix: this.#prefix }, options)
@@ -113,15 +126,19 @@ export class PaxonProvider {
       tell('PROVIDER_CONFIGURATION_CHANGED', { flagsChanged })
     })
     mirror.onTouch((inTouch) => tell(inTouch ? 'PROVIDER_READY' : 'PROVIDER_STALE'))
-    mirror.ready
-      .then(() => {
-        this.#isReady = true
-        return mirror.done
-      })
-      .then(
-        () => tell('PROVIDER_STALE'),
-        ({ message }: Error) => tell('PROVIDER_ERROR', { message }),
-      )
+    const failed = ({ code, message }: ParliamentError) => {
+      if (this.#mirror !== mirror) return
+      // A mirror that has ended is not followed by another, unless it has only missed its first deadline.
+      const isFatal = FATAL.includes(code)
+      if (!isFatal && code !== 'CLOSED' && options === undefined && !this.#isReady)
+        this.#follow({ deadlineMs: LATE_START_MS })
+      this.events.emit('PROVIDER_ERROR', { message, errorCode: isFatal ? 'PROVIDER_FATAL' : 'GENERAL' })
+    }
+    mirror.ready.then(() => {
+      if (this.#mirror === mirror) this.#isReady = true
+      tell('PROVIDER_READY')
+      mirror.done.then(() => tell('PROVIDER_STALE'), failed)
+    }, failed)
     return mirror
   }
 
@@ -134,11 +151,17 @@ export class PaxonProvider {
     if (text === undefined) throw failure('FLAG_NOT_FOUND', 'does not exist')
     let value: unknown
     try {
-      value = type === 'string' ? text : JSON.parse(text.trim())
+      value = type === 'string' && !this.#isJson ? text : JSON.parse(text.trim())
     } catch {
       throw failure('PARSE_ERROR', `holds no JSON, which a flag of the type ${type} needs`)
     }
     if (typeof value !== type || value === null) throw failure('TYPE_MISMATCH', `holds no ${type}`)
-    return { value: value as T, reason: this.#mirror.inTouch ? 'STATIC' : 'STALE' }
+    const variant = type === 'object' ? text.trim() : String(value)
+    return {
+      value: value as T,
+      reason: this.#mirror.inTouch ? 'STATIC' : 'STALE',
+      ...(variant.length <= VARIANT_LENGTH_MAX && { variant }),
+      flagMetadata: { key },
+    }
   }
 }

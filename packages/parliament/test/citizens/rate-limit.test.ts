@@ -1,0 +1,80 @@
+import type { Citizen } from '@paxon/citizen'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { PaxonStore } from '../../src/entries/express-rate-limit.js'
+
+let warnings: jest.SpyInstance
+beforeEach(() => {
+  warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+})
+afterEach(() => warnings.mockRestore())
+
+const withStore = (work: (store: PaxonStore, citizen: Citizen, island: Island) => Promise<void>) => async () => {
+  const island = await Island.founded('alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  const store = new PaxonStore(citizen)
+  store.init({ windowMs: 60_000, limit: 5 })
+  await settled(island, work(store, citizen, island), 60_000).finally(() => citizen.close())
+}
+
+test(
+  'hits are taken back as quickly as they are counted',
+  withStore(async (store) => {
+    const back: Promise<void>[] = []
+    const client = async () => {
+      for (let i = 0; i < 20; i++) {
+        expect((await store.increment('ada')).totalHits).toBeLessThanOrEqual(8)
+        back.push(store.decrement('ada'))
+      }
+    }
+    await Promise.all([1, 2, 3, 4].map(client))
+    await Promise.all(back)
+    expect(await store.get('ada')).toMatchObject({ totalHits: 0 })
+    const [, , ...hits] = await Promise.all([
+      store.decrement('ada'),
+      store.decrement('ada'),
+      store.increment('ada'),
+      store.increment('ada'),
+    ])
+    expect(hits.map(({ totalHits }) => totalHits).sort()).toEqual([1, 2])
+  }),
+)
+
+test(
+  'a decrement that fails warns once, and does not reject',
+  withStore(async (store, citizen) => {
+    citizen.close()
+    for (const client of ['ada', 'bob']) await store.decrement(client)
+    expect(warnings.mock.calls).toEqual([[expect.any(String), { code: 'PAXON_RATE_LIMIT' }]])
+  }),
+)
+
+test(
+  'a blocked client stays blocked in a full prefix',
+  withStore(async (store, citizen) => {
+    await citizen.put('rate/ada', '9', { ttlMs: 60_000 })
+    await citizen.limitPrefix('rate/', 250)
+    expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
+    await expect(store.increment('bob')).rejects.toMatchObject({ code: 'REFUSED_BY_LAW' })
+  }),
+)
+
+test(
+  'a counter of a longer window, or of none, ends when the client is told so',
+  withStore(async (store, citizen) => {
+    for (const ttlMs of [86_400_000, undefined]) {
+      await citizen.put('rate/ada', '7', { ttlMs })
+      expect(await store.increment('ada')).toMatchObject({ totalHits: 8 })
+      expect((await citizen.get('rate/ada')).ttlMs).toBeLessThanOrEqual(60_000)
+    }
+  }),
+)
+
+test(
+  'clients whose names cannot be keys are counted apart',
+  withStore(async (store) => {
+    for (const totalHits of [1, 2])
+      for (const client of ['é'.repeat(600), 'é'.repeat(601), '\ud800', '\ud801'])
+        expect(await store.increment(client)).toMatchObject({ totalHits })
+  }),
+)
