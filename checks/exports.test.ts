@@ -13,7 +13,7 @@ const OFFERED = `
   DefinedLaw LawClient LawDefinition LawFunctions Refused RemoteFunctions State defineLaw
   RanOnce RunOnceOptions
   Incremented IncrementOptions KeyTtl
-  AtomicallyOptions InvalidValue JsonChange JsonKeys JsonOptions StandardSchema Tx TxPutOptions
+  AtomicallyOptions InvalidValue JsonChange JsonKeys JsonOptions ResultNotKept StandardSchema Tx TxPutOptions
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener
   GodOptions Got HeldLock Here Holder ISLAND_NAMES Inquired InquiryOptions Island IslandOptions IslandPriest
   IslandRecord KeyChange KeyEntry KeyRange KeyValueLaw Law Leader Lease LeaseOptions Level ListOptions LockEvent

@@ -104,17 +104,17 @@ export class Citizen {
    * @throws ParliamentError `USAGE` for a missing or invalid URL, address or parliament id, a secret that is too short,
    * or a page that cannot prove a secret; `BAD_REQUEST` for any other invalid or misspelt option
    */
-  constructor(url: string | undefined, options?: UrlOptions)
+  constructor(url: string | { readonly href: string } | undefined, options?: UrlOptions)
   constructor(options: CitizenOptions)
-  constructor(first: string | undefined | CitizenOptions, options?: UrlOptions) {
+  constructor(first: string | { readonly href: string } | undefined | CitizenOptions, options?: UrlOptions) {
     this.#parts = partsFor(optionsFrom(first, options))
     this.#calls = this.#parts.calls
   }
 
   /**
    * Creates a citizen and waits until a priest has let it in.
-   * @param url what `parliament url` prints, or addresses such as `ws://127.0.0.1:4701`. A browser ignores the
-   * authorities in it, and trusts its own.
+   * @param url what `parliament url` prints, or addresses such as `ws://127.0.0.1:4701`, as a string or a `URL`.
+   * A browser ignores the CA certificates in it, and trusts its own.
    * @param options `signal` ends only the connecting; `deadlineMs` holds for this and for later calls
    * @returns a citizen that is ready for calls
    * @throws ParliamentError `UNREACHABLE` when no priest answers before the deadline; at once `WRONG_SECRET`,
@@ -122,10 +122,13 @@ export class Citizen {
    * room for another client; `USAGE` and `BAD_REQUEST` for a missing or invalid URL and for invalid options
    * @example const citizen = await Citizen.connect(process.env.PARLIAMENT_URL)
    */
-  static connect(url: string | undefined, options?: UrlOptions & CallOptions): Promise<Citizen>
+  static connect(
+    url: string | { readonly href: string } | undefined,
+    options?: UrlOptions & CallOptions,
+  ): Promise<Citizen>
   static connect(options: CitizenOptions & CallOptions): Promise<Citizen>
   static async connect(
-    first: string | undefined | (CitizenOptions & CallOptions),
+    first: string | { readonly href: string } | undefined | (CitizenOptions & CallOptions),
     more?: UrlOptions & CallOptions,
   ): Promise<Citizen> {
     const options = optionsFrom(first, more)
@@ -321,12 +324,12 @@ export class Citizen {
    * result. Work that throws or whose program dies is run again, and a holder that loses its lock may run beside the
    * next. docs/TASKS.md says more.
    * @param work returns JSON or nothing. Other results, and those that do not fit, reach only the caller that ran it.
-   * @throws ParliamentError `REFUSED_BY_LAW` before the work if the store is full; `BAD_REQUEST`, `TOO_LARGE` or
-   * `REFUSED_BY_LAW` if the work is done and its result was not kept; others as {@link lock}
+   * @throws ParliamentError `REFUSED_BY_LAW` before the work if the store is full; a {@link ResultNotKept} if
+   * the work is done and its result was not kept; others as {@link lock}
    * @example const { ran, result } = await citizen.runOnce('invoices/monday', () => 17, { rememberMs: 86_400_000 })
    */
   runOnce<T>(name: string, work: OnceWork<T>, options?: RunOnceOptions): Promise<RanOnce<T>> {
-    return runOnce(this.#calls, this.#parts.locks, name, work, options)
+    return runOnce(this.#parts, name, work, options)
   }
 
   /**

@@ -5,8 +5,10 @@ import type { CallOptions } from './options.js'
 
 /** A symbol, since it is no option for programs. */
 const WHOLE_MS = Symbol('the deadline of the whole call')
+const IS_VITAL = Symbol('the call keeps or frees what the program holds')
 
 export interface StepOptions extends CallOptions {
+  readonly [IS_VITAL]?: true
   readonly [WHOLE_MS]?: number | undefined
 }
 
@@ -22,6 +24,11 @@ export const stepOf = (whole: StepOptions & { readonly deadlineMs: number }, lef
 
 /** The deadline of the call that these are the options of a step of; undefined for a call of the program. */
 export const wholeMsOf = (options: StepOptions): number | undefined => options[WHOLE_MS]
+
+/** For renewals, releases and the note of `runOnce`, which are not refused because of the program's other calls. */
+export const vital = (options?: CallOptions): StepOptions => ({ ...limitsIn(options), [IS_VITAL]: true })
+
+export const isVital = (options: StepOptions): boolean => options[IS_VITAL] === true
 
 /** Only what ends a call, without its other options. */
 export function limitsIn(options: StepOptions = {}): StepOptions {

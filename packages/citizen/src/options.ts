@@ -142,9 +142,10 @@ export function checkCitizenOptions(options: CitizenOptions): void {
  * @throws ParliamentError USAGE, which shows no part of the URL; BAD_REQUEST
  */
 export function optionsFrom(
-  first: string | undefined | (CitizenOptions & CallOptions),
+  first: string | UrlObject | undefined | (CitizenOptions & CallOptions),
   options: UrlOptions & CallOptions = {},
 ): CitizenOptions & CallOptions {
+  if (isUrlObject(first)) return optionsFrom(first.href, options)
   if (typeof first !== 'string' && first !== undefined && first !== null) return first
   const { at, secret, ca } = urlFrom(first ?? '')
   checkOptionsOf('a Citizen', options, { ...OF_CITIZEN, signal: true })
@@ -156,6 +157,12 @@ export function optionsFrom(
     tls: ca === undefined ? options.tls : { ...options.tls, ca: options.tls?.ca ?? ca },
   }
 }
+
+type UrlObject = { readonly href: string }
+
+/** Not `instanceof`, since jsdom has a `URL` of its own. */
+const isUrlObject = (given: unknown): given is UrlObject =>
+  typeof Reflect.get(Object(given), 'href') === 'string' && !('at' in Object(given))
 
 function urlFrom(text: string): ParliamentUrl {
   if (cleanText(text) === '')

@@ -129,3 +129,12 @@ test.each(['paxon://alpha:4701/plain/END', 'ws://alpha:4701'])('%s connects with
 test('addresses with and without TLS make no URL', () => {
   expect(() => writeUrl({ at: ['ws://a:1', 'wss://b:1'] })).toThrow('for all addresses or for none')
 })
+
+test('a URL object is read as its text', async () => {
+  const world = new World()
+  const { url } = new FakePriest(world, 'alpha', new FakeParliament())
+  for (const text of [url, writeUrl({ at: [url] })]) {
+    const citizen = await world.until(Citizen.connect(new URL(text), { network: world.network(), clock: world }))
+    expect(await world.until(citizen.get('k'))).toMatchObject({ by: 'alpha' })
+  }
+})

@@ -59,6 +59,7 @@ export {
   type PutOptions,
   type RanOnce,
   type RemoteFunctions,
+  ResultNotKept,
   type RollStatus,
   type RollWish,
   type RunOnceOptions,

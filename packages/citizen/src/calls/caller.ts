@@ -1,6 +1,6 @@
 import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { readBackup } from '../backup.js'
-import { wholeMsOf } from '../deadline.js'
+import { isVital, wholeMsOf } from '../deadline.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { Inquired, Proposed } from '../keys/results.js'
@@ -143,7 +143,12 @@ export class Caller implements LawCalls {
 
   #limits(options?: CallOptions): CallLimits {
     if (options === undefined) return this.#defaultLimits
-    return { signal: options.signal, deadlineMs: this.deadlineMs(options.deadlineMs), wholeMs: wholeMsOf(options) }
+    return {
+      signal: options.signal,
+      deadlineMs: this.deadlineMs(options.deadlineMs),
+      wholeMs: wholeMsOf(options),
+      isVital: isVital(options),
+    }
   }
 }
 

@@ -31,6 +31,8 @@ export interface CallLimits {
   readonly deadlineMs: number
   /** The deadline that the program has given, if this is only a step of its call. */
   readonly wholeMs?: number | undefined
+  /** It is taken however many calls wait. The leases and locks of a citizen bound the number of these. */
+  readonly isVital?: boolean
 }
 
 /**
@@ -69,9 +71,10 @@ export class PendingCalls implements ConnectionManagerOwner {
   }
 
   /** Adds a call. Either its operation's `done` or `fail` is called, once. */
-  add(operation: Operation, { signal, deadlineMs, wholeMs }: CallLimits, fail: (error: ParliamentError) => void): void {
+  add(operation: Operation, limits: CallLimits, fail: (error: ParliamentError) => void): void {
+    const { signal, deadlineMs, wholeMs } = limits
     const event = callStarted(operation.kind)
-    const refusal = this.#refusalOfNewCall(signal)
+    const refusal = this.#refusalOfNewCall(limits)
     if (refusal !== null) {
       fail(refusal)
       return callEnded({ event, attempts: 0 }, null, refusal)
@@ -85,10 +88,10 @@ export class PendingCalls implements ConnectionManagerOwner {
     this.#sendSoon()
   }
 
-  #refusalOfNewCall(signal: AbortSignal | undefined): ParliamentError | null {
+  #refusalOfNewCall({ signal, isVital }: CallLimits): ParliamentError | null {
     if (this.#isClosed) return closedError('none')
     if (signal?.aborted) return abortedError(signal, 'none')
-    return this.#byId.size >= CALLS_MAX ? overloadedError() : null
+    return this.#byId.size >= CALLS_MAX && !isVital ? overloadedError() : null
   }
 
   close(): void {

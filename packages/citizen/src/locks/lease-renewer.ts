@@ -15,7 +15,7 @@ import {
 import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
-import { stepOf } from '../deadline.js'
+import { stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
@@ -146,7 +146,7 @@ export class LeaseRenewer {
     try {
       return await this.#calls.petition(
         () => encode(() => endBody(lease.id), {}),
-        options,
+        vital(options),
         ({ body }) => decode(readEndAnswer, body, 'unknown').ended,
       )
     } finally {
@@ -251,7 +251,7 @@ export class LeaseRenewer {
     try {
       return await calls.inquiry(
         () => encode(() => renewQuestion(ids, true), {}),
-        { deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) },
+        vital({ deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) }),
         ({ decree, body }) => {
           const answers = decode(readRenewAnswer, body, 'none').leases
           for (const [at, answer] of answers.entries()) {

@@ -4,7 +4,7 @@ import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, nameValue, type ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { onAbort } from '../calls/sending-and-retries.js'
-import { limitsIn, stepOf } from '../deadline.js'
+import { limitsIn, stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from '../errors.js'
 import { type CallOptions, checkCall } from '../options.js'
@@ -265,7 +265,7 @@ export class LockTaker {
     return this.#calls.petition(
       () => encode(() => unlockBody(name, lease.id), {}),
       // By then the lease has ended by itself, unless it goes on for other locks.
-      { deadlineMs: Math.min(this.#leases.leftMs(lease), deadlineMs) },
+      vital({ deadlineMs: Math.min(this.#leases.leftMs(lease), deadlineMs) }),
       ({ body }) => decode(readUnlockAnswer, body, 'unknown').released,
     )
   }

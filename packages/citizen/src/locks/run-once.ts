@@ -1,11 +1,15 @@
 import { exactJson, KEY_BYTES_MAX } from '@paxon/law'
+import { warn } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames, ParliamentError, quoted, utf8 } from '@paxon/wire'
 import { keyTtlFrom, type LawCalls } from '../calls/law-calls.js'
-import { lockedError, lockLostError } from '../errors.js'
+import { vital } from '../deadline.js'
+import { isFinal, lockedError, lockLostError, lockTakenError } from '../errors.js'
 import { get } from '../keys/get-and-delete.js'
+import type { BudgetParts } from '../keys/time-budget.js'
 import { type TransactStep, transact } from '../keys/transactions.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import { checkLockName, type LockOptions, wishFrom } from './lock-option-checks.js'
+import { retryPauseMs } from '../retry-backoff.js'
+import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
 import type { HeldLock, LockTaker } from './locks.js'
 
 /** Options of `runOnce`. */
@@ -21,6 +25,17 @@ export interface RanOnce<T> {
   /** What the work returned. */
   readonly result: T
 }
+
+/**
+ * An earlier call of `runOnce` has done the work, which is not run again, but its result could not be stored. The code
+ * says why: `BAD_REQUEST` if it was not JSON, `TOO_LARGE`, or `REFUSED_BY_LAW` if the store was full.
+ */
+export class ResultNotKept extends ParliamentError {
+  /** The work is done. No other error has this field. */
+  readonly done = true
+}
+
+type OnceParts = BudgetParts & { readonly locks: LockTaker }
 
 export type OnceWork<T> = (held: Pick<HeldLock, 'name' | 'token' | 'signal'>) => T | Promise<T>
 
@@ -47,12 +62,12 @@ const RESERVED = 'not yet finished'
 const RESERVED_MS_MIN = 7 * 86_400_000
 
 export async function runOnce<T>(
-  calls: LawCalls,
-  locks: LockTaker,
+  parts: OnceParts,
   name: string,
   work: OnceWork<T>,
   options: RunOnceOptions = {},
 ): Promise<RanOnce<T>> {
+  const { calls, locks } = parts
   const { wish, rememberMs } = checked(calls, name, work, options)
   const key = PREFIX + name
   const noted = async () => resultIn<T>(name, (await get(calls, key, wish.limits)).value)
@@ -61,36 +76,81 @@ export async function runOnce<T>(
   const held = await locks.take(wish)
   if (held === null) throw lockedError(name, wish.waitMs)
   const { token, signal } = held
-  // Once the work has begun, the caller's signal must not keep it from being noted.
-  const fenced = async (step: TransactStep, limits: CallOptions = { deadlineMs: wish.limits.deadlineMs }) =>
-    // Work may return early when its signal aborts, so it is not noted then even if the lock is still ours.
-    !signal.aborted && (await transact(calls, { if: [{ held: name, token }], then: [step] }, limits)).ok
+  const fenced = (step: TransactStep, limits: CallOptions) =>
+    transact(calls, { if: [{ held: name, token }], then: [step] }, limits)
   try {
     const meanwhile = await noted()
     if (meanwhile !== null) return meanwhile
     const ttlMs = rememberMs && Math.max(rememberMs, RESERVED_MS_MIN)
-    if (!(await fenced({ put: key, value: RESERVED, ttlMs }, wish.limits)) || signal.aborted)
+    const reserved = signal.aborted ? null : await fenced({ put: key, value: RESERVED, ttlMs }, wish.limits)
+    if (!reserved?.ok || signal.aborted)
       throw new ParliamentError('LEASE_ENDED', `The lock ${quoted(name)} was lost before the work began.`, 'none')
     let result: T
+    let knowsSignal = false
     try {
-      result = await work({ name, token, signal })
+      result = await work({
+        name,
+        token,
+        get signal() {
+          knowsSignal = true
+          return signal
+        },
+      })
     } catch (error) {
       // A reservation that stays behind stops nobody.
-      await fenced({ delete: key }).catch(() => {})
+      if (!signal.aborted) await fenced({ delete: key }, vital({ deadlineMs: wish.limits.deadlineMs })).catch(() => {})
       throw signal.aborted ? lockLostError(name, error) : error
     }
-    const isNoted = await note(result, (value) => fenced({ put: key, value, ttlMs: rememberMs })).catch(
-      (cause: ParliamentError) => {
-        const message = `The work of ${quoted(name)} has run, but may not be noted as done: ${cause.message}`
-        throw new ParliamentError(cause.code, message, 'unknown', { cause })
-      },
-    )
+    // Work may return early when its signal aborts, so it is not noted then even if the lock is still ours.
+    if (knowsSignal && signal.aborted) throw lockLostError(name, signal.reason)
+    const write = (value: string) =>
+      writeNote(parts, wish, held, reserved.decree, { put: key, value, ttlMs: rememberMs })
+    const isNoted = await note(name, result, write).catch((cause: ParliamentError) => {
+      const message = `The work of ${quoted(name)} has run, but may not be noted as done: ${cause.message}`
+      throw new ParliamentError(cause.code, message, 'unknown', { cause })
+    })
     if (!isNoted) throw lockLostError(name, signal.reason)
     return { ran: true, result }
   } finally {
     await held.release()
   }
 }
+
+/**
+ * Tries for as long as the lock is held, and once more, since the parliament keeps a lock for longer than its signal
+ * says. The caller's signal has no say any more.
+ * @param reservedIn the version of the reservation, which each rival replaces before its work
+ * @returns false if the lock was freed, or somebody else may have begun the work
+ */
+async function writeNote(
+  { calls, locks, clock, chance }: OnceParts,
+  wish: Wish,
+  held: HeldLock,
+  reservedIn: number,
+  step: Extract<TransactStep, { readonly put: string }>,
+): Promise<boolean> {
+  const limits = vital({ deadlineMs: wish.limits.deadlineMs })
+  const write = async ({ name, token }: HeldLock, ...more: { key: string; version: number }[]) =>
+    (await transact(calls, { if: [{ held: name, token }, ...more], then: [step] }, limits)).ok
+  for (let failures = 0; ; failures++) {
+    const isLast = held.signal.aborted
+    try {
+      if (await write(held)) return true
+      break
+    } catch (error) {
+      if (isLast || !mayPassLater(error as ParliamentError)) throw error
+      await new Promise<void>((resolve) => clock.after(retryPauseMs(failures, chance()), resolve))
+    }
+  }
+  // The lease may have run out while the work blocked the event loop. The release finds that out.
+  await held.release()
+  const hasRunOut = held.signal.aborted && held.signal.reason.message !== lockTakenError().message
+  const again = hasRunOut ? await locks.take({ ...wish, waitMs: 0, limits }) : null
+  return again !== null && (await write(again, { key: step.put, version: reservedIn }).finally(() => again.release()))
+}
+
+const mayPassLater = ({ code }: ParliamentError): boolean =>
+  code === 'SESSION_ENDED' || code === 'DISK_FULL' || (code !== 'CLOSED' && !isFinal(code))
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceOptions) {
@@ -112,17 +172,25 @@ function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceO
 }
 
 /** Notes the work as done, with its result if that can be kept. @returns whether the lock was still held */
-async function note(result: unknown, write: (note: string) => Promise<boolean>): Promise<boolean> {
-  const without = (why: keyof typeof WITHOUT_RESULT) => write(why)
+async function note(name: string, result: unknown, write: (note: string) => Promise<boolean>): Promise<boolean> {
+  const without = async (why: keyof typeof WITHOUT_RESULT, { message }: Error) => {
+    const isNoted = await write(why)
+    if (isNoted)
+      warn(
+        'PAXON_RESULT_NOT_KEPT',
+        `The work of ${quoted(name)} is done, but later callers get an error instead of its result: ${message}`,
+      )
+    return isNoted
+  }
   let json: string
   try {
     json = result === undefined ? '' : exactJson(result, 'the result')
-  } catch {
-    return await without('done, no JSON')
+  } catch (error) {
+    return await without('done, no JSON', error as Error)
   }
   return await write(DONE + json).catch((error: ParliamentError) => {
-    if (error.code === 'TOO_LARGE') return without('done, too large')
-    if (error.code === 'REFUSED_BY_LAW') return without('done, no room')
+    if (error.code === 'TOO_LARGE') return without('done, too large', error)
+    if (error.code === 'REFUSED_BY_LAW') return without('done, no room', error)
     throw error
   })
 }
@@ -133,7 +201,7 @@ function resultIn<T>(name: string, note: string | null): RanOnce<T> | null {
   if (Object.hasOwn(WITHOUT_RESULT, note)) {
     const [code, why] = WITHOUT_RESULT[note as keyof typeof WITHOUT_RESULT]
     const message = `The work of ${quoted(name)} is done and is not run again, but its result was not kept: ${why}.`
-    throw new ParliamentError(code, message, 'none')
+    throw new ResultNotKept(code, message, 'none')
   }
   try {
     if (note === DONE) return { ran: false, result: undefined as T }

@@ -7,6 +7,12 @@ import { Island } from '../../../../testing/priest/island.js'
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 const REMEMBER = { rememberMs: 60_000 }
 
+let warnings: jest.SpyInstance
+beforeEach(() => {
+  warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+})
+afterEach(() => warnings.mockRestore())
+
 async function setUp() {
   const island = await Island.founded(...NAMES)
   const citizen = (host: string) => citizenOf(island, NAMES, { network: new MemoryNetwork(island.hub, host) })
@@ -100,7 +106,12 @@ test.each([
   const { end, ada, bob } = await setUp()
   const work = jest.fn(() => result)
   expect(await end(ada.runOnce('job', work))).toEqual({ ran: true, result })
-  expect(await end(bob.runOnce('job', work))).toMatchObject({ code, message: expect.stringMatching(/"job" is done/) })
+  expect(await end(bob.runOnce('job', work))).toMatchObject({
+    code,
+    done: true,
+    message: expect.stringMatching(/"job" is done/),
+  })
+  expect(warnings.mock.calls).toEqual([[expect.stringContaining('"job"'), { code: 'PAXON_RESULT_NOT_KEPT' }]])
   expect(work).toHaveBeenCalledTimes(1)
 })
 
@@ -128,4 +139,40 @@ test('bad input is refused with the name, and nothing runs', async () => {
   expect(await end(ada.runOnce('job/foreign', work))).toMatchObject(refused)
   expect(await end(ada.runOnce('job'.repeat(340), work))).toMatchObject({ ...refused, code: 'TOO_LARGE' })
   expect(work).not.toHaveBeenCalled()
+})
+
+test.each([60_000, 10_000])('work is noted after an outage of 12 s, with a lock of %d ms', async (ttlMs) => {
+  const { island, end, ada, bob } = await setUp()
+  const work = () => {
+    for (const name of NAMES) island.host(name).kill()
+    island.clock.after(12_000, () => NAMES.map((name) => island.host(name).start()))
+    return 'ada'
+  }
+  expect(await end(ada.runOnce('job', work, { ttlMs }))).toEqual({ ran: true, result: 'ada' })
+  expect(await end(bob.runOnce('job', () => 'bob'))).toEqual({ ran: false, result: 'ada' })
+})
+
+test.each([
+  ['ada', { ran: true }],
+  ['bob', { code: 'LEASE_ENDED', outcome: 'unknown' }],
+])('whole work whose lock has run out is noted unless a rival has run: %s wins', async (result, ending) => {
+  const { island, end, ada, bob } = await setUp()
+  const work = async () => {
+    for (const name of NAMES) island.hub.cut('ada', name)
+    await new Promise<void>((resolve) => island.clock.after(12_000, resolve))
+    if (result === 'bob') await bob.runOnce('job', () => 'bob')
+    for (const name of NAMES) island.hub.mend('ada', name)
+    return 'ada'
+  }
+  expect(await end(ada.runOnce('job', work))).toMatchObject(ending)
+  expect(await end(bob.runOnce('job', () => 'again'))).toEqual({ ran: false, result })
+})
+
+test('work is noted while its citizen takes no more calls', async () => {
+  const { end, ada } = await setUp()
+  const work = () => {
+    for (let i = 0; i < 11_100; i++) ada.get('k', { level: 'local' }).catch(() => {})
+  }
+  expect(await end(ada.runOnce('job', work))).toEqual({ ran: true })
+  ada.close()
 })
