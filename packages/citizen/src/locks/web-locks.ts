@@ -8,7 +8,11 @@ import type { ListedLock, LockWaiter } from './lock-status.js'
 import type { HeldLock, LockTaker } from './locks.js'
 import { givenName, storedName } from './web-lock-names.js'
 
-/** The `LockManager` of the Web Locks API, as `navigator.locks` is one. Its locks hold for all machines. */
+/**
+ * The `LockManager` of the Web Locks API, as `navigator.locks` is one. Its locks hold for all machines. An empty
+ * name, or one with a lone surrogate, is stored as `-` followed by its JSON. A name of more than 1,024 bytes is stored,
+ * and shown, as `-#` followed by its hash.
+ */
 export interface WebLocks {
   /**
    * Calls back while this program holds the lock, and gives the lock back when the callback's promise has settled.
