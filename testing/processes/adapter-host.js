@@ -19,7 +19,7 @@ cron.schedule('* * * * * *', ({ date }) =>
 )
 
 const app = express()
-app.use(rateLimit({ windowMs: 600_000, limit: 500, store: new PaxonStore(citizen) }))
+app.use(rateLimit({ windowMs: 600_000, limit: 500, store: new PaxonStore(citizen, { failFast: false }) }))
 app.get('/', (_, response) => response.end())
 const server = app.listen(0, '127.0.0.1', () => process.send({ port: server.address().port }))
 process.on('disconnect', () => process.exit())

@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { DefinedLaw } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
-import type { PriestStatus } from '@paxon/wire'
+import type { ParliamentError, PriestStatus } from '@paxon/wire'
 import type { Caller, Glance } from './calls/caller.js'
 import type { LawClient } from './calls/law-client.js'
 import { closedError } from './errors.js'
@@ -143,6 +143,26 @@ export class Citizen {
       citizen.close()
       throw error
     }
+  }
+
+  /**
+   * Whether this citizen reaches a working majority. It is false before a priest is reached, after {@link close}, and
+   * once no majority has answered for about 5 s, which grows with `roundTripMs`. An ordinary election does not change
+   * it. From the first use of this or of {@link onTouch}, the citizen makes a read in each second without an answer.
+   * @example console.log(citizen.inTouch ? 200 : 503)
+   */
+  get inTouch(): boolean {
+    return this.#calls.touch.inTouch
+  }
+
+  /**
+   * Calls the listener when {@link inTouch} becomes true, and with the reason when an outage begins, also at the start.
+   * Closing the citizen does not call it. What it throws is an unhandled rejection.
+   * @returns removes the listener
+   * @example citizen.onTouch((inTouch, reason) => console.log(inTouch ? 'back' : reason?.code))
+   */
+  onTouch(listener: (inTouch: boolean, reason: ParliamentError | null) => void): () => void {
+    return this.#calls.touch.onTouch(listener)
   }
 
   /**

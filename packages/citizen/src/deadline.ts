@@ -18,6 +18,7 @@ export interface StepOptions extends CallOptions {
  */
 export const stepOf = (whole: StepOptions & { readonly deadlineMs: number }, leftMs: number): StepOptions => ({
   signal: whole.signal,
+  failFast: whole.failFast,
   deadlineMs: Math.min(Math.max(1, leftMs), DEADLINE_MS_MAX),
   [WHOLE_MS]: whole[WHOLE_MS] ?? whole.deadlineMs,
 })
@@ -25,12 +26,21 @@ export const stepOf = (whole: StepOptions & { readonly deadlineMs: number }, lef
 /** The deadline of the call that these are the options of a step of; undefined for a call of the program. */
 export const wholeMsOf = (options: StepOptions): number | undefined => options[WHOLE_MS]
 
-/** For renewals, releases and the note of `runOnce`, which are not refused because of the program's other calls. */
-export const vital = (options?: CallOptions): StepOptions => ({ ...limitsIn(options), [IS_VITAL]: true })
+/** For renewals, releases and the note of `runOnce`, which are not refused for an outage or for other calls. */
+export const vital = (options?: CallOptions): StepOptions => ({
+  ...limitsIn(options),
+  failFast: false,
+  [IS_VITAL]: true,
+})
 
 export const isVital = (options: StepOptions): boolean => options[IS_VITAL] === true
 
 /** Only what ends a call, without its other options. */
 export function limitsIn(options: StepOptions = {}): StepOptions {
-  return { signal: options.signal, deadlineMs: options.deadlineMs, [WHOLE_MS]: options[WHOLE_MS] }
+  return {
+    signal: options.signal,
+    deadlineMs: options.deadlineMs,
+    failFast: options.failFast,
+    [WHOLE_MS]: options[WHOLE_MS],
+  }
 }

@@ -36,6 +36,8 @@ export interface CitizenOptions {
    * and at most 3,600,000 (an hour).
    */
   readonly deadlineMs?: number | undefined
+  /** The `failFast` of each call that does not give its own. Default false. */
+  readonly failFast?: boolean | undefined
   /**
    * The longest round trip to expect, to the priests and between them, in ms. Default 300; at most 2,000. The times
    * that wait for the network grow in proportion, also the defaults of `deadlineMs` and `ttlMs`, and a smaller value
@@ -91,6 +93,11 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined
   /** How long this call may take in ms, up to 3,600,000 (an hour). Default: the citizen's `deadlineMs`. */
   readonly deadlineMs?: number | undefined
+  /**
+   * While an outage is known, a call that needs a majority and was never sent is refused at once, with the outcome
+   * `none`. It has no effect on watches, mirrors, renewals and releases. Default: the citizen's `failFast`.
+   */
+  readonly failFast?: boolean | undefined
 }
 
 /** Options of `get` and `inquire`. */
@@ -109,10 +116,11 @@ export interface InquiryOptions extends CallOptions {
   readonly atLeast?: number | undefined
 }
 
-export const OF_EVERY_CALL: OptionNames<CallOptions> = { deadlineMs: true, signal: true }
+export const OF_EVERY_CALL: OptionNames<CallOptions> = { deadlineMs: true, signal: true, failFast: true }
 export const OF_INQUIRY: OptionNames<InquiryOptions> = { ...OF_EVERY_CALL, level: true, atLeast: true }
 export const OF_CITIZEN: OptionNames<CitizenOptions> = {
   at: true,
+  failFast: true,
   deadlineMs: true,
   roundTripMs: 'rare',
   learn: true,
@@ -129,6 +137,7 @@ export const OF_CITIZEN: OptionNames<CitizenOptions> = {
 /** Checks the options whose values are not checked where they are used. @throws ParliamentError BAD_REQUEST */
 export function checkCitizenOptions(options: CitizenOptions): void {
   checkOptionsOf('a Citizen', options, OF_CITIZEN)
+  checkFailFast(options)
   // The text "false", as from an environment variable, would count as true.
   for (const name of ['learn', 'followRestore'] as const) {
     const given: unknown = options[name]
@@ -198,6 +207,12 @@ export function checkCall(
   if (options === undefined) return
   checkOptionsOf(call, options, names, { ...rules, refusesConditions: true })
   checkSignal(options.signal)
+  checkFailFast(options)
+}
+
+function checkFailFast({ failFast }: CallOptions): void {
+  if (failFast !== undefined && typeof failFast !== 'boolean')
+    throw badRequest(`failFast is ${nameValue(failFast)}: it must be true or false.`)
 }
 
 export function checkSignal(signal: AbortSignal | undefined): void {

@@ -59,7 +59,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const tls = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
   const network = new AuthenticatedNetwork(tls, { secret, clock, randomHex, mac: platformMac })
   const search = { network, clock, times, chance, learn, followRestore, book, lastSeen }
-  const calls = new Caller(search, defaultMs)
+  const calls = new Caller(search, defaultMs, options.failFast)
   const { deadlineMs, inquiry, list } = calls
   const feed = new WatchFeed(search)
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen: () => lastSeen.decree })

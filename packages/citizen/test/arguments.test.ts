@@ -7,7 +7,18 @@ import { Citizen, type CitizenOptions } from '../src/index.js'
 /** A call that rejects for wrong arguments. One that gives values to a loop rejects when it is asked for the first. */
 type CallName = Exclude<
   keyof Citizen,
-  'close' | 'setTls' | 'json' | 'law' | 'list' | 'locks' | 'mirror' | 'watch' | 'watchLock' | symbol
+  | 'close'
+  | 'inTouch'
+  | 'onTouch'
+  | 'setTls'
+  | 'json'
+  | 'law'
+  | 'list'
+  | 'locks'
+  | 'mirror'
+  | 'watch'
+  | 'watchLock'
+  | symbol
 >
 type Untyped = Readonly<
   Record<CallName, (...args: readonly unknown[]) => Promise<unknown> | AsyncIterableIterator<unknown>>

@@ -554,3 +554,30 @@ test('nor does it take up the room that later petitions need in the session', as
   }
   await world.until(patient)
 })
+
+test.each([
+  ['reset', 0, 0],
+  ['reset', 5_000, 0],
+  ['blackhole', 5_000, 500],
+] as const)('behind a balancer, a %s after %d ms holds writes up for %d ms at most', async (fault, afterMs, mostMs) => {
+  const { world, parliament } = setUp()
+  const balancer = new FakePriest(world, 'balancer', parliament, { priests: everyone, president: 'gamma' })
+  for (const name of Object.keys(everyone)) world.hub.cut('ada', name)
+  const citizen = world.citizen({ at: balancer.url, network: world.network('ada') })
+  for (let round = 0; round < 3; round++) {
+    await world.until(citizen.put('a', '1'))
+    await world.pass(afterMs)
+    world.hub[fault]('ada', 'balancer')
+    await world.until(citizen.put('a', '2'), mostMs)
+  }
+  expect(balancer.met).toBe(4)
+})
+
+test('a citizen with failFast sends nothing of its own while its calls are answered', async () => {
+  const { world, alpha } = setUp()
+  const citizen = world.citizen({ at: alpha.url, failFast: true })
+  await world.until(citizen.put('a', '1'))
+  alpha.script = jest.fn()
+  await world.pass(20_000)
+  expect(alpha.script).not.toHaveBeenCalled()
+})

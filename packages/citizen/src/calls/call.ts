@@ -116,6 +116,8 @@ export class Call {
   hasChangedSession = false
   /** A priest may have handed an attempt on, and nobody will report what became of it. */
   isDoubtful = false
+  /** It is refused during an outage, unless it was sent already. */
+  failsFast = false
   /** Why the last attempt failed. */
   lastError: ParliamentError | null = null
   /** What was published of its start; null if nobody listened. */

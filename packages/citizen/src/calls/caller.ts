@@ -10,6 +10,7 @@ import type { Times } from '../scaled-timeouts.js'
 import type { Answer, Operation, RollReply, RollRequest } from './call.js'
 import type { LawCalls } from './law-calls.js'
 import { type CallLimits, PendingCalls } from './sending-and-retries.js'
+import type { Touch } from './touch.js'
 
 type Environment = ConstructorParameters<typeof PendingCalls>[0]
 
@@ -28,10 +29,10 @@ export class Caller implements LawCalls {
   readonly #pending: PendingCalls
   readonly #defaultLimits: CallLimits
 
-  constructor(environment: Environment, deadlineMs: number) {
+  constructor(environment: Environment, deadlineMs: number, failFast = false) {
     this.#environment = environment
     this.#pending = new PendingCalls(environment)
-    this.#defaultLimits = { deadlineMs }
+    this.#defaultLimits = { deadlineMs, failFast }
   }
 
   readonly deadlineMs = (given?: number): number =>
@@ -39,6 +40,16 @@ export class Caller implements LawCalls {
 
   get isConnected(): boolean {
     return this.#pending.isConnected
+  }
+
+  get touch(): Touch {
+    return this.#pending.touch
+  }
+
+  /** Applies `failFast` to a call whose first step does not. @throws ParliamentError during an outage */
+  checkTouch(options?: CallOptions): void {
+    const refusal = this.#limits(options).failFast ? this.touch.refusal() : null
+    if (refusal !== null) throw refusal
   }
 
   readonly times = (): Times => this.#environment.times
@@ -116,6 +127,7 @@ export class Caller implements LawCalls {
 
   aboutRoll(options: CallOptions | undefined, defaultMs?: number): RollCall {
     const { signal, deadlineMs } = this.#limits(options)
+    this.checkTouch(options)
     const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
       new Promise<RollReply>((done, fail) => {
         this.#pending.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
@@ -127,6 +139,7 @@ export class Caller implements LawCalls {
     return readBackup({
       status: () => {
         checkCall('backup', options)
+        this.checkTouch(options)
         return this.status({ signal: options?.signal, deadlineMs: options?.deadlineMs })
       },
       call: (build, leastMs = 0) =>
@@ -148,6 +161,7 @@ export class Caller implements LawCalls {
       deadlineMs: this.deadlineMs(options.deadlineMs),
       wholeMs: wholeMsOf(options),
       isVital: isVital(options),
+      failFast: options.failFast ?? this.#defaultLimits.failFast,
     }
   }
 }

@@ -1,3 +1,4 @@
+import { EMPTY_QUESTION } from '@paxon/law'
 import { inBackground, realTime, SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
 import { type CitizenReply, decodeSessionId, ParliamentError, ROLL_VERSION } from '@paxon/wire'
@@ -22,6 +23,7 @@ import { retryPauseMs } from '../retry-backoff.js'
 import { Call, type Operation, OwnSession } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
 import { SendQueue } from './send-queue.js'
+import { Touch } from './touch.js'
 
 type Reply<T extends CitizenReply['type']> = Extract<CitizenReply, { type: T }>
 
@@ -33,6 +35,7 @@ export interface CallLimits {
   readonly wholeMs?: number | undefined
   /** It is taken however many calls wait. The leases and locks of a citizen bound the number of these. */
   readonly isVital?: boolean
+  readonly failFast?: boolean | undefined
 }
 
 /**
@@ -40,6 +43,7 @@ export interface CallLimits {
  * with its answer or at its deadline. Calls that are made in one turn of the event loop share a frame.
  */
 export class PendingCalls implements ConnectionManagerOwner {
+  readonly touch: Touch
   readonly #options: SearchOptions
   readonly #connections: ConnectionManager
   readonly #alarm: SharedTimer
@@ -60,6 +64,14 @@ export class PendingCalls implements ConnectionManagerOwner {
 
   constructor(options: SearchOptions) {
     this.#options = options
+    this.touch = new Touch(options, {
+      isConnected: () => this.isConnected,
+      hasCalls: () => this.#byId.size > 0,
+      probe: (deadlineMs, ended) => this.#probe(deadlineMs, ended),
+      outageBegan: () => {
+        for (const call of this.#byId.values()) this.#failFast(call)
+      },
+    })
     this.#queue = new SendQueue(options.times, (time) => this.#alarm.setBy(time))
     this.#connections = new ConnectionManager(options, this)
     this.#alarm = new SharedTimer(options.clock, () => this.#checkAlarm.setBy(options.clock.now()))
@@ -86,6 +98,27 @@ export class PendingCalls implements ConnectionManagerOwner {
     if (operation.kind === 'connect') this.#connectCall = call
     else this.#queue.add(call)
     this.#sendSoon()
+    call.failsFast = limits.failFast === true && call.needsMajority
+    this.#failFast(call)
+  }
+
+  /** A call that was sent goes on until its deadline, since it may still get a certain outcome. */
+  #failFast(call: Call): void {
+    const refusal = call.failsFast && call.lastConnection === null ? this.touch.refusal() : null
+    if (refusal !== null) this.#fail(call, refusal)
+  }
+
+  /** It is no call of the program, so it is neither published nor counted against a limit. */
+  #probe(deadlineMs: number, ended: (error: ParliamentError | null) => void): void {
+    const inquiry = {
+      kind: 'inquiry',
+      question: EMPTY_QUESTION,
+      level: 'linearizable',
+      seen: 0,
+      hasSeen: false,
+    } as const
+    this.#queue.add(this.#register({ ...inquiry, done: () => ended(null) }, deadlineMs, ended))
+    this.#sendSoon()
   }
 
   #refusalOfNewCall({ signal, isVital }: CallLimits): ParliamentError | null {
@@ -97,6 +130,7 @@ export class PendingCalls implements ConnectionManagerOwner {
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.touch.close()
     for (const call of this.#byId.values()) this.#fail(call, closedError(call.outcome))
     this.#alarm.stop()
     this.#checkAlarm.stop()
@@ -225,6 +259,7 @@ export class PendingCalls implements ConnectionManagerOwner {
     const { id, decree, by, body } = answer
     const call = this.#byId.get(id)
     if (call === undefined) return
+    if (call.needsMajority) this.touch.answered(id)
     const { operation } = call
     if (operation.kind === 'session' || operation.kind === 'petition')
       this.#queue.decreed(call, this.#options.clock.now())
@@ -373,13 +408,21 @@ export class PendingCalls implements ConnectionManagerOwner {
    */
   #check(now: number): void {
     for (const call of this.#byId.values()) {
-      if (call.deadlineAt <= now) this.#fail(call, call.deadlineError(this.#obstacleFor(call)))
+      if (call.deadlineAt <= now) this.#expire(call)
       else if (call.state.at === 'priest' && call.overdueAt <= now) this.#overdue(call, call.state.connection, now)
     }
     const { current } = this.#connections
     if (current !== null && current.replyDueAt <= now) this.#connections.drop(current, lateError(current.url))
     for (const call of this.#byId.values()) this.#alarm.setBy(call.nextCheckAt(now))
     this.#sendSoon()
+  }
+
+  #expire(call: Call): void {
+    const error = call.deadlineError(this.#obstacleFor(call))
+    // An unknown outcome may only mean a slow write, unless there is no connection or no president.
+    const why = error.outcome === 'none' ? error : (this.#connections.lastError ?? call.lastError)
+    if (call.needsMajority && why !== null) this.touch.missed(call.id, call.deadlineAt - call.startedAt, why)
+    this.#fail(call, error)
   }
 
   /** What keeps a call from being sent, if something does. */

@@ -102,6 +102,10 @@ export class AddressBook {
     return learntAddress(this.#given, address)
   }
 
+  isGiven(address: string): boolean {
+    return this.#given.includes(address)
+  }
+
   knows(address: string): boolean {
     return this.#given.includes(address) || this.#learnt.includes(address)
   }

@@ -246,6 +246,11 @@ export class ConnectionManager implements PriestConnectionOwner {
       else this.#connectNext()
     } else if (connection === this.#current) {
       this.#current = null
+      // Behind a balancer the dial to the president may never be answered, and the calls would wait for it.
+      if (this.#isToPresident && this.#search.isFront(connection.url)) {
+        this.#next?.terminate()
+        this.#next = null
+      }
       // It may have been dialled out of turn as the president. That counts as its turn, so others come first.
       this.#search.markTried(connection.url)
       this.#search.failed(connection, why)

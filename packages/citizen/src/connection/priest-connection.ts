@@ -61,6 +61,8 @@ export class PriestConnection implements Probed {
   welcomeMs = 0
   /** A question is sent at this time anyway. Its answer shows that the priest runs, so the probe waits for it. */
   asksAt = Number.NEGATIVE_INFINITY
+  /** The other side has closed the connection, or the network has broken it. */
+  wasCut = false
   readonly #dialledAt: number
   readonly #clock: Clock
   readonly #hello: () => Hello
@@ -318,6 +320,7 @@ export class PriestConnection implements Probed {
   }
 
   #closed({ code, reason }: CloseReason): void {
+    this.wasCut = true
     if (code === CLOSE.UNPROVED) return this.#end('WRONG_SECRET', `${this.url}: ${reason}`)
     this.#end(
       code === CLOSE.WRONG_PARLIAMENT ? 'WRONG_PARLIAMENT' : 'UNREACHABLE',

@@ -49,6 +49,14 @@ export class PriestSearch {
   #refusal: { readonly why: ParliamentError; readonly since: number } | null = null
   /** The last address at which TLS has failed, until it fails in another way or a priest lets the citizen in. */
   #tlsFailure: { readonly url: string; readonly why: ParliamentError } | null = null
+  /**
+   * The given address that has worked last, if no priest has it as its own, as with a load balancer. The learnt ones
+   * are then often out of reach, and each costs a timeout. So this one gets a turn before each of them, once its
+   * connection was cut or one of them has failed. It gets no two in a row unless it has helped, or they would get none.
+   */
+  #front: string | null = null
+  #isFrontDue = false
+  #hadFrontTurn = false
   #stopPause: (() => void) | null = null
 
   /** @param first from [0, 1): at which of the given addresses each round begins */
@@ -77,8 +85,16 @@ export class PriestSearch {
   next(): string | null {
     const url = this.#options.book.all(this.#first).find((each) => !this.#tried.has(each))
     if (url === undefined) return null
+    const isLearnt = !this.#options.book.isGiven(url)
+    const front = isLearnt && this.#isFrontDue && !this.#hadFrontTurn ? this.#front : null
+    if (isLearnt || url === this.#front) this.#hadFrontTurn = (front ?? url) === this.#front
+    if (front !== null) return front
     this.#tried.add(url)
     return url
+  }
+
+  isFront(url: string): boolean {
+    return url === this.#front
   }
 
   /** The address has had its turn in this round. */
@@ -129,22 +145,26 @@ export class PriestSearch {
   }
 
   /** Takes over the addresses that a priest names, in its first welcome or a later one, once its parliament is known. */
-  learnFrom({ parliament }: PriestConnection, { priests, president }: Welcome): void {
+  learnFrom({ url, parliament }: PriestConnection, { priests, president }: Welcome): void {
     const { learn, book } = this.#options
     if (!learn || parliament === null) return
     // The book keeps only the first ones, and a priest of an older release may name many that are gone.
     const first = president === null ? undefined : priests[president]
     const all = Object.values(priests)
+    this.#front = book.isGiven(url) && !all.some((named) => book.dialledAs(named) === url) ? url : null
+    if (this.#front === null) this.#isFrontDue = false
     book.learn(all.length > LEARNT_MAX && first !== undefined ? [first, ...all] : all, parliament, president !== null)
   }
 
   /** A priest has done what it was asked for, so the next pause is short again. */
   helped(): void {
     this.#failedRounds = 0
+    this.#hadFrontTurn = false
   }
 
   /** A connection could not be made, or has ended. */
-  failed({ url }: PriestConnection, why: ParliamentError): void {
+  failed({ url, wasCut }: PriestConnection, why: ParliamentError): void {
+    this.#isFrontDue ||= url === this.#front ? wasCut : !this.#options.book.isGiven(url)
     this.#lastError = why
     if (isOfTls(why)) this.#tlsFailure = { url, why }
     else if (this.#tlsFailure?.url === url) this.#tlsFailure = null

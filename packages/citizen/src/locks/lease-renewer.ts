@@ -342,8 +342,8 @@ export function leaseWishFrom(
   options: LeaseOptions = {},
 ): { readonly ttlMs: number; readonly limits: CallOptions } {
   checkCall('lease', options, OF_LEASE)
-  const { ttlMs, signal, deadlineMs } = options
-  return { ttlMs: ttlFrom(times, ttlMs), limits: { signal, deadlineMs } }
+  const { ttlMs, signal, deadlineMs, failFast } = options
+  return { ttlMs: ttlFrom(times, ttlMs), limits: { signal, deadlineMs, failFast } }
 }
 
 /** Checks the time of a lease, or gives the default. @throws ParliamentError BAD_REQUEST */

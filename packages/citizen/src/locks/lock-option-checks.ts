@@ -61,6 +61,7 @@ export function wishFrom(times: Times, name: string, options: LockOptions = {}):
     value = '',
     signal,
     deadlineMs,
+    failFast,
   } = options
   if (!(typeof waitMs === 'number' && waitMs >= 0))
     throw badRequest(
@@ -80,7 +81,7 @@ export function wishFrom(times: Times, name: string, options: LockOptions = {}):
     op: mode === 'shared' ? 'share' : 'lock',
     permits,
     value,
-    limits: { signal, deadlineMs },
+    limits: { signal, deadlineMs, failFast },
   }
 }
 

@@ -12,6 +12,7 @@ import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, nameSchema, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
+import { limitsIn } from '../deadline.js'
 import type { ListInquiry } from '../keys/list.js'
 import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { checkLockName, type LockMode } from './lock-option-checks.js'
@@ -116,7 +117,7 @@ export function listLocks(
   if (typeof what === 'string') throw badRequest(`The range of locks is ${nameValue(what)}: write { prefix: … }.`)
   checkKeys('the range of locks', what, ['prefix'])
   checkCall('listLocks', options)
-  return locksIn(new LockPages(ask, what.prefix, { signal: options.signal, deadlineMs: options.deadlineMs }))
+  return locksIn(new LockPages(ask, what.prefix, limitsIn(options)))
 }
 
 /** The holders and waiters of all locks with a prefix, as of one decree. Nothing of a page is kept here. */
@@ -170,7 +171,7 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
   checkLockName(name)
   const { token, lease, all } = whoseFrom(whose)
   checkCall('freeLock', options)
-  const limits = { signal: options?.signal, deadlineMs: options?.deadlineMs }
+  const limits = limitsIn(options)
   const free = (of: number) =>
     calls.petition(
       () => encode(() => freeBody(name, of, token), {}),

@@ -293,14 +293,17 @@ export class LockTaker {
   #leaseFor({ name, ttlMs, limits }: Wish, until: number): { readonly shared: SharedLease; readonly isOwn: boolean } {
     for (const shared of this.#shared) {
       if (shared.lease?.signal.aborted) this.#shared.delete(shared)
-      else if (shared.ttlMs === ttlMs && shared.isThereBy(until) && shared.hasRoomFor(name)) {
+      else if (shared.ttlMs === ttlMs && shared.isThereBy(until, limits) && shared.hasRoomFor(name)) {
         shared.names.add(name)
         return { shared, isOwn: false }
       }
     }
     // Others share the lease, so the signal of this call must not end it.
-    const step = stepOf({ deadlineMs: this.#calls.deadlineMs(limits.deadlineMs) }, until - this.#clock.now())
-    const shared = new SharedLease(ttlMs, until, this.#leases.begin(ttlMs, step))
+    const step = stepOf(
+      { failFast: limits.failFast, deadlineMs: this.#calls.deadlineMs(limits.deadlineMs) },
+      until - this.#clock.now(),
+    )
+    const shared = new SharedLease(ttlMs, until, limits, this.#leases.begin(ttlMs, step))
     shared.opened.catch(() => this.#shared.delete(shared))
     shared.names.add(name)
     this.#offer(shared)
@@ -363,11 +366,13 @@ class SharedLease {
   /** Null until it has begun. */
   lease: KeptLease | null = null
   readonly #openedBy: number
+  readonly #failFast: boolean | undefined
 
   /** @param openedBy when `opened` has settled at the latest */
-  constructor(ttlMs: number, openedBy: number, opened: Promise<KeptLease>) {
+  constructor(ttlMs: number, openedBy: number, { failFast }: CallOptions, opened: Promise<KeptLease>) {
     this.ttlMs = ttlMs
     this.#openedBy = openedBy
+    this.#failFast = failFast
     this.opened = opened.then((lease) => {
       this.lease = lease
       lease.isIdle = this.names.size === 0
@@ -376,8 +381,8 @@ class SharedLease {
   }
 
   /** Whether it takes another lock, and a caller with this deadline can wait for it. */
-  isThereBy(deadline: number): boolean {
-    return this.lease === null ? this.#openedBy <= deadline : !this.lease.isInDoubt
+  isThereBy(deadline: number, { failFast }: CallOptions): boolean {
+    return this.lease === null ? this.#openedBy <= deadline && this.#failFast === failFast : !this.lease.isInDoubt
   }
 
   hasRoomFor(name: string): boolean {

@@ -160,9 +160,9 @@ function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceO
       throw new ParliamentError('TOO_LARGE', `The name may have ${KEY_BYTES_MAX - PREFIX.length} bytes at most.`)
     if (typeof work !== 'function') throw badRequest(`work is ${nameValue(work)}: it must be a function.`)
     checkCall('runOnce', options, OF_RUN_ONCE)
-    const { rememberMs, ttlMs, waitMs, value, signal, deadlineMs } = options
+    const { rememberMs, ttlMs, waitMs, value, signal, deadlineMs, failFast } = options
     return {
-      wish: wishFrom(calls.times(), name, { ttlMs, waitMs, value, signal, deadlineMs }),
+      wish: wishFrom(calls.times(), name, { ttlMs, waitMs, value, signal, deadlineMs, failFast }),
       rememberMs: rememberMs === undefined ? undefined : keyTtlFrom('rememberMs', rememberMs),
     }
   } catch (error) {

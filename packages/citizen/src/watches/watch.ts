@@ -3,7 +3,7 @@ import type { Clock } from '@paxon/messenger'
 import { badRequest, nameValue, type Topic, textOf } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import { type ListInquiry, pageOf, readPage } from '../keys/list.js'
-import { type CallOptions, checkCall } from '../options.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
 import { type Confirmed, KeyMirror, type KeysEvent, type Mirror, type MirrorEvent } from './mirror.js'
@@ -62,7 +62,7 @@ export class OpenWatches {
 
   watch(what: Watched, options: WatchOptions = {}): AsyncIterableIterator<WatchEvent, undefined> {
     const topic = topicFrom(what)
-    checkCall('watch', options, { after: true, signal: true, deadlineMs: true })
+    checkCall('watch', options, { after: true, ...OF_EVERY_CALL })
     const { after } = options
     if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
       throw badRequest(`after is ${nameValue(after)}: it must be the number of a decree.`)
@@ -76,7 +76,7 @@ export class OpenWatches {
     convert?: (event: WatchEvent) => Promise<KeysEvent<Value>>,
   ): Mirror<Value> {
     const topic = topicFrom(what)
-    checkCall('mirror', options, { signal: true, deadlineMs: true })
+    checkCall('mirror', options)
     const { clock, feed, times } = this.#options
     const { signal } = options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
@@ -146,7 +146,7 @@ export class OpenWatches {
       latest: () =>
         this.#options.inquiry(
           () => EMPTY_QUESTION,
-          {},
+          { failFast: false },
           ({ decree }) => decree,
         ),
       hasSeen: (decree) => decree <= this.#options.lastSeen(),

@@ -29,14 +29,22 @@ const WARN_EVERY_MS = 60_000
 export class PaxonStore {
   readonly prefix: string
   readonly #citizen: Citizen
+  readonly #failFast: boolean
   #windowMs = 60_000
   /** Null if a function computes it for each request. */
   #limit: number | null = null
   #warnedAt = Number.NEGATIVE_INFINITY
 
-  /** @param options `prefix` begins the key of each client, and each limiter needs its own. Default `rate/`. */
-  constructor(citizen: Citizen, options: { readonly prefix?: string | undefined } = {}) {
-    checkAdapter('a PaxonStore', citizen, options)
+  /**
+   * @param options `prefix` begins the key of each client, and each limiter needs its own. Default `rate/`. With
+   * `failFast: false`, each request waits for its deadline even while the parliament is known to be away.
+   */
+  constructor(
+    citizen: Citizen,
+    options: { readonly prefix?: string | undefined; readonly failFast?: boolean | undefined } = {},
+  ) {
+    checkAdapter('a PaxonStore', citizen, options, { prefix: true, failFast: true })
+    this.#failFast = options.failFast ?? true
     this.#citizen = citizen
     this.prefix = options.prefix ?? 'rate/'
   }
@@ -87,7 +95,7 @@ export class PaxonStore {
   async #count(key: string): Promise<Counter> {
     const ttlMs = this.#windowMs
     for (;;) {
-      const counter = await this.#citizen.increment(key, { ttlMs })
+      const counter = await this.#citizen.increment(key, { ttlMs, failFast: this.#failFast })
       if (counter.value > 0) return counter
       const { ok } = await this.#citizen.cas(key, { ifVersion: counter.version, to: '1', ttlMs })
       if (ok) return { value: 1, ttlMs }

@@ -41,7 +41,9 @@ const atEachLevel = (call: (citizen: Citizen, options: object) => Promise<unknow
 const NEVER = { key: 'a/none', is: 'never' }
 
 /** A call of the library that is missing here does not compile, and fails the last test. `law` needs another law. */
-const LIBRARY: Readonly<Record<Exclude<keyof Citizen, symbol | 'close' | 'setTls' | 'law'>, readonly Row[]>> = {
+const LIBRARY: Readonly<
+  Record<Exclude<keyof Citizen, symbol | 'close' | 'inTouch' | 'onTouch' | 'setTls' | 'law'>, readonly Row[]>
+> = {
   put: [
     ['a key', 'to write', (c) => c.put('a/k', '1')],
     ['a key that expires', 'to write', (c) => c.put('a/k', '1', { ttlMs: 60_000 })],
@@ -182,7 +184,9 @@ describe.each(['president', 'follower'] as const)('at the %s', (at) => {
 
 test('the table has each call of the library', () => {
   const members = [...Object.getOwnPropertyNames(Citizen.prototype), ...Object.keys(shared)]
-  const calls = members.filter((name) => !['constructor', 'close', 'setTls', 'law'].includes(name))
+  const calls = members.filter(
+    (name) => !['constructor', 'close', 'inTouch', 'onTouch', 'setTls', 'law'].includes(name),
+  )
   expect(Object.keys(LIBRARY).sort()).toEqual(calls.sort())
 })
 
