@@ -2,9 +2,13 @@ import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { writeUrl } from '@paxon/wire'
+import { Authority } from '../../../../testing/messenger/authority.js'
 import { PROGRAM } from '../../../../testing/processes/command.js'
 
 jest.setTimeout(60_000)
@@ -33,4 +37,22 @@ test.each([
   god.close()
   expect(ended).toEqual({ code, output: expect.stringContaining(text) })
   expect(ended.output.includes(SECRET)).toBe(text.includes(SECRET))
+})
+
+test('chamber gives the secret of a URL to a server of its CA, and to no other even if Node would accept any', async () => {
+  const authority = new Authority()
+  const facts = JSON.stringify({ origin: HERE, hasSecret: true })
+  const god = createSecureServer(authority.issue(), (_request, response) => response.end(facts))
+  await once(god.listen(0, '127.0.0.1'), 'listening')
+  const at = [`wss://127.0.0.1:${(god.address() as AddressInfo).port}`]
+  const chamber = (ca: string) => {
+    const env = { PARLIAMENT_URL: writeUrl({ at, secret: SECRET, ca }), NODE_TLS_REJECT_UNAUTHORIZED: '0' }
+    return promisify(execFile)(process.execPath, [PROGRAM, 'chamber'], { cwd: folder, env })
+  }
+  try {
+    expect((await chamber(authority.cert)).stdout).toBe(`${HERE}/#secret=${SECRET}\n`)
+    await expect(chamber(new Authority().cert)).rejects.toMatchObject({ code: 1, stdout: '' })
+  } finally {
+    god.close()
+  }
 })
