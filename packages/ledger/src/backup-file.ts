@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto'
-import { LATEST_LEVEL } from '@paxon/law'
 import { isName, type Name } from '@paxon/synod'
 import {
   asArray,
@@ -125,14 +124,14 @@ function readStart(file: Buffer): { readonly head: BackupHead | null; readonly f
   return { head, from: frame.end }
 }
 
-/** @throws MalformedError, and a RangeError for a backup of a later release */
+/** @throws MalformedError, and a RangeError for a backup in a later format */
 function readHead(text: string): BackupHead {
   const json = asObject(parseJson(text))
   const format = asInteger(json.format, 1)
   const level = asInteger(json.level, 1)
-  if (format > FORMAT || level > LATEST_LEVEL)
+  if (format > FORMAT)
     throw new RangeError(
-      `was written by a newer release (format ${format}, feature level ${level}; this program reads ${FORMAT} and ${LATEST_LEVEL}): restore it with that release`,
+      `was written by a newer release (format ${format}; this program reads ${FORMAT}): use the command of that release`,
     )
   const law = asObject(json.law)
   return {

@@ -56,9 +56,9 @@ test('bytes after the end are found', () => {
   expect(refusalOf(Buffer.concat([file, bytesOf('\n')]))).toMatch(/bytes follow/)
 })
 
-test('a backup of a later release says so', () => {
+test('a backup of a higher feature level is checked like any other', () => {
   const later = backupStart({ ...head, level: 99 })
-  expect(refusalOf(Buffer.concat([later, snapshot]))).toMatch(/newer release.*feature level 99/)
+  expect(refusalOf(Buffer.concat([later, snapshot]))).toBe('read')
 })
 
 test('another file is no backup', () => {

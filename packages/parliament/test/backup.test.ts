@@ -35,6 +35,23 @@ test('a backup is not written to a terminal', async () => {
   }
 })
 
+test('the folder of --keep stands for its newest whole backup, unless it has those of two parliaments', async () => {
+  const folder = temporaryFolder()
+  const restoreFolder = () => run(['restore', folder, '--dir', temporaryFolder(), '--json'])
+  const file = (parliament: string, day: number) =>
+    join(folder, `parliament-${parliament.repeat(8)}-2026010${day}T000000.000Z.backup`)
+  expect(await restoreFolder()).toBe(2)
+  writeFileSync(file('a', 1), '')
+  writeFileSync(file('a', 2), backupOf())
+  writeFileSync(`${file('a', 3)}.00000000.unfinished`, '')
+  printed = ''
+  expect(await restoreFolder()).toBe(0)
+  expect(JSON.parse(printed).file).toBe(file('a', 2))
+  writeFileSync(file('b', 4), backupOf())
+  expect(await restoreFolder()).toBe(2)
+  expect(printed).toContain(`${file('a', 2)}, ${file('b', 4)}`)
+})
+
 test('a restored island is audited, also where the ledger of one priest has begun anew', async () => {
   const dir = join(temporaryFolder(), 'island')
   const disk = new NodeDisk()

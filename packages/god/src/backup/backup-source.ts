@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
+import { LATEST_LEVEL } from '@paxon/law'
 import { asErrno, BackupCheck, type BackupHead } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 
@@ -25,7 +26,12 @@ export class BackupSource {
   /** @throws ParliamentError USAGE */
   async head(): Promise<BackupHead> {
     while (this.check.head === null) this.first = (await this.pieces.next()).value ?? this.first
-    return this.check.head
+    const { level } = this.check.head
+    if (level <= LATEST_LEVEL) return this.check.head
+    throw new ParliamentError(
+      'USAGE',
+      `${this.name} has the state of a newer release (feature level ${level}; this program reads up to ${LATEST_LEVEL}): use the command of that release`,
+    )
   }
 
   /** What follows the head. @throws ParliamentError USAGE, at the latest after the last piece, if it is not intact */

@@ -83,6 +83,7 @@ async function* checkedPieces(
     check.finish()
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
+    if (error.message.includes('newer release')) throw new ParliamentError('USAGE', `the backup ${error.message}`)
     const why = `the backup did not arrive as it was sent, so run it again (it ${error.message.split(':')[0]})`
     throw new ParliamentError('LEDGER_FAILED', why, 'none')
   } finally {

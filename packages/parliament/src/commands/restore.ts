@@ -2,6 +2,7 @@ import { restore as restoreIsland } from '@paxon/god'
 import { ParliamentError } from '@paxon/wire'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
+import { newestBackupIn } from '../output/backup-folder.js'
 import { howToStart } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
@@ -20,7 +21,9 @@ export const restore = command({
   usage: 'restore <file>',
   describe: 'found another parliament with the state of a backup, and say how to start it',
   settings,
-  args: { file: 'what "parliament backup" has written, also compressed with gzip; - for stdin' },
+  args: {
+    file: 'what "parliament backup" has written, also compressed with gzip; the folder of --keep for its newest backup; - for stdin',
+  },
   examples: [
     ['restore paxon.backup --charter charter --dir restored', 'a folder for each founder, for "serve --dir"'],
     [
@@ -38,8 +41,9 @@ export const restore = command({
         'USAGE',
         'stdin is a terminal: name the file of the backup, or pipe it into the command',
       )
+    const newest = file === '-' ? null : await newestBackupIn(file)
     const restored = await restoreIsland({
-      file: file === '-' ? process.stdin : file,
+      file: file === '-' ? process.stdin : (newest ?? file),
       dir,
       endLeases,
       priests,
@@ -47,8 +51,9 @@ export const restore = command({
     const { parliament, decree, from, leases } = restored
     print(
       json,
-      { parliament, decree, priests: restored.priests, from, leases },
+      { parliament, decree, priests: restored.priests, from, leases, file: newest ?? undefined },
       [
+        ...(newest === null ? [] : [`The newest backup is ${newest}.`]),
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...oldLeasesText(leases),
         howToStart(restored, dir, null, charter),

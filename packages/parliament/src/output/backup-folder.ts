@@ -47,3 +47,25 @@ export async function addBackup(
   }
   return file
 }
+
+/**
+ * The newest backup in a folder that {@link addBackup} has filled; null if the path is not a folder.
+ * @throws ParliamentError USAGE if it has none, or those of several parliaments: the latest may be an empty one
+ */
+export async function newestBackupIn(folder: string): Promise<string | null> {
+  const names = await readdir(folder).catch(() => null)
+  if (names === null) return null
+  const newest = new Map<string, string>()
+  for (const name of names.sort()) {
+    const [, parliament = '', time = ''] = /^parliament-([0-9a-f]{8})-(.*\.backup)$/.exec(name) ?? []
+    if (TIME.test(time)) newest.set(parliament, join(folder, name))
+  }
+  const [only, ...others] = newest.values()
+  if (only !== undefined && others.length === 0) return only
+  throw new ParliamentError(
+    'USAGE',
+    only === undefined
+      ? `${folder} is a folder without a file of "parliament backup --keep": name the file of a backup`
+      : `${folder} has backups of ${newest.size} parliaments, whose newest are ${[only, ...others].join(', ')}: name the file to restore`,
+  )
+}
