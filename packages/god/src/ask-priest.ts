@@ -1,4 +1,12 @@
-import { AuthenticatedNetwork, type Clock, type Connection, type Network, nodeMac, type Secret } from '@paxon/messenger'
+import {
+  AuthenticatedNetwork,
+  type Clock,
+  type Connection,
+  type DialFailure,
+  type Network,
+  nodeMac,
+  type Secret,
+} from '@paxon/messenger'
 import {
   BadFrame,
   CITIZEN_FRAME_BYTES_MAX,
@@ -9,6 +17,7 @@ import {
   decodeReplies,
   encodeRequests,
 } from '@paxon/wire'
+import { pause } from './wait.js'
 
 /** What is needed to ask a running priest. */
 export interface Access {
@@ -38,6 +47,8 @@ export interface PriestAnswer {
   readonly secretError: string | null
   /** Why a certificate was not accepted, or that only one side speaks TLS. */
   readonly tlsError?: string
+  /** Why there was no connection otherwise, unless time ran out. */
+  readonly failure?: DialFailure | null
 }
 
 const NO_ANSWER: PriestAnswer = { welcome: null, reply: null, isAbsent: false, secretError: null }
@@ -55,7 +66,10 @@ export function askPriest(url: string, access: Access, question: PriestQuestion)
       cancelTimeout()
       if (connection !== null) askAt(connection, url, clock, question, resolve)
       else if (failure?.kind === 'tls') resolve({ ...NO_ANSWER, tlsError: failure.message })
-      else resolve(failure?.kind === 'unproved' ? { ...NO_ANSWER, secretError: failure.message } : NO_ANSWER)
+      else
+        resolve(
+          failure?.kind === 'unproved' ? { ...NO_ANSWER, secretError: failure.message } : { ...NO_ANSWER, failure },
+        )
     })
     // The proof of the secret has a time of its own after that of the dial.
     const cancelTimeout = clock.after(dial.timeoutMs, () => {
@@ -63,6 +77,41 @@ export function askPriest(url: string, access: Access, question: PriestQuestion)
       resolve(NO_ANSWER)
     })
   })
+}
+
+/** A failure within this time is an answer, such as a refused connection. No limit of a handshake is as short. */
+const AT_ONCE_MS = 1_000
+const ASK_AGAIN_MS = 100
+
+/**
+ * Asks for a priest's status, for a caller that must not take a slow priest for none. It asks again while the priest
+ * has no room for a connection, gives up a handshake, or has not read from its ledger which parliament it belongs to.
+ * @returns `isLate` if time ran out before it was clear who is there
+ * @internal
+ */
+export async function askPatiently(
+  url: string,
+  access: Access,
+  ms: number,
+): Promise<PriestAnswer & { isLate: boolean }> {
+  const { clock } = access
+  const end = clock.now() + ms
+  const leftMs = () => Math.max(1, Math.ceil(end - clock.now()))
+  for (;;) {
+    const start = clock.now()
+    const answer = await askPriest(url, access, { leftMs, request: { type: 'status', id: 1 } })
+    const isOver = leftMs() <= 2 * ASK_AGAIN_MS
+    const isLate = !isClear(answer, !isOver && clock.now() - start < AT_ONCE_MS)
+    if (!isLate || isOver) return { ...answer, isLate }
+    await pause(clock, ASK_AGAIN_MS)
+  }
+}
+
+function isClear({ welcome, reply, isAbsent, secretError, tlsError, failure }: PriestAnswer, isAtOnce: boolean) {
+  if (isAbsent || secretError !== null || tlsError !== undefined || failure?.kind === 'refused') return true
+  if (welcome !== null)
+    return welcome.parliament !== null || (reply?.type === 'status' && reply.status.state !== 'catching up')
+  return isAtOnce && failure != null && failure.kind !== 'full' && !failure.message.includes(': 503 ')
 }
 
 function askAt(

@@ -1,6 +1,6 @@
 export { ISLAND_NAMES } from '@paxon/synod'
 export { KILL_AFTER_MS as LEAVE_MS } from '@paxon/wire'
-export { type Access, askPriest, type PriestAnswer } from './ask-priest.js'
+export { type Access, askPatiently, askPriest, type PriestAnswer } from './ask-priest.js'
 export { BackupSource } from './backup/backup-source.js'
 export { type Refounded, type RefoundOptions, refound } from './backup/refound.js'
 export { type Restored, type RestoreOptions, restore } from './backup/restore.js'
@@ -8,7 +8,7 @@ export * from './chamber-server.js'
 export * from './command-god.js'
 export * from './god.js'
 export * from './island/end-island.js'
-export { hasGod } from './island/folders.js'
+export { hasGod, hasPriestOrCopy } from './island/folders.js'
 export * from './island/island.js'
 export {
   ISLAND_PORT,

@@ -5,7 +5,7 @@ export const HELLO_MS = 3_000
 /** How often god repeats or continues a founding ballot, times 1 to 2 at random. */
 export const FOUNDING_BEAT_MS = 100
 /** A cautious god founds nothing for this long after its start. Priests dial their gods at least once a second. */
-export const CAUTION_MS = 2_000
+export const CAUTION_MS = 3_000
 /** How long a priest may take to become absent or present. */
 export const PRESENCE_MS = 2_000
 

@@ -27,8 +27,8 @@ import { birthOf, type Founding, type Name, nameOf, OLIVE_DAY, Roll, type SeatSe
 import { badRequest, definedOf, nameValue, type Optional, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { Access } from '../ask-priest.js'
 import { hasPriestOrCopy, pidOfPriest } from '../island/folders.js'
-import { priestAt } from '../island/priest-checks.js'
 import { mergedDecrees } from './merged-decrees.js'
+import { acceptsConnections, requireNoMajorityRunning } from './old-priests.js'
 import { checkIslandOptions, priestNames } from './restore.js'
 import {
   ISLAND_OPTIONS,
@@ -46,6 +46,8 @@ export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterO
   readonly law?: Law | DefinedLaw | undefined
   /** The authorities to trust when it looks whether priests of the old parliament still run. */
   readonly tls?: TlsTrust | undefined
+  /** Priests that you know not to run, although their ports accept connections, as those of a proxy do. */
+  readonly gone?: readonly string[] | undefined
 }
 
 const OPTIONS: OptionNames<RefoundOptions> = {
@@ -53,6 +55,7 @@ const OPTIONS: OptionNames<RefoundOptions> = {
   law: true,
   secret: true,
   tls: 'rare',
+  gone: 'rare',
   network: 'rare',
   clock: 'rare',
   ...ISLAND_OPTIONS,
@@ -82,6 +85,8 @@ export interface Refounded extends WrittenIsland {
   readonly from: Found & { readonly parliament: string }
   /** Priests of the old parliament that still run, and are no majority. */
   readonly running: readonly Name[]
+  /** Priests of the old parliament that could not be asked. Make sure that they do not run. */
+  readonly unreached: readonly Name[]
 }
 
 /**
@@ -92,7 +97,8 @@ export interface Refounded extends WrittenIsland {
  */
 export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   checkIslandOptions('refound', wanted, OPTIONS)
-  const { folders, dir, priests, endLeases = false, ...given } = wanted
+  const { folders, dir, priests, endLeases = false, gone = [], ...given } = wanted
+  if (!Array.isArray(gone)) throw badRequest(`gone is ${nameValue(gone)}: give a list of names, or leave it out.`)
   if (!Array.isArray(folders) || folders.some((folder) => typeof folder !== 'string'))
     throw badRequest(`folders is ${nameValue(folders)}: give a list with the paths of priests' folders.`)
   if (given.law !== undefined && (typeof given.law !== 'object' || typeof given.law?.name !== 'string'))
@@ -104,7 +110,13 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   const { founding } = oneParliament(remains)
   const law = lawOf(founding, given.law)
   const { executor, rolls, ...found } = carryOutAll(disk, founding, law, remains)
-  const running = await requireNoMajorityRunning(founding.parliament, rolls, remains, access)
+  const addresses = remains.flatMap(({ reading }) => [...reading.durableState.addresses])
+  const isTaken = options.network instanceof WebSocketNetwork ? acceptsConnections : async () => false
+  const left = await requireNoMajorityRunning(
+    { parliament: founding.parliament, rolls, addresses, gone },
+    access,
+    isTaken,
+  )
   if (executor.level < SNAPSHOTS_LEVEL)
     executor.apply(found.decree + 1, encodeEnvelope({ kind: 'raise', level: SNAPSHOTS_LEVEL }))
   let bytes = 0
@@ -119,7 +131,7 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   }
   const names = priestNames(priests ?? executor.membership.seats.map(({ name }) => name))
   const island = await writeIslandWith(old, { dir: resolve(dir), names, endLeases }, options)
-  return { ...island, from: { parliament: founding.parliament, ...found }, running }
+  return { ...island, from: { parliament: founding.parliament, ...found }, ...left }
 }
 
 /** A ledger that is left of a priest. */
@@ -275,35 +287,6 @@ function add(ranges: [number, number][], number: number): void {
   const last = ranges.at(-1)
   if (last?.[1] === number - 1) last[1] = number
   else ranges.push([number, number])
-}
-
-/**
- * Looks where the priests of the old parliament were known to listen. Ledgers may know different addresses of one
- * priest, and several priests may share the address of a load balancer.
- * @returns those that run
- * @throws ParliamentError USAGE if they are a majority of one of the rolls
- */
-async function requireNoMajorityRunning(
-  parliament: string,
-  rolls: readonly Roll[],
-  remains: readonly Remains[],
-  options: Access,
-): Promise<readonly Name[]> {
-  const known = remains.flatMap(({ reading }) => [...reading.durableState.addresses])
-  const names = new Map(known.map(([name, { citizens }]) => [citizens, name]))
-  const asked = [...names].map(([url, name]) => priestAt(url, { name, parliament }, options))
-  const running = (await Promise.all(asked)).filter((priest) => priest !== null)
-  const votersOf = (roll: Roll) =>
-    running.reduce((set, { name, votes }) => (votes ? set | roll.seatNamed(name) : set), 0)
-  const withMajority = rolls.filter((roll) => roll.isMajority(votersOf(roll)))
-  const runningNames = [...new Set(running.map(({ name }) => name))].sort()
-  const hasPresident = running.some(({ hearsPresident }) => hearsPresident)
-  if (withMajority.length === 0 && !hasPresident) return runningNames
-  const advice =
-    hasPresident || withMajority.length === rolls.length
-      ? 'start a lost priest again with an empty folder, and it learns from them'
-      : 'the roll was being changed, so they may not be enough; if no write passes, end them and give their folders too'
-  throw usage(`a majority of this parliament is running (${runningNames.join(', ')} answered): ${advice}`)
 }
 
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)

@@ -6,19 +6,14 @@ import { join } from 'node:path'
 import { type Disk, parliamentIn } from '@paxon/ledger'
 import type { Name } from '@paxon/synod'
 import { type GodHello, ParliamentError } from '@paxon/wire'
-import { type Access, askPriest, type PriestAnswer } from '../ask-priest.js'
-import { pause } from '../wait.js'
+import { type Access, askPatiently, askPriest } from '../ask-priest.js'
 import { hasPriest, pidOfPriest } from './folders.js'
 import type { IslandRecord } from './island-file.js'
 
-/**
- * How long a running priest may take to accept a connection, and then to answer. One that hangs is not waited for any
- * longer.
- */
-export const WELCOME_MS = 1_000
-const leftMs = () => WELCOME_MS
-/** How often a priest is asked that has not read its ledger yet, and so does not know its parliament. */
-const ASK_AGAIN_MS = 20
+/** How long a priest of this island is asked for its secret. One that hangs is adopted all the same. */
+const leftMs = () => 1_000
+/** How long a busy priest of this machine may take to say who it is. After that, its port counts as another program's. */
+const COPY_ANSWER_MS = 5_000
 
 /**
  * Checks that all ledgers of an island, and its `island.json`, belong to one parliament. Otherwise god would join the
@@ -79,19 +74,8 @@ async function runsElsewhere(
   { parliament, isRunningHere }: Pick<Starting, 'parliament' | 'isRunningHere'>,
   access: Access,
 ): Promise<boolean> {
-  const { welcome } = await askForParliament(url, access)
+  const { welcome } = await askPatiently(url, access, COPY_ANSWER_MS)
   return welcome !== null && welcome.parliament === parliament && !isRunningHere(welcome.name)
-}
-
-/** A priest listens before it has opened its ledger. It is asked again until it knows its parliament. */
-async function askForParliament(url: string, access: Access): Promise<PriestAnswer> {
-  const { clock } = access
-  const endMs = clock.now() + WELCOME_MS
-  for (;;) {
-    const answer = await askPriest(url, access, { leftMs })
-    if (answer.welcome === null || answer.welcome.parliament !== null || clock.now() >= endMs) return answer
-    await pause(clock, ASK_AGAIN_MS)
-  }
 }
 
 /**
@@ -105,43 +89,6 @@ export async function requireSameSecret(name: Name, url: string, access: Access)
     'USAGE',
     `${name} is running and does not know this secret (${secretError}): give the --secret-file that it was started with, or end it first`,
   )
-}
-
-/** A priest that runs. */
-export interface RunningPriest {
-  readonly name: Name
-  /** Whether it has a vote, as far as is known. */
-  readonly votes: boolean
-  /** Whether it hears a president, which there is only while a majority runs. */
-  readonly hearsPresident: boolean
-}
-
-/**
- * The priest of a parliament that listens at an address; null where none does.
- * @param known who was there last. A priest that was made absent does not say who it is
- * @throws ParliamentError USAGE when it has another secret, or cannot be asked because of TLS
- */
-export async function priestAt(
-  url: string,
-  known: { readonly name: Name; readonly parliament: string },
-  access: Access,
-): Promise<RunningPriest | null> {
-  const { welcome, isAbsent, secretError, tlsError } = await askForParliament(url, access)
-  if (tlsError !== undefined)
-    throw new ParliamentError(
-      'USAGE',
-      `something runs where a priest of this parliament was, and has to be asked or ended first: ${tlsError}`,
-    )
-  if (secretError !== null)
-    throw new ParliamentError(
-      'USAGE',
-      `a priest is running where one of this parliament was, and does not know this secret (${secretError}): give the --secret-file of the parliament, or end that priest first`,
-    )
-  if (isAbsent) return { name: known.name, votes: true, hearsPresident: false }
-  if (welcome?.parliament !== known.parliament) return null
-  const { reply } = await askPriest(url, access, { leftMs, request: { type: 'status', id: 1 } })
-  const status = reply?.type === 'status' ? reply.status : null
-  return { name: welcome.name, votes: status?.role !== 'learner', hearsPresident: (status?.president ?? null) !== null }
 }
 
 /**

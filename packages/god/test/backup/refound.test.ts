@@ -1,8 +1,10 @@
+import { once } from 'node:events'
 import { mkdirSync, readdirSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { encodeEnvelope, KeyValueLaw, type Law, MEMBERSHIP_LEVEL, putBody, SNAPSHOTS_LEVEL } from '@paxon/law'
 import { type FileLedger, NodeDisk, openLedger, readLedger, readSnapshot } from '@paxon/ledger'
-import { type Connection, MemoryHub, MemoryNetwork, systemClock } from '@paxon/messenger'
+import { type Connection, MemoryHub, MemoryNetwork, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import {
   type Ballot,
   type Birth,
@@ -99,6 +101,7 @@ test('one of three: takes its votes, and says that they are uncertain and that l
       missing: [],
     },
     running: [],
+    unreached: [],
   })
   const { get, executor, founding: next } = beginningOf(disk, at('one-new/gamma'))
   expect(get('colour')).toEqual({ value: 'red', version: 4 })
@@ -333,6 +336,36 @@ describe('is refused with one sentence, and changes nothing:', () => {
       expect(await refusalOf(folders, { network })).toMatch(/a majority .* is running \(beta, gamma answered\)/)
     })
 
+    test('It is found although its answers take seconds, or it is still reading its ledgers', async () => {
+      const folders = [await ledgerOf('far', ALPHA, [own])]
+      const hub = new MemoryHub({ later: (ms, call) => systemClock.after(ms + 550, call) })
+      run(hub, BETA)
+      run(hub, GAMMA, { role: 'learner', why: 'it is still opening its ledger' })
+      expect(await refusalOf(folders, { network: new MemoryNetwork(hub, 'here') })).toMatch(/beta, gamma answered/)
+    })
+
+    test('Open ports that say nothing may be one, unless the user knows better; lost machines are named', async () => {
+      const sockets: Socket[] = []
+      const frozen = createServer((socket) => sockets.push(socket.on('error', () => {}))).listen(0, '127.0.0.1')
+      await once(frozen, 'listening')
+      const peer = `ws://127.0.0.1:${(frozen.address() as AddressInfo).port}`
+      const addresses = new Map([BETA, GAMMA].map((name) => [name, { peer, citizens: peer }]))
+      const folders = [await ledgerOf('frozen', ALPHA, [{ type: 'Addresses', addresses }])]
+      const clock = {
+        now: () => 100 * systemClock.now(),
+        after: (ms: number, call: () => void) => systemClock.after(ms / 100, call),
+      }
+      const real = { clock, network: new WebSocketNetwork() }
+      try {
+        expect(await refusalOf(folders, real)).toMatch(/may be running.*beta, gamma.*`gone`/)
+        expect((await refound({ folders, dir: at('frozen-new'), ...real, gone: [BETA] })).unreached).toEqual([GAMMA])
+      } finally {
+        for (const socket of sockets) socket.destroy()
+        frozen.close()
+      }
+      expect((await refound({ folders, dir: at('unreached-new'), ...quietly() })).unreached).toEqual([BETA, GAMMA])
+    })
+
     test('It is found at the addresses that any of the ledgers knows', async () => {
       const moved = addressesOf(new Map([[GAMMA, 'elsewhere']]))
       const folders = [await ledgerOf('knowing', ALPHA, [own]), await ledgerOf('moved', ALPHA, [moved])]
@@ -367,6 +400,7 @@ describe('is refused with one sentence, and changes nothing:', () => {
 interface Running {
   readonly host?: string
   readonly role?: PriestStatus['role']
+  readonly why?: string
   readonly isAbsent?: boolean
   readonly president?: () => Name | null
 }
@@ -375,7 +409,7 @@ interface Running {
 function run(hub: MemoryHub, name: Name, running: Running = {}): void {
   const { host = name, role = 'legislator', isAbsent = false, president = () => null } = running
   const welcome = { type: 'welcome', version: 1, parliament: PARLIAMENT, name, president: null, priests: {} } as const
-  const status = () => legislator(name, { role, state: role, president: president() })
+  const status = () => legislator(name, { role, state: role, why: running.why ?? null, president: president() })
   const onConnection = (connection: Connection) => {
     if (isAbsent) return connection.close(CLOSE.ABSENT, 'absent')
     connection.onFrame = (frame) => {

@@ -2,6 +2,7 @@ import { NodeDisk } from '@paxon/ledger'
 import type { Connection } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import { CITIZEN_FRAME_BYTES_MAX, encodeReplies } from '@paxon/wire'
+import { legislator } from '../../../../testing/wire/status.js'
 import { hasPriest } from '../../src/island/folders.js'
 import { requireNoCopyRunning, requireOneParliament, requireSameSecret } from '../../src/island/priest-checks.js'
 import { ALPHA, BETA, settled, World } from '../world.js'
@@ -27,6 +28,7 @@ function run(port: number, parliament: () => string | null): void {
       connection.send(
         encodeReplies([
           { type: 'welcome', version: 1, parliament: parliament(), name: ALPHA, president: null, priests: {} },
+          { type: 'status', id: 1, status: legislator(ALPHA, { state: 'catching up' }) },
         ]),
       )
   })
@@ -54,7 +56,7 @@ describe('before priests are started that listened on ports 4701 and 4702', () =
   test('a priest that is still opening its ledger is asked again', async () => {
     let parliament: string | null = null
     run(4701, () => parliament)
-    world.clock.after(300, () => {
+    world.clock.after(3_000, () => {
       parliament = OURS
     })
     expect((await check()).error).toMatchObject(refusedFor('ws://here:4701'))

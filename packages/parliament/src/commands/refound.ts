@@ -20,9 +20,15 @@ const settings = {
   priests: priestNames,
   'end-leases': endLeases,
   law: value<string | null>('the module with the law of the old parliament', path, {
+    env: 'PARLIAMENT_LAW',
     defaultText: 'keys and values',
     default: null,
   }),
+  gone: {
+    ...priestNames,
+    describe: 'old priests that you know not to run, although a proxy keeps their ports open',
+    defaultText: 'none',
+  },
   'secret-file': secretFile,
   'tls-ca': tlsCa,
 } satisfies Settings
@@ -45,21 +51,26 @@ export const refound = command({
       ...secretFrom(values['secret-file'] ?? charter?.files.secret ?? null),
       tls: (await tlsFilesFrom({ 'tls-ca': values['tls-ca'] ?? charter?.files.ca ?? null })).tls,
       folders: all,
+      gone: values.gone ?? [],
       dir,
       endLeases: values['end-leases'],
       priests,
       ...(values.law === null ? {} : { law: await lawFrom(values.law) }),
     })
-    const { parliament, decree, from, running, leases } = refounded
+    const { parliament, decree, from, running, unreached, leases } = refounded
     print(
       json,
-      { parliament, decree, priests: refounded.priests, from, running, leases },
+      { parliament, decree, priests: refounded.priests, from, running, unreached, leases },
       [
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...missingText(from),
         ...running.map(
           (name) =>
             `${name} of the old parliament still runs: end it, and run this again with its folder too and another --dir.`,
+        ),
+        ...unreached.map(
+          (name) =>
+            `${name} of the old parliament could not be asked: make sure that it does not run before you start the new one.`,
         ),
         ...oldLeasesText(leases),
         howToStart(refounded, dir, values.law, charter),

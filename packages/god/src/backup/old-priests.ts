@@ -1,0 +1,97 @@
+import { once } from 'node:events'
+import { connect } from 'node:net'
+import type { Address, Name, Roll } from '@paxon/synod'
+import { ParliamentError } from '@paxon/wire'
+import { type Access, askPatiently } from '../ask-priest.js'
+
+// Before `refound` makes a second parliament, it looks whether the first one still runs.
+
+/** Enough for a handshake and an answer over the longest round trip that priests can be given. */
+const ANSWER_MS = 20_000
+
+interface OldParliament {
+  readonly parliament: string
+  readonly rolls: readonly Roll[]
+  /** Ledgers may know different addresses of one priest, and priests may share that of a load balancer. */
+  readonly addresses: readonly (readonly [Name, Address])[]
+  /** The priests of which the user knows that they do not run. */
+  readonly gone: readonly string[]
+}
+
+/** Whether a process has the port of this address. */
+type PortCheck = (url: string) => Promise<boolean>
+
+/** `mute`: a process is there, and does not say who it is. `unreached`: nothing came back from the machine. */
+interface Sighting {
+  readonly name: Name
+  readonly state: 'voter' | 'learner' | 'mute' | 'unreached' | 'gone'
+  readonly hearsPresident?: boolean
+}
+
+/** @throws ParliamentError USAGE if a majority of one of the rolls runs, or may only be too busy to answer */
+export async function requireNoMajorityRunning(old: OldParliament, access: Access, isTaken: PortCheck) {
+  const { parliament, rolls, addresses, gone } = old
+  const places = addresses.flatMap(([name, { citizens, peer }]) => [citizens, peer].map((url) => ({ name, url })))
+  const distinct = new Map(places.map((place) => [`${place.name} ${place.url}`, place]))
+  const seen = await Promise.all([...distinct.values()].map((place) => lookAt(place, parliament, access, isTaken)))
+  const named = (...states: Sighting['state'][]) =>
+    [...new Set(seen.filter(({ state }) => states.includes(state)).map(({ name }) => name))].sort()
+  const rollsWith = (names: readonly Name[]) =>
+    rolls.filter((roll) => roll.isMajority(names.reduce((set, name) => set | roll.seatNamed(name), 0))).length
+  const running = named('voter', 'learner')
+  const majorities = seen.some(({ hearsPresident }) => hearsPresident) ? rolls.length : rollsWith(named('voter'))
+  const advice =
+    majorities === rolls.length
+      ? 'start a lost priest again with an empty folder, and it learns from them'
+      : 'the roll was being changed, so they may not be enough; if no write passes, stop them and give their folders too'
+  if (majorities > 0)
+    throw usage(`a majority of this parliament is running (${running.join(', ')} answered): ${advice}`)
+  const isInDoubt = (name: Name) => !running.includes(name) && !gone.includes(name)
+  const mute = named('mute').filter(isInDoubt)
+  if (rollsWith([...named('voter'), ...mute]) > 0)
+    throw usage(
+      `a majority of this parliament may be running, since the ports of ${mute.join(', ')} are open and gave no answer in ${ANSWER_MS / 1_000} s: stop these priests, or name them in the option \`gone\` if only a proxy is left there`,
+    )
+  return { running, unreached: named('mute', 'unreached').filter(isInDoubt) }
+}
+
+/** @throws ParliamentError USAGE when the priest there has another secret, or cannot be asked because of TLS */
+async function lookAt(
+  { name, url }: { readonly name: Name; readonly url: string },
+  parliament: string,
+  access: Access,
+  isTaken: PortCheck,
+): Promise<Sighting> {
+  const answer = await askPatiently(url, access, ANSWER_MS)
+  const { welcome, reply, secretError, tlsError } = answer
+  if (tlsError !== undefined)
+    throw usage(`something runs where a priest of this parliament was, and has to be asked or ended first: ${tlsError}`)
+  if (secretError !== null)
+    throw usage(
+      `a priest is running where one of this parliament was, and does not know this secret (${secretError}): give the --secret-file of the parliament, or end that priest first`,
+    )
+  // A priest that was made absent does not say who it is.
+  if (answer.isAbsent) return { name, state: 'voter' }
+  if (welcome?.parliament === parliament) {
+    const status = reply?.type === 'status' ? reply.status : null
+    // Until it has read its ledger, every priest calls itself a learner.
+    const state = status?.role === 'learner' && !status.why?.includes('opening its ledger') ? 'learner' : 'voter'
+    return { name: welcome.name, state, hearsPresident: status?.president != null }
+  }
+  if (answer.isLate) return { name, state: welcome !== null || (await isTaken(url)) ? 'mute' : 'unreached' }
+  return { name, state: welcome !== null || answer.failure?.kind === 'refused' ? 'gone' : 'unreached' }
+}
+
+const CONNECT_MS = 4_000
+
+/** The kernel accepts connections for a process that is busy or frozen. A machine that is lost accepts none. */
+export const acceptsConnections: PortCheck = (url) => {
+  const { protocol, hostname, port } = new URL(url)
+  const socket = connect(Number(port || (protocol === 'wss:' ? 443 : 80)), hostname.replace(/^\[|\]$/g, ''))
+  return once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_MS) })
+    .then(() => true)
+    .catch(() => false)
+    .finally(() => socket.destroy())
+}
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
