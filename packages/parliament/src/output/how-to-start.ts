@@ -26,10 +26,18 @@ export function howToStart(
   const numbers = `Its decrees have numbers above ${decree}.`
   if (charter === null)
     return `${numbers} Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
+  const copyLines = charter.founders.map(({ name }) => {
+    const own = `data/${name}`
+    return `  mkdir -p ${own} && mv ${own} ${own}.old-$(date +%s) && cp -R ${shellWord(join(dir, name))} data/`
+  })
   return [
     `${numbers}${ownerAdvice(dir)}`,
-    `To replace the old parliament, end its priests, copy each ${join(dir, 'NAME')} to the machine of its priest, and start them. "found" is not needed:`,
-    ...serveLines(charter, ` --dir ${shellWord(dir)}${lawFlag}`),
+    `To replace the old parliament, stop all its priests, and copy ${dir} to each machine.`,
+    "There, run that priest's line as the priest's user, with its --dir in place of data:",
+    ...copyLines,
+    'Then start the priests as usual, and do not run "found":',
+    ...serveLines(charter, lawFlag),
+    'docs/BACKUP.md has these steps for systemd, Compose and Kubernetes.',
   ].join('\n')
 }
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { addressesFrom } from '@paxon/citizen'
 import { type Access, commandGod, type PriestAnswer } from '@paxon/god'
-import { checkOptionsOf, type OptionNames, TlsNetwork, type TlsTrust } from '@paxon/messenger'
+import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, type TlsTrust } from '@paxon/messenger'
 import { badRequest, checkMs, nameValue, ParliamentError, roundTripFrom, stretch } from '@paxon/wire'
 import { readCharter } from '../charter/charter.js'
 import type { Founder } from '../charter/hosts.js'
@@ -79,7 +79,7 @@ export async function found(options: FoundOptions): Promise<Founded> {
   let wasDone = false
   for (;;) {
     // A round is not cut short by the deadline, since it would then blame priests that are well.
-    const answers = await askAll(urls, access, statusMs)
+    const answers = await askAll(urls, founders, access, statusMs)
     const parliaments = [...new Set(answers.flatMap(({ welcome }) => welcome?.parliament ?? []))]
     const [parliament, second] = parliaments
     let obstacle: ParliamentError | null
@@ -111,9 +111,22 @@ export async function found(options: FoundOptions): Promise<Founded> {
 type Answer = PriestAnswer & { readonly url: string }
 
 /** Asks these addresses, and those that the priests there know. */
-async function askAll(urls: readonly string[], access: Access, ms: number): Promise<Answer[]> {
+async function askAll(
+  urls: readonly string[],
+  founders: readonly Founder[],
+  access: Access,
+  ms: number,
+): Promise<Answer[]> {
   const ask = async (url: string) => ({ url, ...(await askStatus(url, null, access, countdown(ms))) })
-  const first = await Promise.all(urls.map(ask))
+  /** The founder may run on this machine, which behind NAT often cannot dial its own public address. */
+  const askAlsoHere = async (url: string) => {
+    const answer = await ask(url)
+    const founder = founders.find((each) => each.url === url)
+    if (founder === undefined || isLoopback(founder.host) || answer.welcome !== null) return [answer]
+    const here = await ask(`wss://127.0.0.1:${founder.port}`)
+    return statusIn(here)?.url === url ? [answer, here] : [answer]
+  }
+  const first = (await Promise.all(urls.map(askAlsoHere))).flat()
   if (first.some(({ welcome }) => welcome?.parliament != null)) return first
   const known = new Set(first.flatMap(({ welcome }) => Object.values(welcome?.priests ?? {})))
   return [...first, ...(await Promise.all([...known].filter((url) => !urls.includes(url)).map(ask)))]

@@ -1,18 +1,23 @@
+import cluster from 'node:cluster'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { addressesFrom, Citizen } from '@paxon/citizen'
 import { httpDoor } from '@paxon/http'
 import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
 import { nodeEnvironment, PRIEST_OPTIONS, Priest, type PriestOptions, silentLog } from '@paxon/priest'
-import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
+import { badRequest, checkMs, nameValue, ParliamentError } from '@paxon/wire'
 import { type Charter, readCharter } from '../charter/charter.js'
 import { ownCertificate } from '../charter/own-certificate.js'
 import { type TlsFiles, tlsFilesFrom } from '../reloading/certificates.js'
 import { followFiles } from '../reloading/follow-files.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { godEnvironment } from '../settings/god.js'
+import { refuseLedgerTooDeep, refuseWrongFolder } from './folder-checks.js'
+import { refuseOtherParliament } from './other-parliament.js'
+import { OWN_GOD, watchingOwnAddress } from './own-address.js'
 import { ownGod } from './own-god.js'
 import { placeOf } from './place.js'
-import { addressTaken, isEmpty, refuseWrongFolder, refuseWrongPlace, watchingOwnAddress } from './start-checks.js'
+import { addressTaken, askOthers, refuseWrongPlace, waitForPredecessor } from './start-checks.js'
 
 /** The options of a `Priest` that the charter and the host decide. */
 const DECIDED = [
@@ -52,6 +57,11 @@ export interface ServeOptions extends Omit<PriestOptions, (typeof DECIDED)[numbe
   /** How long its own certificates last; default 90 days. It issues the next after a third of that. */
   readonly certificateLifetimeMs?: number | undefined
   /**
+   * How long to wait for another process to give up this priest's folder, since `pm2 reload` starts the new process
+   * before it stops the old one. Default: 60,000 in a worker of `node:cluster`, as in pm2's cluster mode, or else 0.
+   */
+  readonly takeOverMs?: number | undefined
+  /**
    * Paths to read in place of the charter's files. With `cert` and `key` it issues no certificate itself, and `ca` or
    * the charter's `ca.crt` must have their authority. `acceptSecrets` is a folder.
    */
@@ -70,6 +80,7 @@ const OPTIONS: OptionNames = {
   allowOrigins: true,
   tlsNames: true,
   certificateLifetimeMs: true,
+  takeOverMs: 'rare',
   files: 'rare',
 }
 
@@ -83,6 +94,9 @@ const FILES: OptionNames<NonNullable<ServeOptions['files']>> = {
 }
 
 export const DATA = './data'
+const TAKE_OVER_MS = 60_000
+/** How often a priest without a president looks whether it is in the right parliament. */
+const LOOK_AROUND_MS = 2_000
 
 /** A priest that {@link serve} has started. */
 export interface Serving {
@@ -129,6 +143,8 @@ export async function prepareServing(options: ServeOptions) {
   checkOptionsOf('`files` of serve', files, FILES, { what: 'the files of serve' })
   for (const [name, text] of Object.entries({ charter: folder, host: host ?? '', dir }))
     if (typeof text !== 'string') throw badRequest(`${name} is ${nameValue(text)}: give a text.`)
+  const { takeOverMs = cluster.isWorker ? TAKE_OVER_MS : 0 } = options
+  if (takeOverMs !== 0) checkMs('takeOverMs', takeOverMs, 2 ** 31 - 1)
   const allowPlain = options.allowPlain === true
   const charter = readCharter(folder)
   const me = placeOf(charter.founders, host)
@@ -153,17 +169,26 @@ export async function prepareServing(options: ServeOptions) {
   )
   const environment = godEnvironment()
   const network = new TlsNetwork(environment.network, tlsFiles.tls, environment)
-  const access = { ...environment, network, secret: secrets?.value.secrets.secret }
+  const access = () => ({ ...environment, network, secret: secrets?.value.secrets.secret })
+  const follow: TlsFiles['follow'] = (to, use) =>
+    tlsFiles.follow(to, (certificates) => {
+      use(certificates)
+      network.set(certificates)
+    })
   const names = charter.founders.map(({ name }) => name)
-  const isFounder = names.includes(me.name)
-  await refuseWrongPlace({ me, urls, isFounder, isNew: () => isEmpty(join(dir, me.name)), access, roundTripMs })
+  const place = { me, urls, isFounder: names.includes(me.name), folder: join(dir, me.name), access, roundTripMs }
+  await waitForPredecessor(place, takeOverMs)
+  await refuseWrongPlace(place)
 
   const { god, door, origins } = ownGod({ founders: names, url: advertiseCitizens, allowOrigins, roundTripMs, log })
   let failure: ParliamentError | null = null
-  const watched = watchingOwnAddress(new WebSocketNetwork({ allowOrigins: origins }), me.url, () => {
-    failure = addressTaken(me)
+  const fail = (error: ParliamentError) => {
+    failure = error
     priest.leave().catch(() => {})
-  })
+  }
+  const watched = watchingOwnAddress(new WebSocketNetwork({ allowOrigins: origins }), me.url, () =>
+    fail(addressTaken(me)),
+  )
   const priest = new Priest({
     ...Object.fromEntries(Object.entries(options).filter(([name]) => name in PRIEST_OPTIONS && name in OPTIONS)),
     ...secrets?.value.secrets,
@@ -172,7 +197,7 @@ export async function prepareServing(options: ServeOptions) {
     listen: options.listen ?? { host: isLoopback(me.host) ? me.host : '::', port: me.port },
     advertise,
     advertiseCitizens,
-    god: [advertise, ...urls, ...[options.god ?? []].flat()],
+    god: [OWN_GOD, advertise, ...urls, ...[options.god ?? []].flat()],
     tls: tlsFiles.tls,
     http: httpDoor,
     environment: nodeEnvironment(watched),
@@ -180,11 +205,30 @@ export async function prepareServing(options: ServeOptions) {
   })
   const done = priest.done.then(() => (failure === null ? undefined : Promise.reject(failure)))
   done.catch(() => {})
+  /** The others may start or become reachable later than this priest, and a ledger may be copied while it runs. */
+  const lookAround = async () => {
+    if (priest.status().president !== null) return
+    if (!('founding' in god.status)) refuseLedgerTooDeep(dir, me.name)
+    else refuseOtherParliament(me.name, place.folder, await askOthers(place))
+  }
   const enter = () => {
-    const end = () => god.close()
+    let isOver = false
+    const keepLooking = async () => {
+      for (;;) {
+        await sleep(LOOK_AROUND_MS, undefined, { ref: false })
+        if (isOver) return
+        // A folder that is being copied may not be readable yet, which is no reason to stop.
+        await lookAround().catch((error) => error instanceof ParliamentError && fail(error))
+      }
+    }
+    const end = () => {
+      isOver = true
+      return god.close()
+    }
+    void keepLooking()
     god.begin()
     done.then(end, end)
-    followFiles(priest, log, secrets, tlsFiles)
+    followFiles(priest, log, secrets, { ...tlsFiles, follow })
     return priest.enter()
   }
   return { priest, enter, done, failure: () => failure }

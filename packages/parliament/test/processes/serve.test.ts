@@ -1,18 +1,21 @@
+import { execSync } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
 import { connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { commandGod, God } from '@paxon/god'
+import { commandGod, God, restore } from '@paxon/god'
 import { Priest } from '@paxon/priest'
 import { nameOf } from '@paxon/synod'
 import { DEADLINE_MS, eventually, soon } from '../../../../testing/eventually.js'
 import { temporaryFolder } from '../../../../testing/folder.js'
+import { backupOf } from '../../../../testing/god/backups.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import { readCharter } from '../../src/charter/charter.js'
 import { ownCertificate } from '../../src/charter/own-certificate.js'
 import { writeCharter } from '../../src/charter/write-charter.js'
+import { howToStart } from '../../src/output/how-to-start.js'
 import { found } from '../../src/serving/found.js'
 import { type ServeOptions, type Serving, serve } from '../../src/serving/serve.js'
 import { godEnvironment } from '../../src/settings/god.js'
@@ -226,6 +229,58 @@ test('it ends if its port is taken, or if another process answers at its address
   await expect(soon('its end', impostor.done)).rejects.toMatchObject(refusal('USAGE', /another process answers/))
   await expect(start('alpha', elsewhere)).rejects.toMatchObject(refusal('USAGE', /another process answers/))
   expect(isUnfounded(alpha)).toBe(true)
+})
+
+test('a restored ledger that lies too deep is refused, and the line of restore and the manual puts it right', async () => {
+  const { charter, folder, start } = await machines(1)
+  const dir = join(folder, 'data')
+  const shell = (line: string) => execSync(line, { cwd: folder })
+  const restoreAt = (unixMs: number) =>
+    restore({ file: backupOf(), dir: join(folder, 'restored'), priests: ['alpha'], unixMs: () => unixMs })
+  const restored = await restoreAt(1.7e12)
+  const empty = await start('alpha', { dir })
+  shell('cp -R restored/alpha data/alpha')
+  await expect(soon('its end', empty.done)).rejects.toMatchObject(refusal('USAGE', /alpha.alpha lies too deep/))
+  shell('rm -r data/alpha/alpha && cp -R restored data')
+  await expect(start('alpha', { dir })).rejects.toMatchObject(refusal('USAGE', /restored.alpha lies too deep/))
+
+  const [line = 'none'] = /mkdir .*/.exec(howToStart(restored, 'restored', null, readCharter(charter))) ?? []
+  expect(readFileSync(join(__dirname, '../../../../docs/BACKUP.md'), 'utf8')).toContain(line)
+  shell(`${line} && rm -r restored`)
+  const alpha = await start('alpha', { dir })
+  expect((await alpha.citizen.get('shape', WAIT)).value).toBe('value of shape')
+  await alpha.leave()
+  await restoreAt(1.8e12)
+  shell('cp -R restored/alpha data/alpha')
+  await expect(start('alpha', { dir })).rejects.toMatchObject(refusal('USAGE', /too deep/))
+})
+
+test('a machine from before a restore stops, whether it starts before or after the others, and can learn from them', async () => {
+  const { start, dirOf } = await machines(3)
+  const [old, next] = [{ dir: dirOf('old') }, { dir: dirOf('next') }]
+  const backup = { file: backupOf(), priests: NAMES.slice(0, 3) }
+  await restore({ ...backup, ...old, unixMs: () => 1.7e12 })
+  await restore({ ...backup, ...next })
+  const gamma = await start('gamma', old)
+  const [alpha] = await Promise.all([start('alpha', next), start('beta', next)])
+  await alpha.citizen.put('shape', 'round', WAIT)
+  const outdated = refusal('USAGE', /restored later.*gamma\.old/)
+  await expect(soon('its end', gamma.done)).rejects.toMatchObject(outdated)
+  await expect(start('gamma', old).then(({ done }) => soon('its end', done))).rejects.toMatchObject(outdated)
+  for (const name of backup.priests) renameSync(join(old.dir, name), join(old.dir, `${name}.old`))
+  expect((await (await start('gamma', old)).citizen.get('shape', WAIT)).value).toBe('round')
+})
+
+test('a founder that cannot dial its public address is founded, and a successor waits for its folder', async () => {
+  const { charter, start, portOf, urlOf } = await machines(1)
+  const listen = { host: '127.0.0.1', port: portOf('beta') }
+  const first = await start('alpha', { listen })
+  await found({ charter, at: urlOf('beta'), ...WAIT })
+  await expect(start('alpha', { listen, takeOverMs: 1 })).rejects.toMatchObject({ code: 'USAGE' })
+  const second = start('alpha', { listen, takeOverMs: DEADLINE_MS })
+  for (let count = 0; count < 100; count++) await first.citizen.increment('count')
+  await first.leave()
+  expect((await (await second).citizen.increment('count')).value).toBe(101)
 })
 
 test('its own address among `at` and `god` is not taken for that of another process', async () => {

@@ -1,0 +1,73 @@
+import { existsSync, readdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { NodeDisk, parliamentIn, readLedger } from '@paxon/ledger'
+import { isName } from '@paxon/synod'
+import { ParliamentError } from '@paxon/wire'
+
+// A priest with an empty folder takes part in a founding, so a ledger in the wrong place must not pass for none.
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
+
+/** A folder that cannot be listed is reported when the priest opens its ledger. */
+function namesIn(folder: string): string[] {
+  try {
+    return readdirSync(folder)
+  } catch {
+    return []
+  }
+}
+
+const hasPages = (folder: string): boolean => namesIn(join(folder, 'ledger')).some((name) => name.endsWith('.page'))
+
+/** Whether a priest's folder has nothing of any parliament. A start that found none leaves it so. It reads the ledger. */
+export function isEmpty(folder: string): boolean {
+  const reading = hasPages(folder) ? readLedger(new NodeDisk(), folder) : null
+  if (reading === null) return true
+  const { parliament, doubt, durableState } = reading
+  return [parliament, doubt, durableState.doubted, durableState.foundingVote].every((trace) => trace === null)
+}
+
+/** @throws ParliamentError USAGE if this priest's folder is empty, and the user has probably meant another */
+export function refuseWrongFolder(dir: string, name: string, allowPlain: boolean): void {
+  refuseLedgerTooDeep(dir, name)
+  const own = join(dir, name)
+  const others = namesIn(dir).filter((other) => other !== name && isName(other) && hasPages(join(dir, other)))
+  if ((others.length === 0 && !hasPages(dir) && !allowPlain) || !isEmpty(own)) return
+  const other = others.find((each) => !isEmpty(join(dir, each)))
+  if (other !== undefined)
+    throw usage(
+      `${own} is empty, and beside it is the ledger of ${other}: start ${other} here with the option \`host\`, restore a backup for the charter's names, or give ${name} a folder of its own with the option \`dir\``,
+    )
+  if (hasPages(dir)) throw usage(`${dir} is the folder of one priest: give the one above it as the option \`dir\``)
+  if (allowPlain)
+    throw usage(
+      `${own} is empty, and only a priest that ran without TLS may go on without it: give its folder as the option \`dir\`, or leave out the option \`allowPlain\``,
+    )
+}
+
+/** The number up to which the ledger in a priest's folder has all decrees. It reads the ledger. */
+export const lastDecreeIn = (folder: string): number => readLedger(new NodeDisk(), folder)?.durableState.passedTo ?? 0
+
+/**
+ * `cp -r restored/alpha data/alpha` makes `data/alpha/alpha` if its target exists, and `cp -r restored data` makes
+ * `data/restored/alpha`. The priest would go on with no state, or with the one that was to be replaced.
+ * @throws ParliamentError USAGE
+ */
+export function refuseLedgerTooDeep(dir: string, name: string): void {
+  const own = join(dir, name)
+  const parliamentOf = (folder: string) => (hasPages(folder) ? parliamentIn(new NodeDisk(), folder) : null)
+  const restoredIn = (folder: string) =>
+    namesIn(folder).flatMap((each) => (existsSync(join(folder, each, 'island.json')) ? join(folder, each, name) : []))
+  const within = [...namesIn(own).map((each) => join(own, each)), ...restoredIn(own)]
+  const beside = restoredIn(dir)
+  if (![...within, ...beside].some(hasPages)) return
+  const ours = parliamentOf(own)
+  // Beside a ledger that is in use, a restored folder may be a trial of a backup.
+  const deep = [...within, ...(ours === null ? beside : [])]
+    .filter((folder) => ![null, ours].includes(parliamentOf(folder)))
+    .find((folder) => ours === null || lastDecreeIn(folder) > lastDecreeIn(own))
+  if (deep !== undefined)
+    throw usage(
+      `the ledger in ${deep} lies too deep, since ${name} reads ${join(own, 'ledger')}: put that folder in the place of ${own}, as docs/BACKUP.md shows, or move it out of ${dir}`,
+    )
+}

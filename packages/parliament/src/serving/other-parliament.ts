@@ -1,0 +1,36 @@
+import type { PriestAnswer } from '@paxon/god'
+import { NodeDisk, parliamentIn } from '@paxon/ledger'
+import { ParliamentError } from '@paxon/wire'
+import { statusIn } from '../commands/ask-all-priests.js'
+import { lastDecreeIn } from './folder-checks.js'
+
+/** Only a restore gives numbers as high as this, and a later restore gives higher ones. */
+const RESTORED_FROM = 2 ** 50
+
+/**
+ * A machine that was away during a restore comes back with the old ledger and a valid charter. A new client that
+ * reached it first would take the old parliament for the right one.
+ *
+ * Only a parliament with a president counts, so one stray priest never keeps the others from running.
+ * @param answers those of the other priests of the charter
+ * @throws ParliamentError USAGE if another parliament has a seat for this priest, or was restored after its own
+ */
+export function refuseOtherParliament(name: string, folder: string, answers: readonly PriestAnswer[]): void {
+  const working = answers.flatMap((answer) => {
+    const status = statusIn(answer)
+    return status?.president == null ? [] : { ...status, parliament: answer.welcome?.parliament }
+  })
+  const own = working.length === 0 ? null : parliamentIn(new NodeDisk(), folder)
+  if (own === null || working.some(({ parliament }) => parliament === own)) return
+  for (const { name: other, parliament, passed, roll } of working) {
+    const isLater = passed > RESTORED_FROM && passed > lastDecreeIn(folder)
+    if (!isLater && roll?.seats.some((seat) => seat.name === name) !== true) continue
+    const advice = isLater
+      ? `that one was restored later, so rename this folder to ${name}.old and start ${name} again, which then learns from the others`
+      : `stop the priests of that one first if this ledger is the right one, or else rename this folder to ${name}.old`
+    throw new ParliamentError(
+      'USAGE',
+      `${folder} has a ledger of parliament ${own}, but ${other} runs in parliament ${parliament}: ${advice}`,
+    )
+  }
+}
