@@ -125,7 +125,7 @@ const RESTARTS = 3
 
 /**
  * A priest that has stopped for good, here because of a failed disk, does not take part again after a restart. Its log
- * says what to do, and `--resume`, as docs/DEPLOYMENT.md describes it, brings it back.
+ * says what to do, and `--resume`, as docs/RUNBOOK.md describes it, brings it back.
  *
  * @param {import('./docker.js').ComposeParliament} parliament
  */
