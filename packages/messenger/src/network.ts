@@ -59,6 +59,11 @@ export interface Connection {
   onClose: (reason: CloseReason) => void
   onDrain: () => void
   onPong: () => void
+  /**
+   * Called whenever bytes have been read, so that a long frame does not look like silence. A web page cannot tell.
+   * @param isMidFrame they have completed no frame
+   */
+  onBytes?: ((bytes: number, isMidFrame: boolean) => void) | undefined
 }
 
 /**

@@ -14,6 +14,7 @@ import { checkWatches } from './checkers/watches.js'
 import { Faults, LastingFaults } from './faults/faults.js'
 import { Messengers } from './faults/message-faults.js'
 import { type CitizenPlan, drawPlan, GOD, type Plan, RIVAL } from './faults/plan.js'
+import { type GraySite, runGrayPhase } from './gray-phase.js'
 import { type Outcome, Verdict } from './outcome.js'
 import { Chance } from './world/chance.js'
 import { type LastRead, SimulatedCitizen } from './world/citizens.js'
@@ -60,6 +61,8 @@ const WATCHERS = 2
  * out only after 12 s that its priest is behind, and the next priest may need 5 s to say that nothing has changed.
  */
 const WATCHERS_MS = 40_000
+/** How often a value may cross a link: forwarded, proposed, in a LastVote, and proposed again. */
+const WAYS_MAX = 4
 /** How many decrees must pass after the end of all faults. */
 const LAST_PUTS = 3
 /** How long a parliament that may have lost a majority goes on after the end of all faults. */
@@ -103,6 +106,7 @@ class SeedRun {
   private readonly watchers: readonly SimulatedWatcher[]
   /** Makes the calls that must succeed after the end of the faults. It knows the addresses of all priests. */
   private readonly lastCitizen: SimulatedCitizen
+  private readonly citizenWithoutPlan: GraySite['citizen']
   private readonly history = new History()
   private readonly god: GodHost
   private readonly rival: GodHost | null
@@ -171,15 +175,11 @@ class SeedRun {
       const at = urlsOf(like.at, false)
       return new SimulatedWatcher(this.world, { ...like, name }, at, chance.split(name))
     })
-    this.lastCitizen = citizen({
-      name: 'last',
-      at: [...urls.keys()],
-      learn: true,
-      inFlight: 1,
-      thinkMs: 0,
-      deadlineMs: [0, 0],
-      reconnectMs: null,
-    })
+    this.citizenWithoutPlan = (who) => {
+      const of: CitizenPlan = { ...who, inFlight: 1, thinkMs: 0, deadlineMs: [0, 0], reconnectMs: null }
+      return new SimulatedCitizen(this.world, of, urlsOf(of.at, true), this.history, lastRead, chance.split(of.name))
+    }
+    this.lastCitizen = this.citizenWithoutPlan({ name: 'last', at: [...urls.keys()], learn: true })
   }
 
   private get users() {
@@ -219,6 +219,7 @@ class SeedRun {
     if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
     if (!(await this.concludesRollChanges())) return
     if (!(await this.toleratesLastingFaults())) return
+    if (!(await this.toleratesGrayFailures())) return
     if (!(await this.makesProgress())) return
     this.checkAnswers()
     this.checkInvariants()
@@ -332,6 +333,26 @@ class SeedRun {
     return verdict.isClean
   }
 
+  private async toleratesGrayFailures(): Promise<boolean> {
+    const { world, legislators, hosts } = this
+    if (this.plan.gray === null) return true
+    if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return false
+    const isWhole = this.checkedRarely(() => this.areSeated() && hosts.every(({ status }) => status?.lag === 0))
+    if (!(await this.until(isWhole, READMISSION_MS + PROGRESS_MS, 'not all priests have caught up'))) return false
+    const site = { legislators, priestCount: hosts.length, citizen: this.citizenWithoutPlan }
+    await runGrayPhase(world, this.plan.gray, site)
+    return world.verdict.isClean
+  }
+
+  /** How much longer anything may take because large values have to cross narrow links. */
+  private get carryingMs(): number {
+    const { largeValues, links, gray } = this.plan
+    const { steadyBytesPerMs } = this.world.links
+    const planned = largeValues === null ? 0 : largeValues.bytesInAll + largeValues.bytes[1]
+    const bytes = planned + (steadyBytesPerMs === null ? 0 : (gray?.valueBytes ?? 0))
+    return Math.ceil((WAYS_MAX * bytes) / (steadyBytesPerMs ?? links.bytesPerMs))
+  }
+
   /**
    * Whether, after the end of all faults, decrees pass, open calls end, all priests have seats and all ledgers become
    * equal.
@@ -376,7 +397,7 @@ class SeedRun {
    */
   private putAnswered(): () => boolean {
     const { scheduler } = this.world
-    const end = scheduler.now + PROGRESS_MS
+    const end = scheduler.now + PROGRESS_MS + this.carryingMs
     const put = () => {
       const index = this.history.calls.length
       this.lastCitizen.put('k0', end - scheduler.now)
@@ -426,7 +447,8 @@ class SeedRun {
   }
 
   /** Runs until the condition holds. If it does not in time, the verdict is no progress, with the text `otherwise`. */
-  private async until(condition: () => boolean, withinMs: number, otherwise: string): Promise<boolean> {
+  private async until(condition: () => boolean, usualMs: number, otherwise: string): Promise<boolean> {
+    const withinMs = usualMs + this.carryingMs
     const { scheduler, verdict } = this.world
     if (await scheduler.runUntil(() => condition() || !verdict.isClean, withinMs)) return verdict.isClean
     verdict.noProgress(`${otherwise} within ${withinMs} ms of virtual time: ${this.stateText()}`)

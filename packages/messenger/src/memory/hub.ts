@@ -11,6 +11,10 @@ export interface MemoryHubOptions {
   readonly delayMs?: (from: string, to: string, bytes: number) => number
   /** With more bytes under way, a connection's send() returns false. Default: 1 MiB. */
   readonly highWaterBytes?: number
+  /** The throughput of each connection in one direction, and the clock of `later`. By default it has no limit. */
+  readonly rate?: { now(): number; bytesPerMs(from: string, to: string): number }
+  /** So many of a connection's bytes under way do not count as buffered, like those in a kernel. Default: 0. */
+  readonly kernelBytes?: number
 }
 
 /**
@@ -21,6 +25,7 @@ export class MemoryHub {
   readonly later: Later
   readonly highWaterBytes: number
   private readonly delayMs: (from: string, to: string, bytes: number) => number
+  private readonly options: MemoryHubOptions
   private readonly hosts = new Set<string>()
   private readonly listeners = new Map<string, MemoryListener>()
   private readonly links = new Map<MemoryLink, { readonly from: string; readonly to: string }>()
@@ -28,6 +33,7 @@ export class MemoryHub {
   private lastPort = 49_151
 
   constructor(options: MemoryHubOptions) {
+    this.options = options
     this.later = options.later
     this.delayMs = options.delayMs ?? (() => 0)
     this.highWaterBytes = options.highWaterBytes ?? 1024 * 1024
@@ -131,7 +137,10 @@ export class MemoryHub {
 
   private way(from: string, to: string): Way {
     const name = wayName(from, to)
+    const { rate, kernelBytes = 0 } = this.options
     return {
+      rate: rate === undefined ? null : { now: () => rate.now(), bytesPerMs: () => rate.bytesPerMs(from, to) },
+      kernelBytes,
       delayMs: (bytes) => this.delayMs(from, to, bytes),
       isCut: () => this.cuts.has(name),
     }

@@ -25,7 +25,15 @@ export interface Way {
   delayMs(bytes: number): number
   /** While this is true nothing arrives. What is under way waits, as if TCP were sending it again. */
   isCut(): boolean
+  /** Null if bytes take no time besides the delay. */
+  readonly rate: { now(): number; bytesPerMs(): number } | null
+  /** So many of the bytes under way do not count as buffered. */
+  readonly kernelBytes: number
 }
+
+/** A long frame arrives in parts of at least a TLS record. Over a fast way they are larger, which saves callbacks. */
+const PART_BYTES_MIN = 16 * 1024
+const PART_MS_MIN = 50
 
 /**
  * What is sent: first the answer to the dial, then frames, pings and pongs, at last a close frame or the abrupt end.
@@ -33,6 +41,7 @@ export interface Way {
 type Packet =
   | { readonly kind: 'accepted' }
   | { readonly kind: 'frame'; readonly frame: Uint8Array }
+  | { readonly kind: 'part'; readonly bytes: number }
   | { readonly kind: 'ping' | 'pong' }
   | { readonly kind: 'close'; readonly reason: CloseReason }
   | { readonly kind: 'terminated' }
@@ -45,6 +54,7 @@ class Direction {
   private readonly taken: () => void
   private readonly underWay: { readonly packet: Packet; readonly bytes: number; due: boolean }[] = []
   private bytesUnderWay = 0
+  private busyUntil = Number.NEGATIVE_INFINITY
   private isBlackHole = false
 
   /** @param taken called after each `arrived` */
@@ -55,14 +65,27 @@ class Direction {
     this.taken = taken
   }
 
-  /** The bytes of all frames under way. */
+  /** The bytes of the frames under way for which the kernel has no room. */
   get bytes(): number {
-    return this.bytesUnderWay
+    return Math.max(0, this.bytesUnderWay - this.way.kernelBytes)
   }
 
   send(packet: Packet): void {
     if (this.isBlackHole) return
     const bytes = packet.kind === 'frame' ? packet.frame.length : 0
+    const { rate } = this.way
+    const delayMs = this.way.delayMs(bytes)
+    if (rate === null) return this.enqueue(packet, bytes, delayMs)
+    const [now, bytesPerMs] = [rate.now(), rate.bytesPerMs()]
+    const waitMs = Math.max(0, this.busyUntil - now)
+    this.busyUntil = now + waitMs + bytes / bytesPerMs
+    const part = Math.max(PART_BYTES_MIN, Math.ceil(PART_MS_MIN * bytesPerMs))
+    for (let sent = part; sent < bytes; sent += part)
+      this.enqueue({ kind: 'part', bytes: part }, 0, delayMs + waitMs + sent / bytesPerMs)
+    this.enqueue(packet, bytes, delayMs + waitMs + bytes / bytesPerMs)
+  }
+
+  private enqueue(packet: Packet, bytes: number, ms: number): void {
     const entry = { packet, bytes, due: false }
     this.underWay.push(entry)
     this.bytesUnderWay += bytes
@@ -70,7 +93,7 @@ class Direction {
       entry.due = true
       this.deliver()
     }
-    this.later(this.way.delayMs(bytes), arrive, bytes)
+    this.later(ms, arrive, bytes)
   }
 
   /**
@@ -111,6 +134,7 @@ export class MemoryConnection implements Connection {
   onClose: (reason: CloseReason) => void = () => {}
   onDrain: () => void = () => {}
   onPong: () => void = () => {}
+  onBytes: Connection['onBytes']
   /** For the dialler: the other end has accepted the connection. Nothing arrives before. */
   onAccepted: () => void = () => {}
   /** For the network: called when this end is closed, before `onClose`. */
@@ -121,6 +145,8 @@ export class MemoryConnection implements Connection {
   private reason = BROKEN
   private isFull = false
   private receivable: number | null = null
+  /** How much of the next frame has arrived. */
+  private arrivingBytes = 0
   private cancelCloseTimeout: () => void = () => {}
 
   constructor(options: EndOptions, outgoing: Direction) {
@@ -188,6 +214,12 @@ export class MemoryConnection implements Connection {
         break
       case 'frame':
         if (this.state === 'open') this.receiveFrame(packet.frame)
+        this.onBytes?.(packet.frame.length - this.arrivingBytes, false)
+        this.arrivingBytes = 0
+        break
+      case 'part':
+        this.arrivingBytes += packet.bytes
+        this.onBytes?.(packet.bytes, true)
         break
       case 'ping':
         if (this.state === 'open') this.outgoing.send({ kind: 'pong' })

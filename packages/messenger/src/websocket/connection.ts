@@ -22,6 +22,7 @@ export class WebSocketConnection implements Connection {
   onClose: (reason: CloseReason) => void = () => {}
   onDrain: () => void = () => {}
   onPong: () => void = () => {}
+  onBytes: Connection['onBytes']
   readonly remote: string
   readonly nonce: string | null
   private readonly webSocket: WebSocket
@@ -59,6 +60,8 @@ export class WebSocketConnection implements Connection {
     this.completeTo = socket.bytesRead
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
     socket.once('end', this.otherSideEnded)
+    // ws has added its listener already, so it has read the chunk when this one is called.
+    socket.on('data', (chunk: Uint8Array) => this.onBytes?.(chunk.length, this.arrivingBytes > 0))
     webSocket.on('message', this.received)
     webSocket.on('ping', this.receivedControl)
     webSocket.on('pong', this.receivedControl)

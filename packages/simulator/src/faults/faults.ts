@@ -246,13 +246,17 @@ export class LastingFaults {
     return this.descriptions.join(', ')
   }
 
-  /** Must be called right after all other faults have ended. @returns false if the parliament needs every priest now */
-  begin(faults: readonly LastingFault[]): boolean {
-    const sound = this.hosts.filter((host) => !host.isImpaired && this.isFounded(host))
+  /**
+   * Must be called when all other faults have ended.
+   * @param order in which the priests are struck
+   * @returns false if the parliament needs every priest now
+   */
+  begin(faults: readonly LastingFault[], order = this.chance.shuffled(this.hosts)): boolean {
+    const sound = order.filter((host) => !host.isImpaired && this.isFounded(host))
     const spare = sound.length - Math.floor(this.hosts.length / 2) - 1
     // Impaired priests do not count for the majority, so they may get a fault too.
     const impaired = this.hosts.filter((host) => !sound.includes(host))
-    const struck = [...impaired, ...this.chance.shuffled(sound).slice(0, Math.max(0, spare))]
+    const struck = [...impaired, ...sound.slice(0, Math.max(0, spare))]
     if (spare < 0 || struck.length === 0) return false
     this.isOn = true
     for (const [index, fault] of faults.entries()) {

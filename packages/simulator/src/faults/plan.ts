@@ -1,6 +1,6 @@
 import type { PriestOptions } from '@paxon/priest'
 import { BOUNDS, TIMING } from '@paxon/synod'
-import { Chance } from '../world/chance.js'
+import { Chance, portable } from '../world/chance.js'
 
 /** Every parameter of a run. It is drawn from the seed and printed with a failure. */
 export interface Plan {
@@ -53,6 +53,8 @@ export interface Plan {
   readonly godLeavesMs: number | null
   /** Null if all faults end with the safety phase. */
   readonly lastingFaults: LastingFaultsPlan | null
+  /** Null if the run has no gray phase. */
+  readonly gray: GrayPlan | null
   /** A second god that founds at the same time; null if there is one god. */
   readonly rival: RivalPlan | null
   /**
@@ -182,8 +184,12 @@ export interface LinksPlan {
   /** What is added to the latency of a few frames. */
   readonly spikeMs: number
   readonly spikeProbability: number
-  /** The throughput of each direction between two hosts. */
+  /** The throughput of each direction of a connection. */
   readonly bytesPerMs: number
+  /** The same for clients and gods, where it differs. */
+  readonly clientBytesPerMs?: number
+  /** How many bytes a kernel takes, so that the sender does not see them as buffered. */
+  readonly kernelBytes?: number
   /** By host, what is added to the latency of each frame that it sends or receives. */
   readonly distanceMs: Readonly<Record<string, number>>
 }
@@ -229,6 +235,21 @@ export interface LastingFaultsPlan {
   readonly puts: number
   /** The pause between two of them. */
   readonly pauseMs: number
+}
+
+/** Faults that strike a healthy parliament under load, and last. Each field is drawn independently of the others. */
+export interface GrayPlan {
+  /** Each strikes another priest, as long as a majority is left. */
+  readonly faults: readonly LastingFault[]
+  /** The first of them strikes the president. Otherwise it may strike any priest. */
+  readonly strikesPresident: boolean
+  /** How much longer the syncs of one priest of that majority take. */
+  readonly slowSyncMs: number
+  /** The throughput between priests. */
+  readonly bytesPerMs: number
+  /** The size of one large value, or 0, and when it is written. */
+  readonly valueBytes: number
+  readonly valueAfterMs: number
 }
 
 /** A second god, which is to found a parliament of these priests. */
@@ -322,7 +343,12 @@ const PURPOSES = {
 const VALUE_BYTES = [64 * 1024, 1024 * 1024] as const
 const BYTES_IN_ALL = [1024 * 1024, 5 * 1024 * 1024] as const
 const DISK_BYTES_PER_MS = [50_000, 500_000] as const
-const LINK_BYTES_PER_MS = [10_000, 1_000_000] as const
+const LINK_BYTES_PER_MS = [250, 1_000_000] as const
+/** Over a narrower link, clients would give up their large writes before any priest has got them. */
+const CLIENT_BYTES_PER_MS_MIN = 10_000
+const GRAY_SHARE = 1 / 6
+/** From the slowest link that is supported, 512 kbit/s. */
+const NARROW_BYTES_PER_MS = [64, 4_000] as const
 /** By which factor low limits are below those of the product. */
 const LIMITS_DIVISOR = [500, 16_000] as const
 const LOW_LIMITS_ALPHA_MAX = 64
@@ -364,6 +390,7 @@ export function drawPlan(seed: number): Plan {
     ...drawSnapshots(plan, chance),
     ...drawProcessors(plan, chance),
     ...drawLastingFaults(plan, chance),
+    ...drawGray(plan, chance.split('gray')),
     ...drawReleases(chance),
     ...drawLeases(plan, chance),
   }
@@ -408,6 +435,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     links: drawLinks(chance.split('wire')),
     messengers: drawMessengers(chance.split('messengers')),
     lastingFaults: null,
+    gray: null,
     rival: null,
     godCalls: null,
     ...drawFaults(chance.split('faults')),
@@ -473,6 +501,7 @@ const drawLinks = (chance: Chance): LinksPlan => ({
   spikeProbability: chance.happens(0.5) ? chance.between(0, 0.01) : 0,
   bytesPerMs: chance.happens(0.2) ? chance.logBetween(20, 1_000) : 100_000,
   distanceMs: {},
+  kernelBytes: chance.pick([0, 64, 256, 4_096]) * 1024,
 })
 
 function drawMessengers(chance: Chance): MessengersPlan {
@@ -498,7 +527,7 @@ function drawFaults(
     pauseMs: [100, chance.logBetween(200, 5_000)],
     godLeavesMs: chance.happens(0.4) ? chance.between(0, 4_000) : null,
     mayLoseMajority: chance.split('budget').happens(0.15),
-    safetyMs: SAFETY_MS[0] * (SAFETY_MS[1] / SAFETY_MS[0]) ** (chance.next() ** 5),
+    safetyMs: SAFETY_MS[0] * portable((SAFETY_MS[1] / SAFETY_MS[0]) ** (chance.next() ** 5)),
   }
 }
 
@@ -528,6 +557,7 @@ function drawLargeValues({ priests, links }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.largeValues)
   if (!chance.happens(LARGE_VALUES_SHARE)) return {}
   const bytesPerMs = chance.logBetween(...DISK_BYTES_PER_MS)
+  const linkRate = chance.split('rate').logBetween(...LINK_BYTES_PER_MS)
   return {
     largeValues: {
       share: chance.logBetween(0.1, 1),
@@ -535,7 +565,7 @@ function drawLargeValues({ priests, links }: Plan, of: Chance): Partial<Plan> {
       bytesInAll: chance.logBetween(...BYTES_IN_ALL),
     },
     priests: priests.map((priest) => ({ ...priest, disk: { ...priest.disk, bytesPerMs } })),
-    links: { ...links, bytesPerMs: chance.logBetween(...LINK_BYTES_PER_MS) },
+    links: { ...links, bytesPerMs: linkRate, clientBytesPerMs: Math.max(linkRate, CLIENT_BYTES_PER_MS_MIN) },
   }
 }
 
@@ -715,6 +745,20 @@ function drawHolder(who: Pick<HolderPlan, 'name' | 'at' | 'learn'>, chance: Chan
 const FULL_DISK: LastingFault = 'out of disk space'
 const FULL_DISK_PURPOSE = 'out of room'
 const OTHER_LASTING_FAULTS = LASTING_FAULTS.filter((fault) => fault !== FULL_DISK)
+
+function drawGray({ priests, rival }: Plan, chance: Chance): Partial<Plan> {
+  if (!chance.happens(GRAY_SHARE) || priests.length === 1 || rival !== null) return {}
+  return {
+    gray: {
+      faults: Array.from({ length: chance.pick([0, 1, 1, 2]) }, () => chance.pick(LASTING_FAULTS)),
+      strikesPresident: chance.happens(0.6),
+      slowSyncMs: chance.happens(0.4) ? chance.between(100, 500) : 0,
+      bytesPerMs: chance.happens(0.6) ? chance.logBetween(...NARROW_BYTES_PER_MS) : 100_000,
+      valueBytes: chance.happens(0.5) ? Math.floor(chance.logBetween(...VALUE_BYTES)) : 0,
+      valueAfterMs: chance.logBetween(1, 3_000),
+    },
+  }
+}
 
 function drawLastingFaults({ priests, rival }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.lasting)

@@ -33,7 +33,7 @@ export class Chance {
 
   /** A number in [low, high) with every order of magnitude equally likely. `low` must be above 0. */
   logBetween(low: number, high: number): number {
-    return low * (high / low) ** this.next()
+    return low * portable((high / low) ** this.next())
   }
 
   /** An integer from low to high, both included. */
@@ -64,7 +64,7 @@ export class Chance {
 
   /** The time until the next event of a Poisson process whose events are `meanMs` apart on average. */
   waitMs(meanMs: number): number {
-    return -Math.log(1 - this.next()) * meanMs
+    return portable(-Math.log(1 - this.next())) * meanMs
   }
 
   readonly hex = (bytes: number): string => {
@@ -82,6 +82,9 @@ export class Chance {
     return sum >>> 0
   }
 }
+
+/** Versions of Node differ in the last bit of powers and logarithms, so these are rounded to fewer bits. */
+export const portable = Math.fround
 
 /** The xmur3 hash of a text, as a sequence of 32-bit words. */
 function hashWords(text: string): () => number {

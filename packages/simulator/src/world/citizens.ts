@@ -5,7 +5,7 @@ import { type CitizenPlan, clientSecretOf } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 import { callText, type Ended, type History, type Reply, type Wish } from './history.js'
 import type { World } from './hosts.js'
-import { additionBody, isLarge, readTotal, tokenOfValue, totalQuestion, valueOfToken } from './law.js'
+import { additionBody, enlarged, isLarge, readTotal, tokenOfValue, totalQuestion, valueOfToken } from './law.js'
 import { SimulatedProcess } from './process.js'
 
 /** By register, the value that any citizen read last: a cas that expects it has a good chance to match. */
@@ -76,6 +76,14 @@ export class SimulatedCitizen {
     this.call({ kind: 'put', key, token: this.valueToken() }, deadlineMs)
   }
 
+  /** The same with a value of a given size. @param bytes 0 for a small value */
+  putSized(key: string, bytes: number, deadlineMs: number, onAnswered: () => void): void {
+    const token = bytes === 0 ? this.token() : enlarged(this.token(), bytes)
+    this.call({ kind: 'put', key, token }, deadlineMs, ({ kind }) => {
+      if (kind === 'answered') onAnswered()
+    })
+  }
+
   private connect(): Citizen {
     const chance = this.chance.split(`life ${this.instances}`)
     const secret = clientSecretOf(this.world.plan)
@@ -109,7 +117,7 @@ export class SimulatedCitizen {
     })
   }
 
-  private call(wish: Wish, deadlineMs: number, then: () => void = () => {}): void {
+  private call(wish: Wish, deadlineMs: number, then: (how: Ended) => void = () => {}): void {
     const { citizen, history, world } = this
     const call = history.begin(`${this.plan.name}.${this.instances}`, wish, this.seen)
     this.open += 1
@@ -119,7 +127,7 @@ export class SimulatedCitizen {
       const text = callText(call)
       world.trace.addText(text)
       world.trace.log(world.scheduler.now, this.plan.name, text)
-      then()
+      then(how)
     }
     perform(citizen, wish, deadlineMs).then(
       (reply) => {

@@ -111,7 +111,7 @@ export class PriestHost {
       (from, to) => this.beforeRename(from, to),
     )
     this.disk.shortWrites = plan.disk.shortWrites
-    world.links.addHost(plan.name)
+    world.links.addPriestHost(plan.name)
   }
 
   get url(): string {
@@ -655,6 +655,8 @@ const SLOW_MS_MAX = 1_500
 export class DiskLatency {
   /** The factor by which a fault slows the disk. It does not apply to the time that bytes take. */
   slowdown = 1
+  /** While this is set, each operation takes so much longer, and none is slow by chance. */
+  steadyExtraMs: number | null = null
   private readonly scheduler: Pick<Scheduler, 'now'>
   private readonly plan: DiskPlan
   private readonly chance: Chance
@@ -671,7 +673,8 @@ export class DiskLatency {
   operationMs(bytes: number): number {
     const { syncMs, slowProbability, slowMs } = this.plan
     const factor = this.chance.between(0.5, 1.5)
-    const ms = factor * (slowProbability > 0 && this.chance.happens(slowProbability) ? slowMs : syncMs)
+    const isSlow = this.steadyExtraMs === null && slowProbability > 0 && this.chance.happens(slowProbability)
+    const ms = factor * (isSlow ? slowMs : syncMs) + (this.steadyExtraMs ?? 0)
     // The limit makes operations that began on a slowed disk end soon after the fault has ended.
     return this.bytesMs(bytes) + (this.slowdown === 1 ? ms : Math.max(ms, Math.min(ms * this.slowdown, SLOW_MS_MAX)))
   }

@@ -162,9 +162,11 @@ export class LargeValues {
     if (this.plan === null || this.bytes >= this.plan.bytesInAll || !this.chance.happens(this.plan.share)) return token
     const bytes = Math.floor(this.chance.logBetween(...this.plan.bytes))
     this.bytes += bytes
-    return `${token}${LENGTH_MARK}${bytes}`
+    return enlarged(token, bytes)
   }
 }
+
+export const enlarged = (token: string, bytes: number): string => `${token}${LENGTH_MARK}${bytes}`
 
 export const isLarge = (token: string): boolean => token.includes(LENGTH_MARK)
 

@@ -8,6 +8,7 @@ import type { Scheduler } from './scheduler.js'
  * too.
  */
 const HIGH_WATER_BYTES = 64 * 1024
+const STEADY_CLIENT_BYTES_PER_MS = 100_000
 
 /**
  * The links between hosts: how long frames take, and which links are cut. Several faults may cut the same link at a
@@ -15,28 +16,35 @@ const HIGH_WATER_BYTES = 64 * 1024
  */
 export class Links {
   readonly hub: MemoryHub
-  private readonly scheduler: Scheduler
   private readonly plan: LinksPlan
   private readonly chance: Chance
   private readonly hosts = new Set<string>()
   /** By link, the number of faults that cut it. */
   private readonly cuts = new Map<string, number>()
-  /** By link, the time until which it is busy with earlier frames. */
-  private readonly busyUntil = new Map<string, number>()
+  private readonly priests = new Set<string>()
+  /** Once this is set, the links between priests have this throughput, and no frame is held up by chance. */
+  steadyBytesPerMs: number | null = null
+  bytesBetweenPriests = 0
 
   constructor(scheduler: Scheduler, plan: LinksPlan, chance: Chance) {
-    this.scheduler = scheduler
     this.plan = plan
     this.chance = chance
     this.hub = new MemoryHub({
       later: (ms, call) => scheduler.after(ms, call),
       delayMs: (from, to, bytes) => this.delayMs(from, to, bytes),
       highWaterBytes: HIGH_WATER_BYTES,
+      kernelBytes: plan.kernelBytes ?? 0,
+      rate: { now: () => scheduler.now, bytesPerMs: (from, to) => this.bytesPerMs(from, to) },
     })
   }
 
   addHost(host: string): void {
     this.hosts.add(host)
+  }
+
+  addPriestHost(host: string): void {
+    this.hosts.add(host)
+    this.priests.add(host)
   }
 
   /** Cuts the link in one direction. @returns a function that repairs it */
@@ -68,14 +76,21 @@ export class Links {
     }
   }
 
+  private arePriests(from: string, to: string): boolean {
+    return this.priests.has(from) && this.priests.has(to)
+  }
+
+  private bytesPerMs(from: string, to: string): number {
+    const { bytesPerMs, clientBytesPerMs = bytesPerMs } = this.plan
+    if (this.arePriests(from, to)) return this.steadyBytesPerMs ?? bytesPerMs
+    return this.steadyBytesPerMs === null ? clientBytesPerMs : STEADY_CLIENT_BYTES_PER_MS
+  }
+
   private delayMs(from: string, to: string, bytes: number): number {
-    const { latencyMs, jitterMs, spikeMs, spikeProbability, bytesPerMs, distanceMs } = this.plan
-    const { now } = this.scheduler
-    const link = `${from} ${to}`
-    const sent = Math.max(now, this.busyUntil.get(link) ?? 0) + bytes / bytesPerMs
-    this.busyUntil.set(link, sent)
-    const spike = spikeProbability > 0 && this.chance.happens(spikeProbability) ? spikeMs : 0
+    const { latencyMs, jitterMs, spikeMs, spikeProbability, distanceMs } = this.plan
+    if (this.arePriests(from, to)) this.bytesBetweenPriests += bytes
+    const isSpike = this.steadyBytesPerMs === null && spikeProbability > 0 && this.chance.happens(spikeProbability)
     const apartMs = latencyMs + (distanceMs[from] ?? 0) + (distanceMs[to] ?? 0)
-    return sent - now + apartMs + this.chance.next() * jitterMs + spike
+    return apartMs + this.chance.next() * jitterMs + (isSpike ? spikeMs : 0)
   }
 }

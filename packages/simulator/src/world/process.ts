@@ -86,6 +86,12 @@ export class SimulatedProcess {
     if (this.state === 'running' && this.waiting.length === 1) this.catchUp()
   }
 
+  /** For what a real process does within the call before. It takes no time, and does not count as a call. */
+  runInLastCall(call: () => void): void {
+    if (this.isUpToDate) call()
+    else if (this.state !== 'dead') this.waiting.push(call)
+  }
+
   private timed(call: () => void, processor: Processor, bytes: number): () => void {
     return () => {
       processor.work(this.scheduler.now, bytes)
@@ -284,6 +290,7 @@ class ProcessConnection implements Connection {
   onClose: (reason: CloseReason) => void = () => {}
   onDrain: () => void = () => {}
   onPong: () => void = () => {}
+  onBytes: Connection['onBytes']
   protected readonly inner: Connection
   /** The process has closed the connection, so it gets no more frames. */
   private isClosed = false
@@ -296,6 +303,9 @@ class ProcessConnection implements Connection {
       process.run(() => {
         if (!this.isClosed) this.receive(frame)
       }, frame.length)
+    inner.onBytes = (bytes, isMidFrame) => {
+      if (this.onBytes !== undefined) process.runInLastCall(() => this.onBytes?.(bytes, isMidFrame))
+    }
     inner.onClose = (reason) => process.run(() => this.onClose(reason))
     inner.onDrain = () =>
       process.run(() => {

@@ -1,0 +1,102 @@
+import { LastingFaults } from './faults/faults.js'
+import type { CitizenPlan, GrayPlan } from './faults/plan.js'
+import { Chance } from './world/chance.js'
+import type { SimulatedCitizen } from './world/citizens.js'
+import type { PriestHost, World } from './world/hosts.js'
+
+/** After so long without a fault, all election times are the usual ones again. */
+const CALM_MS = 33_000
+/** The time between two small writes at each priest, and how long they go on before the faults begin. */
+const WRITE_EVERY_MS = 400
+const WARM_UP_MS = 1_500
+/** The pause that faults may cause where links and disks take no time. */
+const FAILOVER_MS = 3_000
+/** What heartbeats and small writes may cost for each peer, in both directions together. */
+const SMALL_BYTES_PER_MS = 25
+
+export interface GraySite {
+  /** All have seats, and have caught up. */
+  readonly legislators: readonly PriestHost[]
+  /** With the learners. */
+  readonly priestCount: number
+  readonly citizen: (plan: Pick<CitizenPlan, 'name' | 'at' | 'learn'>) => SimulatedCitizen
+}
+
+/**
+ * Gray failures that last, while clients write and a majority can work. The longest pause of writes, the ballots and
+ * the bytes between priests must stay within what the plan explains; otherwise the verdict is no progress.
+ */
+export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite): Promise<void> {
+  const { scheduler, links, verdict, trace } = world
+  const { legislators } = site
+  const pass = (ms: number) => scheduler.runUntil(() => !verdict.isClean, ms)
+  const chance = new Chance(`${world.plan.seed}`).split('gray')
+  const names = legislators.map(({ name }) => name)
+  links.steadyBytesPerMs = plan.bytesPerMs
+  for (const { diskLatency } of legislators) diskLatency.steadyExtraMs = 0
+  await pass(CALM_MS)
+
+  const presides = ({ name, status }: PriestHost) => Number(plan.strikesPresident && status?.president === name)
+  const order = chance.shuffled(legislators).sort((a, b) => presides(b) - presides(a))
+  const slow = order.at(-1)
+  if (slow !== undefined) slow.diskLatency.steadyExtraMs = plan.slowSyncMs
+  const allowed = allowanceOf(world, plan, site)
+  const writers = names.map((name) => site.citizen({ name: `g-${name}`, at: [name], learn: false }))
+  const largeWriter = site.citizen({ name: 'g-large', at: names, learn: true })
+  let answeredAt = scheduler.now
+  let isOver = false
+  const answered = () => {
+    answeredAt = scheduler.now
+  }
+  const write = (writer: SimulatedCitizen, key: string) => {
+    if (isOver) return
+    if (writer.openCalls === 0) writer.putSized(key, 0, allowed.pauseMs, answered)
+    scheduler.after(WRITE_EVERY_MS, () => write(writer, key))
+  }
+  for (const [i, writer] of writers.entries())
+    scheduler.after(chance.between(0, WRITE_EVERY_MS), () => write(writer, `g${i}`))
+  await pass(WARM_UP_MS)
+
+  const round = () => Math.max(...legislators.map(({ status }) => Number(status?.ballot?.[0] ?? 0)))
+  const before = { round: round(), bytes: links.bytesBetweenPriests }
+  const lasting = new LastingFaults(world, legislators, chance)
+  trace.log(scheduler.now, '*', 'gray failures begin')
+  lasting.begin(plan.faults, order)
+  if (plan.valueBytes > 0)
+    scheduler.after(plan.valueAfterMs, () => largeWriter.putSized('large', plan.valueBytes, allowed.pauseMs, answered))
+  answered()
+  const isPaused = () => scheduler.now - answeredAt > allowed.pauseMs
+  await scheduler.runUntil(() => isPaused() || !verdict.isClean, allowed.phaseMs)
+
+  const ballots = Math.max(0, round() - before.round)
+  const [bytes, bytesMax] = [links.bytesBetweenPriests - before.bytes, allowed.bytes(ballots)]
+  const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
+  if (isPaused()) fail(`no write passed for ${allowed.pauseMs} ms`)
+  else if (ballots > allowed.ballots) fail(`${ballots} ballots were tried, and not at most ${allowed.ballots},`)
+  else if (bytes > bytesMax) fail(`priests sent ${bytes} bytes, and not at most ${bytesMax},`)
+  if (!verdict.isClean) return
+  isOver = true
+  lasting.end()
+  for (const writer of [...writers, largeWriter]) writer.close()
+  for (const { diskLatency } of legislators) diskLatency.steadyExtraMs = null
+}
+
+function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: GrayPlan, { priestCount }: GraySite) {
+  const all = [...priests, ...(rollChanges?.spares ?? [])]
+  const farthestMs = Math.max(...all.map(({ name }) => links.distanceMs[name] ?? 0))
+  const roundTripMs = 2 * (2 * farthestMs + links.latencyMs + links.jitterMs)
+  const syncMs = plan.slowSyncMs + 1.5 * Math.max(...all.map(({ disk }) => disk.syncMs))
+  const hasFaults = plan.faults.length > 0 || plan.slowSyncMs > 0
+  // A value may be forwarded to the president before it is proposed. If that one fails, it travels in a LastVote, in
+  // the next ballot, and in the client's retry.
+  const ways = hasFaults ? 5 : 2.25
+  const pauseMs = Math.ceil(FAILOVER_MS + 10 * roundTripMs + 6 * syncMs + (ways * plan.valueBytes) / plan.bytesPerMs)
+  const phaseMs = plan.valueAfterMs + pauseMs + FAILOVER_MS
+  return {
+    pauseMs,
+    phaseMs,
+    ballots: 4 * plan.faults.length + (plan.slowSyncMs > 0 ? 2 : 0),
+    bytes: (ballots: number) =>
+      Math.ceil((priestCount - 1) * (SMALL_BYTES_PER_MS * phaseMs + (ways + 2 * ballots) * plan.valueBytes)),
+  }
+}
