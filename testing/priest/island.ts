@@ -9,9 +9,12 @@ export class Island {
   readonly clock = new ManualClock()
   /** How long a message of so many bytes takes from one host to another, ms. */
   delayMs: (from: string, to: string, bytes: number) => number = () => 0
+  /** The throughput of each connection from one host to another. */
+  bytesPerMs: (from: string, to: string) => number = () => Number.POSITIVE_INFINITY
   readonly hub = new MemoryHub({
     later: (ms, call) => this.clock.after(ms, call),
     delayMs: (from, to, bytes) => this.delayMs(from, to, bytes),
+    rate: { now: () => this.clock.now(), bytesPerMs: (from, to) => this.bytesPerMs(from, to) },
   })
   readonly chance = drawer(1)
   readonly names: readonly Name[]

@@ -38,12 +38,13 @@ export class Redialer {
    * the hello and then closes, would cause a busy loop.
    *
    * @param lastedMs how long the connection that ended was usable
+   * @param waitedMs how long the last attempt has waited in vain, which counts as a pause
    */
-  redial(lastedMs = 0): void {
+  redial(lastedMs = 0, waitedMs = 0): void {
     const { clock, pauseMaxMs } = this.options
     if (lastedMs >= pauseMaxMs) this.attempts = 0
     if (this.attempts === 0) this.dial()
-    else this.cancelPause = clock.after(this.pauseMs(), () => this.dial())
+    else this.cancelPause = clock.after(Math.max(0, this.pauseMs() - waitedMs), () => this.dial())
   }
 
   /**
@@ -69,15 +70,16 @@ export class Redialer {
   }
 
   private dial(): void {
-    const { network, dial, urls, onConnection, onFailure } = this.options
+    const { network, clock, dial, urls, onConnection, onFailure } = this.options
     this.cancelPause = null
     this.attempts++
     const url = urls[this.nextUrl++ % urls.length]
     if (url === undefined) return
+    const began = clock.now()
     this.giveUp = network.dial({ ...dial, url }, (connection, failure) => {
       this.giveUp = null
       if (connection !== null) return onConnection(connection, url)
-      this.redial()
+      this.redial(0, clock.now() - began)
       if (failure !== null) onFailure(failure)
     })
   }

@@ -4,6 +4,7 @@ import {
   type Effects,
   type Event,
   type Identity,
+  isOnItsWay,
   type LegislatorCore,
   type Name,
   type Seat,
@@ -37,7 +38,7 @@ export interface RollCall {
 
 interface AttendanceOptions {
   readonly core: Pick<LegislatorCore, 'roll' | 'me' | 'learnerReason' | 'learners'>
-  readonly messenger: Pick<Messenger, 'isConnected' | 'whyUnconnected'>
+  readonly messenger: Pick<Messenger, 'isConnected' | 'whyUnconnected' | 'transitOf'>
   readonly electionMs?: number | undefined
 }
 
@@ -124,9 +125,11 @@ export class Attendance {
   private tick(now: number, lateMs: number): void {
     const ms = now - this.tickedAt - lateMs
     this.tickedAt = now
-    for (const peer of this.peers.values()) {
+    for (const [name, peer] of this.peers) {
       if (peer.owedMs === null) continue
-      peer.owedMs += ms
+      const transit = this.options.messenger.transitOf(name)
+      const movedAt = isOnItsWay(transit, now - this.silentMs / 2) ? transit.takenAt : Number.NEGATIVE_INFINITY
+      peer.owedMs = Math.min(peer.owedMs + ms, now - Math.max(movedAt, transit.arrivedAt))
       this.isWaiting = true
     }
   }

@@ -15,28 +15,27 @@ import type {
   Outgoing,
   RollPlan,
   Tag,
+  Transit,
 } from '@paxon/synod'
+import { isOnItsWay } from '@paxon/synod'
 import { ApplyQueue } from './law/apply-queue.js'
 import { rollChangeBy } from './law/roll-conversions.js'
 import type { Messagebook } from './messagebook/messagebook.js'
 
 /** The part of the messenger that the loop uses. */
 export interface PeerSender {
-  send(to: Name, message: Message): void
+  send(to: Name, message: Message, sentAt?: number): void
   flush(): void
   /** Bytes that the peer has not taken yet. */
   bufferedBytes(to: Name): number
-  /** All bytes that were flushed to it, taken or not. */
-  sentBytes(to: Name): number
+  transitOf(to: Name): Transit
 }
 
 interface SentPage {
   /** The number after which it began. */
   readonly after: number
-  /** The bytes of its decrees. */
-  bytes: number
-  /** About where it ends among all the bytes sent to the peer. */
-  end: number
+  /** Monotonic ms. It is never on its way while it is being read, or if it is empty. */
+  sentAt: number
 }
 
 /** Who wants to know what becomes of petitions and inquiries. */
@@ -243,7 +242,7 @@ export class PriestLoop {
     const effects = core.step(event, now)
     if (event.type === 'Applied' && event.rolls.length > 0) messagebook?.followRoll()
     onEffects?.(effects, event, now)
-    this.carryOut(effects)
+    this.carryOut(effects, now)
     if (event.type === 'Synced') this.releaseSynced()
   }
 
@@ -297,7 +296,7 @@ export class PriestLoop {
     return !wasSyncing && ledger.syncingSince !== null
   }
 
-  private carryOut(effects: Effects): void {
+  private carryOut(effects: Effects, now: number): void {
     const { core, ledger, listener, me, messagebook } = this.options
     messagebook?.stepped(effects)
     if (effects.writes.length > 0) {
@@ -305,7 +304,7 @@ export class PriestLoop {
       this.positions.push({ ledger: this.position, core: core.position })
     }
     for (const outgoing of effects.afterSync) this.afterSync(() => this.sendSynced(outgoing))
-    for (const { to, message } of effects.now) if (to !== me.name) this.send(to, message)
+    for (const { to, message } of effects.now) if (to !== me.name) this.send(to, message, now)
     for (const { tag, number } of effects.proposed) listener.onProposed(tag, number)
     for (const { tag, why } of effects.failed) listener.onFailed(tag, why)
     this.applyQueue.add(effects.passed)
@@ -366,13 +365,13 @@ export class PriestLoop {
     this.events.push({ type: 'Received', from: me, message })
   }
 
-  private send(to: Name, message: Message): void {
+  private send(to: Name, message: Message, sentAt?: number): void {
     if (message.type === 'PageWanted') {
       this.heldQuestion = this.applyQueue.isHalfFull ? { to, message } : null
       if (this.heldQuestion !== null) return
     }
     this.options.messagebook?.sent(to, message)
-    this.options.messenger.send(to, message)
+    this.options.messenger.send(to, message, sentAt)
   }
 
   /**
@@ -381,7 +380,7 @@ export class PriestLoop {
    * Otherwise a peer on a slow link would have to ask again, and nothing would pass while a majority needs it.
    */
   private sendPage(to: Name, after: number): void {
-    const { me, ledger, core, listener, messenger } = this.options
+    const { me, ledger, core, listener, messenger, clock } = this.options
     const last = this.lastPages.get(to)
     if (this.readingFor.has(to) || !this.hasRoomForPage(to)) {
       // If it asks for the last page again, that one is still on its way.
@@ -390,8 +389,8 @@ export class PriestLoop {
     }
     this.postponedPages.delete(to)
     // Over a slow link, each copy would hold up the heartbeats for seconds.
-    if (last?.after === after && this.isBuffered(to, last)) return
-    const sent = { after, bytes: 0, end: 0 }
+    if (last?.after === after && isOnItsWay(messenger.transitOf(to), last.sentAt)) return
+    const sent = { after, sentAt: Number.NEGATIVE_INFINITY }
     this.lastPages.set(to, sent)
     this.readingFor.add(to)
     this.afterSync(() =>
@@ -404,19 +403,11 @@ export class PriestLoop {
         const decrees = run.decrees.slice(0, PAGE_DECREES)
         const page: Message = { type: 'Page', from: run.from, decrees, passedTo: core.passedTo }
         if (to === me.name) return this.post({ type: 'Received', from: me, message: page })
-        sent.bytes = decrees.reduce((sum, { length }) => sum + length, 0)
-        sent.end = messenger.sentBytes(to) + sent.bytes
         this.send(to, page)
+        if (decrees.length > 0) sent.sentAt = clock.now()
         this.schedule()
       }),
     )
-  }
-
-  /** The size of the buffer alone does not tell: on a busy link, later messages keep it as full as the page did. */
-  private isBuffered(to: Name, { bytes, end }: SentPage): boolean {
-    const { messenger } = this.options
-    const buffered = messenger.bufferedBytes(to)
-    return bytes > 0 && buffered >= bytes && messenger.sentBytes(to) - buffered < end
   }
 
   /** A page for this priest itself goes to its law, which may be slower than its disk. */

@@ -96,6 +96,9 @@ export interface MemberOptions {
  */
 const REMEMBER_MS = 250
 
+/** For how many election times a priest stays ready while it connects to the president again. */
+const RECONNECT_ELECTIONS = 3
+
 /** How often the deadlines of requests are checked, ms. */
 const EXPIRE_MS = 100
 
@@ -120,6 +123,8 @@ export class Member implements LoopListener, MemberFacts {
   private readonly faultLog: FaultLog
   readonly diskSpace: DiskSpace
   private expiredAt = 0
+  /** When this priest last had a live connection to the president, or presided. */
+  private reachedPresidentAt = Number.NEGATIVE_INFINITY
   /** The roll at the end of the last turn, and whether this priest was removed from it. */
   private lastRoll: { readonly state: RollState; readonly isRemoved: boolean }
   /** Whether it has asked for a snapshot as president, and that decree has not passed. */
@@ -196,6 +201,7 @@ export class Member implements LoopListener, MemberFacts {
         encodeRaise: (level) => encodeEnvelope({ kind: 'raise', level }),
       },
       now: clock.now(),
+      transitOf: (name) => messenger.transitOf(name),
       timing,
       bounds,
     })
@@ -299,6 +305,20 @@ export class Member implements LoopListener, MemberFacts {
   get isCatchingUp(): boolean {
     const { core, lawKeeper, options } = this
     return core.isBehind || core.knownTo - lawKeeper.number > options.founding.alpha
+  }
+
+  /** Hearing the president is not enough: a priest that cannot dial out neither votes nor forwards a request. */
+  get reachesPresident(): boolean {
+    const { environment, timing } = this.options
+    return (
+      this.isConnectedToPresident ||
+      environment.clock.now() - this.reachedPresidentAt < RECONNECT_ELECTIONS * timing.electionMs
+    )
+  }
+
+  private get isConnectedToPresident(): boolean {
+    const { presides, presidentName } = this.core
+    return presides || (presidentName !== null && this.options.messenger.isConnected(presidentName))
   }
 
   /** A frame from a peer: messages of the protocol, and parts for the law and the request table. @throws BadFrame */
@@ -455,6 +475,7 @@ export class Member implements LoopListener, MemberFacts {
 
   onTick(now: number, lateMs: number): void {
     this.options.counts.tick(lateMs, this.core.presidingBallot)
+    if (this.isConnectedToPresident) this.reachedPresidentAt = now
     this.lawKeeper.tick(now)
     this.options.snapshots.tick(now)
     this.stallLog.tick(now)

@@ -12,7 +12,7 @@ const USUAL = {
    * that is left), so that its answer arrives in time. Otherwise nobody would know whether it has proposed them.
    */
   replyMarginMs: 100,
-  /** A piece of a snapshot is waited for at least so long. */
+  /** A piece of a snapshot is waited for so long, not counting the time in which long frames arrive. */
   pieceMsMin: 1_000,
   /** If the priest has no parliament after this time, the log says what may be wrong. */
   unfoundedMs: 10_000,
@@ -36,7 +36,7 @@ export const timesFor = (roundTripMs: number) => ({
     // before it votes.
     enterMs: stretch(TIMING.enterMs, roundTripMs, HANDSHAKE_ROUND_TRIPS),
   },
-  messenger: stretched(MESSENGER_LIMITS, roundTripMs, ['dialMs', 'handshakeMs', 'stalledMs', 'silentMs']),
+  messenger: stretched(MESSENGER_LIMITS, roundTripMs, ['dialMs', 'handshakeMs', 'silentMs']),
 })
 
 export type Times = Readonly<ReturnType<typeof timesFor>>

@@ -124,6 +124,7 @@ export function notReadyReason({ name, isOpen, openingText, present, member, noS
   if (member === null) return notMemberReason(name, openingText)
   const { core, isCatchingUp } = member
   if (core.presidentName === null) return `${name} hears no president`
+  if (!member.reachesPresident) return `${name} hears the president ${core.presidentName}, but cannot connect to it`
   const needsVote = !noSeat || core.roll.some((seat) => seat.name === name)
   if (needsVote && core.state !== 'legislator')
     return `${name} has no vote${core.isRemoved ? '' : ' yet'}: ${core.learnerReason ?? 'its seat counts from a later decree on'}`

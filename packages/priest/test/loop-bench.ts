@@ -9,6 +9,7 @@ import {
   type Identity,
   LegislatorCore,
   type Message,
+  NOTHING_IN_TRANSIT,
   nameOf,
   type Tag,
 } from '@paxon/synod'
@@ -48,7 +49,7 @@ export class Bench {
   readonly broken: Error[] = []
   /** Bytes that no peer has taken yet. */
   bufferedBytes = 0
-  sentBytes = 0
+  oldestSentAt: number | null = null
   timers: { readonly due: number; readonly call: () => void }[] = []
   turns: (() => void)[] = []
   syncs: (() => void)[] = []
@@ -125,7 +126,7 @@ export class Bench {
         },
         flush: () => this.trace.push('flush'),
         bufferedBytes: () => this.bufferedBytes,
-        sentBytes: () => this.sentBytes,
+        transitOf: () => ({ ...NOTHING_IN_TRANSIT, oldestSentAt: this.oldestSentAt }),
       },
       law: new LawExecutor(new KeyValueLaw()),
       clock,

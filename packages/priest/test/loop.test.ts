@@ -30,8 +30,8 @@ test('a message that needs no new sync does not overtake one that the last sync 
   const bench = new Bench()
   bench.hear({ type: 'NextBallot', ballot: BALLOT, after: 0 })
   bench.turn()
-  bench.hear({ type: 'NextBallot', ballot: BALLOT, after: 3 })
   bench.sync()
+  bench.hear({ type: 'NextBallot', ballot: BALLOT, after: 3 })
   bench.turn()
   expect(bench.said.filter(({ type }) => type === 'LastVote')).toMatchObject([
     { type: 'LastVote', after: 0 },
@@ -335,18 +335,12 @@ test.each([25, 100 * KIB])('a lost page of %i bytes is sent again, though later 
     bench.turn()
     return bench.said.filter(({ type }) => type === 'Page').length
   }
-  bench.sentBytes = 10 * bytes
-  expect(pagesAfterAsking()).toBe(1)
-  // The page waits, with other messages behind it.
   bench.bufferedBytes = 2 * bytes
-  bench.sentBytes += 2 * bytes
   expect(pagesAfterAsking()).toBe(1)
-  // It has left, and the buffer is as full as before.
-  bench.sentBytes += bytes
+  bench.oldestSentAt = bench.clock.now()
+  expect(pagesAfterAsking()).toBe(1)
+  bench.oldestSentAt += 1
   expect(pagesAfterAsking()).toBe(2)
-  // The messenger has dropped that copy, so the count of sent bytes does not reach its end.
-  bench.bufferedBytes = 0
-  expect(pagesAfterAsking()).toBe(3)
 })
 
 test('a page for which there was no room is sent as soon as there is: the last that was asked for, and none that is on its way', () => {

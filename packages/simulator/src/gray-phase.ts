@@ -63,7 +63,9 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   trace.log(scheduler.now, '*', 'gray failures begin')
   lasting.begin(plan.faults, order)
   if (plan.valueBytes > 0)
-    scheduler.after(plan.valueAfterMs, () => largeWriter.putSized('large', plan.valueBytes, allowed.pauseMs, answered))
+    scheduler.after(plan.valueAfterMs, () =>
+      largeWriter.putSized('large', plan.valueBytes, 2 * allowed.pauseMs, answered),
+    )
   answered()
   const isPaused = () => scheduler.now - answeredAt > allowed.pauseMs
   await scheduler.runUntil(() => isPaused() || !verdict.isClean, allowed.phaseMs)

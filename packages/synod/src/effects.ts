@@ -34,6 +34,7 @@ export type ResignReason =
   | 'its disk or its loop stalled'
   | 'its law answers nothing'
   | 'its disk is nearly full'
+  | 'its disk is much slower than the others'
   | 'another decree passed than it had proposed'
   | 'it promised a higher ballot'
   | 'another presides'

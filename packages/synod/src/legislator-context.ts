@@ -1,4 +1,5 @@
 import { type Ballot, compareBallots } from './ballot.js'
+import { DiskPace } from './disk-pace.js'
 import { type Effects, type Notice, noEffects } from './effects.js'
 import { ElectionTime } from './election/election-backoff.js'
 import { invariant } from './invariant.js'
@@ -7,10 +8,11 @@ import type { MessageAfterSync, MessageAtOnce } from './messages.js'
 import type { Identity, Name } from './names.js'
 import type { LedgerRecord } from './records.js'
 import type { Bounds, Timing } from './timeouts-and-limits.js'
+import { NOTHING_IN_TRANSIT, type TransitOf } from './transit.js'
 
 /** The most connected peers that are remembered; of more, the one that connected first is forgotten. */
 const CONNECTED_MAX = 64
-/** For how many election times a disk counts as slow after it has stalled. */
+/** For how many usual election times a disk counts as slow after it has stalled. */
 const SLOW_ELECTIONS = 8
 /** How many records may wait for a stalled disk. */
 const STALLED_RECORDS_MAX = 16
@@ -25,6 +27,8 @@ export class LegislatorContext {
   readonly electionTime: ElectionTime
   readonly bounds: Bounds
   readonly recentDecrees: RecentDecrees
+  readonly transitOf: TransitOf
+  readonly diskPace = new DiskPace()
 
   /** This priest. Its incarnation has no meaning until the law has given this birth a seat. */
   me: Identity
@@ -69,7 +73,9 @@ export class LegislatorContext {
     lastTried: Ballot | null
     nextBal: Ballot | null
     batch: number
+    transitOf?: TransitOf | undefined
   }) {
+    this.transitOf = options.transitOf ?? (() => NOTHING_IN_TRANSIT)
     this.me = options.me
     this.rolls = options.rolls
     this.electionTime = new ElectionTime(options.timing)
@@ -179,7 +185,7 @@ export class LegislatorContext {
 
   /** Whether a disk that was last stalled at this time counts as slow. Between two slow syncs it is not stalled. */
   isSlow(stalledAt: number): boolean {
-    return this.now - stalledAt < SLOW_ELECTIONS * this.timing.electionMs
+    return this.now - stalledAt < SLOW_ELECTIONS * this.electionTime.usualMs
   }
 
   /** Which part of the buffer for decrees above a gap this many decrees with this many bytes fill; 1 is all of it. */

@@ -21,7 +21,11 @@ import { LinearizableInquiries } from './president/linearizable-inquiries.js'
 import { President } from './president/president.js'
 import type { Readiness } from './president/replica-progress.js'
 import { BOUNDS, type Bounds, TIMING, type Timing } from './timeouts-and-limits.js'
+import type { TransitOf } from './transit.js'
 import { Voter } from './voter.js'
+
+/** From this feature level on, an answer to a beat says how quick its sender's disk is. */
+const DISK_PACE_LEVEL = 6
 
 export interface LegislatorOptions {
   readonly me: Identity
@@ -44,6 +48,8 @@ export interface LegislatorOptions {
   readonly featureLevel?: FeatureLevelOptions
   /** Monotonic ms. */
   readonly now: number
+  /** The core reads this during a step, like the time. Default: each message is delivered or lost at once. */
+  readonly transitOf?: TransitOf
   readonly timing?: Partial<Timing>
   readonly bounds?: Partial<Bounds>
 }
@@ -90,6 +96,7 @@ export class LegislatorCore {
       lastTried: durableState.lastTried,
       nextBal: durableState.nextBal,
       batch: options.batch,
+      transitOf: options.transitOf,
     })
     this.context.now = options.now
     this.context.plan = options.rollChanges?.plan ?? null
@@ -301,6 +308,9 @@ export class LegislatorCore {
         this.doubt(this.seat.beginsAnewReason)
         this.context.stalledMs = event.stalledMs
         if (this.context.isStalled) this.context.stalledAt = this.context.now
+        this.context.diskPace.tick(event.stalledMs, event.lateMs)
+        this.presidentWatch.tick()
+        this.catchingUp.tick()
         this.president.tick(event.lateMs)
         return this.election.tick(event.chance, event.lateMs)
       case 'Received':
@@ -308,7 +318,6 @@ export class LegislatorCore {
       case 'PeerMet':
         this.context.linkChanged(event.peer.name, false)
         this.election.peerMet(event.peer.name)
-        this.president.peerMet(event.peer.name)
         this.catchingUp.linkChanged(event.peer.name, false)
         this.participation.peerMet(event.peer)
         if (event.level !== undefined) this.featureLevel.peerMet(event.peer, event.level)
@@ -328,6 +337,7 @@ export class LegislatorCore {
         return this.inquiries.ask(event.tags, event.canWait ?? false)
       case 'Synced':
         this.context.stalledMs = 0
+        this.context.diskPace.synced(this.context.now)
         this.context.synced = event.position
         this.context.batch = event.batch
         return this.log.synced()
@@ -367,6 +377,7 @@ export class LegislatorCore {
         if (context.hasRoomForVotes && participation.mayVote()) voter.beginBallot(from, message)
         return log.success(message.ballot, message.upTo)
       case 'LastVote':
+        catchingUp.heldBy(from.name, message.passedTo)
         return president.lastVote(from, message)
       case 'Voted':
         return president.voted(from, message)
@@ -387,6 +398,7 @@ export class LegislatorCore {
       case 'Ask':
         return election.asked(from, message, participation.mayVoteNow() ? 'legislator' : 'learner')
       case 'AskAnswer':
+        catchingUp.heldBy(from.name, message.heldTo)
         return election.answered(from, message)
       case 'Handover':
         if (participation.mayVoteNow() && sameBallot(presidentWatch.awaitedBallot(), message.ballot))
@@ -446,7 +458,18 @@ export class LegislatorCore {
       batch: context.batch,
       ...(context.plan?.isSettled === false ? { durableTo: log.durableTo } : {}),
       ...(this.isWatched ? { isWatched: true } : {}),
+      ...(this.featureLevel.hasReached(DISK_PACE_LEVEL) ? this.pace(to.name) : {}),
     })
+  }
+
+  private pace(president: Name) {
+    const { context } = this
+    const { rolls, me, diskPace, now, isLeaving } = context
+    const roll = rolls.current
+    let reached = roll.seatOf(me)
+    for (const { name } of roll.seats)
+      if (name !== president && context.isConnected(name)) reached |= roll.seatNamed(name)
+    return { syncMs: diskPace.longestMs, canRelieve: roll.isMajority(reached) && !isLeaving && !diskPace.rests(now) }
   }
 
   /** The author of this ballot, or of a higher one, is heard to preside or waited for. */

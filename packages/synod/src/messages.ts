@@ -126,6 +126,10 @@ export interface BeatAnswer {
   readonly durableTo?: number
   /** Citizens watch at the sender, so Success should not wait for another message to carry it. */
   readonly isWatched?: boolean
+  /** From feature level 6: the longest of the sender's last syncs, including the one under way. */
+  readonly syncMs?: number
+  /** From feature level 6: the sender reaches a majority without the president, and would take over if that one limps. */
+  readonly canRelieve?: boolean
 }
 
 /**

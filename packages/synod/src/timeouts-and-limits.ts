@@ -14,10 +14,7 @@ export interface Timing {
   readonly leaveMs: number
   /** How long a priest that may stand waits for each one that should stand before it. */
   readonly rankMs: number
-  /**
-   * If a page has not arrived within this time, another priest is asked for it. The time is longer if the last page
-   * took more than half of it.
-   */
+  /** After a priest has said that it lacks a page, the next one is asked this much later than that one was. */
   readonly pageMs: number
 }
 
@@ -30,16 +27,6 @@ export const TIMING: Timing = {
   rankMs: 100,
   pageMs: 200,
 }
-
-/** 160 kbit/s. */
-const SLOWEST_BYTES_PER_MS = 20
-
-/**
- * For how long votes or decrees of so many bytes are not sent again, or a slow network would carry only copies. They
- * are lost only with a connection, and half an election time leaves room for a repeat before a ballot is given up.
- */
-export const underWayMs = (bytes: number, { electionMs }: Timing): number =>
-  Math.min(electionMs / 2, Math.floor(bytes / SLOWEST_BYTES_PER_MS))
 
 /** Limits of what the core keeps, and of what it sends at once. docs/internals/BOUNDS.md has the defaults. */
 export interface Bounds {

@@ -4,13 +4,23 @@ import type { DecreeLog } from './decrees/decree-log.js'
 import type { LegislatorContext } from './legislator-context.js'
 import type { BeginBallot, LastVote, NextBallot, Refused } from './messages.js'
 import type { Identity, Name } from './names.js'
-import { underWayMs } from './timeouts-and-limits.js'
+import { isOnItsWay } from './transit.js'
 
 /**
  * How many requests of one author are answered within a beat. Its NextBallots count, and its BeginBallots above the
  * promise: each costs a write, or sends all votes again.
  */
 const REQUESTS_PER_BEAT_MAX = 8
+
+interface SentLastVote {
+  readonly ballot: Ballot
+  /** The last number that it speaks for. */
+  readonly to: number
+  /** It leaves once the ledger is durable up to here. */
+  readonly position: number
+  /** When it had left at the latest, monotonic ms; null until that is needed. */
+  leftBy: number | null
+}
 
 /** The voter's half of a legislator: steps 2 and 4 (sections 2.3 and 3.1). */
 export class Voter {
@@ -27,8 +37,7 @@ export class Voter {
   /** How many requests each author has made since `countedSince`, which is at most a beat ago. */
   private readonly requests = new Map<Name, number>()
   private countedSince = Number.NEGATIVE_INFINITY
-  /** The LastVote that was sent last: up to which number it speaks, and until when it may be on its way. */
-  private lastSent: { readonly ballot: Ballot; readonly to: number; readonly until: number } | null = null
+  private lastSent: SentLastVote | null = null
 
   constructor(context: LegislatorContext, log: DecreeLog) {
     this.context = context
@@ -47,7 +56,7 @@ export class Voter {
     const sent = this.lastSent !== null && sameBallot(this.lastSent.ballot, message.ballot) ? this.lastSent : null
     // Over a slow network the author asks again long before the answer can have arrived. It would
     // get nothing but copies.
-    if (sent !== null && message.after < sent.to && this.context.now < sent.until) return
+    if (sent !== null && message.after < sent.to && this.isUnderWay(sent, from.name)) return
     if (this.exceedsRequestRate(from.name)) return
     if (order > 0) this.writePromise(message.ballot)
     // An author that asks for the next pages makes progress with its ballot, so it is given more time.
@@ -99,7 +108,7 @@ export class Voter {
           pages.push(page.close(message, passedTo, number - 1))
           bytes += page.bytes
           if (bytes >= bounds.lastVoteBytes) {
-            this.noteSent(message.ballot, bytes, number - 1)
+            this.noteSent(message.ballot, number - 1)
             return pages
           }
           page = new LastVotePage(number)
@@ -108,13 +117,19 @@ export class Voter {
       }
     }
     pages.push(page.close(message, passedTo, null))
-    this.noteSent(message.ballot, bytes + page.bytes, Number.POSITIVE_INFINITY)
+    this.noteSent(message.ballot, Number.POSITIVE_INFINITY)
     return pages
   }
 
-  private noteSent(ballot: Ballot, bytes: number, to: number): void {
-    const { now, timing } = this.context
-    this.lastSent = { ballot, to, until: now + underWayMs(bytes, timing) }
+  private noteSent(ballot: Ballot, to: number): void {
+    this.lastSent = { ballot, to, position: this.context.position, leftBy: null }
+  }
+
+  private isUnderWay(sent: SentLastVote, author: Name): boolean {
+    const { now, synced, transitOf } = this.context
+    if (synced < sent.position) return true
+    sent.leftBy ??= now
+    return isOnItsWay(transitOf(author), sent.leftBy)
   }
 
   /** Tells the author of a ballot that this priest has promised a higher one. */

@@ -90,8 +90,8 @@ describe('a flood of ballots', () => {
     for (let n = 0; n < 1_000; n++) {
       chamber.forge('beta', 'gamma', { type: 'NextBallot', ballot, after: 0 })
       chamber.deliver('beta', 'gamma', 'NextBallot')
+      chamber.settle('gamma')
     }
-    chamber.settle('gamma')
     expect(chamber.letters('gamma', 'beta', 'LastVote')).toHaveLength(8)
   })
 
@@ -270,47 +270,41 @@ test('a new president takes over large decrees in steps, and presides when all h
   expect(chamber.core('beta').passedTo).toBeGreaterThanOrEqual(5)
 })
 
-test('small decrees are repeated after a beat, and large ones only when a slow network has had time for them', () => {
-  for (const [bytes, beats] of [
-    [1, 1],
-    [1_000_000, 6],
-  ] as const) {
-    const chamber = new Chamber({ silent: true })
-    chamber.install('alpha', ['beta'])
-    chamber.petition('alpha', 'x'.repeat(bytes))
-    chamber.settle('alpha')
-    chamber.drop(null, null)
-    let count = 0
-    while (chamber.letters('alpha', 'beta', 'BeginBallot').length === 0 && count < 10) {
-      count += 1
-      chamber.wait(chamber.timing.beatMs)
-      chamber.tick('alpha')
-    }
-    expect(count).toBe(beats + 1)
-  }
-})
-
-test('a decree is repeated again only to a priest that has answered the beat of the last repeat, or is met anew', () => {
+test('a decree is repeated only to a priest to which neither it nor a copy is on its way', () => {
   const chamber = new Chamber({ silent: true })
   chamber.install('alpha', ['beta'])
   chamber.petition('alpha', 'x')
   chamber.settle('alpha')
   chamber.drop(null, null)
-  const copiesAfterBeats = (beats = 4) => {
-    for (let beat = 0; beat < beats; beat++) {
+  const oldest: Record<string, number> = { beta: chamber.now, gamma: chamber.now }
+  chamber.transit = (_, peer) => ({ oldestSentAt: oldest[peer] ?? null })
+  const copiesAfterBeats = () => {
+    for (let beat = 0; beat < 3; beat++) {
       chamber.wait(chamber.timing.beatMs)
       chamber.tick('alpha')
     }
     return ['beta', 'gamma'].map((to) => chamber.letters('alpha', to, 'BeginBallot').length)
   }
-  expect(copiesAfterBeats()).toEqual([1, 1])
-  chamber.deliverAll('alpha', 'beta', 'Beat')
-  chamber.settle('beta')
-  chamber.deliverAll('beta', 'alpha', 'BeatAnswer')
+  expect(copiesAfterBeats()).toEqual([0, 0])
+  oldest.beta = chamber.now + 1
+  expect(copiesAfterBeats()).toEqual([1, 0])
+  oldest.beta = oldest.gamma = chamber.now + 1
   expect(copiesAfterBeats()).toEqual([2, 1])
-  const peer = chamber.core('gamma').me
-  chamber.step('alpha', { type: 'PeerMet', peer, remembers: 0, remembersBefore: 0, remembersLater: false })
-  expect(copiesAfterBeats(2)).toEqual([2, 2])
+})
+
+test('copies that move and are never answered do not keep a president in office', () => {
+  const chamber = presidedOver()
+  chamber.petition('alpha', 'x')
+  chamber.settle('alpha')
+  chamber.transit = () => ({ oldestSentAt: chamber.now - 1_000, takenAt: chamber.now })
+  const presidesAfter = (ms: number) => {
+    for (let left = ms; left > 0; left -= 50) {
+      chamber.wait(50)
+      chamber.tick('alpha')
+    }
+    return chamber.core('alpha').presides
+  }
+  expect([presidesAfter(1_500), presidesAfter(1_000)]).toEqual([true, false])
 })
 
 test('a roll has 31 seats at most', () => {

@@ -64,6 +64,8 @@ export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
     batch: whole,
     durableTo: optionalWhole,
     isWatched: optionalFlag,
+    syncMs: optionalWhole,
+    canRelieve: optionalFlag,
   },
   Ask: { round: whole, heldTo: whole },
   AskAnswer: { round: whole, role, hears: ballotOrNull, promised: ballotOrNull, heldTo: whole },

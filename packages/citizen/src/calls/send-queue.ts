@@ -11,6 +11,12 @@ import {
 import type { Times } from '../scaled-timeouts.js'
 import type { Call, OwnSession } from './call.js'
 
+/**
+ * A write gets time to cross the slowest supported link between priests twice, forwarded and proposed. A retry would
+ * be another copy on that link.
+ */
+const SLOWEST_BYTES_PER_MS = 32
+
 /** Unsent calls in the order of their ids. A `Set` would allocate a new table after every few calls. */
 class Line {
   readonly calls = new NumberMap<Call>()
@@ -185,7 +191,8 @@ export class SendQueue {
 
   /** The call's request, as sent from now on; null when it is too late for another attempt. */
   #send(call: Call, connection: PriestConnection, now: number): CitizenRequest | null {
-    const left = call.priestTimeoutMs(now, this.#times, call.isWrite ? DECREE_TIMEOUTS * this.#lastDecreeMs : 0)
+    const expectedMs = DECREE_TIMEOUTS * this.#lastDecreeMs + petitionBytes(call) / SLOWEST_BYTES_PER_MS
+    const left = call.priestTimeoutMs(now, this.#times, call.isWrite ? expectedMs : 0)
     if (left === null) return null
     this.#leaveState(call)
     const queue = this.#queueOf(call)

@@ -14,6 +14,7 @@ import {
 } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, Connection, Door } from '../network.js'
+import { Arrival, RECEIPTS_VERSION } from './delivery.js'
 import { type Fault, isFault } from './faults.js'
 import type { MessengerLimits } from './limits.js'
 
@@ -33,6 +34,7 @@ interface IncomingPeer {
   readonly identity: Identity
   readonly hello: PeerHello
   readonly connection: Connection
+  readonly arrival: Arrival
   /** The life of the last other process that has used this name while one was connected. */
   rival: string | null
   /** When such a process last came again, which one that has ended cannot do. */
@@ -61,6 +63,10 @@ export class IncomingPeers implements Door {
   /** The peer of this name that is connected now. */
   identityOf(name: Name): Identity | null {
     return this.peers.get(name)?.identity ?? null
+  }
+
+  arrivalOf(name: Name): Arrival | undefined {
+    return this.peers.get(name)?.arrival
   }
 
   /** What each connected peer has said of itself. */
@@ -140,7 +146,12 @@ export class IncomingPeers implements Door {
     const { name, incarnation, birth } = hello
     const identity = { name, incarnation, birth }
     const [rival, doubledAt] = [older?.hello.life ?? null, older?.doubledAt ?? Number.NEGATIVE_INFINITY]
-    this.peers.set(name, { identity, hello, connection, rival, doubledAt })
+    const acceptsReceipts = versionsSpoken(hello)[1] >= RECEIPTS_VERSION
+    const arrival = new Arrival(this.options.clock, () => {
+      if (acceptsReceipts && connection.bufferedBytes <= HELLO_BYTES_MAX) connection.send([])
+    })
+    this.peers.set(name, { identity, hello, connection, arrival, rival, doubledAt })
+    connection.onBytes = (bytes, isMidFrame) => arrival.onBytes(bytes, isMidFrame)
     connection.onFrame = (next) => this.receiveFrame(identity, connection, next)
     connection.onClose = (reason) => {
       this.peers.delete(name)

@@ -18,11 +18,7 @@ export interface MessengerLimits {
   readonly decreesBufferedBytesMax: number
   /** With more bytes buffered for one peer, its connection is terminated (OVERLOADED). */
   readonly bufferedBytesMax: number
-  /** The connection of a peer that takes none of the buffered bytes for this long is terminated (OVERLOADED). */
-  readonly stalledMs: number
-  /**
-   * The connection of a peer that was sent everything, and answers no ping for this long, is terminated: it is dead.
-   */
+  /** A connection over which neither a pong nor a receipt comes for this long is terminated: it is dead. */
   readonly silentMs: number
 }
 
@@ -37,8 +33,7 @@ export const MESSENGER_LIMITS: MessengerLimits = {
   connectionsMax: 128,
   decreesBufferedBytesMax: 8 * MIB,
   bufferedBytesMax: 9 * MIB,
-  stalledMs: 10_000,
-  silentMs: 5_000,
+  silentMs: 3_000,
 }
 
 /** The default limits, with those given in their place. @throws RangeError when they contradict each other */

@@ -1,4 +1,4 @@
-import type { Identity, Message, Name } from '@paxon/synod'
+import { type Identity, type Message, type Name, NOTHING_IN_TRANSIT, type Transit } from '@paxon/synod'
 import { CLOSE, commonVersion, type PeerFrame, type PeerHello, versionsSpoken } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, DialFailure, Door, Network } from '../network.js'
@@ -101,10 +101,13 @@ export class Messenger {
     this.dialMissing()
   }
 
-  /** Adds a message to the next flush. If the peer is not connected, the message is dropped and counted. */
-  send(to: Name, message: Message): void {
+  /**
+   * Adds a message to the next flush. If the peer is not connected, the message is dropped and counted.
+   * @param sentAt the time by which the sender will ask whether it is still on its way; default now
+   */
+  send(to: Name, message: Message, sentAt?: number): void {
     const queue = this.queue(to)
-    if (queue !== null) queue.add(message)
+    if (queue !== null) queue.add(message, sentAt)
     else this.counts.unconnected++
   }
 
@@ -160,9 +163,11 @@ export class Messenger {
     return this.queue(name)?.connection.bufferedBytes ?? 0
   }
 
-  /** How many bytes were flushed to the peer over its present connection, with those that still wait. */
-  sentBytes(name: Name): number {
-    return this.queue(name)?.sentBytes ?? 0
+  /** What is moving between this priest and the peer, including what was added to the next flush. */
+  transitOf(name: Name): Transit {
+    const { oldestSentAt, takenAt } = this.queue(name)?.delivery ?? NOTHING_IN_TRANSIT
+    const { arrivedAt, frameBeganAt } = this.incoming.arrivalOf(name) ?? NOTHING_IN_TRANSIT
+    return { oldestSentAt, takenAt, arrivedAt, frameBeganAt }
   }
 
   /** An absent priest has no connection to any peer, and accepts none. When it is present again, it dials at once. */

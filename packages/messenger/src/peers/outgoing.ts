@@ -12,6 +12,7 @@ import {
 import type { Clock } from '../clocks.js'
 import type { CloseReason, Connection, DialFailure, Network } from '../network.js'
 import { Redialer } from '../reconnect-backoff.js'
+import { RECEIPTS_VERSION } from './delivery.js'
 import { type Fault, isFault } from './faults.js'
 import type { MessengerLimits } from './limits.js'
 import { type Dropped, PeerSendQueue } from './send-queue.js'
@@ -77,7 +78,7 @@ export class OutgoingPeer {
       network,
       clock,
       chance,
-      // The peer sends nothing but its hello over this connection.
+      // The peer sends nothing but its hello and receipts over this connection.
       dial: { door: 'peer', timeoutMs: limits.dialMs, maxFrameBytes: HELLO_BYTES_MAX },
       pauseFirstMs: limits.pauseFirstMs,
       pauseMaxMs: limits.pauseMaxMs,
@@ -148,16 +149,19 @@ export class OutgoingPeer {
     const queue = new PeerSendQueue(connection, {
       clock,
       limits,
+      sendsReceipts: versionsSpoken(hello)[1] >= RECEIPTS_VERSION,
       dropped,
       onTooLarge: (reason) => this.fault(connection.remote, 'us', reason),
       onOverloaded: (reason) => this.terminate(connection, reason),
     })
     this.state = { kind: 'connected', connection, queue, hello, sinceMs: clock.now() }
-    connection.onFrame = () =>
+    connection.onFrame = ({ length }) => {
+      if (length === 0) return queue.delivery.onReceipt()
       this.refuse(connection, {
         code: CLOSE.BAD_FRAME,
         reason: 'over this connection only the dialler may send messages',
       })
+    }
     this.told = 'met'
     this.isUnprovedKnown = false
     this.failure = null

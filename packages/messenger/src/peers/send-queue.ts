@@ -11,8 +11,8 @@ import {
 } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import { type CloseReason, type Connection, NETWORK_CLOSE } from '../network.js'
+import { Delivery } from './delivery.js'
 import type { MessengerLimits } from './limits.js'
-import { StallDetector } from './stall-detector.js'
 
 /** How many messages and forwarded parts were not sent, by reason. */
 export interface Dropped {
@@ -27,6 +27,7 @@ export interface Dropped {
 export interface SendQueueOptions {
   readonly clock: Clock
   readonly limits: MessengerLimits
+  readonly sendsReceipts: boolean
   /** Counts what is not sent. */
   readonly dropped: Dropped
   readonly onTooLarge: (reason: CloseReason) => void
@@ -40,39 +41,39 @@ export interface SendQueueOptions {
  */
 export class PeerSendQueue {
   readonly connection: Connection
-  /** The bytes of all frames that the connection was given. */
-  sentBytes = 0
+  readonly delivery: Delivery
   private readonly options: SendQueueOptions
-  private readonly stalls: StallDetector
   private pending = new PendingFrame()
 
   constructor(connection: Connection, options: SendQueueOptions) {
-    const { clock, limits, onOverloaded } = options
+    const { clock, limits, sendsReceipts, onOverloaded } = options
     this.connection = connection
     this.options = options
-    this.stalls = new StallDetector({ clock, limits, connection, onStalled: onOverloaded })
-    connection.onPong = () => this.stalls.answered()
+    this.delivery = new Delivery({ clock, silentMs: limits.silentMs, sendsReceipts, connection, onDead: onOverloaded })
+    connection.onPong = () => this.delivery.onPong()
   }
 
   /** Adds a message to the next flush. */
-  add(message: Message): void {
+  add(message: Message, sentAt?: number): void {
     const size = sizeOfMessage(message)
+    if (hasDecrees(message)) this.delivery.addPayload(sentAt)
     if (this.fitsFrame(message.type, size)) this.pending.add(message, size)
   }
 
   /** Adds bytes to the next flush that are forwarded as they are. */
   addForwarded(bytes: Uint8Array): void {
     const size = sizeOfForwarded(bytes)
+    this.delivery.addPayload()
     if (this.fitsFrame('forwarded part', size)) this.pending.addForwarded(bytes, size)
   }
 
   /** Gives the connection all that is pending or, if the peer is slow, what there is room for. */
   flush(encoder: FrameEncoder): void {
     const { pending } = this
-    if (pending.isEmpty) return
+    if (pending.isEmpty) return this.delivery.flushed(0)
     this.pending = new PendingFrame()
     const { limits, dropped, onOverloaded } = this.options
-    const buffered = this.stalls.beforeSending()
+    const buffered = this.connection.bufferedBytes
     const room = limits.decreesBufferedBytesMax - buffered
     const sent = pending.bytes <= room ? pending : pending.within(room)
     dropped.overloaded += pending.count - sent.count
@@ -81,16 +82,13 @@ export class PeerSendQueue {
       dropped.overloaded += sent.count
       return onOverloaded({ code: CLOSE.OVERLOADED, reason: `${buffered} bytes are waiting to be sent to the peer` })
     }
-    for (const frame of encoder.encode(sent)) {
-      for (const part of frame) this.sentBytes += part.length
-      this.connection.send(frame)
-    }
-    this.stalls.afterSending()
+    for (const frame of encoder.encode(sent)) this.connection.send(frame)
+    this.delivery.flushed(sent.bytes)
   }
 
   /** The connection has ended, or is about to. What is pending is lost. */
   stop(): void {
-    this.stalls.stop()
+    this.delivery.stop()
     this.options.dropped.unconnected += this.pending.count
   }
 

@@ -211,16 +211,20 @@ describe('backpressure', () => {
     expect(alpha.messenger.isConnected(BETA)).toBe(true)
   })
 
-  test('sent bytes count what is buffered and what was taken, but nothing that was dropped', () => {
-    const { network, alpha, buffered } = connected()
+  test('decrees are on their way until they are delivered, or lost with their connection', () => {
+    const { network, alpha } = connected()
+    const isOnItsWay = () => alpha.messenger.transitOf(BETA).oldestSentAt !== null
     alpha.send(BETA, page(1, KIB))
-    const taken = buffered()
+    expect(isOnItsWay()).toBe(true)
     network.settle()
-    expect([buffered(), alpha.messenger.sentBytes(BETA)]).toEqual([0, taken])
-    network.hub.cut(ALPHA, BETA)
-    for (let number = 2; number <= 11; number++) alpha.send(BETA, page(number, MIB))
-    expect(alpha.dropped.overloaded).toBe(3)
-    expect(alpha.messenger.sentBytes(BETA)).toBe(taken + buffered())
+    expect(isOnItsWay()).toBe(false)
+    network.advance(100)
+    network.hub.blackhole(ALPHA, BETA)
+    alpha.send(BETA, page(2, KIB))
+    network.advance(2_000)
+    expect(isOnItsWay()).toBe(true)
+    network.advance(1_100)
+    expect(isOnItsWay()).toBe(false)
   })
 
   test('the limit also holds within one flush', () => {
@@ -277,17 +281,17 @@ describe('backpressure', () => {
     expect(beta.received.at(-1)).toEqual(ask(1))
   })
 
-  test('the connection of a peer that takes nothing for 10 s is terminated', () => {
+  test('the connection of a peer that takes nothing for 3 s is terminated', () => {
     const { network, alpha } = connected()
     network.hub.cut(ALPHA, BETA)
-    for (let beat = 1; beat < 200; beat++) {
+    for (let beat = 1; beat < 60; beat++) {
       alpha.send(BETA, ask(beat))
       network.advance(50)
     }
     expect(alpha.messenger.isConnected(BETA)).toBe(true)
     network.advance(100)
     expect(alpha.messenger.isConnected(BETA)).toBe(false)
-    expect(alpha.faults).toMatchObject([{ peer: BETA, by: 'us', code: CLOSE.OVERLOADED }])
+    expect(alpha.faults).toMatchObject([{ peer: BETA, by: 'us', code: 1006 }])
     expect(alpha.news[0]).toBe('lost beta')
   })
 
@@ -296,7 +300,7 @@ describe('backpressure', () => {
     for (let round = 1; round < 20; round++) {
       network.hub.cut(ALPHA, BETA)
       alpha.send(BETA, page(round, 10 * KIB))
-      network.advance(4_000)
+      network.advance(2_000)
       network.hub.mend(ALPHA, BETA)
       network.settle()
     }

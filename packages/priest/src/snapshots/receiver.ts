@@ -1,6 +1,6 @@
 import type { SnapshotInfo, SnapshotStore, SnapshotWriter } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Name } from '@paxon/synod'
+import { isArriving, type Name, type TransitOf } from '@paxon/synod'
 import type { Log } from '../logging/log.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { Held, Piece, PieceWanted } from './snapshot-messages.js'
@@ -11,6 +11,7 @@ export interface SnapshotReceiverOptions {
   readonly times: Times
   readonly log: Log
   readonly isConnected: (name: Name) => boolean
+  readonly transitOf: TransitOf
   readonly send: (to: Name, part: PieceWanted) => void
   /**
    * A snapshot is of use if it includes the decrees up to this number, at least; null where none is needed. Asked
@@ -31,18 +32,10 @@ interface Transfer {
   giver: Name | null
   /** Whether a piece is awaited: not while the last one is being written, nor while nobody can be asked. */
   isAwaited: boolean
-  /** Who was asked for this piece, and when first. */
-  readonly asked: Map<Name, number>
-  /** How long the next answer is waited for, ms. */
-  waitMs: number
 }
 
-/**
- * Over a slow network a piece is waited for SLOWER times as long as the last one took, up to this time, ms. The wait
- * doubles each time that the piece is asked for again, since each copy of it delays all that follows.
- */
-const PIECE_MS_MAX = 30_000
-const SLOWER = 4
+/** How often the wait for a piece looks whether it may be arriving, ms. */
+const LOOK_MS = 100
 /** After an error of the disk, and while nobody has the snapshot, the next attempt waits for so long, ms. */
 const RETRY_MS = 5_000
 
@@ -101,8 +94,6 @@ export class SnapshotReceiver {
         offset: writer.offset,
         giver: null,
         isAwaited: false,
-        asked: new Map(),
-        waitMs: this.options.times.pieceMsMin,
       }
     } catch (error) {
       return this.failed(info, error)
@@ -115,16 +106,12 @@ export class SnapshotReceiver {
     this.goOn(this.transfer)
   }
 
-  piece(from: Name, { number, digest, offset, bytes }: Piece): void {
+  piece({ number, digest, offset, bytes }: Piece): void {
     const { transfer } = this
     if (transfer === null || !transfer.isAwaited || transfer.offset !== offset || bytes.length === 0) return
     if (transfer.info.number !== number || transfer.info.digest !== digest) return
     if (offset + bytes.length > transfer.info.bytes) return
-    const { clock } = this.options
-    const tookMs = clock.now() - (transfer.asked.get(from) ?? clock.now())
-    transfer.waitMs = Math.min(PIECE_MS_MAX, Math.max(this.options.times.pieceMsMin, SLOWER * tookMs))
     transfer.isAwaited = false
-    transfer.asked.clear()
     this.cancelTimer()
     transfer.writer.write(bytes, (error) => {
       if (this.transfer !== transfer) return
@@ -177,7 +164,7 @@ export class SnapshotReceiver {
   private ask(transfer: Transfer, another: boolean): void {
     this.cancelTimer()
     const { clock, send, isConnected } = this.options
-    const { info, offset, giver, asked } = transfer
+    const { info, offset, giver } = transfer
     const names = [...this.held.keys()].filter((name) => isConnected(name) && this.has(name, info))
     const last = giver === null ? -1 : names.indexOf(giver)
     const name = names[last < 0 || another ? (last + 1) % names.length : last]
@@ -188,12 +175,16 @@ export class SnapshotReceiver {
       this.cancelTimer = clock.after(RETRY_MS, () => this.beginAgain())
       return
     }
-    if (!asked.has(name)) asked.set(name, clock.now())
     send(name, { kind: 'wanted', number: info.number, digest: info.digest, offset })
-    this.cancelTimer = clock.after(transfer.waitMs, () => {
-      transfer.waitMs = Math.min(PIECE_MS_MAX, 2 * transfer.waitMs)
-      this.ask(transfer, true)
-    })
+    this.wait(transfer, name, this.options.times.pieceMsMin)
+  }
+
+  private wait(transfer: Transfer, giver: Name, leftMs: number): void {
+    const { clock, transitOf } = this.options
+    if (leftMs <= 0) return this.ask(transfer, true)
+    this.cancelTimer = clock.after(LOOK_MS, () =>
+      this.wait(transfer, giver, isArriving(transitOf(giver), clock.now()) ? leftMs : leftMs - LOOK_MS),
+    )
   }
 
   private failed({ number }: SnapshotInfo, error: unknown): void {

@@ -1,6 +1,6 @@
 import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Name } from '@paxon/synod'
+import { isOnItsWay, type Name, type TransitOf } from '@paxon/synod'
 import { PIECE_BYTES_MAX, type PieceWanted, type SnapshotPart } from './snapshot-messages.js'
 
 export interface SnapshotSenderOptions {
@@ -9,6 +9,7 @@ export interface SnapshotSenderOptions {
   readonly send: (to: Name, part: SnapshotPart) => void
   /** Bytes that the peer has not taken yet. */
   readonly bufferedBytes: (to: Name) => number
+  readonly transitOf: TransitOf
   /** Tells the peer what this priest has instead. */
   readonly sendHeld: (to: Name) => void
 }
@@ -23,6 +24,8 @@ interface Taker {
   /** What it has asked for last; null once that is on its way. */
   wanted: PieceWanted | null
   isReading: boolean
+  /** The last piece that it was sent. */
+  sent?: { readonly offset: number; readonly at: number }
 }
 
 /**
@@ -93,16 +96,21 @@ export class SnapshotSender {
   }
 
   private sendPiece(to: Name, taker: Taker): void {
-    const { ledger, send, sendHeld, bufferedBytes } = this.options
-    const { wanted } = taker
+    const { ledger, send, sendHeld, bufferedBytes, transitOf, clock } = this.options
+    const { wanted, sent } = taker
     if (wanted === null || taker.isReading || bufferedBytes(to) > PIECE_BYTES_MAX) return
     const { number, digest, offset } = wanted
     taker.wanted = null
+    if (sent?.offset === offset && isOnItsWay(transitOf(to), sent.at)) return
     taker.isReading = true
     ledger.snapshots.read(number, offset, PIECE_BYTES_MAX, (bytes, error) => {
       taker.isReading = false
       if (this.takers.get(to) !== taker) return
-      if (bytes !== null) return send(to, { kind: 'piece', number, digest, offset, bytes })
+      if (bytes !== null) {
+        send(to, { kind: 'piece', number, digest, offset, bytes })
+        taker.sent = { offset, at: clock.now() }
+        return
+      }
       // After a temporary error, such as too many open files, the taker asks again.
       if (error === null || isTemporaryError(error.cause)) return
       ledger.snapshots.remove(number)

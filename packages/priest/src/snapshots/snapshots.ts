@@ -1,7 +1,7 @@
 import { type DecreeOutcome, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
 import { isDiskFullError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Birth, Decree, Identity, LegislatorCore, Name } from '@paxon/synod'
+import type { Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
 import type { Log } from '../logging/log.js'
@@ -43,7 +43,7 @@ export interface SnapshotsOptions {
   readonly clock: Clock
   readonly log: Log
   readonly times: Times
-  readonly messenger: Carrier & { isConnected(name: Name): boolean; connectedNames(): Name[] }
+  readonly messenger: Carrier & { isConnected(name: Name): boolean; connectedNames(): Name[]; transitOf: TransitOf }
   /** Something was given to the messenger, which has to be flushed. */
   readonly onSent: () => void
   readonly intervals: SnapshotIntervals
@@ -104,6 +104,7 @@ export class Snapshots {
       ledger,
       clock,
       send,
+      transitOf: (to) => messenger.transitOf(to),
       bufferedBytes: (to) => messenger.bufferedBytes(to),
       sendHeld: (to) => this.sendHeld(to),
     })
@@ -111,6 +112,7 @@ export class Snapshots {
       store: ledger.snapshots,
       clock,
       log,
+      transitOf: (name) => messenger.transitOf(name),
       isConnected: (name) => messenger.isConnected(name),
       times: options.times,
       send,
@@ -198,7 +200,7 @@ export class Snapshots {
   received(from: Identity, bytes: Uint8Array): void {
     const part = decodeSnapshotPart(bytes)
     if (part.kind === 'wanted') return this.sender.wanted(from.name, part)
-    if (part.kind === 'piece') return this.receiver.piece(from.name, part)
+    if (part.kind === 'piece') return this.receiver.piece(part)
     this.keptFrom.set(from.name, part.keptFrom)
     this.agreement.receive(from.birth, part.snapshots)
     this.receiver.heldBy(from.name, part)

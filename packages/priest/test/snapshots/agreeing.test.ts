@@ -1,6 +1,6 @@
 import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
-import { birthOf, nameOf } from '@paxon/synod'
+import { birthOf, NOTHING_IN_TRANSIT, nameOf } from '@paxon/synod'
 import { silentLog } from '../../src/logging/log.js'
 import { timesFor } from '../../src/scaled-timeouts.js'
 import { encodeSnapshotPart } from '../../src/snapshots/snapshot-messages.js'
@@ -31,7 +31,13 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     ledger: { snapshots: store, keptFrom: 1, heldTo: 200, opened: { format: 3 } } as unknown as Ledger,
     clock: new ManualClock(),
     log: silentLog,
-    messenger: { isConnected: () => false, connectedNames: () => [], forward: () => undefined, bufferedBytes: () => 0 },
+    messenger: {
+      isConnected: () => false,
+      connectedNames: () => [],
+      forward: () => undefined,
+      bufferedBytes: () => 0,
+      transitOf: () => NOTHING_IN_TRANSIT,
+    },
     onSent: () => undefined,
     intervals: SNAPSHOT_INTERVALS,
     history: 'all',

@@ -1,6 +1,6 @@
 import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
-import { birthOf, type Name, nameOf } from '@paxon/synod'
+import { birthOf, type Name, NOTHING_IN_TRANSIT, nameOf } from '@paxon/synod'
 import { PIECE_BYTES } from '../../../../testing/internals.js'
 import { silentLog } from '../../src/logging/log.js'
 import { timesFor } from '../../src/scaled-timeouts.js'
@@ -24,6 +24,10 @@ class World {
   loses: (part: SnapshotPart) => boolean = () => false
   /** How long a piece is under way, ms. */
   wayMs = 1
+  /** When each giver sent the piece that is under way, and whether gamma sees its bytes arrive. */
+  readonly sentAt = new Map<Name, number>()
+  seesBytes = true
+  pieces = 0
   heldTo = 0
   readonly store = this.ledgerOf(GAMMA)
   readonly givers = new Map<Name, { readonly ledger: Ledger; readonly sender: SnapshotSender }>()
@@ -38,6 +42,7 @@ class World {
         ledger,
         clock: world.clock,
         bufferedBytes: () => 0,
+        transitOf: () => ({ ...NOTHING_IN_TRANSIT, oldestSentAt: world.sentAt.get(name) ?? null }),
         send: (_, part) => world.deliver(name, part),
         sendHeld: () => world.tell(name),
       })
@@ -53,6 +58,10 @@ class World {
       clock: this.clock,
       log: silentLog,
       isConnected: (name) => !this.gone.has(name),
+      transitOf: (name) =>
+        this.seesBytes
+          ? { ...NOTHING_IN_TRANSIT, frameBeganAt: this.sentAt.get(name) ?? null, arrivedAt: this.clock.now() }
+          : NOTHING_IN_TRANSIT,
       send: (to, wanted) => {
         this.asked.push(`${to} ${wanted.offset / PIECE_BYTES}`)
         this.clock.after(1, () => {
@@ -83,10 +92,15 @@ class World {
 
   private deliver(from: Name, part: SnapshotPart): void {
     if (this.loses(part)) return
+    if (part.kind === 'piece') {
+      this.sentAt.set(from, this.clock.now())
+      this.pieces += 1
+    }
     this.clock.after(part.kind === 'piece' ? this.wayMs : 1, () => {
+      if (part.kind === 'piece') this.sentAt.delete(from)
       if (this.gone.has(from)) return
       if (part.kind === 'held') this.receiver.heldBy(from, part)
-      if (part.kind === 'piece') this.receiver.piece(from, part)
+      if (part.kind === 'piece') this.receiver.piece(part)
     })
   }
 
@@ -141,13 +155,22 @@ test('a piece that is lost is asked for again, of the next priest', async () => 
   expect(world.received).toHaveLength(1)
 })
 
-test('pieces that take seconds to arrive are asked for only a few times, then once each', async () => {
+test('a piece that is on its way is not sent again, however often it is asked for', async () => {
+  const world = await World.made()
+  world.wayMs = 3_500
+  world.seesBytes = false
+  world.tell(BETA)
+  world.pass(30_000)
+  expect([world.asked.length, world.pieces, world.received.length]).toEqual([24, 6, 1])
+})
+
+test('pieces that take seconds to arrive are asked for once each', async () => {
   const world = await World.made()
   world.wayMs = 6_000
   world.tell(BETA)
   world.tell(ALPHA)
   world.pass(60_000)
-  expect(world.asked).toEqual(['beta 0', 'alpha 0', 'beta 0', 'beta 1', 'beta 2', 'beta 3', 'beta 4', 'beta 5'])
+  expect(world.asked).toEqual(['beta 0', 'beta 1', 'beta 2', 'beta 3', 'beta 4', 'beta 5'])
   expect(world.received).toHaveLength(1)
 })
 

@@ -358,7 +358,7 @@ class ProcessConnection implements Connection {
 
 /**
  * A connection between two priests. The priest that dialled proves the secret, if there is one, and sends its hello;
- * the other answers in kind. After that only the priest that dialled sends frames.
+ * the other answers in kind. After that only the priest that dialled sends messages.
  */
 class PeerConnection extends ProcessConnection {
   private readonly traffic: PeerTraffic
@@ -389,8 +389,8 @@ class PeerConnection extends ProcessConnection {
       this.traffic.onHelloSent(this.hello)
       return this.inner.send(frame)
     }
+    if (!this.hasDialled) return this.inner.send(frame)
     const textless = withoutForwardedErrorTexts(frame)
-    if (!this.hasDialled) return this.inner.send(textless)
     let isBelowHighWater = true
     this.traffic.carry(hello, textless, (carried) => {
       isBelowHighWater = this.inner.send(carried)

@@ -2,11 +2,8 @@ import type { PresidentWatch } from '../election/president-watch.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { Page, PageWanted } from '../messages.js'
 import type { Identity, Name } from '../names.js'
+import { isArriving } from '../transit.js'
 import type { DecreeLog } from './decree-log.js'
-
-/** A page is waited for no longer than this, ms, however long earlier ones took. */
-const PAGE_TIMEOUT_MS_MAX = 10_000
-const NOBODY: ReadonlyMap<Name, number> = new Map()
 
 /** A page that has been asked for. */
 interface Request {
@@ -14,10 +11,8 @@ interface Request {
   /** Who was asked last, and when. */
   readonly from: Name
   readonly at: number
-  /** After this time the page is asked for again. It doubles each time: over a slow link, each copy delays the rest. */
-  readonly timeoutMs: number
-  /** Everyone who was asked for it, and when first. */
-  readonly asked: ReadonlyMap<Name, number>
+  /** After this time the page is asked for again. Time in which a long frame arrives from that priest is added. */
+  timeoutMs: number
 }
 
 /**
@@ -29,16 +24,12 @@ export class CatchingUp {
   private readonly log: DecreeLog
   private readonly presidentWatch: PresidentWatch
   private request: Request | null = null
-  /**
-   * How long to wait for a page of each priest, ms: twice as long as its last one took. Over a slow network a page must
-   * not be asked for again while it is still arriving.
-   */
-  private readonly timeoutMs = new Map<Name, number>()
-  /** Priests that cannot be reached: a question to one of them would be waited for in vain, for up to 10 s. */
+  private tickedAt = 0
+  /** Priests that cannot be reached: a question to one of them would be waited for in vain. */
   private readonly lost = new Set<Name>()
   /** Which of the other priests is asked next, when they are asked in turn. */
   private nextIndex = 0
-  /** Who sent the last page. While no president is heard, it is asked for the next one too. */
+  /** Who sent the last page, or last said that it holds more. It is asked first while no president is heard. */
   private lastGiver: Name | null = null
   /** The last number that this priest's own ledger holds but could not read, so that others are asked for it. */
   private unreadable = 0
@@ -75,15 +66,22 @@ export class CatchingUp {
     const isInOwnLedger = this.log.isInPages(after + 1) && this.unreadable !== after + 1
     const from = isInOwnLedger ? me.name : this.nextGiver()
     if (from === null) return
-    const earlier = this.request?.after === after ? this.request : null
-    const timeoutMs = Math.min(PAGE_TIMEOUT_MS_MAX, Math.max(this.timeoutOf(from), 2 * (earlier?.timeoutMs ?? 0)))
-    this.request = { after, from, at: now, timeoutMs, asked: new Map([[from, now], ...(earlier?.asked ?? NOBODY)]) }
+    this.request = { after, from, at: now, timeoutMs: this.context.electionTime.usualMs }
     if (isInOwnLedger) effects.pages.push({ to: from, after })
     else this.context.send(from, { type: 'PageWanted', after })
   }
 
-  private timeoutOf(name: Name): number {
-    return Math.max(this.context.timing.pageMs, this.timeoutMs.get(name) ?? 0)
+  tick(): void {
+    const { request } = this
+    const { now, transitOf } = this.context
+    if (request !== null && isArriving(transitOf(request.from), now))
+      request.timeoutMs += now - Math.max(this.tickedAt, request.at)
+    this.tickedAt = now
+  }
+
+  /** A priest has answered this one, so it can be reached in both directions. */
+  heldBy(name: Name, heldTo: number): void {
+    if (heldTo > this.log.missingAfter && name !== this.context.me.name) this.lastGiver = name
   }
 
   /** Whom to ask: the president, then who gave the last page; after a timeout the others in turn. */
@@ -111,7 +109,7 @@ export class CatchingUp {
   linkChanged(name: Name, isLost: boolean): void {
     if (!isLost) this.lost.delete(name)
     else if (this.context.rolls.knows(name)) this.lost.add(name)
-    this.timeoutMs.delete(name)
+    if (isLost && this.lastGiver === name) this.lastGiver = null
     if (this.request?.from === name) this.request = null
   }
 
@@ -142,9 +140,6 @@ export class CatchingUp {
     this.log.learn(message)
     this.learntAt = { last: this.context.position, previous: this.learntAt.last }
     if (this.request !== null && this.log.missingAfter > this.request.after) {
-      const askedAt = this.request.asked.get(from.name)
-      if (askedAt !== undefined && !isOwn)
-        this.timeoutMs.set(from.name, Math.min(PAGE_TIMEOUT_MS_MAX, 2 * (this.context.now - askedAt)))
       this.request = null
       this.askForPage()
     }

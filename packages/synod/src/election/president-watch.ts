@@ -2,11 +2,17 @@ import { type Ballot, compareBallots, sameBallot } from '../ballot.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { Beat } from '../messages.js'
 import type { Name } from '../names.js'
+import { Wait } from '../transit.js'
+
+/** For how many of its own slow syncs a priest waits in addition for the author of a ballot that it has promised. */
+const PATIENT_SYNCS = 8
 
 interface Heard {
   readonly ballot: Ballot
-  /** Monotonic ms. */
-  readonly at: number
+  /** For the next message of its author. */
+  readonly wait: Wait
+  /** Its author has probably restarted or given up, so it gets no extra time. */
+  isSuspect?: boolean
 }
 
 /**
@@ -20,8 +26,6 @@ export class PresidentWatch {
   /** When that beat came, also after its author is lost. */
   private beatAt = Number.NEGATIVE_INFINITY
   private promise: (Heard & { readonly proposes: boolean }) | null = null
-  /** The author of the promised ballot may still be waiting for the promises of others. */
-  private isAuthorWaiting = false
   /** The last ballot that was promised in vain. */
   private lastInVain: Ballot | null = null
   /**
@@ -34,13 +38,27 @@ export class PresidentWatch {
     this.context = context
   }
 
+  /** A long message from the author of a ballot is no silence, and neither is its wait for a long LastVote from here. */
+  tick(): void {
+    const { now, timing, transitOf } = this.context
+    for (const heard of [this.beat, this.promise]) {
+      if (heard === null || heard.isSuspect === true) continue
+      const { wait } = heard
+      const [before, transit] = [wait.aliveAt, transitOf(heard.ballot.by.name)]
+      wait.followIncoming(transit, timing)
+      if (heard === this.promise && !sameBallot(heard.ballot, this.beat?.ballot ?? null))
+        wait.followOutgoing(transit, now, timing)
+      if (wait.aliveAt > before) this.waitingSince = Math.max(this.waitingSince, wait.aliveAt)
+    }
+  }
+
   /** A beat of a ballot that is not below this priest's promise. */
   heardBeat(message: Beat): void {
     if (!message.majority) {
       if (this.beat !== null && compareBallots(this.beat.ballot, message.ballot) <= 0) this.beat = null
       return
     }
-    this.beat = { ballot: message.ballot, at: this.context.now }
+    this.beat = { ballot: message.ballot, wait: new Wait(this.context.now) }
     this.beatAt = this.context.now
     this.waitingSince = this.context.now
     this.context.electionTime.presidentHeard(this.context.now)
@@ -48,8 +66,7 @@ export class PresidentWatch {
 
   /** This priest has promised the ballot, or voted in it: its author is given time to preside. */
   promised(ballot: Ballot, proposes: boolean): void {
-    this.promise = { ballot, at: this.context.now, proposes }
-    this.isAuthorWaiting = !proposes
+    this.promise = { ballot, wait: new Wait(this.context.now), proposes }
     this.waitingSince = this.context.now
   }
 
@@ -88,9 +105,9 @@ export class PresidentWatch {
     }
   }
 
-  /** The priest has probably restarted or given up, so a ballot of its own gets no extra time for slow disks. */
+  /** The priest has probably restarted or given up, so a ballot of its own gets no extra time. */
   suspect(name: Name): void {
-    if (this.promise?.ballot.by.name === name) this.isAuthorWaiting = false
+    for (const heard of [this.beat, this.promise]) if (heard?.ballot.by.name === name) heard.isSuspect = true
   }
 
   /** The ballot whose author is heard to preside; null when nobody is. A promise alone does not count. */
@@ -112,14 +129,15 @@ export class PresidentWatch {
   awaitedBallot(): Ballot | null {
     const { context, promise } = this
     // If this priest's promise took long to write, those of the others may too, and the author is waiting for them.
-    const isPatient = this.isAuthorWaiting && context.isSlow(context.stalledAt)
-    return this.presidingBallot() ?? (this.isCurrent(promise, isPatient) ? promise.ballot : null)
+    const isPatient = promise?.proposes === false && promise.isSuspect !== true && context.isSlow(context.stalledAt)
+    const extraMs = isPatient ? PATIENT_SYNCS * context.diskPace.longestMs : 0
+    return this.presidingBallot() ?? (this.isCurrent(promise, extraMs) ? promise.ballot : null)
   }
 
   /** It was heard within an election time, and no higher ballot has been promised since. */
-  private isCurrent(heard: Heard | null, ignoresTime = false): heard is Heard {
+  private isCurrent(heard: Heard | null, extraMs = 0): heard is Heard {
     const { now, timing, nextBal } = this.context
     if (heard === null || compareBallots(heard.ballot, nextBal) < 0) return false
-    return ignoresTime || now - heard.at < timing.electionMs
+    return now - heard.wait.aliveAt < timing.electionMs + extraMs
   }
 }

@@ -43,6 +43,10 @@ export class FeatureLevel {
     return this.options === null || this.level >= this.options.latest
   }
 
+  hasReached(level: number): boolean {
+    return this.level >= level
+  }
+
   /** The law has reached this level. It is lower again only while the law is rebuilt from its first state. */
   reached(level: number): void {
     this.level = Math.max(this.level, level)

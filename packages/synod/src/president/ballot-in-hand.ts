@@ -6,6 +6,7 @@ import type { LegislatorContext } from '../legislator-context.js'
 import { RollChanger } from '../membership/roll-change.js'
 import type { Roll, Rolls } from '../membership/rolls-in-force.js'
 import type { Birth, Legislator, Name } from '../names.js'
+import { Wait } from '../transit.js'
 import { LastVotes } from './b3-and-gaps.js'
 import { CongestionWindow } from './flow-control.js'
 import { ReplicaProgress } from './replica-progress.js'
@@ -36,10 +37,12 @@ export interface BallotInHand {
   /** A decree of this very ballot has passed. */
   hasPassedDecree: boolean
   /**
-   * When it last made progress: a new LastVote, a vote for the first decree under way, a decree learnt or
+   * The wait for its next progress: a new LastVote, a vote for the first decree under way, a decree learnt or
    * passed. Time during which this process stood still is left out.
    */
-  lastProgressAt: number
+  readonly progressWait: Wait
+  /** When decrees were last repeated to each priest. */
+  readonly repeatedAt: Map<Name, number>
   /** The quorum that the last Begun record names. */
   quorum: readonly Legislator[]
   /** The highest "passed up to" announced in this ballot. */
@@ -77,7 +80,8 @@ export function newBallotInHand(
     nextNumber: 0,
     boundTo: 0,
     hasPassedDecree: false,
-    lastProgressAt: context.now,
+    progressWait: new Wait(context.now),
+    repeatedAt: new Map(),
     quorum: [],
     announcedTo: 0,
     lastBeat: before.lastBeat,

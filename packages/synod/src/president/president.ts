@@ -142,7 +142,7 @@ export class President {
     // A page that repeats an earlier one is no progress: this ballot may be stuck where a new one with
     // new slips is not.
     const isFarBehind = log.knownTo - log.passedTo > DECREES_LEARNT_MAX
-    if (inHand.status === 'trying' && isNew && !isFarBehind) inHand.lastProgressAt = context.now
+    if (inHand.status === 'trying' && isNew && !isFarBehind) inHand.progressWait.restart(context.now)
     // The next page is on its way, so NextBallot need not be repeated yet.
     if (message.to !== null) inHand.nextBallotSentAt = context.now
     for (const run of message.passed) {
@@ -189,7 +189,7 @@ export class President {
       inHand.announcedTo = log.passedTo
       const lacksFew = log.knownTo - log.passedTo <= DECREES_LEARNT_MAX
       if (lacksFew && context.now - inHand.phaseStartedAt < LEARNING_ELECTIONS_MAX * context.timing.electionMs)
-        inHand.lastProgressAt = context.now
+        inHand.progressWait.restart(context.now)
     }
     const { found, areMore } = lostDecrees(lastVotes, log, rolls)
     for (const run of found) log.learn(run)
@@ -205,7 +205,8 @@ export class President {
     inHand.boundTo = boundTo
     inHand.nextNumber = boundTo + 1
     inHand.phaseStartedAt = this.context.now
-    inHand.lastProgressAt = this.context.now
+    inHand.progressWait.restart(this.context.now)
+    inHand.progress.expectAnswers()
     inHand.inheritedPetitions.abandonAll()
     this.context.notice({ event: 'presides', ballot: inHand.ballot })
     this.sendBeat()
@@ -305,16 +306,10 @@ export class President {
     this.proposer.proposeFree(inHand, [{ decree, tag: null }])
   }
 
-  /** What was repeated over the last connection may be lost. To learn that from a beat would take a round trip more. */
-  peerMet(name: Name): void {
-    this.inHand?.progress.forgetRepeat(name)
-  }
-
   /** A learner has answered a beat. */
   seatWanted(from: Identity, message: SeatWanted): void {
     const { inHand } = this
     if (inHand?.status !== 'presiding') return
-    inHand.progress.onBeatRead(from.name, message.beat ?? inHand.lastBeat)
     this.readmission.seatWanted(from, message, inHand.progress)
     inHand.rollChanger.seatWanted(from, message, this.log.passedTo)
   }
@@ -376,13 +371,13 @@ export class President {
     const votersBefore = oldest?.voters
     const passed = inFlight.vote(from, first, last)
     // A decree gets few votes, so a minority cannot keep a president going by this.
-    if (oldest?.voters !== votersBefore) inHand.lastProgressAt = this.context.now
+    if (oldest?.voters !== votersBefore) inHand.progressWait.restart(this.context.now)
     const [earliest] = passed
     if (earliest === undefined) return
     for (const { from: first, to } of passed) this.log.pass(first, to)
     inHand.window.onPassed(bytesBefore - inFlight.bytes, earliest.value.begunAt, bytesBefore)
     inHand.hasPassedDecree = true
-    inHand.lastProgressAt = this.context.now
+    inHand.progressWait.restart(this.context.now)
     this.log.advance()
     // The others hear of it with the next BeginBallot, or at the next tick.
     for (const name of inHand.progress.watched)
@@ -400,7 +395,8 @@ export class President {
     const { inHand } = this
     if (inHand === null) return
     // While this process stood still, answers may have come that it has not counted yet.
-    inHand.lastProgressAt = Math.min(this.context.now, inHand.lastProgressAt + lateMs)
+    inHand.progressWait.leaveOut(lateMs, this.context.now)
+    this.followTransit(inHand)
     const reason = this.resignReasonByClock(inHand, lateMs)
     if (reason !== null) {
       if (this.mayHaveLackedTime(inHand, reason, lateMs)) this.context.electionTime.ballotFailed(this.context.now)
@@ -418,6 +414,26 @@ export class President {
       if (!inHand.hasPassedDecree && !isInFlight) this.passOliveDay(inHand)
     } else if (this.log.passedTo > inHand.announcedTo) {
       this.context.sendToAll({ type: 'Success', ballot: inHand.ballot, upTo: announcePassedTo(inHand, this.log) })
+    }
+  }
+
+  /**
+   * Moving bytes are progress if the ballot waits for them: those to and from a priest whose vote is missing, and while
+   * the ballot is tried also LastVotes and a few passed decrees. What a priest sends while it answers beats in time
+   * holds up no vote.
+   */
+  private followTransit({ status, progress, progressWait, lastBeat }: BallotInHand): void {
+    const { log, context } = this
+    const { now, timing, transitOf } = context
+    progress.followTransit()
+    if (status === 'trying' ? log.knownTo - log.passedTo > DECREES_LEARNT_MAX : this.inFlight === 0) return
+    const oldest = this.proposer.inFlight.get(log.passedTo + 1)
+    for (const name of context.otherLegislators()) {
+      if (oldest !== undefined && (oldest.roll.seatNamed(name) & ~oldest.voters) === 0) continue
+      const transit = transitOf(name)
+      const isHeldUp = (lastBeat - progress.answeredBeatOf(name)) * timing.beatMs >= timing.electionMs / 3
+      progressWait.followOutgoing(transit, now, timing)
+      if (oldest === undefined || status === 'trying' || isHeldUp) progressWait.followIncoming(transit, timing)
     }
   }
 
@@ -444,7 +460,7 @@ export class President {
   private isBeatDue(inHand: BallotInHand): boolean {
     const { now, timing } = this.context
     const isBusy = this.inFlight > 0 || !this.hasMajority() || inHand.progress.throttle.isActive
-    const isQuiet = !isBusy && inHand.hasPassedDecree && now - inHand.lastProgressAt >= timing.electionMs
+    const isQuiet = !isBusy && inHand.hasPassedDecree && now - inHand.progressWait.aliveAt >= timing.electionMs
     const quietMs = Math.max(timing.beatMs, Math.min(QUIET_BEATS * timing.beatMs, timing.electionMs / 4))
     return now - inHand.lastBeatAt >= (isQuiet ? quietMs : timing.beatMs)
   }
@@ -470,7 +486,7 @@ export class President {
     const { inHand } = this
     if (inHand === null || !sameBallot(message.ballot, inHand.ballot)) return
     this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)
-    inHand.progress.onBeatRead(from.name, message.beat)
+    inHand.progress.onPace(from.name, message)
     if (message.stalled) inHand.progress.onStalled(from, message.beat)
     else inHand.progress.onAnswer(from, message, this.log.passedTo)
   }
@@ -537,14 +553,14 @@ export class President {
    */
   private resignReasonByClock(inHand: BallotInHand, lateMs: number): ResignReason | null {
     const { now, timing, stalledMs, rolls } = this.context
-    const { progress, phaseStartedAt, lastProgressAt } = inHand
+    const { progress, phaseStartedAt, progressWait } = inHand
     const isTooLong = (ms: number) => ms >= timing.electionMs
-    const waitedMs = now - lastProgressAt
+    const waitedMs = now - progressWait.aliveAt
     const hasNoProgress =
       isTooLong(waitedMs) && (isTooLong(waitedMs / DISK_ELECTIONS_MAX) || !progress.needsSlowDisks(rolls.current))
     if (inHand.status === 'trying') return hasNoProgress ? 'its ballot was not answered' : null
     // A new president has heard how quick the other disks are only after an election time.
-    const isSlowest = isTooLong(Math.min(stalledMs, now - phaseStartedAt)) && progress.othersMayBeQuick(rolls.current)
+    const isSlowest = isTooLong(Math.min(stalledMs, now - phaseStartedAt)) && progress.othersMayBeQuicker(rolls.current)
     if (isSlowest || isTooLong(lateMs)) return 'its disk or its loop stalled'
     if (!this.hasMajority() && isTooLong(now - phaseStartedAt)) return 'no majority answers its beats'
     if (this.inFlight > 0 && hasNoProgress) return 'decrees are under way and none passes'
@@ -592,7 +608,7 @@ export class President {
     for (const proposed of inFlight.within(from, to)) {
       if (!sameDecree(proposed.value.decree, decree)) return this.resign('another decree passed than it had proposed')
       inFlight.remove(proposed)
-      inHand.lastProgressAt = this.context.now
+      inHand.progressWait.restart(this.context.now)
     }
     if (inHand.status === 'presiding' && to >= inHand.nextNumber) this.resign('another presides')
   }
@@ -623,17 +639,25 @@ export class President {
 
   /**
    * A president whose law has answered nothing for an election time, or whose disk has had no room for so long, is of
-   * no use to citizens. Once nothing is under way it hands over to a priest that can serve them. While there is none it
-   * goes on presiding, so that decrees pass.
+   * no use to citizens, and one whose disk limps delays each write. Once nothing is under way it hands over to a priest
+   * that serves them better. While there is none it goes on presiding, so that decrees pass.
    * @returns whether it has handed over
    */
   private handOverIfUnfit(): boolean {
     const successor = this.inFlight === 0 ? this.fitterPresident() : null
     if (successor === null) return false
-    const isLawSilent = this.hasLastedElectionTime(this.context.lawUnavailableSince)
-    const unfit = isLawSilent ? 'its law answers nothing' : 'its disk is nearly full'
-    this.handOver(successor, successor === this.askedSuccessor() ? 'it was asked to hand over' : unfit)
+    const why = successor === this.askedSuccessor() ? 'it was asked to hand over' : this.unfitReason()
+    if (why === 'its disk is much slower than the others') this.context.diskPace.handedOver(this.context.now)
+    this.handOver(successor, why)
     return true
+  }
+
+  private unfitReason(): ResignReason {
+    const { lawUnavailableSince, diskFullSince } = this.context
+    if (this.hasLastedElectionTime(lawUnavailableSince)) return 'its law answers nothing'
+    return this.hasLastedElectionTime(diskFullSince)
+      ? 'its disk is nearly full'
+      : 'its disk is much slower than the others'
   }
 
   /**
@@ -670,7 +694,8 @@ export class President {
     if (asked !== null) return asked
     if (this.hasLastedElectionTime(lawUnavailableSince))
       return this.bestSuccessor('has room') ?? this.bestSuccessor('answers')
-    return this.hasLastedElectionTime(diskFullSince) && !this.lacksDiskSpace ? this.bestSuccessor('has room') : null
+    if (this.hasLastedElectionTime(diskFullSince)) return this.lacksDiskSpace ? null : this.bestSuccessor('has room')
+    return this.inHand?.progress.quickerSuccessor(this.context.rolls.current) ?? null
   }
 
   /** After an election time the other priests have said whether they are any better. */

@@ -7,7 +7,7 @@ import type { Roll, SeatSet } from '../membership/rolls-in-force.js'
 import type { BeginBallot } from '../messages.js'
 import { type Identity, type Legislator, type Name, sameLegislators } from '../names.js'
 import { RangeMap, type ValueRange } from '../range-map.js'
-import { underWayMs } from '../timeouts-and-limits.js'
+import { isArriving, isOnItsWay } from '../transit.js'
 import type { Voter } from '../voter.js'
 import { chooseRuns, type Settled } from './b3-and-gaps.js'
 import { announcePassedTo, type BallotInHand, freeNumbers } from './ballot-in-hand.js'
@@ -96,11 +96,11 @@ export class Proposer {
       context.write({ type: 'Begun', ballot: inHand.ballot, from, quorum: members })
       inHand.quorum = members
     }
-    if (this.inFlight.size === 0) inHand.lastProgressAt = now
+    if (this.inFlight.size === 0) inHand.progressWait.restart(now)
     const run = { from, decrees: [] as Decree[] }
     for (const { decree, tag, count = 1 } of decrees) {
       const number = from + run.decrees.length
-      const proposal = { decree, roll, quorum: inHand.quorum, voters: 0, tag, begunAt: now, sentAt: now }
+      const proposal = { decree, roll, quorum: inHand.quorum, voters: 0, tag, begunAt: now }
       this.inFlight.add(number, proposal, number + count - 1)
       if (tag !== null) context.effects.proposed.push({ tag, number })
       addDecree(run.decrees, decree, count)
@@ -121,23 +121,22 @@ export class Proposer {
   }
 
   /**
-   * Repeats BeginBallot to those that have not voted. A president has one repeat under way to each, since on a slow
-   * link every copy delays the votes and so causes more copies. A ballot that is only tried has no beats to tell by.
+   * Repeats BeginBallot to those that have not voted, since it may be lost, or a priest may have had no room for it.
+   * Nothing is repeated that is still on its way: on a slow link each copy delays the votes, and so causes more copies.
    */
   beginAgain(inHand: BallotInHand): void {
-    const { ballot, progress } = inHand
-    const { now, timing, bounds } = this.context
-    const sentBefore = now - Math.max(timing.beatMs, underWayMs(this.inFlight.bytes, timing))
-    const repeated: ProposedRun[] = []
+    const { ballot, progress, repeatedAt } = inHand
+    const { now, timing, bounds, transitOf } = this.context
+    if (this.inFlight.size === 0) return repeatedAt.clear()
     for (const to of progress.keepingUp()) {
-      if (progress.isRepeatUnderWay(to)) continue
-      for (const run of this.inFlight.withoutVoteOf(to, sentBefore, bounds.pageBytes)) {
+      const transit = transitOf(to)
+      if (isOnItsWay(transit, repeatedAt.get(to) ?? Number.NEGATIVE_INFINITY) || isArriving(transit, now)) continue
+      const isDue = (begunAt: number) => begunAt < now - timing.beatMs && !isOnItsWay(transit, begunAt)
+      for (const run of this.inFlight.withoutVoteOf(to, isDue, bounds.pageBytes)) {
         this.context.send(to, { type: 'BeginBallot', ballot, upTo: announcePassedTo(inHand, this.log), ...run })
-        repeated.push(run)
-        if (inHand.status === 'presiding') progress.onRepeated(to, inHand.lastBeat)
+        repeatedAt.set(to, now)
       }
     }
-    this.inFlight.onRepeated(repeated, now - timing.beatMs)
   }
 }
 
@@ -153,8 +152,6 @@ export interface Proposal {
   tag: Tag | null
   /** Monotonic ms. */
   readonly begunAt: number
-  /** When it was last sent to anyone, monotonic ms. A repeat counts as sent one beat earlier. */
-  sentAt: number
 }
 
 interface ProposedRun extends Run {
@@ -230,15 +227,15 @@ class ProposalsInFlight {
   }
 
   /**
-   * The decrees that the named priest has not voted for and that were last sent before `sentBefore`, in runs of
+   * The decrees that the named priest has not voted for and that are due for a repeat, in runs of
    * consecutive numbers with one quorum. Together they have at most `bytesMax` bytes, or they are one decree.
    */
-  withoutVoteOf(name: Name, sentBefore: number, bytesMax: number): ProposedRun[] {
+  withoutVoteOf(name: Name, isDue: (begunAt: number) => boolean, bytesMax: number): ProposedRun[] {
     const runs: (ProposedRun & { decrees: Decree[] })[] = []
     let bytes = 0
     for (const { from, to, value } of this.byNumber.within()) {
-      const { sentAt, voters, roll, decree, quorum } = value
-      if (sentAt >= sentBefore || (voters & roll.seatNamed(name)) !== 0) continue
+      const { begunAt, voters, roll, decree, quorum } = value
+      if (!isDue(begunAt) || (voters & roll.seatNamed(name)) !== 0) continue
       const each = decree.length + 8
       const fitting = Math.floor((bytesMax - bytes) / each)
       const count = Math.min(to - from + 1, Math.max(fitting, runs.length === 0 ? 1 : 0))
@@ -250,12 +247,5 @@ class ProposalsInFlight {
       else runs.push({ from, decrees: new Array<Decree>(count).fill(decree), quorum })
     }
     return runs
-  }
-
-  onRepeated(runs: readonly Run[], sentAt: number): void {
-    for (const run of runs)
-      this.byNumber.forEachCut(run.from, lastOf(run), (proposal) => {
-        proposal.sentAt = Math.max(proposal.sentAt, sentAt)
-      })
   }
 }

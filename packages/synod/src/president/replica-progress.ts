@@ -2,6 +2,7 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { Roll, SeatSet } from '../membership/rolls-in-force.js'
 import type { BeatAnswer } from '../messages.js'
 import type { Identity, Name } from '../names.js'
+import { Wait } from '../transit.js'
 import { CatchUpThrottle, type LaggingReplica } from './flow-control.js'
 
 /** What a president knows of another priest, by its latest answer. */
@@ -11,6 +12,8 @@ interface Replica {
   readonly beat: number
   /** When it answered last, monotonic ms. */
   readonly at: number
+  /** For its next answer. */
+  readonly wait: Wait
   readonly heldTo: number
   /** How full its buffer of decrees above its gap is, per mille; null while it has not said. */
   readonly full: number | null
@@ -61,6 +64,10 @@ export type Fitness = 'present' | 'answers' | 'has room'
 const RECENT_ANSWER_BEATS = 3
 /** How many decrees the laws of a majority may be behind, as a part of alpha. */
 const LAW_BEHIND_MAX_PER_ALPHA = 1 / 16
+/** A sync hangs once it has taken this many times as long as the longest ones of the other priests. */
+const HUNG_FACTOR = 2
+/** Another disk is clearly better if its longest syncs are this many times as quick as this priest's shortest ones. */
+const BETTER_FACTOR = 4
 const NOBODY: ReadonlySet<Name> = new Set()
 
 /**
@@ -74,9 +81,9 @@ export class ReplicaProgress {
    * The last answer that each priest gave while its disk was stalled. Such a priest still keeps its promises, so it
    * keeps this president in office and confirms inquiries. For all that needs a write it counts as absent.
    */
-  private readonly stalls = new Map<Name, Pick<Replica, 'who' | 'beat' | 'at'>>()
-  /** The beat with which decrees were repeated to a priest, until it has answered that one or a later one. */
-  private readonly repeatedWith = new Map<Name, number>()
+  private readonly stalls = new Map<Name, Pick<Replica, 'who' | 'beat' | 'at' | 'wait'>>()
+  /** What each priest has last said of its disk, stalled or not. */
+  private readonly paces = new Map<Name, Pick<BeatAnswer, 'syncMs' | 'canRelieve'>>()
   private readonly lagging: LaggingReplicas
   /** Learners that lag, and when each was last seen to, monotonic ms. */
   private readonly laggingLearners = new Map<Name, number>()
@@ -104,6 +111,7 @@ export class ReplicaProgress {
       who,
       beat: Math.max(beat, latest?.beat ?? 0),
       at: this.context.now,
+      wait: new Wait(this.context.now),
       heldTo,
       full,
       keepsUp: this.keepsUp(heldTo, passedTo),
@@ -118,24 +126,39 @@ export class ReplicaProgress {
   }
 
   onStalled(who: Identity, beat: number): void {
-    if (this.context.rolls.knows(who.name)) this.stalls.set(who.name, { who, beat, at: this.context.now })
+    const { rolls, now } = this.context
+    if (rolls.knows(who.name)) this.stalls.set(who.name, { who, beat, at: now, wait: new Wait(now) })
   }
 
-  onRepeated(name: Name, beat: number): void {
-    this.repeatedWith.set(name, beat)
+  onPace(name: Name, pace: Pick<BeatAnswer, 'syncMs' | 'canRelieve'>): void {
+    if (this.context.rolls.knows(name)) this.paces.set(name, pace)
   }
 
-  /** A legislator or a learner has read this beat, so what was sent with it has arrived or is lost. */
-  onBeatRead(name: Name, beat: number): void {
-    if (beat >= (this.repeatedWith.get(name) ?? 0)) this.forgetRepeat(name)
+  /** A priest stays present while its next answer, or the beat for it, waits behind bytes that move. */
+  followTransit(): void {
+    const { now, timing, transitOf } = this.context
+    for (const name of this.context.otherLegislators()) {
+      const latest = this.latestOf(name)
+      if (latest === undefined) continue
+      const transit = transitOf(name)
+      latest.wait.followOutgoing(transit, now, timing)
+      latest.wait.followIncoming(transit, timing)
+    }
   }
 
-  forgetRepeat(name: Name): void {
-    this.repeatedWith.delete(name)
+  /** Those that have promised owe nothing until they are sent decrees or beats, however long the others took. */
+  expectAnswers(): void {
+    for (const { wait, beat } of this.replicas.values()) if (beat === 0) wait.restart(this.context.now)
   }
 
-  isRepeatUnderWay(name: Name): boolean {
-    return this.repeatedWith.has(name)
+  /** The latest beat that the priest has answered; 0 for none. */
+  answeredBeatOf(name: Name): number {
+    return this.latestOf(name)?.beat ?? 0
+  }
+
+  private latestOf(name: Name): Pick<Replica, 'beat' | 'wait'> | undefined {
+    const [replica, stall] = [this.replicas.get(name), this.stalls.get(name)]
+    return replica === undefined || (stall !== undefined && stall.at > replica.at) ? stall : replica
   }
 
   /** The priests that are present, and at which citizens watch. */
@@ -163,7 +186,7 @@ export class ReplicaProgress {
   /** A majority of the roll, this priest included, has answered after this time with disks that were not stalled. */
   isMajorityUnstalledAfter(time: number, roll: Roll): boolean {
     let set = roll.seatOf(this.context.me)
-    for (const { who, at } of this.replicas.values()) if (at > time) set |= roll.seatOf(who)
+    for (const { who, wait } of this.replicas.values()) if (wait.aliveAt > time) set |= roll.seatOf(who)
     return roll.isMajority(set)
   }
 
@@ -182,12 +205,22 @@ export class ReplicaProgress {
   }
 
   /**
-   * The other priests may have a majority with quick disks. All count that are not known to be slow, present or not.
+   * The other priests may have a majority with disks that are quicker than this priest's sync under way. All count
+   * that are not known to be slow, present or not.
    */
-  othersMayBeQuick(roll: Roll): boolean {
+  othersMayBeQuicker(roll: Roll): boolean {
+    const { me, stalledMs } = this.context
+    const slow = this.slowSeats(roll)
     let others: SeatSet = 0
-    for (const { name } of roll.seats) if (name !== this.context.me.name) others |= roll.seatNamed(name)
-    return roll.isMajority(others & ~this.slowSeats(roll))
+    for (const { name } of roll.seats) {
+      const seat = name === me.name ? 0 : roll.seatNamed(name)
+      if ((seat & slow) === 0 || this.syncsWithin(name, stalledMs / HUNG_FACTOR)) others |= seat
+    }
+    return roll.isMajority(others)
+  }
+
+  private syncsWithin(name: Name, ms: number): boolean {
+    return (this.paces.get(name)?.syncMs ?? Number.POSITIVE_INFINITY) <= ms
   }
 
   private slowSeats(roll: Roll): SeatSet {
@@ -233,8 +266,8 @@ export class ReplicaProgress {
     return set
   }
 
-  private isRecent({ at }: Pick<Replica, 'at'>): boolean {
-    return this.context.now - at < this.context.timing.electionMs
+  private isRecent({ wait }: Pick<Replica, 'wait'>): boolean {
+    return this.context.now - wait.aliveAt < this.context.timing.electionMs
   }
 
   // Who lags.
@@ -269,7 +302,8 @@ export class ReplicaProgress {
     const roll = rolls.current
     const behind: (LaggingReplica & { readonly seat: SeatSet })[] = []
     let set = roll.seatOf(me)
-    for (const name of this.stalls.keys()) if (!rolls.knows(name)) this.stalls.delete(name)
+    for (const known of [this.stalls, this.paces])
+      for (const name of known.keys()) if (!rolls.knows(name)) known.delete(name)
     for (const { who, at, heldTo, full } of this.replicas.values()) {
       if (!rolls.knows(who.name)) this.replicas.delete(who.name)
       if (who.birth === me.birth || !rolls.knows(who.name)) continue
@@ -340,14 +374,26 @@ export class ReplicaProgress {
    * The successor: of the fit priests with a seat the one that holds most decrees, and of these the last by name. Null
    * when no priest is fit.
    */
-  bestSuccessor(roll: Roll, fitness: Fitness): Name | null {
+  bestSuccessor(roll: Roll, fitness: Fitness, isEligible = (_: Name) => true): Name | null {
     let best: Replica | null = null
     for (const replica of this.replicas.values()) {
       const { who, heldTo } = replica
       if (who.birth === this.context.me.birth || !roll.has(who) || !this.isFit(replica, fitness)) continue
+      if (!isEligible(who.name)) continue
       if (best === null || heldTo > best.heldTo || (heldTo === best.heldTo && who.name > best.who.name)) best = replica
     }
     return best?.who.name ?? null
+  }
+
+  /** If this priest's disk limps, a successor with which a majority of clearly better disks is present; else null. */
+  quickerSuccessor(roll: Roll): Name | null {
+    const { diskPace, now, me } = this.context
+    const { limpingMs } = diskPace
+    if (limpingMs === null || diskPace.rests(now)) return null
+    const isBetter = (name: Name) => this.syncsWithin(name, limpingMs / BETTER_FACTOR)
+    const better = this.presentSeats(roll, ({ who, keepsUp }) => keepsUp && isBetter(who.name))
+    if (!roll.isMajority(better & ~roll.seatOf(me))) return null
+    return this.bestSuccessor(roll, 'has room', (name) => isBetter(name) && this.paces.get(name)?.canRelieve === true)
   }
 
   private isFit(replica: Replica, fitness: Fitness): boolean {

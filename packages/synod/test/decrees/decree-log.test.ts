@@ -373,22 +373,25 @@ function hear(chamber: Chamber, forMs: number): void {
   }
 }
 
-test('a page that takes seconds to arrive is asked for only a few times, since each copy delays all that follows', () => {
+test('a page is not asked for again while a long frame arrives from its giver, but once that has stopped', () => {
   const chamber = withoutLastDecree()
+  const began = chamber.now
+  chamber.transit = () => ({ frameBeganAt: began, arrivedAt: Math.min(chamber.now, began + 4_000) })
   hear(chamber, 4_000)
-  const asked = (name: string) => chamber.letters('gamma', name, 'PageWanted').length
-  expect({ alpha: asked('alpha'), beta: asked('beta') }).toEqual({ alpha: 3, beta: 2 })
+  expect(chamber.letters('gamma', null, 'PageWanted')).toHaveLength(1)
+  hear(chamber, 1_400)
+  expect(chamber.letters('gamma', null, 'PageWanted')).toHaveLength(2)
 })
 
-test('a priest that does not have the page is not waited for, however long a page takes', () => {
+test('a priest that does not have the page is not waited for', () => {
   const chamber = withoutLastDecree()
-  hear(chamber, 4_000)
-  const asked = () => chamber.letters('gamma', 'alpha', 'PageWanted').length
-  expect(asked()).toBe(3)
-  chamber.forge('beta', 'gamma', { type: 'Page', from: 2, decrees: [], passedTo: 2 })
-  chamber.deliver('beta', 'gamma', 'Page')
+  hear(chamber, 200)
+  const asked = () => chamber.letters('gamma', null, 'PageWanted').length
+  expect(asked()).toBe(1)
+  chamber.forge('alpha', 'gamma', { type: 'Page', from: 2, decrees: [], passedTo: 2 })
+  chamber.deliver('alpha', 'gamma', 'Page')
   hear(chamber, chamber.timing.pageMs)
-  expect(asked()).toBe(4)
+  expect(asked()).toBe(2)
 })
 
 test('while a page does not come, nobody is asked who cannot be reached', () => {
@@ -396,7 +399,7 @@ test('while a page does not come, nobody is asked who cannot be reached', () => 
   chamber.crash('beta')
   chamber.miss('beta')
   hear(chamber, 4_000)
-  expect(chamber.letters('gamma', 'alpha', 'PageWanted')).toHaveLength(5)
+  expect(chamber.letters('gamma', 'alpha', 'PageWanted')).toHaveLength(7)
 })
 
 const seat = (name: string, digit: string) => ({

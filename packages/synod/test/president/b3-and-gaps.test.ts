@@ -308,8 +308,6 @@ test('pages that were made before and after passedTo moved are not taken for a c
     chamber.deliver('beta', 'gamma', 'NextBallot', { keep: true })
     chamber.settle('gamma')
     chamber.deliver('alpha', 'gamma', 'Success')
-    // Until the first LastVote can have arrived, there is no second one.
-    chamber.quietly(() => chamber.wait(10))
     chamber.deliver('beta', 'gamma', 'NextBallot')
     chamber.settle('gamma')
     // The first page of the first LastVote arrives, and the last page of the second one. x is in neither.
@@ -340,7 +338,7 @@ beta receives from gamma: LastVote 1:beta, for 3 on; passed up to 1; voted in 1:
   beta writes: vote in 1:beta for 3 y
   beta sends to alpha gamma: BeginBallot 1:beta: 1 olive-day; quorum beta gamma; passed up to 0
   beta sends to alpha gamma: BeginBallot 1:beta: 3 y; quorum beta gamma; passed up to 0
-  beta sends to alpha: PageWanted after 0
+  beta sends to gamma: PageWanted after 0
   beta sends after its sync to itself: Voted 1:beta: 1
   beta sends after its sync to itself: Voted 1:beta: 3
 beta receives from gamma: LastVote 1:beta, for 2; passed up to 0; voted in 1:alpha for 2 x

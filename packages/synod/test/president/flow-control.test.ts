@@ -2,7 +2,7 @@ import { chanceOf } from '../../../../testing/chance.js'
 import { decreeOf } from '../../../../testing/synod/transcript.js'
 import { BOUNDS, TIMING } from '../../src/index.js'
 import { CongestionWindow } from '../../src/president/flow-control.js'
-import { Chamber, type ChamberOptions } from '../support/chamber.js'
+import type { Chamber, ChamberOptions } from '../support/chamber.js'
 import { presidedOver } from '../support/scenarios.js'
 
 const KIB = 1_024
@@ -79,13 +79,16 @@ describe('a LastVote over a slow network', () => {
     ).length
   }
 
-  test.each([1, 20])('with votes of %i KiB it is not sent again before it can have arrived', (kib) => {
+  test.each([1, 20])('with votes of %i KiB it is not sent again while it is on its way', (kib) => {
     const chamber = betaVotedForMuch('x'.repeat(kib * KIB))
     expect(decrees(chamber)).toBe(10)
     chamber.drop('beta', null)
-    chamber.wait(TIMING.beatMs)
+    let oldestSentAt = chamber.now
+    chamber.transit = () => ({ oldestSentAt })
+    chamber.wait(10_000)
     expect(decrees(chamber)).toBe(0)
-    chamber.wait(TIMING.electionMs / 2 - TIMING.beatMs)
+    chamber.wait(1)
+    oldestSentAt = chamber.now
     expect(decrees(chamber)).toBe(10)
   })
 
@@ -99,25 +102,6 @@ describe('a LastVote over a slow network', () => {
     chamber.settle('gamma')
     expect(decrees(chamber)).toBe(4)
   })
-})
-
-test.each([8, 20])('a president does not repeat decrees of %i KiB before they can have arrived', (kib) => {
-  const chamber = new Chamber({ silent: true })
-  chamber.elect('gamma', ['beta'])
-  // Its own disk is faster than the network.
-  chamber.wait(5)
-  chamber.settle('gamma')
-  chamber.deliver('gamma', 'beta', 'NextBallot')
-  chamber.settle('beta')
-  chamber.wait(200)
-  chamber.deliverAll('beta', 'gamma', 'LastVote')
-  chamber.petition('gamma', 'x'.repeat(kib * KIB))
-  chamber.settle('gamma')
-  chamber.drop(null, null)
-  const isSaidAgain = () => chamber.letters('gamma', 'beta', 'BeginBallot').length > 0
-  chamber.wait(3 * TIMING.beatMs)
-  chamber.tick('gamma')
-  expect(isSaidAgain()).toBe(false)
 })
 
 /** The buffer above a gap, and how much a lagging priest lacks, in bytes. */

@@ -13,6 +13,7 @@ import {
   type Message,
   messageText,
   type Name,
+  NOTHING_IN_TRANSIT,
   nameOf,
   type RollChange,
   runText,
@@ -20,6 +21,7 @@ import {
   sameDecree,
   TIMING,
   type Timing,
+  type Transit,
 } from '../../src/index.js'
 import { MemoryLedger } from './memory-ledger.js'
 import { levelAfter, raise, readmission, rollChanges } from './roll-law.js'
@@ -66,6 +68,8 @@ export interface ScriptedOptions {
 export class ScriptedParliament {
   /** Monotonic ms, the same for all. */
   now = 1_000
+  /** What the messenger of a priest says of a peer. */
+  transit: (at: string, peer: string) => Partial<Transit> = () => ({})
   readonly names: readonly Name[]
   readonly timing: Timing
   readonly watcher: Watcher
@@ -403,6 +407,7 @@ export class ScriptedParliament {
     for (const [i, decree] of held.entries()) this.watcher.tookAsPassed(me, i + 1, decree)
     const core = new LegislatorCore({
       me,
+      transitOf: (peer) => ({ ...NOTHING_IN_TRANSIT, ...this.transit(name, peer) }),
       founding: {
         parliament: '0'.repeat(32),
         roll: this.roll,

@@ -1,0 +1,176 @@
+import { putBody } from '@paxon/law'
+import type { Host } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+
+jest.setTimeout(120_000)
+
+const NAMES = ['alpha', 'beta', 'gamma']
+const MB = 1_000_000
+
+async function parliament() {
+  const island = await Island.founded(...NAMES)
+  const { president } = island
+  const [one, other] = NAMES.filter((name) => name !== president.name).map((name) => island.host(name)) as [Host, Host]
+  const stood = () => NAMES.flatMap((name) => island.host(name).log).filter((line) => /^stood:/.test(line)).length
+  const stoodBefore = stood()
+  let bytes = 0
+  island.delayMs = (from, to, length) => {
+    if (from === president.name && to === one.name) bytes += length
+    return 1
+  }
+  const narrow = (bytesPerMs: number) => {
+    island.bytesPerMs = (from, to) => (NAMES.includes(from) && NAMES.includes(to) ? bytesPerMs : Infinity)
+  }
+  async function writerAt({ name }: Host) {
+    const citizen = island.greeting(name)
+    const session = await citizen.session()
+    let seq = 0
+    const request = (size: number) =>
+      ({
+        type: 'petition',
+        session,
+        seq: ++seq,
+        acked: seq - 1,
+        left: 60_000,
+        body: putBody('a', 'x'.repeat(size)),
+      }) as const
+    /** Repeats the write until it has passed. @returns how long that took, ms */
+    const write = async (size = 1) => {
+      const [began, asked] = [island.clock.now(), request(size)]
+      do {
+        const count = citizen.replies.length
+        citizen.ask(asked)
+        await island.until(() => citizen.replies.length > count, 60_000)
+      } while (citizen.replies.at(-1)?.type !== 'answer' && island.clock.now() - began < 60_000)
+      return island.clock.now() - began
+    }
+    const writeFor = async (ms: number) => {
+      for (const end = island.clock.now() + ms; island.clock.now() < end; await island.pass(200)) await write()
+    }
+    return { write, writeFor, begin: (size: number) => citizen.ask(request(size)) }
+  }
+  return { island, president, one, other, narrow, writerAt, ballots: () => stood() - stoodBefore, sent: () => bytes }
+}
+
+describe('a value of 1 MB on narrow links, with one priest away,', () => {
+  test.each([64, 250, 1_000])('is sent once at %i bytes/ms, and causes no election', async (rate) => {
+    const { president, one, other, narrow, writerAt, ballots, sent } = await parliament()
+    const { write } = await writerAt(president)
+    other.kill()
+    narrow(rate)
+    one.syncMs = () => 100
+    expect(await write(MB)).toBeLessThan((1.25 * MB) / rate)
+    await write()
+    expect(sent()).toBeLessThan(1.1 * MB)
+    expect(ballots()).toBe(0)
+    expect([...president.log, ...one.log].filter((line) => line.includes('does not answer'))).toEqual([])
+  })
+
+  test('causes no election while it is forwarded, and votes wait behind it', async () => {
+    const { island, president, one, other, narrow, writerAt, ballots } = await parliament()
+    const [near, far] = [await writerAt(president), await writerAt(one)]
+    other.kill()
+    narrow(250)
+    far.begin(MB)
+    await island.pass(10)
+    expect((await near.write()) + (await near.write())).toBeLessThan(9_000)
+    expect(ballots()).toBe(0)
+  })
+
+  test('is taken over in one ballot if its president dies', async () => {
+    const { island, president, one, other, narrow, writerAt, ballots } = await parliament()
+    const [near, far] = [await writerAt(president), await writerAt(one)]
+    for (const { name } of [one, other]) island.hub.cut(name, president.name)
+    near.begin(MB)
+    await island.pass(20)
+    president.kill()
+    narrow(250)
+    // It travels in a LastVote, and in the new ballot.
+    expect(await far.write()).toBeLessThan(10_000)
+    expect(ballots()).toBe(1)
+  })
+
+  test('is fetched once by a priest that has missed it', async () => {
+    const { island, president, one, other, narrow, writerAt, ballots, sent } = await parliament()
+    one.kill()
+    await (await writerAt(president)).write(MB)
+    narrow(250)
+    void one.start()
+    await island.pass(1_000)
+    other.kill()
+    await island.until(() => one.status.applied === president.status.applied)
+    expect(sent()).toBeLessThan(1.1 * MB)
+    expect(ballots()).toBe(0)
+  })
+})
+
+test('a president whose bytes only trickle is replaced', async () => {
+  const { island, president, one, writerAt } = await parliament()
+  const [near, far] = [await writerAt(president), await writerAt(one)]
+  island.bytesPerMs = (from) => (from === president.name ? 5 : Infinity)
+  near.begin(MB)
+  expect(await far.write()).toBeLessThan(2_000)
+})
+
+test('a hung disk of the president is given up soon, though the new majority needs a slow one', async () => {
+  const { president, one, other, writerAt } = await parliament()
+  const { write, writeFor } = await writerAt(one)
+  other.syncMs = () => 400
+  await writeFor(1_500)
+  president.disk.hang()
+  expect(await write()).toBeLessThan(3_000)
+})
+
+describe('a president whose syncs take 500 ms', () => {
+  test('hands over to a quick priest', async () => {
+    const { president, one, writerAt, ballots } = await parliament()
+    const { write, writeFor } = await writerAt(one)
+    president.syncMs = () => 500
+    await writeFor(6_000)
+    expect(await write()).toBeLessThan(50)
+    expect(ballots()).toBe(1)
+  })
+
+  test.each(['are not clearly quicker', 'do not reach each other', 'need it'])(
+    'stays if the others %s',
+    async (how) => {
+      const { island, president, one, other, writerAt, ballots } = await parliament()
+      const { writeFor } = await writerAt(one)
+      if (how === 'need it') other.kill()
+      else if (how === 'are not clearly quicker') other.syncMs = () => 200
+      else island.hub.cut(one.name, other.name)
+      await writeFor(2_000)
+      president.syncMs = () => 500
+      await writeFor(10_000)
+      expect(ballots()).toBe(0)
+    },
+  )
+
+  test('does not get the office back if whoever presides is slow', async () => {
+    const { president, one, other, writerAt, ballots } = await parliament()
+    const { writeFor } = await writerAt(one)
+    for (const host of [president, one, other]) host.syncMs = () => (host.status.president === host.name ? 500 : 1)
+    await writeFor(30_000)
+    expect(ballots()).toBe(2)
+  })
+})
+
+test('a priest that hears the president and cannot dial out is not ready, which costs no decree', async () => {
+  const { island, president, one } = await parliament()
+  await island.pass(500)
+  const { passed } = president.status
+  island.hub.reset(one.name, president.name)
+  await island.pass(2)
+  expect(one.get('/ready')?.status).toBe(200)
+  const carry = island.hub.carry.bind(island.hub)
+  const firewall = jest.spyOn(island.hub, 'carry').mockImplementation((from, to, arrived) => {
+    if (from !== one.name) carry(from, to, arrived)
+  })
+  await island.pass(100)
+  island.hub.reset(one.name, president.name)
+  await island.pass(2_500)
+  expect([one.status.president, one.get('/ready')?.status]).toEqual([president.name, 503])
+  firewall.mockRestore()
+  await island.until(() => one.get('/ready')?.status === 200, 2_000)
+  expect(president.status.passed).toBe(passed)
+})
