@@ -188,7 +188,7 @@ export class PriestLoop {
   }
 
   /** The ledger is durable up to this position, which is the end of this batch. */
-  onSynced(position: number, batch: number): void {
+  onSynced(position: number, batch: number, tookMs?: number): void {
     this.synced = position
     let count = 0
     for (const { ledger, core } of this.positions) {
@@ -197,7 +197,7 @@ export class PriestLoop {
       count += 1
     }
     this.positions.splice(0, count)
-    this.post({ type: 'Synced', position: this.coreSynced, batch })
+    this.post({ type: 'Synced', position: this.coreSynced, batch, tookMs })
   }
 
   /**

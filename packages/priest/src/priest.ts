@@ -454,7 +454,7 @@ export class Priest {
     logOpened(this.log, ledger.opened, this.port)
     ledger.onSynced = (position, batch, tookMs) => {
       this.counts.syncs.add(tookMs)
-      this.member?.loop.onSynced(position, batch)
+      this.member?.loop.onSynced(position, batch, tookMs)
       godClient.onSynced(position)
     }
     ledger.onFailed = (error) =>

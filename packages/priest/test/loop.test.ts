@@ -337,7 +337,7 @@ test.each([25, 100 * KIB])('a lost page of %i bytes is sent again, though later 
   }
   bench.bufferedBytes = 2 * bytes
   expect(pagesAfterAsking()).toBe(1)
-  bench.oldestSentAt = bench.clock.now()
+  bench.oldestSentAt = bench.nowMs
   expect(pagesAfterAsking()).toBe(1)
   bench.oldestSentAt += 1
   expect(pagesAfterAsking()).toBe(2)

@@ -7,11 +7,12 @@ const LIMPING_MS = 3_000
 const REST_MS_FIRST = 60_000
 const REST_MS_MAX = 3_600_000
 
-/** How long this priest's syncs take. It knows that from the ticks, so a sync between two of them counts as 0. */
+/** How long this priest's syncs take. */
 export class DiskPace {
   private readonly lastMs: number[] = new Array<number>(SYNCS_JUDGED).fill(0)
   private syncs = 0
-  private underWayMs = 0
+  /** How long the sync under way had taken at the last tick. */
+  private stalledMs = 0
   /** For how much of that the process stood still. A busy processor would be as busy at the next president. */
   private lateMs = 0
   /** When the first and the last of an unbroken row of slow syncs ended. */
@@ -20,19 +21,21 @@ export class DiskPace {
   private restsUntil = Number.NEGATIVE_INFINITY
 
   tick(stalledMs: number, lateMs: number): void {
-    this.lateMs = stalledMs === 0 ? 0 : this.lateMs + lateMs
-    this.underWayMs = Math.max(0, stalledMs - this.lateMs)
+    this.lateMs = lateMs + (this.stalledMs === 0 ? 0 : this.lateMs)
+    this.stalledMs = stalledMs
   }
 
-  synced(now: number): void {
-    this.lastMs[this.syncs++ % SYNCS_JUDGED] = this.underWayMs
-    this.slow = this.underWayMs < LIMPING_SYNC_MS ? null : { from: this.slow?.from ?? now, to: now }
-    this.tick(0, 0)
+  synced(now: number, tookMs = this.stalledMs): void {
+    const ms = Math.max(0, tookMs - this.lateMs)
+    this.lastMs[this.syncs++ % SYNCS_JUDGED] = ms
+    this.slow = ms < LIMPING_SYNC_MS ? null : { from: this.slow?.from ?? now, to: now }
+    this.stalledMs = 0
+    this.lateMs = 0
   }
 
   /** How long the next sync may be expected to take at worst. */
   get longestMs(): number {
-    return Math.ceil(Math.max(this.underWayMs, ...this.lastMs))
+    return Math.ceil(Math.max(this.stalledMs, ...this.lastMs))
   }
 
   /** How long each sync takes at least, if the disk limps; null if it does not. */

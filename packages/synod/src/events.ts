@@ -42,7 +42,7 @@ export type Event =
   /** Inquiries that share a beat. `canWait`: none is sent for them, and the next regular one serves; default false. */
   | { readonly type: 'Inquiry'; readonly tags: readonly Tag[]; readonly canWait?: boolean }
   /** The records up to this position, counted since the start, are durable, and this is the last batch. */
-  | { readonly type: 'Synced'; readonly position: number; readonly batch: number }
+  | { readonly type: 'Synced'; readonly position: number; readonly batch: number; readonly tookMs?: number | undefined }
   /** The caller has found that this ledger cannot be trusted, so this birth must never vote again. */
   | { readonly type: 'Doubt'; readonly why: string }
   /** The law has carried out the decrees up to this number. `rolls` is what it says of later rolls. */

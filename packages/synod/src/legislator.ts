@@ -337,7 +337,7 @@ export class LegislatorCore {
         return this.inquiries.ask(event.tags, event.canWait ?? false)
       case 'Synced':
         this.context.stalledMs = 0
-        this.context.diskPace.synced(this.context.now)
+        this.context.diskPace.synced(this.context.now, event.tookMs)
         this.context.synced = event.position
         this.context.batch = event.batch
         return this.log.synced()

@@ -19,7 +19,7 @@ const CHECKS = 5
 /** A peer that sends no receipts is given the time that its bytes would take at this rate, 160 kbit/s. */
 const UNSEEN_BYTES_PER_MS = 20
 /** A peer has as long to answer as the delivery took, up to this time, before a costly copy may follow. */
-const ANSWER_MS_MAX = 300
+const ANSWER_MS_MAX = 400
 
 export interface DeliveryOptions {
   readonly clock: Clock
@@ -42,12 +42,13 @@ interface Stretch {
  * peer could not be heard, there is one check and not ten.
  */
 export class Delivery {
-  /** When the last receipt came. */
+  /** When the last receipt came, or the pong that followed it. */
   takenAt = Number.NEGATIVE_INFINITY
   private readonly options: DeliveryOptions
   private unpinged: Stretch = { bytes: 0, payloadAt: null }
   private pinged: Stretch | null = null
   private pingedAt = Number.NEGATIVE_INFINITY
+  private receiptAt = Number.NEGATIVE_INFINITY
   private answering: { readonly payloadAt: number; readonly until: number } | null = null
   private checksInVain = 0
   private cancelCheck: (() => void) | null = null
@@ -90,12 +91,15 @@ export class Delivery {
     const payloadAt = this.pinged?.payloadAt ?? null
     const now = this.options.clock.now()
     this.pinged = null
-    if (payloadAt !== null && this.takenAt >= payloadAt && now >= (this.answering?.until ?? now))
+    if (payloadAt === null || this.receiptAt < payloadAt) return
+    this.takenAt = now
+    if (now >= (this.answering?.until ?? now))
       this.answering = { payloadAt, until: now + Math.min(now - payloadAt, ANSWER_MS_MAX) }
   }
 
   onReceipt(): void {
-    this.takenAt = this.options.clock.now()
+    this.receiptAt = this.options.clock.now()
+    this.takenAt = this.receiptAt
     this.checksInVain = 0
   }
 

@@ -16,7 +16,7 @@ async function parliament() {
   let bytes = 0
   island.delayMs = (from, to, length) => {
     if (from === president.name && to === one.name) bytes += length
-    return 1
+    return NAMES.includes(from) && NAMES.includes(to) ? 1 : 0
   }
   const narrow = (bytesPerMs: number) => {
     island.bytesPerMs = (from, to) => (NAMES.includes(from) && NAMES.includes(to) ? bytesPerMs : Infinity)

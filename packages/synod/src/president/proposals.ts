@@ -129,6 +129,7 @@ export class Proposer {
     const { now, timing, bounds, transitOf } = this.context
     if (this.inFlight.size === 0) return repeatedAt.clear()
     for (const to of progress.keepingUp()) {
+      if (progress.isStalled(to)) continue
       const transit = transitOf(to)
       if (isOnItsWay(transit, repeatedAt.get(to) ?? Number.NEGATIVE_INFINITY) || isArriving(transit, now)) continue
       const isDue = (begunAt: number) => begunAt < now - timing.beatMs && !isOnItsWay(transit, begunAt)

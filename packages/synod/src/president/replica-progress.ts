@@ -151,6 +151,12 @@ export class ReplicaProgress {
     for (const { wait, beat } of this.replicas.values()) if (beat === 0) wait.restart(this.context.now)
   }
 
+  /** It has just said that its disk is stalled, so its vote may only be waiting for the sync. */
+  isStalled(name: Name): boolean {
+    const stall = this.stalls.get(name)
+    return stall !== undefined && stall === this.latestOf(name) && this.isRecent(stall)
+  }
+
   /** The latest beat that the priest has answered; 0 for none. */
   answeredBeatOf(name: Name): number {
     return this.latestOf(name)?.beat ?? 0

@@ -377,9 +377,15 @@ test('a page is not asked for again while a long frame arrives from its giver, b
   const chamber = withoutLastDecree()
   const began = chamber.now
   chamber.transit = () => ({ frameBeganAt: began, arrivedAt: Math.min(chamber.now, began + 4_000) })
-  hear(chamber, 4_000)
+  const pass = (ms: number) => {
+    for (let left = ms; left > 0; left -= 200) {
+      hear(chamber, 200)
+      chamber.tick('gamma')
+    }
+  }
+  pass(4_000)
   expect(chamber.letters('gamma', null, 'PageWanted')).toHaveLength(1)
-  hear(chamber, 1_400)
+  pass(1_400)
   expect(chamber.letters('gamma', null, 'PageWanted')).toHaveLength(2)
 })
 

@@ -1,0 +1,39 @@
+import { Messenger } from '@paxon/messenger'
+import { NOTHING_IN_TRANSIT } from '@paxon/synod'
+import { DiskPace } from '../../../synod/src/disk-pace.js'
+import type { GrayPlan } from '../../src/faults/plan.js'
+import { drawPlan, simulate } from '../../src/index.js'
+
+jest.setTimeout(120_000)
+
+afterEach(() => jest.restoreAllMocks())
+
+const plans = Array.from({ length: 2_000 }, (_, seed) => drawPlan(seed))
+const [{ seed } = { seed: 0 }] = plans.filter(
+  ({ priests, rival, leases, links }) => priests.length === 3 && !rival && !leases && !links.distanceMs.alpha,
+)
+const CALM = { faults: [], strikesPresident: true, slowSyncMs: 0, bytesPerMs: 100_000, valueBytes: 0, valueAfterMs: 1 }
+
+test.each<[string, Partial<GrayPlan>, () => void]>([
+  [
+    'priests cannot tell that a large value is moving',
+    { bytesPerMs: 250, valueBytes: 500_000 },
+    () => jest.spyOn(Messenger.prototype, 'transitOf').mockReturnValue(NOTHING_IN_TRANSIT),
+  ],
+  [
+    'a president cannot tell its hung disk from a slow one',
+    { faults: ['waiting for a hung disk'], slowSyncMs: 400 },
+    () => jest.spyOn(DiskPace.prototype, 'longestMs', 'get').mockReturnValue(60_000),
+  ],
+])('the gray phase finds the stall if %s', async (_, gray, plant) => {
+  const changes = { faults: {}, safetyMs: 100, rollChanges: null, gray: { ...CALM, ...gray } }
+  const run = () => simulate({ seed, changePlan: (plan) => ({ ...plan, ...changes }) })
+  expect((await run()).why).toBeNull()
+  plant()
+  expect(await run()).toMatchObject({ ending: 'no progress', why: expect.stringContaining('in the gray phase') })
+})
+
+test('plans have large values together with narrow links', () => {
+  expect(plans.some(({ largeValues, links }) => largeValues !== null && links.bytesPerMs < 500)).toBe(true)
+  expect(plans.some(({ gray }) => gray !== null && gray.valueBytes > 500_000 && gray.bytesPerMs < 250)).toBe(true)
+})
