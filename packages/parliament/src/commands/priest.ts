@@ -12,7 +12,7 @@ import { tlsFilesFrom } from '../reloading/certificates.js'
 import { followFiles } from '../reloading/follow-files.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { timesOf } from '../scaled-timeouts.js'
-import { refuseLedgerTooDeep } from '../serving/folder-checks.js'
+import { refuseWrongCopy } from '../serving/folder-checks.js'
 import { optionsOf, priestSettings as settings } from '../settings/priest-settings.js'
 import { type Setting, type Settings, textsFor, type Values } from '../settings/settings.js'
 import { refuseExposure } from '../settings/shared-flags.js'
@@ -39,7 +39,7 @@ async function run(values: Values<typeof settings>): Promise<number> {
   if (name === null) throw new ParliamentError('USAGE', 'this priest has no name: give it one, such as --name alpha')
   refuseExposure(values)
   refuseUnreachable(values)
-  refuseLedgerTooDeep(dir, name)
+  refuseWrongCopy(dir, name)
   const secrets = await readSecrets(values)
   const tlsFiles = await tlsFilesFrom(values)
   return await runPriest(values, name, async (own) => {

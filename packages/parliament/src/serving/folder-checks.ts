@@ -6,6 +6,9 @@ import { ParliamentError } from '@paxon/wire'
 
 // A priest with an empty folder takes part in a founding, so a ledger in the wrong place must not pass for none.
 
+/** Only a restore gives numbers as high as this, and a later restore gives higher ones. */
+export const RESTORED_FROM = 2 ** 50
+
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
 /** A folder that cannot be listed is reported when the priest opens its ledger. */
@@ -29,7 +32,7 @@ export function isEmpty(folder: string): boolean {
 
 /** @throws ParliamentError USAGE if this priest's folder is empty, and the user has probably meant another */
 export function refuseWrongFolder(dir: string, name: string, allowPlain: boolean): void {
-  refuseLedgerTooDeep(dir, name)
+  refuseWrongCopy(dir, name)
   const own = join(dir, name)
   const others = namesIn(dir).filter((other) => other !== name && isName(other) && hasPages(join(dir, other)))
   if ((others.length === 0 && !hasPages(dir) && !allowPlain) || !isEmpty(own)) return
@@ -51,10 +54,16 @@ export const lastDecreeIn = (folder: string): number => readLedger(new NodeDisk(
 /**
  * `cp -r restored/alpha data/alpha` makes `data/alpha/alpha` if its target exists, and `cp -r restored data` makes
  * `data/restored/alpha`. The priest would go on with no state, or with the one that was to be replaced.
+ * `cp -r restored/alpha data` mixes the files of two ledgers.
  * @throws ParliamentError USAGE
  */
-export function refuseLedgerTooDeep(dir: string, name: string): void {
+export function refuseWrongCopy(dir: string, name: string): void {
   const own = join(dir, name)
+  const snapshots = namesIn(join(own, 'snapshots')).flatMap((file) => /^\d+(?=\.snapshot$)/.exec(file) ?? [])
+  if (new Set(snapshots.map((number) => Number(number) > RESTORED_FROM)).size > 1)
+    throw usage(
+      `a restored ledger was copied over an old one in ${own}: move that folder aside and copy again, as docs/BACKUP.md shows`,
+    )
   const parliamentOf = (folder: string) => (hasPages(folder) ? parliamentIn(new NodeDisk(), folder) : null)
   const restoredIn = (folder: string) =>
     namesIn(folder).flatMap((each) => (existsSync(join(folder, each, 'island.json')) ? join(folder, each, name) : []))

@@ -2,10 +2,7 @@ import type { PriestAnswer } from '@paxon/god'
 import { NodeDisk, parliamentIn } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { statusIn } from '../commands/ask-all-priests.js'
-import { lastDecreeIn } from './folder-checks.js'
-
-/** Only a restore gives numbers as high as this, and a later restore gives higher ones. */
-const RESTORED_FROM = 2 ** 50
+import { lastDecreeIn, RESTORED_FROM } from './folder-checks.js'
 
 /**
  * A machine that was away during a restore comes back with the old ledger and a valid charter. A new client that

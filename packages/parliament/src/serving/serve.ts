@@ -12,7 +12,7 @@ import { type TlsFiles, tlsFilesFrom } from '../reloading/certificates.js'
 import { followFiles } from '../reloading/follow-files.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { godEnvironment } from '../settings/god.js'
-import { refuseLedgerTooDeep, refuseWrongFolder } from './folder-checks.js'
+import { refuseWrongCopy, refuseWrongFolder } from './folder-checks.js'
 import { refuseOtherParliament } from './other-parliament.js'
 import { OWN_GOD, watchingOwnAddress } from './own-address.js'
 import { ownGod } from './own-god.js'
@@ -208,7 +208,7 @@ export async function prepareServing(options: ServeOptions) {
   /** The others may start or become reachable later than this priest, and a ledger may be copied while it runs. */
   const lookAround = async () => {
     if (priest.status().president !== null) return
-    if (!('founding' in god.status)) refuseLedgerTooDeep(dir, me.name)
+    if (!('founding' in god.status)) refuseWrongCopy(dir, me.name)
     else refuseOtherParliament(me.name, place.folder, await askOthers(place))
   }
   const enter = () => {
