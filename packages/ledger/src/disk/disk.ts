@@ -15,7 +15,7 @@ export interface Disk {
    */
   makeFolder(folder: string): void
   /** Keeps a folder that has only our own files out of `git add` and `npm pack`. Only a real disk needs that. */
-  keepOutOfGit?(folder: string, isOwn?: (name: string) => boolean): void
+  keepOutOfGit?: ((folder: string, isOwn?: (name: string) => boolean) => void) | undefined
   /** The names in the folder, sorted. Null where there is no such folder. */
   list(folder: string): string[] | null
   /** Reads from an offset on. Gives fewer bytes where the file ends. @throws ENOENT */

@@ -98,7 +98,7 @@ const PARTS = [
   [0, 0.6],
 ] as const
 /** After a priest was started, before any file names it; and before the second is started. */
-const WHILE_STARTING = ['writeFileSync 2', 'spawn 2']
+const WHILE_STARTING = ['writeFileSync 3', 'spawn 2']
 /** Each run takes other steps, so that with time all are tested. FOUNDING_SEED repeats a run that failed. */
 const SEED = Number(process.env.FOUNDING_SEED ?? randomInt(2 ** 32))
 
@@ -144,7 +144,7 @@ async function diesBefore(moment: string): Promise<void> {
 
 test('the next god takes over a priest that no file names, however late that one opens its ledger', async () => {
   const [dir, orphanGoes, othersGo] = [terminal.path('island'), terminal.path('orphan'), terminal.path('others')]
-  await soon("god's death", up(dir, { DIES_BEFORE: 'writeFileSync 2', HELD_UNTIL: orphanGoes }).ended)
+  await soon("god's death", up(dir, { DIES_BEFORE: 'writeFileSync 3', HELD_UNTIL: orphanGoes }).ended)
   const { pids } = await leftovers(dir)
   expect([pids.length, pidsIn(dir)]).toEqual([1, [null, null]])
 
