@@ -8,6 +8,9 @@ const NEEDS = {
   redlock: { program: 'redis-server', libraries: ['redlock', 'ioredis'] },
 }
 
+export const isOnPath = (program, path = process.env.PATH ?? '') =>
+  path.split(delimiter).some((folder) => existsSync(join(folder, program)))
+
 const manifestOf = (library) => new URL(`node_modules/${library}/package.json`, import.meta.url)
 
 /**
@@ -17,9 +20,8 @@ const manifestOf = (library) => new URL(`node_modules/${library}/package.json`, 
  */
 export function isInstalled(peer) {
   const { program, libraries } = NEEDS[peer]
-  const folders = (process.env.PATH ?? '').split(delimiter)
   const missing = []
-  if (!folders.some((folder) => existsSync(join(folder, program)))) missing.push(`${program} on the PATH`)
+  if (!isOnPath(program)) missing.push(`${program} on the PATH`)
   if (!libraries.every((library) => existsSync(manifestOf(library)))) missing.push('`npm ci --prefix bench/peers`')
   if (missing.length > 0) console.error(`The peer ${peer} is left out. It needs ${missing.join(' and ')}.`)
   return missing.length === 0
