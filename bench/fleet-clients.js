@@ -32,29 +32,30 @@ async function beginMirror(client) {
   await mirror.ready
 }
 
-/** @returns when it held for all clients at once */
-async function untilAll(what, holds) {
+/** @returns when it held for all clients at once, or Infinity if it did not in time */
+async function untilAll(holds) {
   for (const end = Date.now() + WAIT_MS_MAX; !clients.every(holds); await sleep(50))
-    if (Date.now() > end) throw new Error(`Not all clients ${what} within ${WAIT_MS_MAX} ms.`)
+    if (Date.now() > end) return Number.POSITIVE_INFINITY
   return Date.now()
 }
 
 const ORDERS = {
-  async lease({ at, count, ttlMs }) {
+  async lease({ at, access, count, ttlMs }) {
     while (clients.length < count)
-      clients.push({ citizen: new Citizen({ at }), lease: null, mirror: null, changedAt: 0 })
+      clients.push({ citizen: new Citizen({ at, ...access }), lease: null, mirror: null, changedAt: 0 })
     await forEach(async (client) => {
       client.lease = await client.citizen.lease({ ttlMs })
     })
   },
   mirror: () => forEach(beginMirror),
   async reach(decree) {
-    await untilAll('have the change', ({ mirror }) => mirror.decree >= decree)
+    const reachedAt = await untilAll(({ mirror }) => mirror.decree >= decree)
+    if (!Number.isFinite(reachedAt)) return reachedAt
     return clients.reduce((last, { changedAt }) => Math.max(last, changedAt), 0)
   },
-  inTouch: () => untilAll('are in touch', ({ mirror }) => mirror.inTouch),
+  inTouch: () => untilAll(({ mirror }) => mirror.inTouch),
   /** The library notes when the last renewal was sent that has an answer. That is no part of its interface. */
-  renewed: (since) => untilAll('have renewed', ({ lease }) => lease.signal.aborted || lease.renewedAt.wall > since),
+  renewed: (since) => untilAll(({ lease }) => lease.signal.aborted || lease.renewedAt.wall > since),
   lostLeases: () => clients.filter(({ lease }) => lease.signal.aborted).length,
   outOfTouch: () => outOfTouch,
 }

@@ -3,19 +3,19 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { isDeepStrictEqual, parseArgs } from 'node:util'
+import { parseArgs } from 'node:util'
 import { signal } from '../testing/processes/machine.js'
 import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
-import { citizenIn, startProduct } from './product.js'
+import { citizenIn, startServed } from './product.js'
 import { machine, markdown, median, whole } from './report.js'
 
 /**
- * Measures three priests with a fleet of clients, each of which has a lease and a mirror.
- * Each kill has a parliament of its own, and takes about three minutes on two cores.
+ * Measures three priests of `serve` with a fleet of clients, each of which has a lease and a mirror.
+ * Each kill has a parliament of its own, and takes one to three minutes on two cores.
  */
-const USAGE = `node bench/fleet.js [--clients 9000] [--processes 3] [--kill follower,president] [--against DIR]
+const USAGE = `node bench/fleet.js [--clients 9000,...] [--processes 3] [--kill follower,president] [--against DIR]
 
---clients    how many there are
+--clients    how many there are; several sizes are measured one after the other
 --processes  among how many processes they are shared out
 --kill       which priest is killed; "nobody" measures only the idle fleet
 --against    measures another built clone too`
@@ -25,11 +25,6 @@ const KEYS = 100
 const TTL_MS = 30_000
 const IDLE_MS = 8_000
 const CHANGES = 5
-/**
- * One process stands for thousands of programs. With Node's usual young generation, all that a client keeps from one
- * read to the next would grow old, and collecting it would take the cores from the priests, which keep their defaults.
- */
-const YOUNG_HEAP = ['--min-semi-space-size=256', '--max-semi-space-size=256']
 
 const { values } = parseArgs({
   options: {
@@ -40,10 +35,11 @@ const { values } = parseArgs({
     help: { type: 'boolean' },
   },
 })
-const [clients, processes] = [values.clients, values.processes].map(Number)
+const sizes = values.clients.split(',').map(Number)
+const processes = Number(values.processes)
 const victims = values.kill.split(',')
 const isKnown = (victim) => ['follower', 'president', 'nobody'].includes(victim)
-if (values.help || !(processes >= 1 && clients >= processes) || !victims.every(isKnown)) {
+if (values.help || !(processes >= 1 && Math.min(...sizes) >= processes) || !victims.every(isKnown)) {
   console.error(USAGE)
   process.exit(values.help ? 0 : 2)
 }
@@ -53,7 +49,7 @@ const sum = (numbers) => numbers.reduce((all, each) => all + each, 0)
 /** Starts the processes of the clients. `ask` gives each an order of fleet-clients.js, and gathers their answers. */
 function startClients(clone) {
   const children = Array.from({ length: processes }, () =>
-    fork(new URL('fleet-clients.js', import.meta.url), [citizenIn(clone)], { execArgv: YOUNG_HEAP }),
+    fork(new URL('fleet-clients.js', import.meta.url), [citizenIn(clone)], { serialization: 'advanced' }),
   )
   const ends = children.map((child) => once(child, 'exit'))
   const ask = (order, argumentOf = () => null) =>
@@ -74,8 +70,7 @@ function startClients(clone) {
 }
 
 /** @param {(what: string, figure: number) => void} row */
-async function measure(product, fleet, victim, row) {
-  const writer = await product.connect({ deadlineMs: TTL_MS })
+async function measure({ product, fleet, writer }, { clients, victim }, row) {
   for (let key = 0; key < KEYS; key++) await writer.put(`config/${key}`, VALUE)
   /** Writes a key. @returns when the last mirror had it, by the time of day */
   async function change() {
@@ -87,8 +82,10 @@ async function measure(product, fleet, victim, row) {
   const begun = await writer.status()
   const first = product.urls.get(begun.president)
   const at = [...new Set([first, ...product.urls.values()])]
+  const { access } = product
+  const electionsAtFirst = product.elections()
   const begunAt = Date.now()
-  await fleet.ask('lease', (n) => ({ at, count: Math.floor((clients + n) / processes), ttlMs: TTL_MS }))
+  await fleet.ask('lease', (n) => ({ at, access, count: Math.floor((clients + n) / processes), ttlMs: TTL_MS }))
   row('all have their leases, ms', Date.now() - begunAt)
   await fleet.ask('mirror')
   row('all have their mirrors too, ms', Date.now() - begunAt)
@@ -110,8 +107,11 @@ async function measure(product, fleet, victim, row) {
   row(`a change reaches all, median of ${CHANGES}, ms`, median(changesMs))
   row('the slowest of these, ms', Math.max(...changesMs))
   row('mirrors that were out of touch', sum(await fleet.ask('outOfTouch')))
-  const { president, ballot } = await writer.status()
-  row('another ballot so far', Number(!isDeepStrictEqual(ballot, begun.ballot)))
+  const lostBefore = sum(await fleet.ask('lostLeases'))
+  row('leases that were lost', lostBefore)
+  const { president } = await writer.status()
+  const electionsBefore = product.elections()
+  row('elections', electionsBefore - electionsAtFirst)
   if (victim === 'nobody') return
 
   const names = [...product.urls.keys()]
@@ -124,23 +124,31 @@ async function measure(product, fleet, victim, row) {
   const renewedAt = Math.max(...(await fleet.ask('renewed', () => killedAt)))
   row('killed: all leases are renewed, ms', renewedAt - killedAt)
   // A lease that is renewed no more would end by now.
-  await sleep(killedAt + TTL_MS + 2_000 - Date.now())
-  row('killed: leases that were lost', sum(await fleet.ask('lostLeases')))
+  await sleep(Math.max(0, killedAt + TTL_MS + 2_000 - Date.now()))
+  row('killed: leases that were lost', sum(await fleet.ask('lostLeases')) - lostBefore)
   row('killed: mirrors that were out of touch', sum(await fleet.ask('outOfTouch')))
-  const isElected = !isDeepStrictEqual((await writer.status()).ballot, ballot)
-  if (victim === 'follower') row('killed: another ballot', Number(isElected))
+  row('killed: elections', product.elections() - electionsBefore)
 }
 
+const printRow = (what, figure) =>
+  console.log(`| ${what} | ${Number.isFinite(figure) ? whole(figure) : 'not reached'} |`)
+
 await runBenchmark(async (folder, started) => {
-  console.log(`${whole(clients)} clients in ${processes} processes; ${machine()}`)
-  for (const victim of victims)
-    for (const [n, clone] of [REPOSITORY, values.against ?? []].flat().entries()) {
-      const product = await started(startProduct(join(folder, `${victim}-${n}`), ['--no-restart'], clone))
-      const fleet = await started(Promise.resolve(startClients(clone)))
-      console.log(`\n${markdown([`${victim} is killed`, n === 0 ? 'Paxon' : clone], [])}`)
-      const row = (what, figure) => console.log(`| ${what} | ${whole(figure)} |`)
-      await measure(product, fleet, victim, row)
-      await fleet.stop()
-      await product.stop()
-    }
+  console.log(`The clients run in ${processes} processes; ${machine()}`)
+  const clones = [REPOSITORY, values.against ?? []].flat()
+  const trials = sizes.flatMap((clients) =>
+    victims.flatMap((victim) => clones.map((clone) => ({ clients, victim, clone }))),
+  )
+  for (const [n, trial] of trials.entries()) {
+    const { clients, victim, clone } = trial
+    const product = await started(startServed(join(folder, `${n}`), [], clone))
+    const fleet = await started(Promise.resolve(startClients(clone)))
+    const writer = await product.connect({ deadlineMs: TTL_MS })
+    const head = [`${whole(clients)} clients, ${victim} is killed`, clone === REPOSITORY ? 'Paxon' : clone]
+    console.log(`\n${markdown(head, [])}`)
+    await measure({ product, fleet, writer }, trial, printRow)
+    writer.close()
+    await fleet.stop()
+    await product.stop()
+  }
 })

@@ -80,15 +80,15 @@ const LOCKERS = ['redlock', 'etcd']
 /** By the names that `--loads` takes. @type {Record<string, Load>} */
 export const LOADS = {
   'lock-64': {
-    title: 'free locks taken and given back, 64 in flight by 8 clients',
+    title: 'uncontended locks, 64 in flight by 8 clients',
     peers: LOCKERS,
     clients: 8,
     inFlight: 8,
     operationOf: freeLocks,
   },
-  'lock-1': { title: 'free locks, one at a time', peers: LOCKERS, inFlight: 1, operationOf: freeLocks },
+  'lock-1': { title: 'uncontended locks, one at a time', peers: LOCKERS, inFlight: 1, operationOf: freeLocks },
   'lock-wanted': {
-    title: 'grants of one lock that 8 clients want',
+    title: 'one lock, contended by 8 clients',
     peers: ['etcd'],
     clients: 8,
     inFlight: 1,
@@ -111,7 +111,12 @@ export const LOADS = {
     inFlight: 16,
     operationOf: (client, worker) => () => client.put(`large-${worker}`, LARGE_VALUE),
   },
-  watch: { title: 'from a lone write to its event, through a follower', peers: [], inFlight: 1, run: watchLoneWrites },
+  watch: {
+    title: 'latency from a single put to its watch event at a follower',
+    peers: [],
+    inFlight: 1,
+    run: watchLoneWrites,
+  },
 }
 
 export const PUTS = Object.keys(LOADS).filter((name) => name.startsWith('put-'))

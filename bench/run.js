@@ -7,7 +7,7 @@ import { runBenchmark } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
 import { startRedlock } from './peers/redlock.js'
 import { isInstalled } from './peers/servers.js'
-import { isBuilt, startProduct } from './product.js'
+import { commitOf, isBuilt, startProduct, startServed } from './product.js'
 import { IN_FLIGHT, lowestRatio, machine, whole } from './report.js'
 import { compareSideBySide } from './side-by-side.js'
 import { costsTable, ratiosTable } from './tables.js'
@@ -15,7 +15,7 @@ import { canRun, measureInTurns } from './turns.js'
 
 /** The benchmark: `npm run bench`. docs/PERFORMANCE.md has its results. */
 const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 1] [--warm-up 30]
-             [--at-least 0.4] [--etcd PROGRAM] [--messagebook [--keep-books]] [--against DIR]
+             [--at-least 0.4] [--etcd PROGRAM] [--messagebook [--keep-books]] [--against DIR|COMMIT] [--serve]
 
 Measures three priests in turn with etcd, with Redlock, and with three processes that only send and sync the same bytes
 (bench/baseline). A peer is left out unless its server (etcd, redis-server) is on the PATH and its client is installed
@@ -23,7 +23,7 @@ Measures three priests in turn with etcd, with Redlock, and with three processes
 
 --loads        which loads; all by default, and the puts with any of the flags from --at-least on:
                ${Object.keys(LOADS).join(', ')}
---only         which sides: product, baseline, etcd, redlock
+--only         which sides: product (parliament up), serve (parliament serve, which has TLS), baseline, etcd, redlock
 --rounds       how many rounds
 --seconds      how long each measurement takes
 --warm-up      how many seconds each side is warmed up with its loads; 0 measures it directly after its start
@@ -31,7 +31,9 @@ Measures three priests in turn with etcd, with Redlock, and with three processes
 --etcd         compares puts with this program alone, through a bare gRPC client that needs no installation
 --messagebook  compares three parliaments: without, with whole and with short messagebooks
 --keep-books   does not empty the messagebooks after each measurement
---against      compares this build with that of another clone, in DIR; with --messagebook each also with messagebooks
+--against      compares this build with that of another clone, or with a commit, which it builds first;
+               with --messagebook each also with messagebooks
+--serve        with --against or --messagebook: the priests run under serve instead of up
 --asked        has no effect`
 
 const FLAGS = {
@@ -46,10 +48,12 @@ const FLAGS = {
   messagebook: { type: 'boolean', default: false },
   'keep-books': { type: 'boolean', default: false },
   against: { type: 'string' },
+  serve: { type: 'boolean', default: false },
 }
 
 const STARTERS = {
   product: (folder) => startProduct(folder),
+  serve: (folder) => startServed(folder),
   baseline: (folder) => startBaseline(folder),
   etcd: (folder, { etcd }) => (etcd === undefined ? startEtcd('etcd', folder, 'etcd3') : startEtcd(etcd, folder)),
   redlock: (folder) => startRedlock(folder),
@@ -96,7 +100,7 @@ function parseOptions(args) {
   const atLeast = number('at-least', 'a number of at least 0', (n) => n >= 0)
   const only = names('only', STARTERS)
   const chosen = names('loads', LOADS)
-  const { etcd, against, messagebook, 'keep-books': keepBooks } = values
+  const { etcd, against, serve, messagebook, 'keep-books': keepBooks } = values
   const isSideBySide = messagebook || against !== undefined
   const hasBounds = atLeast > 0
   if (hasBounds && (only || chosen || isSideBySide || etcd !== undefined))
@@ -108,20 +112,23 @@ function parseOptions(args) {
   if (etcd !== undefined && !existsSync(etcd)) throw new Error(`--etcd: the file ${etcd} does not exist.`)
   if (isSideBySide && only) throw new Error('--only cannot go with --messagebook or --against.')
   if (keepBooks && !messagebook) throw new Error('--keep-books needs --messagebook.')
-  if (against !== undefined && !isBuilt(resolve(against)))
-    throw new Error(`--against: ${against} is not a clone of this repository, or it is not built (npm run build).`)
+  if (serve && !isSideBySide) throw new Error('--serve needs --against or --messagebook.')
+  const commit = against === undefined || isBuilt(resolve(against)) ? undefined : commitOf(against)
+  if (commit === null)
+    throw new Error(`--against: ${against} is neither a commit nor a built clone of this repository (npm run build).`)
 
   const loads = chosen ?? (hasBounds || isSideBySide || etcd !== undefined ? PUTS : Object.keys(LOADS))
   const canBeMeasured = (side) =>
-    loads.some((load) => canRun(side, load)) && (side === 'product' || side === 'baseline' || isInstalled(side))
+    loads.some((load) => canRun(side, load)) && (['product', 'serve', 'baseline'].includes(side) || isInstalled(side))
   let sides = ['product']
   if (etcd !== undefined) sides.push('etcd')
   else if (hasBounds) sides.push('baseline')
   else if (!isSideBySide) sides = (only ?? Object.keys(STARTERS)).filter(canBeMeasured)
   if (sides.length === 0) throw new Error('None of these sides can run any of these loads.')
-  if (sides.includes('product') && !isBuilt()) throw new Error('The packages are not built. Run `npm run build` first.')
+  if ((sides.includes('product') || sides.includes('serve')) && !isBuilt())
+    throw new Error('The packages are not built. Run `npm run build` first.')
   const plan = { loads, rounds, seconds, warmUp }
-  const variants = { isSideBySide, messagebook, keepBooks, against: against && resolve(against) }
+  const variants = { isSideBySide, messagebook, keepBooks, serve, commit, against: against && resolve(against) }
   return { ...plan, ...variants, sides, etcd, atLeast }
 }
 

@@ -23,30 +23,42 @@ const ROWS = [
   ['large', 'etcd'],
 ]
 
-const NAMES = { product: 'Paxon', redlock: 'Redlock', etcd: 'etcd', baseline: 'baseline' }
+const NAMES = { product: '`up`', serve: '`serve`', redlock: 'Redlock', etcd: 'etcd', baseline: 'baseline' }
 
 const medianOf = (rounds, figure) => median(rounds.map((figures) => figures[figure] ?? Number.NaN))
 
 /**
- * The product beside the others, as far as both were measured. Each ratio is that of the two figures as printed.
+ * Paxon under `up` and under `serve` beside the others, as far as they were measured. Each ratio is that of the figures
+ * as printed. Where Paxon is compared with itself, each of the two has a figure of its own to be divided by.
  *
  * @param {import('./turns.js').Results} results
  * @returns {string | null} null if nothing can be compared
  */
 export function ratiosTable(results) {
+  const sides = ['product', 'serve'].filter((side) => Object.values(results).some((load) => side in load))
+  if (sides.length === 0) return null
+  /** @param {[number, number][]} pairs for each side, its figure and the one that it is compared with */
+  const row = (load, other, pairs, textOf) => [
+    LOADS[load].title,
+    ...pairs.map(([ours]) => textOf(ours)),
+    other,
+    [...new Set(pairs.map(([, theirs]) => textOf(theirs)))].join(' and '),
+    ...pairs.map(([ours, theirs]) => (ours / theirs).toFixed(2)),
+  ]
   const rows = ROWS.flatMap(([load, other]) => {
-    const both = [results[load]?.product, results[load]?.[other] ?? results[other]?.product]
-    if (both.includes(undefined)) return []
-    const [ours, theirs] = both.map((rounds) => Math.round(medianOf(rounds, 'perSecond')))
-    const ratio = (ours / theirs).toFixed(2)
-    return [[LOADS[load].title, `${whole(ours)}/s`, NAMES[other] ?? 'our puts', `${whole(theirs)}/s`, ratio]]
+    const measured = sides.map((side) => [results[load]?.[side], results[load]?.[other] ?? results[other]?.[side]])
+    if (measured.flat().includes(undefined)) return []
+    const pairs = measured.map((both) => both.map((rounds) => Math.round(medianOf(rounds, 'perSecond'))))
+    return [row(load, NAMES[other] ?? "Paxon's puts", pairs, (rate) => `${whole(rate)}/s`)]
   })
-  if (results.watch?.product !== undefined) {
-    const [event, put] = ['eventMs', 'p50Ms'].map((figure) => medianOf(results.watch.product, figure).toFixed(2))
-    const ratio = (Number(event) / Number(put)).toFixed(2)
-    rows.push([LOADS.watch.title, `${event} ms`, 'that put', `${put} ms`, ratio])
+  if (results.watch !== undefined) {
+    const pairOf = (side) =>
+      ['eventMs', 'p50Ms'].map((figure) => Number(medianOf(results.watch[side], figure).toFixed(2)))
+    rows.push(row('watch', 'the latency of that put', sides.map(pairOf), (ms) => `${ms.toFixed(2)} ms`))
   }
-  return rows.length === 0 ? null : markdown(['load', 'Paxon', 'beside', 'its figure', 'ratio'], rows)
+  const names = sides.map((side) => NAMES[side])
+  const head = ['load', ...names, 'compared with', 'its figure', ...names.map((name) => `${name} ÷ that`)]
+  return rows.length === 0 ? null : markdown(head, rows)
 }
 
 /** All that was measured, with the CPU time of one operation. @param {import('./turns.js').Results} results */
