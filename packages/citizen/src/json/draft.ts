@@ -35,6 +35,8 @@ export class Draft {
   readonly #byIdentity = new Map<unknown, Origin>()
   /** All objects in the result. */
   readonly #returned = new Set<unknown>()
+  /** The paths of `untouched`. */
+  readonly #expected = new Set<string>()
   readonly #traced = new Set<Origin>()
   readonly #parents = new Set<unknown>()
   /** The objects without a known origin. Each may be new, or a changed copy, most likely of one of `near`. */
@@ -56,13 +58,16 @@ export class Draft {
     let origin = atPlace?.seen === value ? atPlace : (this.#byIdentity.get(value) ?? atPlace)
     const isSame = origin !== undefined && fingerprint(value) === origin.seenPrint
     let suspects = near
-    if (origin !== undefined && !isSame) {
+    if (origin !== undefined) {
       const hasMoved = origin.seen !== value && isFields(origin.seen) && this.#returned.has(origin.seen)
-      if (hasMoved || origin.isGuessed) [origin, suspects] = [undefined, [origin]]
+      // A guess can be checked only for a whole item, and not for a part that was taken out of it.
+      const isTakenOut = origin !== atPlace && origin.peers === null
+      if (isSame ? origin.isGuessed && isTakenOut : hasMoved || origin.isGuessed)
+        [origin, suspects] = [undefined, [origin]]
     }
     if (origin !== undefined) this.#traced.add(origin)
     if (origin !== undefined && isSame) {
-      if (origin.isExact) return () => value
+      if (origin.isExact && !origin.isGuessed) return () => value
       const hasParts = isFields(value) ? isFields(origin.stored) : Array.isArray(value) && Array.isArray(origin.stored)
       if (!hasParts || origin.hidesItems || origin.isReordered) return this.#keep(value, origin, path)
       if (origin.isGuessed) this.#expect(value, path)
@@ -85,6 +90,7 @@ export class Draft {
 
   #expect(value: unknown, path: Path, origin?: Origin): string {
     const shape = path.reduce(shapeBelow, '')
+    this.#expected.add(JSON.stringify(path))
     this.untouched.push({ path, shape, print: fingerprint(value), origin })
     return shape
   }
@@ -146,7 +152,7 @@ export class Draft {
     for (const [near, strangers] of groupBy(this.#strangers, (stranger) => stranger.near))
       this.#suspect(strangers, near)
     if (this.#strangers.length === 0) return
-    const gone = [...root.all((part) => part.isExact)].filter((part) => isFields(part.seen) && !this.#traced.has(part))
+    const gone = root.all((part) => part.isExact).filter((part) => isFields(part.seen) && !this.#traced.has(part))
     for (const origins of groupBy(gone, ({ seen }) => String(namesOf(seen))).values()) {
       const names = namesOf(origins[0]?.seen)
       const alike = this.#strangers.filter(({ value }) => names.every((name) => fieldOf(value, name) !== undefined))
@@ -159,39 +165,49 @@ export class Draft {
     if (strangers.length === 0 || origins.length === 0) return
     const [seen, stored] = [new Set<string>(), new Set<string>()]
     const unseen = new Map<string, string>()
+    // Of guessed items, the stored values are known only for all peers together.
+    const byPeers = groupBy(origins, ({ peers }) => peers)
+    const isKnown = ({ isGuessed, peers }: Origin) => !isGuessed || byPeers.get(peers)?.length === peers?.length
     for (const origin of origins)
       for (const part of origin.all((inner) => this.#returned.has(inner.seen))) {
         const within = part.shape.slice(origin.shape.length)
         seen.add(within + part.seenPrint)
-        stored.add(within + part.storedPrint)
+        if (isKnown(origin)) stored.add(within + part.storedPrint)
         if (part.hidesItems) this.partialList = strangers[0]?.path ?? []
         if (part.seen === undefined && part.stored !== undefined && within.endsWith('"')) unseen.set(part.shape, within)
       }
-    const expected = new Set(this.untouched.map(({ path }) => JSON.stringify(path)))
+    const repeated: { value: unknown; path: Path; shape: string; isInputToo: boolean }[] = []
     for (const stranger of strangers) {
       const written = new Set<string>()
       for (const { value, path, shape } of partsOf(stranger.value)) {
         written.add(shape)
         if (isContainer(value)) continue
         const [print, whole] = [shape + fingerprint(value), [...stranger.path, ...path]]
-        if (seen.has(print) && !stored.has(print) && !expected.has(JSON.stringify(whole))) this.#expect(value, whole)
+        if (seen.has(print) && !this.#expected.has(JSON.stringify(whole)))
+          repeated.push({ value, path: whole, shape, isInputToo: stored.has(print) })
       }
       for (const [shape, within] of unseen) if (!written.has(within)) this.homeless.set(shape, stranger.path)
     }
+    // A field that has only stored values was converted back by the function.
+    for (const parts of groupBy(repeated, ({ shape }) => shape).values())
+      if (!parts.every(({ isInputToo }) => isInputToo)) for (const { value, path } of parts) this.#expect(value, path)
   }
 }
 
 /** A value and all that is in it. */
-export function* partsOf(
-  value: unknown,
-  path: Path = [],
-  shape = '',
-  parents: readonly unknown[] = [],
-): Generator<{ value: unknown; path: Path; shape: string }> {
-  yield { value, path, shape }
-  if (!isContainer(value) || parents.includes(value) || path.length > DEPTH_MAX) return
-  for (const [step, part] of Array.isArray(value) ? value.entries() : Object.entries(value))
-    yield* partsOf(part, [...path, step], shapeBelow(shape, step), [...parents, value])
+export function partsOf(whole: unknown): { value: unknown; path: Path; shape: string }[] {
+  const parts: ReturnType<typeof partsOf> = []
+  const parents: unknown[] = []
+  const visit = (value: unknown, path: Path, shape: string) => {
+    parts.push({ value, path, shape })
+    if (!isContainer(value) || parents.includes(value) || path.length > DEPTH_MAX) return
+    parents.push(value)
+    for (const [step, part] of Array.isArray(value) ? value.entries() : Object.entries(value))
+      visit(part, [...path, step], shapeBelow(shape, step))
+    parents.pop()
+  }
+  visit(whole, [], '')
+  return parts
 }
 
 const NONE: readonly Origin[] = []

@@ -4,7 +4,7 @@ export type Fields = Record<string, unknown>
 export function isFields(value: unknown): value is Fields {
   if (typeof value !== 'object' || value === null) return false
   const prototype: unknown = Object.getPrototypeOf(value)
-  return prototype === null || Object.getPrototypeOf(prototype) === null
+  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
 export const fieldOf = (value: unknown, name: string): unknown =>
@@ -21,23 +21,28 @@ let opaqueCount = 0
  * A string that is equal for equal outputs of a schema, which may hold a `Date`, a `Map` or any other instance. What
  * shows nothing of its state equals nothing, so that a change of it is never overlooked.
  */
-export function fingerprint(value: unknown, parents: readonly unknown[] = []): string {
-  if (typeof value === 'string') return JSON.stringify(value)
+export function fingerprint(value: unknown, parents: unknown[] = []): string {
+  if (typeof value === 'string') return `${value.length}"${value}`
   if (typeof value === 'bigint') return `${value}n`
   if (typeof value === 'function' || parents.length > DEPTH_MAX) return `?${++opaqueCount}`
   if (typeof value !== 'object' || value === null) return String(value)
   if (parents.includes(value)) return `^${parents.indexOf(value)}`
-  const path = [...parents, value]
-  const of = (part: unknown) => fingerprint(part, path)
-  if (Array.isArray(value)) return `[${value.map(of)}]`
-  const fields = Object.entries(value)
-    .filter(([, field]) => field !== undefined)
-    .map(([name, field]) => `${of(name)}:${of(field)}`)
-    .sort()
-  if (isFields(value)) return `{${fields}}`
-  const state = stateOf(value)
-  if (state === '[object Object]' && fields.length === 0) return `?${++opaqueCount}`
-  return `${value.constructor?.name}(${of(state)}){${fields}}`
+  parents.push(value)
+  const print = Array.isArray(value) ? `[${value.map((item) => fingerprint(item, parents))}]` : printOf(value, parents)
+  parents.pop()
+  return print
+}
+
+function printOf(object: object, parents: unknown[]): string {
+  let fields = ''
+  for (const name of Object.keys(object).sort()) {
+    const field = (object as Fields)[name]
+    if (field !== undefined) fields += `${name.length}"${name}${fingerprint(field, parents)},`
+  }
+  if (isFields(object)) return `{${fields}}`
+  const state = stateOf(object)
+  if (state === '[object Object]' && fields === '') return `?${++opaqueCount}`
+  return `${object.constructor?.name}(${fingerprint(state, parents)}){${fields}}`
 }
 
 function stateOf(instance: object): unknown {

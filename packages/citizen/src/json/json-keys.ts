@@ -181,7 +181,8 @@ export class JsonKeys<Input, Output = Input> {
       let last = null as Decoded<Output> | null
       const changeText = async (text: string | null) => {
         const old = text === null ? null : await this.#codec.decode(whole, text)
-        const typed = old === null || this.#codec.isExact(old) ? null : new TypedUpdate(this.#codec, whole, old)
+        const typed =
+          old === null || this.#codec.isExact(old) ? null : new TypedUpdate(this.#codec, whole, old, this.#parts.clock)
         const to = await change(old === null ? null : old.value, old !== null)
         if (to === null) last = old?.value === null ? old : null
         else last = await (typed?.encode(to) ?? this.#codec.encode(whole, to))

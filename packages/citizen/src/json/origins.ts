@@ -2,7 +2,9 @@ import { DEPTH_MAX, fieldOf, fingerprint, isFields, namesOf } from './fingerprin
 
 /** The shape of a part is its path without the indexes of lists, so it stays the same where a schema sorts them. */
 export const shapeBelow = (shape: string, step: string | number): string =>
-  shape + (typeof step === 'number' ? '[]' : JSON.stringify(step))
+  shape + (typeof step === 'number' ? '[]' : `${step.length}"${step}"`)
+
+const NO_FIELDS: ReadonlyMap<string, Origin> = new Map()
 
 /**
  * A part of a stored value, beside what the schema has made of it. It is recorded before the function of `update` runs,
@@ -14,7 +16,7 @@ export class Origin {
   readonly shape: string
   readonly storedPrint: string
   readonly seenPrint: string
-  readonly fields = new Map<string, Origin>()
+  readonly fields: ReadonlyMap<string, Origin> = NO_FIELDS
   readonly items: Origin[] = []
   /** The schema leaves out items of this list. */
   hidesItems = false
@@ -22,6 +24,8 @@ export class Origin {
   isReordered = false
   /** Only its place in a list says that `seen` was made of `stored`, and the schema may have sorted that list. */
   isGuessed = false
+  /** The items that nothing tells apart from this one, itself included. */
+  peers: readonly Origin[] | null = null
 
   constructor(stored: unknown, seen: unknown, shape = '', parents: readonly unknown[] = []) {
     this.stored = stored
@@ -29,11 +33,12 @@ export class Origin {
     this.shape = shape
     this.storedPrint = fingerprint(stored)
     this.seenPrint = fingerprint(seen)
+    if (typeof stored !== 'object' && typeof seen !== 'object') return
     if (parents.length > DEPTH_MAX || (seen !== undefined && parents.includes(seen))) return
     const below = (step: string | number, storedPart: unknown, seenPart: unknown) =>
       new Origin(storedPart, seenPart, shapeBelow(shape, step), [...parents, seen])
-    for (const name of new Set([...namesOf(stored), ...namesOf(seen)]))
-      this.fields.set(name, below(name, fieldOf(stored, name), fieldOf(seen, name)))
+    const names = [...new Set([...namesOf(stored), ...namesOf(seen)])]
+    this.fields = new Map(names.map((name) => [name, below(name, fieldOf(stored, name), fieldOf(seen, name))]))
     if (Array.isArray(seen)) this.#pair(Array.isArray(stored) ? stored : [], seen, (...pair) => below(0, ...pair))
     else if (Array.isArray(stored)) this.items = stored.map((item) => below(0, item, undefined))
   }
@@ -44,9 +49,11 @@ export class Origin {
   }
 
   /** This part and those in it. @param skips leaves out an inner part with all that is in it */
-  *all(skips: (part: Origin) => boolean = () => false): Generator<Origin> {
-    yield this
-    for (const part of [...this.fields.values(), ...this.items]) if (!skips(part)) yield* part.all(skips)
+  all(skips?: (part: Origin) => boolean, found: Origin[] = []): Origin[] {
+    found.push(this)
+    for (const parts of [this.fields.values(), this.items])
+      for (const part of parts) if (!skips?.(part)) part.all(skips, found)
+    return found
   }
 
   /** Pairs the items of a list by what the schema leaves as it is, such as their ids. */
@@ -66,7 +73,9 @@ export class Origin {
       const sources = left.get(mark) ?? []
       const items = group.map((item, i) => originOf(sources[i], item))
       const isGuessed = sources.length !== group.length || items.some((item) => item.seenPrint !== items[0]?.seenPrint)
-      for (const item of items) this.items.push(Object.assign(item, { isGuessed: isGuessed && !item.isExact }))
+      for (const item of items) this.items.push(Object.assign(item, { peers: items }))
+      if (isGuessed && !items.every((item) => item.isExact))
+        for (const part of items.flatMap((item) => item.all())) part.isGuessed = true
     }
     const paired = new Set(this.items.map((item) => item.storedPrint))
     this.hidesItems = stored.some((item) => !paired.has(fingerprint(item)))

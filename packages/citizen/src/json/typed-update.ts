@@ -1,4 +1,5 @@
 import { pathText } from '@paxon/law'
+import type { Clock } from '@paxon/messenger'
 import { quoted } from '@paxon/wire'
 import { type Choice, Draft, type Path, partsOf, type Untouched } from './draft.js'
 import { agrees, fingerprint, isFields } from './fingerprint.js'
@@ -7,7 +8,9 @@ import { groupBy, isAmong, Origin, shapeBelow } from './origins.js'
 
 /** How many characters of JSON one update may give to its schema in order to find the fields that it ignores. */
 const PROBED_MAX = 32 * 1024 * 1024
-const COPY_ADVICE = 'Change items in place instead of copying them, or replace the whole value with cas.'
+/** Above so many characters, the event loop runs between the steps, so that locks are still renewed. */
+const LARGE = 32 * 1024
+const COPY_ADVICE = 'Give the items of a list ids and change them in place, or replace the whole value with cas.'
 
 /**
  * The function of `update` gets a schema's output, and its result is stored as the schema's input. This class keeps
@@ -19,10 +22,14 @@ export class TypedUpdate<Output> {
   readonly #key: string
   readonly #text: string
   readonly #root: Origin
+  readonly #pause: () => Promise<void>
   #probed = 0
 
   /** Call it before the function, which may change `old.value`. */
-  constructor(codec: JsonCodec<Output>, key: string, old: Decoded<Output>) {
+  constructor(codec: JsonCodec<Output>, key: string, old: Decoded<Output>, clock: Clock) {
+    this.#pause = async () => {
+      if (old.text.length > LARGE) await new Promise<void>((resolve) => clock.after(0, resolve))
+    }
     this.#codec = codec
     this.#key = key
     this.#text = old.text
@@ -31,6 +38,7 @@ export class TypedUpdate<Output> {
 
   /** @throws InvalidValue if the result does not fit, or cannot be stored without a change that nobody has asked for */
   async encode(result: unknown): Promise<Decoded<Output>> {
+    await this.#pause()
     const draft = new Draft(this.#root, result)
     if (draft.partialList !== null)
       throw this.#refusal(
@@ -75,10 +83,10 @@ export class TypedUpdate<Output> {
   async #write(draft: Draft, carried: Choice['carried'], mayDerive: boolean): Promise<Decoded<Output>> {
     const shapesWhere = (holds: (origin: Origin) => boolean) =>
       new Set(draft.untouched.filter(({ origin }) => origin && holds(origin)).map(({ shape }) => shape))
-    const encode = async (restored: Choice['restored']) => ({
-      restored,
-      ...(await this.#codec.encode(this.#key, draft.write({ carried, restored }))),
-    })
+    const encode = async (restored: Choice['restored']) => {
+      await this.#pause()
+      return { restored, ...(await this.#codec.encode(this.#key, draft.write({ carried, restored }))) }
+    }
     const needed = (origin: Origin) =>
       origin.hidesItems || (origin.isReordered && Array.isArray(origin.stored)) || !isJson(origin.seen)
     let best = await encode(shapesWhere(needed))
@@ -107,6 +115,7 @@ export class TypedUpdate<Output> {
 
   /** @returns null unless this input reads as the other one does */
   async #readsAs({ text, value }: Decoded<Output>, input: unknown): Promise<Decoded<Output> | null> {
+    await this.#pause()
     try {
       const read = await this.#codec.encode(this.#key, input)
       if (fingerprint(read.value) === fingerprint(value)) return read

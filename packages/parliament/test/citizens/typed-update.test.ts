@@ -1,4 +1,5 @@
 import { type Citizen, InvalidValue, type StandardSchema } from '@paxon/citizen'
+import fc from 'fast-check'
 import * as v from 'valibot'
 import { z } from 'zod'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
@@ -144,6 +145,34 @@ test('what cannot be kept is refused with its path', async () => {
   const positive = z.array(n).transform((list) => list.filter((each) => each > 0))
   expect(await updated([1, -1], positive, (old) => [...old, 2])).toEqual({ refused: [] })
   expect(await updated(a, item, () => ({ n: 'two' }))).toEqual({ refused: ['n'] })
+})
+
+test('a list is changed as its stored items would be, or not at all, also where inputs look like outputs', async () => {
+  type Item = { n: number; t: number; x?: number }
+  const changes: ((list: Item[]) => Item[])[] = [
+    (list) => list,
+    (list) => list.slice(1),
+    (list) => structuredClone(list).reverse(),
+    (list) => list.map((item) => Object.assign(item, { n: 7 })),
+    (list) => list.map((item) => ({ ...item, n: 7 })),
+  ]
+  const lists = fc.array(fc.record({ n: fc.nat(1), t: fc.constantFrom(1, 1e3, 1e6) }), { minLength: 2, maxLength: 3 })
+  const bag = (list: Item[]) => list.map((item) => [item.n, item.t, item.x]).sort()
+  await fc.assert(
+    fc.asyncProperty(
+      lists,
+      fc.constantFrom(...changes),
+      fc.boolean(),
+      fc.boolean(),
+      async (items, change, sorts, hides) => {
+        const stored = items.map((item, x) => ({ ...item, ...(hides && { x }) }))
+        const sorted = (list: Item[]) => (sorts ? list.sort((a, b) => a.t - b.t) : list)
+        const now = await updated(stored, z.array(z.object({ n, t: seconds })).transform(sorted), change)
+        if (!('refused' in now)) expect(bag(now)).toEqual(bag(change(sorted(stored))))
+      },
+    ),
+    { numRuns: 200 },
+  )
 })
 
 test('copies of items are written where nothing is lost', async () => {
