@@ -1,5 +1,7 @@
 /** A disk is judged by so many of its last syncs, and by the one under way. */
 const SYNCS_JUDGED = 4
+/** A working disk now and then takes up to this many times as long as usual. */
+const OUTLIER_FACTOR = 8
 /** A disk limps if each sync has taken at least this long, for at least this long, ms. */
 const LIMPING_SYNC_MS = 100
 const LIMPING_MS = 3_000
@@ -36,6 +38,11 @@ export class DiskPace {
   /** How long the next sync may be expected to take at worst. */
   get longestMs(): number {
     return Math.ceil(Math.max(this.stalledMs, ...this.lastMs))
+  }
+
+  /** The sync under way takes far longer than this disk's last ones. An outlier of a slow disk does not. */
+  get seemsHung(): boolean {
+    return this.stalledMs >= OUTLIER_FACTOR * Math.max(...this.lastMs)
   }
 
   /** How long each sync takes at least, if the disk limps; null if it does not. */

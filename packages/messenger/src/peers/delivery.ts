@@ -18,6 +18,8 @@ const PING_MS_MIN = 50
 const CHECKS = 5
 /** A peer that sends no receipts is given the time that its bytes would take at this rate, 160 kbit/s. */
 const UNSEEN_BYTES_PER_MS = 20
+/** It gets no more than the largest value takes on the slowest supported link. */
+const UNSEEN_MS_MAX = 17_000
 /** A peer has as long to answer as the delivery took, up to this time, before a costly copy may follow. */
 const ANSWER_MS_MAX = 400
 
@@ -123,7 +125,7 @@ export class Delivery {
   private get isOverdue(): boolean {
     const { silentMs, sendsReceipts } = this.options
     if (this.pinged === null) return false
-    const unseenMs = sendsReceipts ? 0 : this.pinged.bytes / UNSEEN_BYTES_PER_MS
+    const unseenMs = sendsReceipts ? 0 : Math.min(this.pinged.bytes / UNSEEN_BYTES_PER_MS, UNSEEN_MS_MAX)
     return this.checksInVain >= Math.floor(CHECKS * (1 + unseenMs / silentMs))
   }
 

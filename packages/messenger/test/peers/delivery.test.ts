@@ -61,7 +61,8 @@ test('receipts keep a connection alive, and further writes do not', () => {
 
 test.each([
   [100, 3_000],
-  [600_000, 33_000],
+  [60_000, 6_000],
+  [8_000_000, 19_800],
 ])('a peer that sends no receipts has for %i bytes %i ms', (bytes, ms) => {
   const { clock, seen, send } = sender(false)
   send(bytes)

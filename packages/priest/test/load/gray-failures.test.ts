@@ -174,3 +174,32 @@ test('a priest that hears the president and cannot dial out is not ready, which 
   await island.until(() => one.get('/ready')?.status === 200, 2_000)
   expect(president.status.passed).toBe(passed)
 })
+
+test('on quick links a large value is not copied while its votes wait for syncs of 80 ms', async () => {
+  const { president, one, other, writerAt, sent } = await parliament()
+  const { write } = await writerAt(president)
+  for (const host of [president, one, other]) host.syncMs = () => 80
+  await write(MB)
+  expect(sent()).toBeLessThan(1.1 * MB)
+})
+
+test('disks that are all slow, and now and then slower, cause no election', async () => {
+  const { president, one, other, writerAt, ballots } = await parliament()
+  const { writeFor } = await writerAt(one)
+  for (const [i, host] of [president, one, other].entries()) {
+    let syncs = 0
+    host.syncMs = () => (++syncs === 6 * (i + 1) ? 1_500 : 400)
+  }
+  await writeFor(12_000)
+  expect(ballots()).toBe(0)
+})
+
+test('a slow president stays beside a less slow priest, if the third is away', async () => {
+  const { president, one, other, writerAt, ballots } = await parliament()
+  const { writeFor } = await writerAt(one)
+  other.kill()
+  president.syncMs = () => 900
+  one.syncMs = () => 400
+  await writeFor(6_000)
+  expect(ballots()).toBe(0)
+})

@@ -46,6 +46,8 @@ export interface World {
 }
 
 const DIR = 'island'
+/** The date at which each run begins, in ms since 1970. */
+const FIRST_DATE = 1_800_000_000_000
 const GOD_PORT = 4700
 const PEER_PORT = 4701
 const BACKUPS_MAX = 4
@@ -194,6 +196,7 @@ export class PriestHost {
       stoppedNote: this.stoppedNote,
       environment: {
         clock: process.clock,
+        date: () => FIRST_DATE + Math.floor(process.clock.now()),
         network: new ProcessNetwork(network, process, this.peerTraffic(process)),
         disk: this.world.wrapDisk(this.disk),
         chance: chance.next,

@@ -12,6 +12,9 @@ import type { Voter } from '../voter.js'
 import { chooseRuns, type Settled } from './b3-and-gaps.js'
 import { announcePassedTo, type BallotInHand, freeNumbers } from './ballot-in-hand.js'
 
+/** The more a copy costs, the longer a priest has for its sync and its vote: 1 ms for so many bytes. */
+const COPIED_BYTES_PER_MS = 20
+
 /** A decree to propose. The tag is that of the citizen's petition, if it is one. */
 export interface Proposed {
   readonly decree: Decree
@@ -128,11 +131,14 @@ export class Proposer {
     const { ballot, progress, repeatedAt } = inHand
     const { now, timing, bounds, transitOf } = this.context
     if (this.inFlight.size === 0) return repeatedAt.clear()
+    const votingMs = Math.min(timing.electionMs / 2, Math.floor(this.inFlight.bytes / COPIED_BYTES_PER_MS))
     for (const to of progress.keepingUp()) {
       if (progress.isStalled(to)) continue
       const transit = transitOf(to)
-      if (isOnItsWay(transit, repeatedAt.get(to) ?? Number.NEGATIVE_INFINITY) || isArriving(transit, now)) continue
-      const isDue = (begunAt: number) => begunAt < now - timing.beatMs && !isOnItsWay(transit, begunAt)
+      const lastAt = repeatedAt.get(to) ?? Number.NEGATIVE_INFINITY
+      if (now - lastAt < votingMs - timing.beatMs || isOnItsWay(transit, lastAt) || isArriving(transit, now)) continue
+      const isDue = (begunAt: number) =>
+        begunAt < now - Math.max(timing.beatMs, votingMs) && !isOnItsWay(transit, begunAt)
       for (const run of this.inFlight.withoutVoteOf(to, isDue, bounds.pageBytes)) {
         this.context.send(to, { type: 'BeginBallot', ballot, upTo: announcePassedTo(inHand, this.log), ...run })
         repeatedAt.set(to, now)

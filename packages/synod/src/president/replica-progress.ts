@@ -212,17 +212,21 @@ export class ReplicaProgress {
 
   /**
    * The other priests may have a majority with disks that are quicker than this priest's sync under way. All count
-   * that are not known to be slow, present or not.
+   * that are not known to be slow, present or not. If that sync hangs, slow ones that are present count too.
    */
   othersMayBeQuicker(roll: Roll): boolean {
-    const { me, stalledMs } = this.context
+    const { me, stalledMs, diskPace } = this.context
     const slow = this.slowSeats(roll)
     let others: SeatSet = 0
+    let quicker: SeatSet = 0
     for (const { name } of roll.seats) {
       const seat = name === me.name ? 0 : roll.seatNamed(name)
-      if ((seat & slow) === 0 || this.syncsWithin(name, stalledMs / HUNG_FACTOR)) others |= seat
+      if ((seat & slow) === 0) others |= seat
+      const latest = this.latestOf(name)
+      if (latest !== undefined && this.isRecent(latest) && this.syncsWithin(name, stalledMs / HUNG_FACTOR))
+        quicker |= seat
     }
-    return roll.isMajority(others)
+    return roll.isMajority(others) || (diskPace.seemsHung && roll.isMajority(quicker))
   }
 
   private syncsWithin(name: Name, ms: number): boolean {
@@ -393,9 +397,11 @@ export class ReplicaProgress {
 
   /** If this priest's disk limps, a successor with which a majority of clearly better disks is present; else null. */
   quickerSuccessor(roll: Roll): Name | null {
-    const { diskPace, now, me } = this.context
+    const { diskPace, now, me, electionTime } = this.context
     const { limpingMs } = diskPace
     if (limpingMs === null || diskPace.rests(now)) return null
+    // Where round trips are long, a write waits for these and not for such a sync.
+    if (limpingMs < electionTime.usualMs / 6) return null
     const isBetter = (name: Name) => this.syncsWithin(name, limpingMs / BETTER_FACTOR)
     const better = this.presentSeats(roll, ({ who, keepsUp }) => keepsUp && isBetter(who.name))
     if (!roll.isMajority(better & ~roll.seatOf(me))) return null
