@@ -145,6 +145,13 @@ describe.each([
   })
 })
 
+test.each(['1', '2', '3'])('seed %s has the same trace on each version of Node', async (seed) => {
+  const args = ['node_modules/.bin/paxon', 'simulate', '--seed', seed, '--json']
+  const runs = await Promise.all(VERSIONS.map((version) => sandbox.run(fromTarball, node(version), ...args)))
+  const traces = new Set(runs.map(({ stdout }) => JSON.parse(stdout).trace))
+  expect([...traces]).toEqual([expect.stringMatching(/^[0-9a-f]{16}$/)])
+})
+
 test('the package is built without a warning', () => {
   expect(packing).not.toContain('[WARNING]')
 })

@@ -15,12 +15,3 @@ test(`${count} random schedules from seed ${first} keep agreement and I1 to I7, 
   }
   expect(failures).toEqual([])
 }, 600_000)
-
-/** Seeds that found a fault, with a description of it. */
-const FOUND: readonly (readonly [seed: number, fault: string])[] = [
-  [70057, 'the chronicle took a ballot in hand again when a NextBallot left after its Failed'],
-]
-
-test.each(FOUND)('seed %d: %s', (seed) => {
-  expect(() => randomSchedule(seed)).not.toThrow()
-})

@@ -220,3 +220,24 @@ test('a full disk fails like a sync: nothing after the last synced batch is answ
   machine.disk.capacityBytes = Number.POSITIVE_INFINITY
   expectHeld(machine, machine.open(), [], written)
 })
+
+test('if the batch that a start repeated is damaged, its decrees are not looked for there, but learnt anew', () => {
+  const machine = new Machine()
+  machine.write(machine.open(), voted(1, 1, 'first'), passedTo(1))
+  machine.kill()
+  // Page 2 repeats the first batch, and page 3 the third.
+  const ledger = machine.open()
+  machine.write(ledger, voted(1, 2, 'second'), passedTo(2))
+  machine.write(ledger, voted(1, 3, 'third'), passedTo(3))
+  machine.kill()
+  machine.open()
+  machine.kill()
+  machine.disk.flip(machine.page(2), machine.placeOf(2, 'first'), 1)
+  const damaged = machine.open()
+  expect(damaged.opened.case).toBe('damaged, restated')
+  expect(damaged.durableState.holes).toEqual([{ from: 1, to: 2 }])
+  expect(machine.readAll(damaged)).toEqual([])
+  machine.write(damaged, learnt(1, 'first', 'second'))
+  machine.crash()
+  expect(machine.readAll(machine.open())).toEqual(['first', 'second', 'third'])
+})

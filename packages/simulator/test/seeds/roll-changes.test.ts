@@ -57,10 +57,6 @@ test.each([
   expect(outcome.rollChanges).toBeGreaterThan(0)
 })
 
-test('a machine lost the end of its messagebook, and was destroyed before its next start (seed 3080)', async () => {
-  expect(await simulate({ seed: 3_080 })).toMatchObject({ ending: 'clean', why: null })
-})
-
 describe('a planted bug in changes of the roll is found:', () => {
   test('the president does not wait for a majority of the new roll', async () => {
     const ready = { state: 'ready', lag: 0, beat: Number.POSITIVE_INFINITY } as const

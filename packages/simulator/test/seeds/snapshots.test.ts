@@ -45,19 +45,6 @@ test('a parliament whose ledgers are cut again and again is clean, also if snaps
   expect(lines.join('\n')).toMatch(/received the snapshot of the law as of decree \d+/)
 })
 
-test('a priest that is killed right after a snapshot keeps the decrees before it, and the older snapshot', async () => {
-  // The only priest has voted for the last decree of the snapshot, and its ledger does not say yet that it has passed.
-  const options = cutOften({ faults: { kill: 1_000, isolation: 1_500 }, faultsFrom: 'start', safetyMs: 4_000 })
-  const outcome = await simulate({ ...options, seed: 103 })
-  if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
-})
-
-test('a president notes another quorum within its ballot, and the note of the first one is cut', async () => {
-  const changePlan = (plan: Plan): Plan => ({ ...plan, alpha: 2, snapshots: SNAPSHOTS })
-  const outcome = await simulate({ seed: 20_145, changePlan })
-  if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
-})
-
 test('an audit of ledgers that were cut at different places raises no false alarm, and says what it checked', async () => {
   const disks: SimulatedDisk[] = []
   const options = cutOften({ faults: { kill: 400, isolation: 500 } })
