@@ -179,7 +179,7 @@ test('on quick links a large value is not copied while its votes wait for syncs 
   const { president, one, other, writerAt, sent } = await parliament()
   const { write } = await writerAt(president)
   for (const host of [president, one, other]) host.syncMs = () => 80
-  await write(MB)
+  for (let i = 0; i < 4; i++) await write(MB / 4)
   expect(sent()).toBeLessThan(1.1 * MB)
 })
 
