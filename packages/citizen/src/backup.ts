@@ -10,7 +10,7 @@ export interface BackupCalls {
 }
 
 /** A large state takes long to be written to the disks of a majority. */
-const SAVE_MS = 600_000
+export const SAVE_MS = 600_000
 
 /** Has the state saved, and reads it. The pieces together are a backup file. */
 export async function* readBackup({ status, call }: BackupCalls): AsyncGenerator<Uint8Array, void, undefined> {

@@ -621,6 +621,32 @@ export class Citizen {
     return this.#calls.backup(options)
   }
 
+  /**
+   * Holds back all commands of a law of your own, and resolves once a majority has saved its state. Then restart the
+   * priests with an edited law, and call {@link resumeLaw} (docs/STATE-MACHINE.md). Questions are still answered. If it
+   * rejects, the law may be paused all the same: call it again, or resume.
+   * @throws ParliamentError `BAD_REQUEST` for the built-in store or below feature level 6, `FORBIDDEN` without the
+   * parliament's own secret; others as {@link backup}
+   * @example const { decree } = await citizen.pauseLaw()
+   */
+  pauseLaw(options?: CallOptions): Promise<{ readonly decree: number }> {
+    return this.#calls.setLawMode('paused', options)
+  }
+
+  /**
+   * Ends a pause, and puts the law that the priests have now into force. It changes nothing for a law that runs.
+   * @throws ParliamentError `BAD_REQUEST` if only some priests were restarted; others as {@link pauseLaw}
+   * @example await citizen.resumeLaw()
+   */
+  resumeLaw(options?: CallOptions): Promise<{ readonly decree: number }> {
+    return this.#calls.setLawMode('running', options)
+  }
+
+  /** @internal For `up`: a pause that the next start ends. */
+  static pauseLawBriefly(citizen: Citizen, options?: CallOptions): Promise<unknown> {
+    return citizen.#calls.setLawMode('paused briefly', options)
+  }
+
   /** Replaces the authorities that new connections trust. @throws ParliamentError `USAGE` if `ca` is invalid */
   setTls(tls: TlsTrust): void {
     this.#parts.tls.set(tls)

@@ -213,6 +213,8 @@ const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
   get: ['k'],
   limitMemory: [2 ** 30],
   limitPrefix: ['a/', 2 ** 20],
+  pauseLaw: [],
+  resumeLaw: [],
   propose: [new Uint8Array(1)],
   inquire: [new Uint8Array(1)],
   page: [{}],

@@ -29,6 +29,7 @@ export type BodyJson =
   | { readonly op: 'want'; readonly after: number; readonly names: readonly string[] }
   | { readonly op: 'enrol'; readonly after: number; readonly newcomers: EnrolEnvelope['newcomers'] }
   | { readonly op: 'settle'; readonly after: number }
+  | { readonly op: 'amend'; readonly after: number; readonly mode: string; readonly commands: readonly string[] | null }
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
   | { readonly op: 'presides'; readonly ballot: string }
@@ -97,6 +98,8 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
       return { op: 'enrol', after: envelope.after, newcomers: envelope.newcomers }
     case 'settle':
       return { op: 'settle', after: envelope.after }
+    case 'amend':
+      return { op: 'amend', after: envelope.after, mode: envelope.mode, commands: envelope.commands }
     case 'raise':
       return { op: 'raise', level: envelope.level }
     case 'save':
@@ -157,6 +160,11 @@ const OTHERS: { readonly [Op in OtherBody['op']]: TextRow<Extract<OtherBody, { o
       `enrol what decree ${after} wants${newcomers.map(({ name, birth }) => `, ${name} ${birth}`).join('')}`,
   },
   settle: { shown: { after: 'number' }, text: ({ after }) => `settle the roll of decree ${after}` },
+  amend: {
+    shown: { mode: 'string' },
+    text: ({ mode, commands }) =>
+      `the law is ${mode}${commands?.length ? ` with the commands ${JSON.stringify(commands)}` : ''}`,
+  },
   raise: { shown: { level: 'number' }, text: ({ level }) => `raise the feature level to ${level}` },
   save: { shown: {}, text: () => 'save a snapshot' },
   presides: { shown: { ballot: 'string' }, text: ({ ballot }) => `ballot ${ballot} presides` },

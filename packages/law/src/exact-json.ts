@@ -23,9 +23,19 @@ export class InexactJson extends TypeError {
  * @throws InexactJson for all else that JSON would change or drop
  */
 export function exactJson(value: unknown, what: string): string {
-  const walk: Walk = { parents: [], path: [], valuesLeft: VALUES_MAX }
+  checkedLength(value, what)
+  return JSON.stringify(value)
+}
+
+/** The same, or null if it surely has more characters than this. Such a value is checked, but never written. */
+export const exactJsonUpTo = (lengthMax: number, value: unknown, what: string): string | null =>
+  checkedLength(value, what) > lengthMax ? null : JSON.stringify(value)
+
+/** @returns how many characters the JSON has at least @throws InexactJson */
+function checkedLength(value: unknown, what: string): number {
+  const walk: Walk = { parents: [], path: [], valuesLeft: VALUES_MAX, length: 0 }
   const fault = faultOf(value, walk)
-  if (fault === null) return JSON.stringify(value)
+  if (fault === null) return walk.length
   const path = walk.path.reverse()
   throw new InexactJson(`${what} cannot be written as JSON: ${pathText(path) || 'it'} ${fault}`, path)
 }
@@ -46,11 +56,13 @@ interface Walk {
   /** It is filled only on the way back from a fault, so the last step comes first. */
   readonly path: (string | number)[]
   valuesLeft: number
+  length: number
 }
 
 /** @returns the end of a sentence about the first part that JSON cannot hold, or null if there is none */
 function faultOf(value: unknown, walk: Walk): string | null {
   if (--walk.valuesLeft < 0) return `comes after ${VALUES_MAX} other values, which is too many`
+  walk.length += typeof value === 'string' ? value.length + 2 : 1
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return null
   if (typeof value === 'number') return Number.isFinite(value) ? null : `is ${value}`
   if (value === undefined) return 'is undefined'
@@ -88,6 +100,7 @@ function faultInList(list: readonly unknown[], walk: Walk): string | null {
 function faultInObject(object: Record<string, unknown>, walk: Walk): string | null {
   for (const name of Object.keys(object)) {
     const field = object[name]
+    if (field !== undefined) walk.length += name.length + 3
     const fault = field === undefined ? null : faultOf(field, walk)
     if (fault === null) continue
     walk.path.push(name)

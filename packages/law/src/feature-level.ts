@@ -9,6 +9,7 @@
  *   locks.
  * - 4: priests can be added to the roll and removed from it; and the key-value law has keys that expire, and counters.
  * - 5: the key-value law limits the memory of prefixes.
+ * - 6: decrees have dates, and a law of the user's own can be changed safely.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
@@ -33,3 +34,5 @@ export const RIGHTS_LEVEL = 4
 export const DATES_LEVEL = 6
 /** From this level on a decree can limit the memory of the keys with a prefix. */
 export const PREFIX_LIMITS_LEVEL = 5
+/** From this level on a law of the user's own has terms, and ledgers keep the digests that a majority has shared. */
+export const TERMS_LEVEL = 6

@@ -3,9 +3,11 @@ export * from './decree-json.js'
 export {
   type DefinedLaw,
   defineLaw,
+  FunctionsLaw,
   isDefinedLaw,
   type LawDefinition,
   type LawFunctions,
+  runningCall,
 } from './defined/define-law.js'
 export {
   ARGUMENTS_MAX,
@@ -13,13 +15,17 @@ export {
   callBody,
   type Failure,
   fieldsIn,
+  isCallOf,
+  isNotInForce,
   limitIn,
   type Names,
   namesQuestion,
+  notInForce,
   RESERVED_NAMES,
   Refused,
+  sealOf,
 } from './defined/messages.js'
-export { isOfFinishedCall, type State } from './defined/state.js'
+export { hasPromises, isOfFinishedCall, type State } from './defined/state.js'
 export { countJsonFields, isCostlyJson, writeDecimal } from './encoding.js'
 export { exactJson, InexactJson, pathText } from './exact-json.js'
 export { type DateNote, isDate, readDate } from './executor/date.js'
@@ -58,6 +64,7 @@ export {
   SESSIONS_MAX,
   UNACKED_ANSWERS_MAX,
 } from './executor/sessions.js'
+export type { AmendEnvelope } from './executor/terms.js'
 export {
   DATES_LEVEL,
   FIRST_LEVEL,
@@ -65,6 +72,7 @@ export {
   MEMBERSHIP_LEVEL,
   RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
+  TERMS_LEVEL,
 } from './feature-level.js'
 export { memoryOf } from './key-value/entries.js'
 export * from './key-value/key-value-law.js'

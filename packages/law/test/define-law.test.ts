@@ -112,6 +112,16 @@ describe('a command that throws changes nothing and stops nobody', () => {
   })
 })
 
+test('a result that is too large is never written, and has the same answer as one that is just too large', () => {
+  const { question } = setUp()
+  // Its JSON would be longer than the longest string.
+  const huge = Array(2_000).fill('x'.repeat(MIB))
+  expect(question(() => 'x'.repeat(MIB - 2))).toHaveProperty('result')
+  expect(question(() => huge)).toEqual(question(() => '"'.repeat(MIB / 2)))
+  expect(question(() => huge)).toMatchObject({ error: 'too large' })
+  expect(question(() => [huge, Number.NaN])).toMatchObject({ error: 'failed', path: [1] })
+})
+
 test('undefined and null are different results', () => {
   const { command } = setUp()
   expect(command(() => {})).not.toHaveProperty('result')

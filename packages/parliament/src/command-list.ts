@@ -103,6 +103,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/call-and-ask.js')).ask,
   },
   {
+    usage: 'law',
+    describe: 'pause and resume a law of your own, in order to edit it',
+    load: async () => (await import('./commands/law.js')).lawCommands,
+  },
+  {
     usage: 'list [prefix]',
     describe: 'print keys and their values, all as of one decree',
     load: async () => (await import('./commands/list.js')).list,

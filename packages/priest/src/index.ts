@@ -1,6 +1,7 @@
 export { type Environment, nodeEnvironment } from './environment.js'
 export * from './god/god-link.js'
 export type { Bearer, HttpCounts, HttpDoor, HttpHost } from './http-host.js'
+export { type Leftover, Leftovers } from './law/leftovers.js'
 export * from './logging/log.js'
 export * from './loop.js'
 export type { BookFile } from './messagebook/book-file.js'

@@ -27,9 +27,11 @@ import type { LawState, PeerFrame, RollState } from '@paxon/wire'
 import { Attendance } from './attendance.js'
 import { DiskSpace } from './disk-space.js'
 import type { Environment } from './environment.js'
+import { AgreedPast } from './law/agreed-past.js'
 import { DIGESTS, decodeDigests, encodeDigests } from './law/digest-comparison.js'
 import { LastDecrees } from './law/last-decrees.js'
 import { LawKeeper } from './law/law-keeper.js'
+import { OwnLaw } from './law/own-law.js'
 import { ParliamentTime } from './law/parliament-time.js'
 import { replayLedger } from './law/replay.js'
 import { restoreLaw } from './law/restore-law.js'
@@ -112,6 +114,8 @@ export class Member implements LoopListener, MemberFacts {
   readonly attendance: Attendance
   /** Null with a law of the user's own. */
   readonly store: Store | null
+  /** Null with the built-in law. */
+  readonly ownLaw: OwnLaw | null
   private readonly own: OwnDecrees
   readonly lastDecrees: LastDecrees
   private readonly messagebook: Messagebook | null
@@ -154,16 +158,25 @@ export class Member implements LoopListener, MemberFacts {
     }
     const upTo = heldToOf(durableState)
     const lastDecrees = new LastDecrees(options.law.name)
+    const past = executor.builtIn === null ? new AgreedPast(executor, durableState.agreed, upTo) : null
+    snapshots.past = past
+    const isHalted = () => past !== null && past.halt !== null
     const onApplied = (number: number, decree: Decree, outcome: DecreeOutcome) => {
+      past?.applied()
       lastDecrees.add(number, decree, outcome)
       snapshots.applied(number, decree, outcome, executor)
     }
     const replayed = (error: Error | null) =>
-      done(error ?? new Member(options, durableState, executor, firstState, lastDecrees))
+      done(
+        error === null || past?.threw(error)
+          ? new Member(options, durableState, executor, firstState, lastDecrees, past)
+          : error,
+      )
     restoreLaw({ ledger, executor, firstState, upTo, log }, (error) => {
       if (!isWanted()) return
       if (error !== null) return done(error)
-      replayLedger(ledger, executor, upTo, replayed, { isWanted, onApplied })
+      past?.restored()
+      replayLedger(ledger, executor, upTo, replayed, { isWanted, isHalted, onApplied })
     })
   }
 
@@ -177,6 +190,7 @@ export class Member implements LoopListener, MemberFacts {
     executor: LawExecutor,
     firstState: Uint8Array,
     lastDecrees: LastDecrees,
+    past: AgreedPast | null,
   ) {
     const { founding, doubted, ledger, messenger, environment, timing, bounds, log, times } = options
     const { me, batch } = ledger.opened
@@ -211,6 +225,7 @@ export class Member implements LoopListener, MemberFacts {
       me: me.birth,
       lawName: options.law.name,
       executor,
+      past,
       firstState,
       ledger,
       clock,
@@ -253,8 +268,11 @@ export class Member implements LoopListener, MemberFacts {
     this.own = new OwnDecrees(core, this.lawKeeper, this.loop, () => this.time.dateNote(this.lawKeeper.level))
     const shared = { me: me.name, core, loop: this.loop, clock, time: this.time }
     this.store = Store.of(options.law, { ...shared, keeper: this.lawKeeper, own: this.own, log })
+    const ofLaw = { me: me.birth, executor, keeper: this.lawKeeper, own: this.own, ledger, messenger, log }
+    this.ownLaw = past && new OwnLaw({ ...shared, ...ofLaw, past }, durableState.agreed)
     this.requestTable = new RequestTable({
       ...shared,
+      ownLaw: this.ownLaw,
       parliament: founding.parliament,
       life: options.life,
       times,
@@ -292,6 +310,7 @@ export class Member implements LoopListener, MemberFacts {
     this.levelReached(executor.level)
     this.lastRoll = { state: this.lawKeeper.roll, isRemoved: this.core.isRemoved }
     this.remembered = { at: clock.now(), passedTo: this.core.passedTo }
+    this.lawKeeper.review(true)
   }
 
   get alpha(): number {
@@ -346,7 +365,9 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   private lawStateChanged(state: LawState): void {
-    this.loop.post({ type: 'Law', answers: state === 'good' })
+    const isHalted = this.lawKeeper.halt !== null
+    if (isHalted) this.options.snapshots.lawHalted()
+    this.loop.post({ type: 'Law', answers: state === 'good', isHalted })
     this.requestTable.lawStateChanged()
     this.store?.watches.lawStateChanged(state)
   }
@@ -435,6 +456,7 @@ export class Member implements LoopListener, MemberFacts {
     this.followRoll()
     this.lostLedgerLog.check(this.knowsRoll)
     this.saveIfDue()
+    this.ownLaw?.turnEnds()
     this.store?.proposeDue()
     this.requestTable.dispatch()
     this.store?.turnEnds()
@@ -477,6 +499,7 @@ export class Member implements LoopListener, MemberFacts {
     this.options.counts.tick(lateMs, this.core.presidingBallot)
     if (this.isConnectedToPresident) this.reachedPresidentAt = now
     this.lawKeeper.tick(now)
+    this.ownLaw?.tick()
     this.options.snapshots.tick(now)
     this.stallLog.tick(now)
     this.presidentLog.tick()
@@ -493,7 +516,9 @@ export class Member implements LoopListener, MemberFacts {
 
   /** A ledger that has never had a seat may be empty, and cannot tell by itself how much it lacks. */
   private get knowsRoll(): boolean {
-    return !this.isCatchingUp && (this.core.presidentName !== null || !this.core.wantsSeat)
+    return (
+      !this.isCatchingUp && this.lawKeeper.halt === null && (this.core.presidentName !== null || !this.core.wantsSeat)
+    )
   }
 
   /** Writes only after decrees have passed. Otherwise idle priests would answer each other's batches for ever. */

@@ -1,4 +1,4 @@
-import { type DefinedLaw, FIRST_LEVEL, isDefinedLaw, KeyValueLaw, type Law } from '@paxon/law'
+import { type DefinedLaw, FIRST_LEVEL, FunctionsLaw, isDefinedLaw, KeyValueLaw, type Law } from '@paxon/law'
 import {
   checkOptionsOf,
   type Door,
@@ -214,7 +214,7 @@ const claimed = new WeakSet<Law>()
  * @throws ParliamentError USAGE: it is no law, or a priest keeps it or has kept it
  */
 export function claimLaw(given: PriestOptions['law'], onThrown?: (name: string, error: Error) => void): Law {
-  const law = isDefinedLaw(given) ? given.makeLaw(onThrown) : (given ?? new KeyValueLaw())
+  const law = isDefinedLaw(given) ? FunctionsLaw.of(given, onThrown) : (given ?? new KeyValueLaw())
   const objection = lawObjection(law)
   if (objection !== null) throw new ParliamentError('USAGE', `the option law is not a law: ${objection}`)
   if (claimed.has(law)) {

@@ -26,6 +26,7 @@ import { connectionLimitsOf } from './connection-limits.js'
 import { type Environment, nodeEnvironment } from './environment.js'
 import { GodClient } from './god/god-client.js'
 import type { HttpDoor, HttpHost } from './http-host.js'
+import { ownLawHello } from './law/own-law.js'
 import { NoSnapshotError } from './law/restore-law.js'
 import { PriestListener } from './listener.js'
 import { FaultLog } from './logging/fault-log.js'
@@ -340,7 +341,8 @@ export class Priest {
     if (state === 'opening') return this.done
     if (member === null) this.close()
     else {
-      const leave = () => member.loop.post({ type: 'Leave', all: options.all === true })
+      const post = () => member.loop.post({ type: 'Leave', all: options.all === true })
+      const leave = () => (member.ownLaw === null ? post() : member.ownLaw.beforeLeaving(this.times.lastDigestMs, post))
       if (this.http === undefined) leave()
       else this.http.finish(leave)
     }
@@ -472,7 +474,7 @@ export class Priest {
       random: chance,
       limits: this.times.messenger,
       me: this.name,
-      hello: () => this.hello(parts),
+      hello: () => ({ ...this.hello(parts), ...ownLawHello(this.law, ledger, this.member?.ownLaw?.past) }),
       refusalOf: (hello, connected) => checkPeerHello(hello, connected, this.checkFacts(parts)),
       onConnected: (hello, direction) => this.peerMet(parts, hello, direction === 'in'),
       onLost: (name, refused) => this.peerLost(parts, name, refused),
@@ -637,6 +639,7 @@ export class Priest {
     const event = peerMetEvent(hello, { opened: ledger.opened, life: this.life }, hasDialled)
     if (this.member !== null) this.member.loop.post(event)
     else if (rollbackReason(event, ledger.opened.batch, ledger.opened.batch) !== null) this.rollbackNoticed = event
+    this.member?.ownLaw?.peerMet(hello)
     this.member?.sendDigests(hello.name)
     snapshots.peerMet(hello.name)
   }

@@ -47,6 +47,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     applied,
     law: member === null ? null : member.lawKeeper.status,
     ...(member === null ? {} : { roll: member.lawKeeper.roll, level: member.lawKeeper.level }),
+    ...(member?.ownLaw ? { ownLaw: member.ownLaw.status } : {}),
     ...(member?.store ? { store: storeOf(member.store.law) } : {}),
     ...(member === null ? {} : { held: member.core.heldTo, seats: seatsOf(member) }),
     ...(Number.isSafeInteger(diskFreeBytes) ? { diskFreeBytes } : {}),
@@ -123,6 +124,8 @@ export function notReadyReason({ name, isOpen, openingText, present, member, noS
   if (!present) return `${name} is absent`
   if (member === null) return notMemberReason(name, openingText)
   const { core, isCatchingUp } = member
+  const { halt, state } = member.lawKeeper
+  if (state !== 'good') return `the law of ${name} is ${halt === null ? state : `halted: ${halt.why}`}`
   if (core.presidentName === null) return `${name} hears no president`
   if (!member.reachesPresident) return `${name} hears the president ${core.presidentName}, but cannot connect to it`
   const needsVote = !noSeat || core.roll.some((seat) => seat.name === name)

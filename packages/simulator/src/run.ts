@@ -18,6 +18,7 @@ import { type GraySite, runGrayPhase } from './gray-phase.js'
 import { type Outcome, Verdict } from './outcome.js'
 import { Chance } from './world/chance.js'
 import { type LastRead, SimulatedCitizen } from './world/citizens.js'
+import { Deploys, drawsDeploys, planOfDeploys } from './world/deploys.js'
 import { callText, History } from './world/history.js'
 import { SimulatedHolder } from './world/holders.js'
 import { GodHost, PriestHost, type World } from './world/hosts.js'
@@ -72,13 +73,23 @@ const CHECK_MS = 150
 
 /** Runs one parliament from one seed, from its founding to the check of everything that it said. */
 export async function simulate(options: RunOptions): Promise<Outcome> {
-  const run = new SeedRun(options)
+  const outcome = await outcomeOf(new SeedRun(options), 'run')
+  if (outcome.ending !== 'clean' || options.changePlan !== undefined || !drawsDeploys(options.seed)) return outcome
+  // The second run is shown only if it fails.
+  return (await simulateDeploys({ seed: options.seed })).ending === 'clean' ? outcome : await simulateDeploys(options)
+}
+
+/** Runs the machines and faults of a seed with a law that is deployed, edited and rolled back. */
+export const simulateDeploys = (options: RunOptions): Promise<Outcome> =>
+  outcomeOf(new SeedRun({ ...options, changePlan: planOfDeploys }), 'runDeploys')
+
+async function outcomeOf(run: SeedRun, kind: 'run' | 'runDeploys'): Promise<Outcome> {
   const crash = (error: unknown) =>
     run.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
   process.on('unhandledRejection', crash)
   const allowRealTime = forbidRealTime()
   try {
-    await run.run()
+    await run[kind]()
   } catch (error) {
     crash(error)
   } finally {
@@ -192,6 +203,20 @@ class SeedRun {
 
   private get legislators(): readonly PriestHost[] {
     return this.machines.filter(({ name }) => this.roll.includes(name))
+  }
+
+  async runDeploys(): Promise<void> {
+    const { world, hosts, faults, god } = this
+    const deploys = new Deploys(world, hosts, new Chance(`${this.plan.seed}`).split('team'))
+    god.start()
+    for (const host of hosts) host.start()
+    if (!(await this.until(() => god.isFounded, FOUNDING_MS, 'no parliament was founded'))) return
+    faults.begin()
+    await deploys.run(() => {
+      faults.end()
+      world.messengers.becomeReliable()
+      return !faults.ledgerFaults.hasLostMajority
+    })
   }
 
   async run(): Promise<void> {

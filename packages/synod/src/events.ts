@@ -65,7 +65,7 @@ export type Event =
    * Whether this priest's law may answer citizens from now on. It may not while it is rebuilt, nor once
    * it was found wrong.
    */
-  | { readonly type: 'Law'; readonly answers: boolean }
+  | { readonly type: 'Law'; readonly answers: boolean; readonly isHalted?: boolean }
   /** Whether the disk is so full from now on that petitions must be refused. Promises and votes still find room. */
   | { readonly type: 'Disk'; readonly full: boolean }
   /** Whether citizens watch at this priest from now on, so that it should hear at once what has passed. */

@@ -46,6 +46,8 @@ export class LegislatorContext {
   batch: number
   /** Since when this priest's law has answered nothing, monotonic ms; null while it answers. */
   lawUnavailableSince: number | null = null
+  /** Its law carries out no more decrees, so it must not preside. */
+  isLawHalted = false
   /** Since when this priest's disk has had no room for petitions, monotonic ms; null while it has. */
   diskFullSince: number | null = null
   /** How long the sync under way has taken, as of the last tick. */

@@ -353,6 +353,7 @@ export class LegislatorCore {
       case 'GoAbove':
         return this.president.presides ? this.president.tryNewBallot(event.ballot) : undefined
       case 'Law':
+        this.context.isLawHalted = event.isHalted === true
         this.context.lawUnavailableSince = event.answers ? null : (this.context.lawUnavailableSince ?? this.context.now)
         return
       case 'Disk':
@@ -421,7 +422,10 @@ export class LegislatorCore {
   private beat(from: Identity, message: Beat): void {
     const { context, log, seat, participation } = this
     if (seat.isWanted && !context.isStalled) {
-      const forNewRoll = context.plan === null ? {} : { lawAt: context.rolls.lawAt, ...this.fitness(message.beat) }
+      const forNewRoll =
+        context.plan === null && !context.isLawHalted
+          ? {}
+          : { lawAt: context.rolls.lawAt, ...this.fitness(message.beat) }
       context.send(from.name, { type: 'SeatWanted', heldTo: log.heldTo, ...forNewRoll })
     }
     if (compareBallots(message.ballot, context.nextBal) < 0) {

@@ -102,6 +102,8 @@ export function recordText(record: LedgerRecord): string {
       return `addresses of ${[...record.addresses.keys()].join(' ')}`
     case 'PeerLedgers':
       return `how far the ledgers of ${record.peers.length} peers have got`
+    case 'Agreed':
+      return `a majority has shared the answers up to ${record.agreed.digest?.number ?? 0}`
     case 'Seated':
       return `seated as incarnation ${record.incarnation}`
     case 'Doubted':

@@ -23,6 +23,25 @@ export interface PeerLedger {
   readonly before: number
 }
 
+/** The digests of all decrees up to a number and of the law's answers to them, which a majority has shared. */
+export interface BindingDigest {
+  readonly number: number
+  readonly decrees: string
+  readonly answers: string
+}
+
+/** A decree at which the law may have been changed, and the digest of an agreed snapshot that includes it. */
+export interface Boundary {
+  readonly number: number
+  readonly snapshot: string
+}
+
+/** What a law of the user's own is held to. The core only keeps it. */
+export interface Agreed {
+  readonly digest: BindingDigest | null
+  readonly boundary: Boundary | null
+}
+
 /**
  * What a priest writes in its ledger, in indelible ink (section 2.2). The ledger keeps records in the order of writing.
  */
@@ -48,6 +67,8 @@ export type LedgerRecord =
    * put back from an older copy, the others can tell.
    */
   | { readonly type: 'PeerLedgers'; readonly peers: readonly PeerLedger[] }
+  /** From feature level 6 on. */
+  | { readonly type: 'Agreed'; readonly agreed: Agreed }
   /** The law has given this birth a seat, as this incarnation of its name. */
   | { readonly type: 'Seated'; readonly incarnation: number }
   /** This ledger may have forgotten a promise or a vote, so this birth must never vote again. */

@@ -142,7 +142,13 @@ const requestSchema = () =>
      * Backups need feature level 3; a priest of an older release closes the connection. `save` becomes a decree, and
      * all priests save the state of the law as of that decree. The answer names it.
      */
-    object({ type: z.literal('save'), id: numberSchema, left: leftSchema }),
+    object({
+      type: z.literal('save'),
+      id: numberSchema,
+      left: leftSchema,
+      /** From feature level 6 on: puts a law of the user's own into this mode, which the answer repeats. */
+      law: z.enum(['running', 'paused', 'paused briefly']).optional(),
+    }),
     /**
      * Asks for a part of what was saved as of a decree. The answer has the bytes from `offset` on, and none at the end.
      * Where that is null, it has the beginning of the backup file, which comes before them.
@@ -205,6 +211,23 @@ const makeStatusSchema = () =>
      * same decree hold different decrees or states. Null while the priest has no law.
      */
     law: object({ state: z.enum(LAW_STATES), decrees: digestSchema, answers: digestSchema }).nullable(),
+    /** Named only with a law of the user's own. The last three are for one of `defineLaw`. */
+    ownLaw: object({
+      isPaused: z.boolean(),
+      /** Why it carries out no more decrees, and what to do; null while it does. */
+      halted: z.string().nullable(),
+      /** A start checks the answers up to this decree. */
+      boundTo: numberSchema,
+      /** The commands that this priest has. */
+      commands: z.array(z.string()).optional(),
+      inForce: z.array(z.string()).optional(),
+      memory: object({
+        keys: numberSchema,
+        usedBytes: numberSchema,
+        limitBytes: numberSchema,
+        usedPercent: numberSchema,
+      }).optional(),
+    }).optional(),
     /** The feature level of the parliament. A priest of the first release does not name it. */
     level: numberSchema.optional(),
     /** The highest feature level that the program of this priest supports; not named by the first release either. */

@@ -7,6 +7,11 @@ import { object } from './without-eval.js'
 /** One run of a priest's process: 16 hex digits, drawn at its start. */
 const lifeSchema = z.string().regex(/^[0-9a-f]{16}$/)
 
+const digestSchema = lifeSchema
+
+/** A hello has no room for more commands. The priest of a larger law names none, and is taken to have all. */
+export const SEALS_MAX = 500
+
 /** The first frame that each of two priests sends the other: who it is, and what it needs to be told. */
 export const peerHelloSchema = object({
   type: z.literal('hello'),
@@ -22,6 +27,15 @@ export const peerHelloSchema = object({
   /** The parliament that the sender belongs to; null while it has not been founded. */
   founding: foundingSchema.nullable(),
   law: lawSchema,
+  /** Left out with the built-in law, and by older releases (docs/internals/PROTOCOL.md, "Changing a law"). */
+  ownLaw: object({
+    digest: object({ number: numberSchema, decrees: digestSchema, answers: digestSchema }).nullable(),
+    boundary: object({ number: numberSchema, snapshot: z.string().regex(/^[0-9a-f]{32}$/) }).nullable(),
+    /** The decree of the snapshot from which the law has started. */
+    base: numberSchema,
+    /** A checksum of the name of each of its commands. */
+    seals: z.array(digestSchema).max(SEALS_MAX).optional(),
+  }).optional(),
   alpha: z.number().int().min(1).nullable(),
   /** How often this ledger was opened. */
   start: numberSchema,

@@ -1,4 +1,4 @@
-import { UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { type AmendEnvelope, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import {
   type CitizenRequest,
   ERROR_CODES,
@@ -52,7 +52,7 @@ export type Operation =
       readonly done: (answer: Answer) => unknown
     }
   /** Has the state saved. The answer names the decree as of which it is. */
-  | { readonly kind: 'save'; readonly done: (answer: Answer) => void }
+  | { readonly kind: 'save'; readonly law?: AmendEnvelope['mode']; readonly done: (answer: Answer) => void }
   /** A part of what was saved; `offset` null: the beginning of the backup file. */
   | {
       readonly kind: 'saved'
@@ -147,6 +147,7 @@ export class Call {
 
   /** Whether it asks for a decree that changes something for the caller. */
   get isWrite(): boolean {
+    if (this.operation.kind === 'save') return this.operation.law !== undefined
     const { operation } = this
     return operation.kind === 'petition' || (operation.kind === 'roll' && operation.request.type === 'want')
   }
@@ -239,7 +240,7 @@ export class Call {
         return pages === undefined ? inquiry : { ...inquiry, ...pages }
       }
       case 'save':
-        return { type: 'save', id, left }
+        return { type: 'save', id, left, ...(operation.law && { law: operation.law }) }
       case 'saved':
         return { type: 'saved', id, left, decree: operation.decree, offset: operation.offset }
       case 'roll':

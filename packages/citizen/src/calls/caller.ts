@@ -1,10 +1,11 @@
 import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
-import { readBackup } from '../backup.js'
+import { type BackupCalls, readBackup } from '../backup.js'
 import { isVital, wholeMsOf } from '../deadline.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { Inquired, Proposed } from '../keys/results.js'
 import { type CallOptions, checkCall, deadlineFrom, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
+import { type LawMode, setLawMode } from '../pause-law.js'
 import { RollCall } from '../roll-requests.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { Answer, Operation, RollReply, RollRequest } from './call.js'
@@ -136,9 +137,17 @@ export class Caller implements LawCalls {
   }
 
   backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
-    return readBackup({
+    return readBackup(this.#savingCalls('backup', options))
+  }
+
+  setLawMode(mode: LawMode, options?: CallOptions): Promise<{ readonly decree: number }> {
+    return setLawMode(this.#savingCalls(mode === 'running' ? 'resumeLaw' : 'pauseLaw', options), mode)
+  }
+
+  #savingCalls(method: string, options?: CallOptions): BackupCalls {
+    return {
       status: () => {
-        checkCall('backup', options)
+        checkCall(method, options)
         this.checkTouch(options)
         return this.status({ signal: options?.signal, deadlineMs: options?.deadlineMs })
       },
@@ -147,7 +156,7 @@ export class Caller implements LawCalls {
           const deadlineMs = options?.deadlineMs ?? Math.max(leastMs, this.#defaultLimits.deadlineMs)
           this.#pending.add(build(done), this.#limits({ ...options, deadlineMs }), fail)
         }),
-    })
+    }
   }
 
   close(): void {

@@ -77,8 +77,9 @@ export class NamedCalls {
     const before = this.#line
     if ((kind === 'question' && options.level !== 'decree') || (isChecked && before === null)) return send(options)
 
+    this.#calls.checkTouch(options)
     const { clock } = this.#search
-    const whole = { signal: options.signal, deadlineMs: this.#calls.deadlineMs(options.deadlineMs) }
+    const whole = { ...limitsIn(options), deadlineMs: this.#calls.deadlineMs(options.deadlineMs) }
     const endsAt = clock.now() + whole.deadlineMs
     // A checked call asks too, so that its own deadline and signal end its wait while no priest answers.
     const check = isChecked ? Promise.race([before, namesAt(this.#calls, whole)]) : this.#check(kind, name, whole)
@@ -91,15 +92,18 @@ export class NamedCalls {
   }
 
   /**
-   * A start would carry out a decree with an unknown name once the law has gained it, and a priest stops at a command
-   * that it lacks. So each priest that answers must have the name, which during an upgrade only some may.
+   * Below feature level 6 a law has no terms, and a priest stops at a command that it lacks. So there each priest that
+   * answers must have the name, which during a deploy only some may.
    */
   async #check(kind: CallKind, name: string, whole: CallOptions & { readonly deadlineMs: number }): Promise<void> {
-    const { [kind]: names } = await namesAt(this.#calls, whole)
+    const { [kind]: names, by, hasTerms } = await namesAt(this.#calls, whole)
     if (!names.includes(name)) {
       const known = names.length === 0 ? 'none' : names.slice(0, NAMES_SHOWN_MAX).join(', ')
-      throw badRequest(`The law has no ${kind} ${quoted(name)}. It has ${known}${names[NAMES_SHOWN_MAX] ? ', …' : '.'}`)
+      throw badRequest(
+        `The law of ${by} has no ${kind} ${quoted(name)}. It has ${known}${names[NAMES_SHOWN_MAX] ? ', …' : '.'}`,
+      )
     }
+    if (hasTerms) this.#checked[kind].add(name)
     if (this.#checked[kind].has(name)) return
     this.#askingAll ??= this.#askAll(whole.deadlineMs / 2).finally(() => {
       this.#askingAll = null
@@ -128,8 +132,8 @@ type NamesAt = Names & { readonly by: string }
 
 const namesAt = (calls: Caller, options: CallOptions): Promise<NamesAt> =>
   calls.inquiry(namesQuestion, { ...limitsIn(options), level: 'local' }, ({ by, body }) => {
-    const { command, question } = fieldsIn(body)
-    if (Array.isArray(command) && Array.isArray(question)) return { by, command, question }
+    const { command, question, hasTerms } = fieldsIn(body)
+    if (Array.isArray(command) && Array.isArray(question)) return { by, command, question, hasTerms: hasTerms === true }
     throw otherLawError('none')
   })
 

@@ -3,6 +3,7 @@ import {
   BrokenLawError,
   type DefinedLaw,
   encodeEnvelope,
+  FunctionsLaw,
   isDefinedLaw,
   KeyValueLaw,
   type Law,
@@ -27,6 +28,7 @@ import { birthOf, type Founding, type Name, nameOf, OLIVE_DAY, Roll, type SeatSe
 import { badRequest, definedOf, nameValue, type Optional, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { Access } from '../ask-priest.js'
 import { hasPriestOrCopy, pidOfPriest } from '../island/folders.js'
+import { requireSamePast } from './kept-past.js'
 import { mergedDecrees } from './merged-decrees.js'
 import { acceptsConnections, requireNoMajorityRunning } from './old-priests.js'
 import { checkIslandOptions, priestNames } from './restore.js'
@@ -44,6 +46,8 @@ export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterO
   readonly folders: readonly string[]
   /** The law that the old parliament kept; keys and values unless given. */
   readonly law?: Law | DefinedLaw | undefined
+  /** Goes on although the law answers old decrees differently than before. Confirmed calls may be undone. */
+  readonly rewritePast?: boolean | undefined
   /** The authorities to trust when it looks whether priests of the old parliament still run. */
   readonly tls?: TlsTrust | undefined
   /** Priests that you know not to run, although their ports accept connections, as those of a proxy do. */
@@ -53,6 +57,7 @@ export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterO
 const OPTIONS: OptionNames<RefoundOptions> = {
   folders: true,
   law: true,
+  rewritePast: 'rare',
   secret: true,
   tls: 'rare',
   gone: 'rare',
@@ -109,7 +114,7 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   const remains = folders.flatMap((folder) => remainsIn(disk, resolve(folder)))
   const { founding } = oneParliament(remains)
   const law = lawOf(founding, given.law)
-  const { executor, rolls, ...found } = carryOutAll(disk, founding, law, remains)
+  const { executor, rolls, ...found } = carryOutAll(disk, founding, law, remains, given.rewritePast === true)
   const addresses = remains.flatMap(({ reading }) => [...reading.durableState.addresses])
   const isTaken = options.network instanceof WebSocketNetwork ? acceptsConnections : async () => false
   const left = await requireNoMajorityRunning(
@@ -200,7 +205,7 @@ function oneParliament(remains: readonly Remains[]): Remains {
 
 /** @throws ParliamentError USAGE where it is another law than that of the parliament */
 function lawOf({ law: { name } }: Founding, given: RefoundOptions['law']): Law {
-  const law = isDefinedLaw(given) ? given.makeLaw() : (given ?? new KeyValueLaw())
+  const law = isDefinedLaw(given) ? FunctionsLaw.of(given) : (given ?? new KeyValueLaw())
   if (law.name === name) return law
   throw usage(`this parliament keeps the law ${name}, not ${law.name}: give that law with the option \`law\``)
 }
@@ -211,6 +216,7 @@ function carryOutAll(
   founding: Founding,
   law: Law,
   remains: readonly Remains[],
+  rewritePast: boolean,
 ): Found & { executor: LawExecutor; rolls: readonly Roll[] } {
   const executor = new LawExecutor(law, { seats: founding.roll, alpha: founding.alpha, level: founding.format })
   const uncertain: [number, number][] = []
@@ -233,6 +239,8 @@ function carryOutAll(
   }
   try {
     startFromSnapshot(disk, executor, remains)
+    const past = rewritePast ? [] : remains.map(({ reading }) => reading.durableState.agreed)
+    requireSamePast(executor, past)
     const ledgers = remains.map(({ reading }) => reading.decrees())
     for (const { number, decree, hasPassed } of mergedDecrees(ledgers, executor.number)) {
       requireNoneCut(number)
@@ -242,6 +250,7 @@ function carryOutAll(
       }
       if (!hasPassed) doubtNext(uncertain)
       executor.apply(number, decree)
+      requireSamePast(executor, past)
     }
     requireNoneCut(Number.POSITIVE_INFINITY)
   } catch (error) {

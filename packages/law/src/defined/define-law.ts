@@ -11,6 +11,7 @@ import {
   isRefused,
   limitIn,
   type Names,
+  NOT_IN_FORCE,
   RESERVED_NAMES,
   sealOf,
 } from './messages.js'
@@ -60,8 +61,8 @@ export interface DefinedLaw<Commands extends LawFunctions = LawFunctions, Questi
  * it as default for `--law`, and call it with {@link Citizen.law}. A command that throws changes nothing. Its caller
  * gets the text of a {@link Refused}, and of any other error only that the command has failed; priests log the place.
  *
- * A start carries out old commands again, so never change or remove one: a corrected command gets a new name. A priest
- * stops at a decree whose command it lacks. Use no clock, no random numbers, no variables that outlive the call, and no
+ * A rolling deploy can add commands. To edit or remove one, pause the law first ("Change a law" on that page), since a
+ * start carries out old commands again. Use no clock, no random numbers, no variables that outlive the call, and no
  * recursion so deep that the size of the stack decides.
  * @throws TypeError if the definition has the wrong form
  * @example const Counter = defineLaw({
@@ -108,18 +109,49 @@ const THREW: Failure = { error: 'failed', why: "it threw an error, whose place i
 
 const bytesOf = (answer: object): Uint8Array => encodeUtf8(JSON.stringify(answer))
 
-class FunctionsLaw implements Law {
+let running: string | null = null
+
+/** @internal The name of the command or question that is running at this moment. */
+export const runningCall = (): string | null => running
+
+/** @internal The {@link Law} of one priest. */
+export class FunctionsLaw implements Law {
+  /** The definition may come from another copy of this package, whose own class knows no terms. */
+  static of(given: DefinedLaw, onThrown?: OnThrown): Law {
+    // What `defineLaw` returns is frozen. Anything else may have a `makeLaw` of the user's own.
+    if (!Object.isFrozen(given)) return given.makeLaw(onThrown)
+    const { name, version, commands, questions } = given
+    return defineLaw({ name, version, commands, questions }).makeLaw(onThrown)
+  }
+
+  readonly commands: readonly string[]
+  readonly seals: readonly string[]
   readonly name: string
   readonly version: number
   readonly #functions: Readonly<Record<CallKind, Functions>>
   readonly #onThrown: OnThrown
   #contents = emptyContents()
+  /** Null while the law has no terms. */
+  #inForce: ReadonlySet<string> | null = null
 
   constructor(name: string, version: number, functions: Record<CallKind, Functions>, onThrown: OnThrown) {
     this.name = name
     this.version = version
     this.#functions = functions
+    this.commands = [...functions.command.keys()]
+    this.seals = this.commands.map(sealOf)
     this.#onThrown = onThrown
+  }
+
+  get use(): { keys: number; usedBytes: number; limitBytes: number; usedPercent: number } {
+    const { size, used, limit } = this.#contents
+    return { keys: size, usedBytes: used, limitBytes: limit, usedPercent: Math.floor((100 * used) / limit) }
+  }
+
+  /** @returns those that it lacks */
+  putInForce(commands: readonly string[] | null): string[] {
+    this.#inForce = commands && new Set(commands)
+    return commands?.filter((name) => !this.#functions.command.has(name)) ?? []
   }
 
   apply(body: Uint8Array, decree: number, time: number): Uint8Array {
@@ -131,6 +163,7 @@ class FunctionsLaw implements Law {
     }
     const { command: name, seal, args } = fields
     if (typeof name !== 'string' || seal !== sealOf(name) || !isArguments(args)) return bytesOf(NO_CALL)
+    if (this.#inForce?.has(name) === false) return bytesOf(NOT_IN_FORCE)
     const work = this.#functions.command.get(name)
     // Another release of the law has this command, and has carried it out or will. So any answer could be false.
     if (work === undefined) throw new Error(`it has no command ${name}: start the priest with a law that has it`)
@@ -141,7 +174,11 @@ class FunctionsLaw implements Law {
     const { question: name, args, names } = fieldsIn(question)
     const { command: commands, question: questions } = this.#functions
     if (names === true)
-      return bytesOf({ command: [...commands.keys()], question: [...questions.keys()] } satisfies Names)
+      return bytesOf({
+        command: [...commands.keys()],
+        question: [...questions.keys()],
+        ...(this.#inForce && { hasTerms: true }),
+      } satisfies Names)
     if (typeof name !== 'string' || !isArguments(args)) return bytesOf(NO_CALL)
     const work = questions.get(name)
     if (work === undefined) return bytesOf({ error: 'bad call', why: 'the law has no such question' } satisfies Failure)
@@ -150,12 +187,17 @@ class FunctionsLaw implements Law {
 
   /** @param at the decree of a command; null for a question */
   #run(name: string, work: (state: State) => unknown, at: Pick<Contents, 'decree' | 'time'> | null): Uint8Array {
-    const access = new StateAccess({ ...this.#contents, ...at }, at !== null)
+    const access = new StateAccess({ ...this.#contents, ...at }, at !== null, (error) => this.#onThrown(name, error))
     let result: string
     try {
       result = access.lend((state) => {
-        const value = work(state)
-        return value === undefined ? '' : `,"result":${jsonOf(value, 'its result')}`
+        running = name
+        try {
+          const value = work(state)
+          return value === undefined ? '' : `,"result":${jsonOf(value, 'its result')}`
+        } finally {
+          running = null
+        }
       })
     } catch (thrown) {
       const failure = failureOf(thrown)

@@ -36,7 +36,30 @@ export function sealOf(name: string): string {
 export const namesQuestion = (): Uint8Array => encodeUtf8('{"names":true}')
 
 /** The answer to {@link namesQuestion}. */
-export type Names = Readonly<Record<CallKind, readonly string[]>>
+export type Names = Readonly<Record<CallKind, readonly string[]>> & {
+  /** Set where commands are in force. The priests then refuse what only some of them have. */
+  readonly hasTerms?: boolean
+}
+
+/** Tells the bodies that {@link callBody} makes for a command by their first bytes. */
+export function isCallOf(command: string): (body: Uint8Array) => boolean {
+  const head = encodeUtf8(`{"command":${JSON.stringify(command)},"seal":"${sealOf(command)}",`)
+  return (body) => head.every((byte, at) => body[at] === byte)
+}
+
+export const NOT_IN_FORCE: Failure = { error: 'bad call', why: 'it is not in force' }
+const NOT_IN_FORCE_JSON = '{"error":"bad call","why":"it is not in force"}'
+
+export const isNotInForce = (answer: Uint8Array): boolean =>
+  answer.length === NOT_IN_FORCE_JSON.length && decodeUtf8(answer) === NOT_IN_FORCE_JSON
+
+/** The same answer with its reasons, which only one priest knows. */
+export function notInForce(call: Uint8Array, reasonsFor: (command: string) => readonly string[]): Uint8Array {
+  const { command } = fieldsIn(call)
+  const reasons = typeof command === 'string' ? reasonsFor(command).join(', ') : ''
+  const why = reasons === '' ? 'it was not in force yet, so call it again' : `${NOT_IN_FORCE.why}, since ${reasons}`
+  return encodeUtf8(JSON.stringify({ ...NOT_IN_FORCE, why }))
+}
 
 /** The answer to a call that has failed. Any other is `{"wrote":CHECKSUM}`, with `result` unless that is undefined. */
 export interface Failure {

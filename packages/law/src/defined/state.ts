@@ -1,5 +1,5 @@
-import { encodeUtf8, utf8Length } from '../encoding.js'
-import { exactJson, InexactJson } from '../exact-json.js'
+import { decodeUtf8, encodeUtf8, utf8Length } from '../encoding.js'
+import { exactJsonUpTo, InexactJson } from '../exact-json.js'
 import { Digest } from '../executor/digest.js'
 import { isPromise } from '../executor/users-code.js'
 import { compare, memoryOf } from '../key-value/entries.js'
@@ -72,6 +72,9 @@ export function emptyContents(): Contents {
   }
 }
 
+/** Shorter values fit into what an entry is counted as, however the engine stores them. */
+const COPIED_FROM = 128
+
 export const bytesOfEntry = (key: string, json: string | undefined): number =>
   json === undefined ? 0 : memoryOf(key) + memoryOf(json) + ENTRY_BYTES
 
@@ -95,8 +98,8 @@ export const isOfFinishedCall = (thrown: unknown): boolean => isRefused(thrown) 
 /** The JSON of a stored value or a result. @throws CallFailure */
 export function jsonOf(value: unknown, what: string): string {
   try {
-    const json = exactJson(value, what)
-    if (utf8Length(json) <= VALUE_BYTES_MAX) return json
+    const json = exactJsonUpTo(VALUE_BYTES_MAX, value, what)
+    if (json !== null && utf8Length(json) <= VALUE_BYTES_MAX) return json
   } catch (error) {
     if (!(error instanceof InexactJson)) throw error
     const path = error.path.slice(0, 12).map((step) => (typeof step === 'string' ? step.slice(0, 64) : step))
@@ -106,12 +109,13 @@ export function jsonOf(value: unknown, what: string): string {
 }
 
 /** Finds all, as from `map` with an async function, and handles their rejections, which would end the process. */
-function hasPromises(value: unknown): boolean {
+export function hasPromises(value: unknown): boolean {
   const parts = new Set([value])
   let found = false
   for (const part of parts) {
     if (isPromise(part)) found = true
-    else if (typeof part === 'object' && part !== null) for (const field of Object.values(part)) parts.add(field)
+    else if (typeof part === 'object' && part !== null)
+      for (const field of Object.values(part)) if (Object(field) === field) parts.add(field)
   }
   return found
 }
@@ -128,12 +132,14 @@ export class StateAccess {
   readonly #pending = new Map<string, string | undefined>()
   /** A command may always use as much as there was, so that a state above its limit can shrink. */
   readonly #usedMax: number
+  readonly #onLateUse: (error: Error) => void
   #isOver = false
   /** What the first failed step threw. A stack overflow may have left a write half done. */
   #thrown: unknown = null
 
   /** @param contents a shallow copy, whose fields are changed */
-  constructor(contents: Contents, mayWrite: boolean) {
+  constructor(contents: Contents, mayWrite: boolean, onLateUse: (error: Error) => void) {
+    this.#onLateUse = onLateUse
     this.#contents = contents
     this.#mayWrite = mayWrite
     this.#usedMax = Math.max(contents.limit, contents.used)
@@ -223,15 +229,23 @@ export class StateAccess {
     if (contents.used > this.#usedMax)
       throw new CallFailure('failed', `the state is full, since its memory limit is ${contents.limit} bytes`)
     const keyJson = JSON.stringify(key)
+    const bytes = encodeUtf8(keyJson + (json ?? ''))
+    // A part of a text with a wide character has two bytes for each of its own, and so has its JSON. A copy has one.
+    const copy =
+      json !== undefined && json.length > COPIED_FROM ? decodeUtf8(bytes.subarray(utf8Length(keyJson))) : null
     // The key is made anew, since a part of a long text would keep the whole text in memory.
-    this.#pending.set(JSON.parse(keyJson), json)
+    this.#pending.set(JSON.parse(keyJson), copy ?? json)
     contents.size += Number(json !== undefined) - Number(before !== undefined)
-    this.wrote.addBytes(encodeUtf8(keyJson + (json ?? '')))
+    this.wrote.addBytes(bytes)
     return before !== undefined
   }
 
   #step<T>(key: unknown, step: () => T): T {
-    if (this.#isOver) throw new CallFailure('failed', 'the state was used after its command or question had returned')
+    if (this.#isOver) {
+      const error = new CallFailure('failed', 'the state was used after its command or question had returned')
+      this.#onLateUse(error)
+      throw error
+    }
     try {
       if (typeof key !== 'string') throw new CallFailure('failed', `a key must be a string, and one is ${typeof key}`)
       return step()

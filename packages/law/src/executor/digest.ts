@@ -53,6 +53,11 @@ export class Digest {
     return hex(this.a) + hex(this.b)
   }
 
+  copyTo(words: Uint32Array, at: number): void {
+    words[at] = this.a
+    words[at + 1] = this.b
+  }
+
   /** The state as two numbers from 0 to 2^32 - 1. */
   get words(): readonly [number, number] {
     return [this.a >>> 0, this.b >>> 0]

@@ -1,6 +1,7 @@
 import { decodeUtf8, encodeUtf8, INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
 import { DATE_BYTES, type DateNote, envelopeAt, writeDate } from './date.js'
 import { OWNED, type Owned, ownerBytesOf, readOwned, writeOwner } from './owner.js'
+import { type AmendEnvelope, amendmentBytes, readAmendment } from './terms.js'
 
 /**
  * What a decree carries beside the body for the law. The president encodes it once; to the protocol, the ledgers and
@@ -22,6 +23,7 @@ export type Envelope =
   | WantEnvelope
   | EnrolEnvelope
   | SettleEnvelope
+  | AmendEnvelope
 
 /** A petition of a citizen. */
 export interface DecreeEnvelope extends Owned {
@@ -179,6 +181,7 @@ const WANT = 10
 const ENROL = 11
 const SETTLE = 12
 const SWEEP = 13
+const AMEND = 15
 const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   decree: DECREE,
   session: SESSION,
@@ -192,6 +195,7 @@ const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   enrol: ENROL,
   settle: SETTLE,
   sweep: SWEEP,
+  amend: AMEND,
 }
 
 // The order is: version, kind, time (of petitions, sessions, inquiries and sweeps), the other numbers of the kind, and
@@ -281,6 +285,8 @@ function lengthOf(envelope: Envelope): number {
     case 'enrol':
     case 'settle':
       return WORDS_AT + textOf(envelope).length
+    case 'amend':
+      return WORDS_AT + amendmentBytes(envelope).length
     case 'raise':
       return RAISE_BYTES
     case 'save':
@@ -327,7 +333,7 @@ function write(bytes: Uint8Array, from: number, envelope: Envelope): number {
   bytes[at] = VERSION
   bytes[at + 1] = KIND_BYTES[envelope.kind]
   if (envelope.kind === 'readmit' || 'after' in envelope) {
-    const text = encodeUtf8(textOf(envelope))
+    const text = envelope.kind === 'amend' ? amendmentBytes(envelope) : encodeUtf8(textOf(envelope))
     bytes.set(text, at + WORDS_AT)
     return at + WORDS_AT + text.length
   }
@@ -395,6 +401,7 @@ export function decodeEnvelope(decree: Uint8Array): Envelope | null {
   if (bytes[0] === VERSION && bytes[1] === ENROL) return readWords('enrol', bytes)
   if (bytes[0] === VERSION && bytes[1] === SETTLE) return readWords('settle', bytes)
   if (bytes[0] === VERSION && bytes[1] === RAISE) return readRaise(bytes)
+  if (bytes[0] === VERSION && bytes[1] === AMEND) return readAmendment(bytes.subarray(WORDS_AT))
   if (bytes[0] === VERSION && bytes[1] === SAVE) return bytes.length === SAVE_BYTES ? { kind: 'save' } : null
   if (bytes[0] === VERSION && (bytes[1] === PRESIDES || bytes[1] === EXPIRE)) return readPresidents(bytes)
   if (bytes[0] === VERSION && bytes[1] === SWEEP) return readSweep(bytes)

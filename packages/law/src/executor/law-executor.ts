@@ -1,3 +1,4 @@
+import { FunctionsLaw } from '../defined/define-law.js'
 import { ByteReader, ByteWriter, joined } from '../encoding.js'
 import {
   DATES_LEVEL,
@@ -8,6 +9,7 @@ import {
   MEMBERSHIP_LEVEL,
   RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
+  TERMS_LEVEL,
 } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law } from '../law.js'
@@ -37,6 +39,7 @@ import {
   type RollSeat,
 } from './roll-history.js'
 import { type Answered, Sessions } from './sessions.js'
+import { type AmendEnvelope, amended, type Terms } from './terms.js'
 import { errorOf, isPromise } from './users-code.js'
 
 /** The law threw at a question, or returned no bytes. Nothing has changed. */
@@ -77,12 +80,16 @@ export type DecreeOutcome =
   | ({ readonly kind: 'enrolled' } & RollInForce)
   /** The priests that the last change of the roll removed are not needed any more. */
   | { readonly kind: 'settled' }
-  /** A step of a change of the roll does not follow the step before it. Nothing has changed. */
+  /** A step of a change of the roll or the terms does not follow the step before it. Nothing has changed. */
   | { readonly kind: 'out of turn' }
   /** From the next decree on the parliament has this feature level. */
   | { readonly kind: 'raised'; readonly level: number }
   /** The state as of this decree is to be saved as a snapshot. Nothing has changed. */
   | { readonly kind: 'save' }
+  /** The law runs with new terms. A decree that pauses it has the outcome `save`. */
+  | { readonly kind: 'amended' }
+  /** Not carried out, since the law is paused. Its session does not remember it. */
+  | { readonly kind: 'paused' }
   /** A president has named its ballot. */
   | { readonly kind: 'presides' }
   /** These leases have ended by this decree. The others that it names had ended before, or still live. */
@@ -148,6 +155,8 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   settled: 15,
   'out of turn': 16,
   swept: 17,
+  amended: 18,
+  paused: 19,
 }
 
 const OLIVE_DAY: DecreeOutcome = { kind: 'olive-day' }
@@ -172,6 +181,10 @@ export class LawExecutor {
    * bytes that it is given, and makes a new buffer for each answer. So nothing has to be copied for it.
    */
   readonly builtIn: KeyValueLaw | null
+  /** @internal Null unless the law was made with `defineLaw`. */
+  readonly defined: FunctionsLaw | null
+  /** @internal Commands in force that the law lacks. It must carry out nothing while there are any. */
+  lackedCommands: readonly string[] = []
   private readonly first: FoundingState
   private readonly latestLevel: number
   private rollHistory: RollHistory
@@ -183,6 +196,8 @@ export class LawExecutor {
   private lastNumber = 0
   private lastTime = 0
   private featureLevel: number
+  /** The last answer of a user's law to a question. It changes no state, so that questions may be edited. */
+  private undigested: DecreeOutcome | null = null
   private broken: BrokenLawError | null = null
 
   /**
@@ -192,6 +207,7 @@ export class LawExecutor {
   constructor(law: Law, first: FoundingState = { seats: [], alpha: 1 }, latestLevel = LATEST_LEVEL) {
     this.law = law
     this.builtIn = isBuiltInLaw(law) ? law : null
+    this.defined = law instanceof FunctionsLaw ? law : null
     this.latestLevel = latestLevel
     this.first = first
     this.rollHistory = new RollHistory(first)
@@ -239,6 +255,17 @@ export class LawExecutor {
     return this.rollHistory.hadSeat(birth)
   }
 
+  /** @internal */
+  get terms(): Terms {
+    return this.rollHistory.terms
+  }
+
+  /** @internal Writes {@link decreesDigest} and {@link digest} as four words, which is cheap enough for each decree. */
+  copyDigests(words: Uint32Array, at: number): void {
+    this.decreeDigest.copyTo(words, at)
+    this.outcomeDigest.copyTo(words, at + 2)
+  }
+
   /** How many sessions are open. */
   get sessionCount(): number {
     return this.sessions.count
@@ -272,7 +299,7 @@ export class LawExecutor {
     this.rollHistory.dropRollsUpTo(number)
     this.decreeDigest.addNumber(number)
     this.decreeDigest.addBytes(decree)
-    this.addToDigest(outcome)
+    if (outcome !== this.undigested) this.addToDigest(outcome)
     return outcome
   }
 
@@ -345,6 +372,7 @@ export class LawExecutor {
     this.decreeDigest.words = decrees
     this.sessions = sessions
     this.rollHistory = rollHistory
+    this.followTerms()
     this.broken = null
   }
 
@@ -359,6 +387,7 @@ export class LawExecutor {
     this.lastNumber = number
     this.sessions = new Sessions()
     this.rollHistory = new RollHistory({ ...this.first, seats })
+    this.followTerms()
   }
 
   private stateOfLaw(): Iterable<Uint8Array> {
@@ -393,7 +422,11 @@ export class LawExecutor {
         return this.openSession(number, envelope)
       case 'inquire':
         this.advanceTime(envelope.time)
-        return this.ask(envelope.body, number)
+        if (this.featureLevel < TERMS_LEVEL || this.builtIn !== null) return this.ask(envelope.body, number)
+        this.undigested = this.ask(envelope.body, number)
+        return this.undigested
+      case 'amend':
+        return this.featureLevel < TERMS_LEVEL ? UNREADABLE : this.amend(number, envelope)
       case 'readmit':
         return this.readmit(number, envelope)
       case 'raise':
@@ -410,6 +443,18 @@ export class LawExecutor {
       case 'settle':
         return this.featureLevel < MEMBERSHIP_LEVEL ? UNREADABLE : this.changeRoll(number, envelope)
     }
+  }
+
+  private amend(number: number, envelope: AmendEnvelope): DecreeOutcome {
+    const terms = amended(this.terms, number, envelope)
+    if (terms === null) return OUT_OF_TURN
+    this.rollHistory.terms = terms
+    this.followTerms()
+    return terms.mode === 'running' ? { kind: 'amended' } : SAVE
+  }
+
+  private followTerms(): void {
+    this.lackedCommands = this.defined?.putInForce(this.terms.commands) ?? []
   }
 
   private advanceTime(to: number): void {
@@ -485,6 +530,7 @@ export class LawExecutor {
     this.sessions.acknowledge(session, petition.acked)
     const before = session.answerToRetry(petition.seq)
     if (before !== null) return before === 'acknowledged' ? ACKNOWLEDGED : before
+    if (this.terms.mode !== 'running') return { kind: 'paused' }
     if (session.isFullFor(petition.seq)) return FULL
     const answer = this.execute(petition.body, number, session.owner)
     const answered: Answered = { kind: 'answered', number, bytes: answer }

@@ -1,5 +1,6 @@
 import { type ByteReader, type ByteWriter, decodeUtf8, encodeUtf8 } from '../encoding.js'
 import type { BallotNumber, EnrolEnvelope, SettleEnvelope, WantEnvelope } from './envelope.js'
+import { NO_TERMS, termsFrom, termsJson } from './terms.js'
 
 /** A seat on a roll: a name, its incarnation (from 1), the birth of its ledger, and a weight. */
 export interface RollSeat {
@@ -58,6 +59,8 @@ export class RollHistory {
   /** Whether a sweep of that ballot was carried out. */
   private hasSwept = false
   private members: Membership
+  /** They are saved with the rolls, and like these they do not pass on to a restored parliament. */
+  terms = NO_TERMS
 
   constructor({ seats, alpha }: FirstRoll) {
     this.alpha = alpha
@@ -184,7 +187,12 @@ export class RollHistory {
   write(to: ByteWriter): void {
     const rolls = this.rolls.map(({ from, seats }) => [from, seats.map(seatJson)])
     // What a feature level does not have is left out, so that older programs save the same bytes.
-    const later = [this.ballot, this.members.changedAt === 0 ? null : membershipJson(this.members), this.hasSwept]
+    const later = [
+      this.ballot,
+      this.members.changedAt === 0 ? null : membershipJson(this.members),
+      this.hasSwept,
+      termsJson(this.terms),
+    ]
     while (later.length > 0 && !later.at(-1)) later.pop()
     const bytes = encodeUtf8(JSON.stringify([rolls, [...this.births], ...later]))
     to.integer(bytes.length)
@@ -194,7 +202,7 @@ export class RollHistory {
   /** Reads back what {@link write} wrote. @throws RangeError if the bytes are no rolls */
   static read(from: ByteReader, alpha: number): RollHistory {
     const history = new RollHistory({ seats: [], alpha })
-    const [rolls, births, ballot = null, members = null, hasSwept] = listOf(
+    const [rolls, births, ballot = null, members = null, hasSwept, terms] = listOf(
       parse(decodeUtf8(from.bytes(from.integer()))),
     )
     history.rolls = listOf(rolls).map((roll) => {
@@ -204,6 +212,7 @@ export class RollHistory {
     history.births = new Set(listOf(births).map(textOf))
     history.members = members === null ? unchanged(history.latest) : membershipOf(members)
     history.hasSwept = hasSwept === true
+    if (terms !== undefined) history.terms = termsFrom(listOf(terms))
     if (ballot !== null) {
       const [round, name, incarnation] = listOf(ballot)
       history.ballot = [wholeOf(round), textOf(name), wholeOf(incarnation)]

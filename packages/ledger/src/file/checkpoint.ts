@@ -25,6 +25,7 @@ import {
   addressesJson,
   peerLedgersJson,
   readAddresses,
+  readAgreed,
   readBallot,
   readBallotOrNull,
   readFounding,
@@ -60,6 +61,7 @@ export function writeCheckpoint(state: DurableState): Buffer {
       doubted: state.doubted,
       // A parliament of feature level 1 has none, and its pages have no such field.
       ...(state.peerLedgers.length > 0 ? { peerLedgers: peerLedgersJson(state.peerLedgers) } : {}),
+      ...(state.agreed.digest || state.agreed.boundary ? { agreed: state.agreed } : {}),
     }),
   )
   for (const record of entryRecords(state)) writeRecord(buffer, record)
@@ -151,6 +153,7 @@ function readState(head: string): DurableState {
     incarnation: orNull(json.incarnation, (value) => asInteger(value, 1)),
     doubted: orNull(json.doubted, asString),
     peerLedgers: json.peerLedgers === undefined ? [] : readPeerLedgers(json.peerLedgers),
+    ...(json.agreed === undefined ? {} : { agreed: readAgreed(json.agreed) }),
   }
 }
 

@@ -1,5 +1,6 @@
 import {
   type Address,
+  type Agreed,
   addDecree,
   type Ballot,
   ballotJson,
@@ -67,6 +68,7 @@ function encodeHead(record: LedgerRecord): string {
     case 'FoundingPromised':
     case 'FoundingVoted':
     case 'Founded':
+    case 'Agreed':
     case 'Seated':
     case 'Doubted':
       return JSON.stringify(record)
@@ -140,6 +142,8 @@ export function readRecord(frame: Frame): LedgerRecord {
       return { type, addresses: readAddresses(head.addresses) }
     case 'PeerLedgers':
       return { type, peers: readPeerLedgers(head.peers) }
+    case 'Agreed':
+      return { type, agreed: readAgreed(head.agreed) }
     case 'Seated':
       return { type, incarnation: asInteger(head.incarnation, 1) }
     case 'Doubted':
@@ -231,5 +235,15 @@ export const readPeerLedgers = (value: unknown): readonly PeerLedger[] =>
       before: asInteger(before, 0),
     }
   })
+
+export function readAgreed(value: unknown): Agreed {
+  const [digest, boundary] = [asObject(value).digest, asObject(value).boundary].map((part) => orNull(part, asObject))
+  return {
+    digest: digest
+      ? { number: asInteger(digest.number, 1), decrees: asString(digest.decrees), answers: asString(digest.answers) }
+      : null,
+    boundary: boundary ? { number: asInteger(boundary.number, 1), snapshot: asString(boundary.snapshot) } : null,
+  }
+}
 
 export const readBallotOrNull = (value: unknown): Ballot | null => orNull(value, readBallot)

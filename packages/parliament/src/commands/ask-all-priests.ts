@@ -114,6 +114,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   keptFrom: null,
   snapshot: null,
   store: null,
+  ownLaw: null,
   held: null,
   seats: null,
   diskFreeBytes: null,

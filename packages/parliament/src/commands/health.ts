@@ -198,14 +198,16 @@ export function judgeHealth(trial: Trial, all: readonly StatusLine[]): HealthRep
     .sort((a, b) => presides(b) - presides(a) || b.applied - a.applied)
   const seats = seatsOf(lines, told)
   const attendance = seats.map((seat) => absenceOf(seat, trial))
-  const percent = told.find(({ store }) => store !== undefined)?.store?.usedPercent ?? 0
+  const percent = told.map(({ store, ownLaw }) => store ?? ownLaw?.memory).find(Boolean)?.usedPercent ?? 0
+  const isPaused = told.toSorted((a, b) => b.applied - a.applied)[0]?.ownLaw?.isPaused === true
   const problems = [
     ...seats.flatMap(({ line }, at) => attendance[at] ?? (line?.pid == null ? [] : troublesOf(line, trial))),
+    ...(isPaused ? [problem('law', null, 'the law is paused until "parliament law resume"')] : []),
     ...(percent < STORE_WARN_PERCENT ? [] : [problem('store', null, `the store is ${percent}% full`)]),
   ]
   const present = attendance.filter((absence) => absence === null).length
   const president = told[0]?.president ?? null
-  const code = trial.passed ? (percent >= 100 ? 'REFUSED_BY_LAW' : null) : trial.code
+  const code = trial.passed ? (percent >= 100 ? 'REFUSED_BY_LAW' : isPaused ? 'OVERLOADED' : null) : trial.code
   const health = code !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy'
   const majority = Math.floor(seats.length / 2) + 1
   const count = `${present} of ${seats.length} seats present`
@@ -215,7 +217,7 @@ export function judgeHealth(trial: Trial, all: readonly StatusLine[]): HealthRep
     present < majority ? `so a majority works, but only ${present} of ${seats.length} seats are seen from here` : count
   const presiding = told.some(({ name }) => name === president) ? `, ${president} presides` : ''
   const head = trial.passed
-    ? `${code === null ? 'writes pass' : 'no new key fits'}, ${seen}${presiding}`
+    ? `${code === null ? 'writes pass' : isPaused ? 'no command passes' : 'no new key fits'}, ${seen}${presiding}`
     : `no write can pass: ${isFounded && present < majority ? `${count}, and a majority needs ${majority}` : trial.why}`
   const change = changeOf(rollOf(told))
   const notes = [head, ...problems.map(({ text }) => text), ...(change === null ? [] : [`a ${change.text}`])]
@@ -259,7 +261,8 @@ const progressOf = ({ applied, held = applied }: PriestStatus): number => Math.m
 function troublesOf(line: Told, trial: Trial): Problem[] {
   const { name, law, diskFreeBytes, snapshot } = line
   const troubles: Problem[] = []
-  if (law !== null && law.state !== 'good') troubles.push(problem('law', name, `the law of ${name} is ${law.state}`))
+  if (law !== null && law.state !== 'good')
+    troubles.push(problem('law', name, `the law of ${name} is ${line.ownLaw?.halted ? 'halted' : law.state}`))
   else if (trial.passed && progressOf(line) < trial.decree)
     troubles.push(problem('lags', name, `${name} lags, at decree ${progressOf(line)} of ${trial.decree}`))
   if (diskFreeBytes !== undefined && diskFreeBytes < DISK_WARN_BYTES + (snapshot?.bytes ?? 0))

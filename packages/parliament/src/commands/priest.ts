@@ -1,8 +1,7 @@
 import { resolve } from 'node:path'
 import { httpDoor } from '@paxon/http'
-import { isOfFinishedCall } from '@paxon/law'
 import { isTemporaryError } from '@paxon/ledger'
-import { EXIT_INVARIANT, EXIT_LEDGER, type Log, Priest, type StoppedNote, stoppedFile } from '@paxon/priest'
+import { EXIT_INVARIANT, EXIT_LEDGER, Leftovers, type Log, Priest, type StoppedNote, stoppedFile } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
 import { forCommandLine } from '../output/advice.js'
@@ -58,7 +57,7 @@ type Prepared = { readonly priest: Priest } & Pick<Priest, 'enter' | 'done'>
  * @throws ParliamentError USAGE when it could not enter
  */
 export async function runPriest(
-  values: Pick<Values<typeof settings>, 'dir' | 'round-trip' | 'log-level' | 'log-format' | 'log-file'>,
+  values: Pick<Values<typeof settings>, 'law' | 'dir' | 'round-trip' | 'log-level' | 'log-format' | 'log-file'>,
   name: string,
   prepare: (own: { readonly log: Log; readonly stoppedNote: StoppedNote }) => Promise<Prepared>,
 ): Promise<number> {
@@ -70,15 +69,20 @@ export async function runPriest(
     process.exit(code)
   }
   const stoppedNote = stoppedFile(resolve(values.dir, name))
-  const broken = (error: unknown): void => {
+  const leftovers = values.law === null ? null : reportedLeftovers(log)
+  const broken = (error: unknown, promise?: object): void => {
+    const origin = leftovers?.originOf(error, promise)
     // Otherwise one careless command would stop all priests, and again at each start.
-    if (isOfFinishedCall(error))
-      return log.error({ event: 'late error', err: error }, 'ignores an error in what a command has left behind')
+    if (origin)
+      return log.error(
+        { event: 'late error', ...origin, err: error },
+        'ignores an error in what a command has left behind',
+      )
     log.fatal({ event: 'broken', err: error }, `stops because of an unexpected error: ${messageOf(error)}`)
     if (!isTemporaryError(error)) stoppedNote.leave({ exit: EXIT_INVARIANT, why: messageOf(error) })
     stop(EXIT_INVARIANT)
   }
-  process.on('uncaughtException', broken).on('unhandledRejection', broken)
+  process.on('uncaughtException', (error) => broken(error)).on('unhandledRejection', broken)
   const { priest, enter, done } = await prepare({ log, stoppedNote })
   const ignoreSignals = onSignals((count) => {
     if (count > 1) stop(EXIT.DONE)
@@ -103,6 +107,19 @@ export async function runPriest(
     ignoreSignals()
     process.off('SIGUSR2', togglePresence)
   }
+}
+
+/** Logs each place once. */
+function reportedLeftovers(log: Log): Leftovers {
+  const places = new Set<string>()
+  return new Leftovers(({ call, where }) => {
+    if (places.has(where)) return
+    places.add(where)
+    log.warn(
+      { event: 'work left behind', call, where },
+      `finds that ${call} of the law leaves asynchronous work behind, which is no part of the call: ${where}`,
+    )
+  })
 }
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

@@ -1,5 +1,5 @@
 import { type Refounded, refound as refoundIsland } from '@paxon/god'
-import { isOfFinishedCall } from '@paxon/law'
+import { Leftovers } from '@paxon/priest'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { howToStart } from '../output/how-to-start.js'
@@ -9,7 +9,7 @@ import { tlsFilesFrom } from '../reloading/certificates.js'
 import { restoredCharter } from '../settings/charter.js'
 import { lawFrom } from '../settings/law-module.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
-import { type Settings, value } from '../settings/settings.js'
+import { flag, type Settings, value } from '../settings/settings.js'
 import { secretFile, secretFrom } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
 import { path } from '../settings/value-parsers.js'
@@ -29,6 +29,7 @@ const settings = {
     describe: 'old priests that you know not to run, although a proxy keeps their ports open',
     defaultText: 'none',
   },
+  'rewrite-past': flag('go on although the law answers old decrees differently; confirmed calls may be undone'),
   'secret-file': secretFile,
   'tls-ca': tlsCa,
 } satisfies Settings
@@ -52,6 +53,7 @@ export const refound = command({
       tls: (await tlsFilesFrom({ 'tls-ca': values['tls-ca'] ?? charter?.files.ca ?? null })).tls,
       folders: all,
       gone: values.gone ?? [],
+      rewritePast: values['rewrite-past'],
       dir,
       endLeases: values['end-leases'],
       priests,
@@ -85,8 +87,10 @@ export const refound = command({
  * so these must not prevent a new founding. The law never sees such a promise, and only the process can catch it.
  */
 function outliveOldCommands(json: boolean): void {
-  const onError = (error: unknown) => isOfFinishedCall(error) || process.exit(printFailure(error, json))
-  process.on('uncaughtException', onError).on('unhandledRejection', onError)
+  const leftovers = new Leftovers()
+  const onError = (error: unknown, promise?: object) =>
+    leftovers.originOf(error, promise) ?? process.exit(printFailure(error, json))
+  process.on('uncaughtException', (error) => onError(error)).on('unhandledRejection', onError)
 }
 
 /** Says which decrees may be missing. */

@@ -1,4 +1,5 @@
 import { command } from '../define-command.js'
+import { lawTexts } from '../output/law-lines.js'
 import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-codes.js'
 import { holdTexts, standingOf } from '../output/roll-standing.js'
 import {
@@ -79,6 +80,7 @@ export const status = command({
         disputeText(lines),
         fullStoreText(lines),
         ...prefixTexts(lines),
+        ...lawTexts(lines),
         otherSecretsText(lines),
         ...lines.map(unresolvedText),
       ].filter((note) => note !== null)

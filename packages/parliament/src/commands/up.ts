@@ -50,7 +50,7 @@ export const up = command({
     outliveReaders()
     const log = await openStderrLog(values)
     const tries = values.law === null ? TRIES.store : TRIES[(await checkLaw(values.law, log)) ? 'defined' : 'bytes']
-    const island = new Island({
+    const island = new PausingIsland({
       ...godEnvironment(),
       ...secrets?.value.secrets,
       dir: values.dir,
@@ -67,7 +67,11 @@ export const up = command({
       if (count === 1) void leave()
       else island.kill()
     })
-    const stopReadingSecrets = secrets?.follow(log, (files) => island.setSecrets(files.secrets))
+    let secret = secrets?.value.secrets.secret
+    const stopReadingSecrets = secrets?.follow(log, (files) => {
+      island.setSecrets(files.secrets)
+      secret = files.secrets.secret
+    })
     try {
       const ended = island.done.then(() => null)
       const founding = await Promise.race([island.raise(), ended])
@@ -75,6 +79,7 @@ export const up = command({
       try {
         const options = { secret: secrets?.value.secrets.secret, roundTripMs: values['round-trip'] }
         if (await answered(island, options, ended, log)) {
+          if (values.law !== null) island.pause = (signal) => pauseLaw(island, { ...options, secret }, signal, log)
           const { record, chamber } = island
           const ready = { event: 'ready', parliament: founding.parliament, god: record.god, priests: record.priests }
           print(
@@ -97,6 +102,49 @@ export const up = command({
     }
   },
 })
+
+/** Pauses a law of the user's own before the priests leave, so that the next start may have an edited one. */
+class PausingIsland extends Island {
+  pause: ((signal: AbortSignal) => Promise<void>) | null = null
+  private paused: Promise<void> | undefined
+  private readonly killed = new AbortController()
+
+  override leave(): Promise<void> {
+    this.paused ??= this.pause?.(this.killed.signal)
+    return this.paused?.then(() => super.leave()) ?? super.leave()
+  }
+
+  override kill(): void {
+    this.killed.abort()
+    super.kill()
+  }
+}
+
+/** How long the end waits for the decree of the pause, which never comes without a majority, and for its snapshot. */
+const PAUSE_MS = 2_000
+const SNAPSHOT_MS = 25_000
+
+async function pauseLaw(
+  island: Island,
+  options: Pick<CitizenOptions, 'secret' | 'roundTripMs'>,
+  killed: AbortSignal,
+  log: Logger,
+): Promise<void> {
+  const at = island.record.priests.flatMap(({ url }) => url ?? [])
+  const citizen = new Citizen({ ...options, at, learn: false, deadlineMs: PAUSE_MS })
+  const timer = setTimeout(() => citizen.close(), SNAPSHOT_MS)
+  try {
+    await Citizen.pauseLawBriefly(citizen, { signal: killed })
+  } catch (error) {
+    log.warn(
+      { event: 'law not saved', why: String(error) },
+      'could not save the state of the law: start once with this law before you edit it',
+    )
+  } finally {
+    clearTimeout(timer)
+    citizen.close()
+  }
+}
 
 /** After these errors the parliament is asked again. */
 const NOT_YET: readonly ErrorCode[] = [

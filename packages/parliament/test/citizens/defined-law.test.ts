@@ -139,28 +139,28 @@ describe('while the priests are upgraded to a law with a new command', () => {
     expect(await failure(island, gift(citizen))).toEqual(said('BAD_REQUEST', 'none', /gift/))
     for (const name of ['alpha', 'beta']) await restart(name, Later)
     const atAlpha = citizenOf(island, ['alpha', 'gamma'])
-    expect(await failure(island, gift(atAlpha))).toEqual(said('BAD_REQUEST', 'none', /gamma.*gift/))
+    expect(await failure(island, gift(atAlpha))).toEqual(said('BAD_REQUEST', 'none', /gift.*gamma lacks/))
     await restart('gamma', Later)
     await settled(island, Promise.all([gift(citizen), gift(atAlpha)]))
     expect(await settled(island, citizen.law<typeof Later>().questions.balance('ada'))).toBe(2)
   })
 
-  test('a priest that was away and lacks it stops, and does not answer differently', async () => {
+  test('a priest that was away and lacks it halts, and does not answer differently', async () => {
     const { island, citizen } = await setUp(Later)
     island.host('gamma').kill()
     await settled(island, citizen.law<typeof Later>().commands.gift('ada', 1))
     void island.host('gamma').start({ law: Bank })
-    await island.until(() =>
-      island.host('gamma').lines.some((line) => JSON.stringify(line).includes('no command gift')),
-    )
+    await island.until(() => island.host('gamma').lines.some((line) => line.event === 'law halted'))
     expect(await settled(island, citizen.law<typeof Later>().questions.balance('ada'))).toBe(1)
   })
 })
 
-test("only the parliament's secret sets the memory limit", async () => {
+test("only the parliament's secret sets the memory limit, or pauses the law", async () => {
   const island = await RightsIsland.with({ shop: { write: [''] } }, () => ({ law: Notes }))
   const shop = island.as('shop')
   const notes = shop.law<typeof Notes>()
+  for (const call of ['pauseLaw', 'resumeLaw'] as const)
+    expect(await failure(island, shop[call]())).toEqual(said('FORBIDDEN', 'none'))
   expect(await failure(island, shop.limitMemory(2 ** 30))).toEqual(said('FORBIDDEN', 'none'))
   expect(await settled(island, island.as('shared').limitMemory(2 ** 20))).toMatchObject({ limit: 2 ** 20, used: 0 })
   const large = () => notes.commands.first('x'.repeat(600_000))
@@ -180,6 +180,23 @@ test('in a TestParliament the clock and random numbers throw inside a command, a
     await expect(dice.random()).rejects.toThrow(/Math\.random/)
     expect(await dice.year()).toBe(1970)
     for (const outside of Object.values(commands)) expect(outside).not.toThrow()
+  } finally {
+    await parliament.stop()
+  }
+})
+
+test('in a TestParliament a command that leaves work behind is refused with its place', async () => {
+  const each = (state: State) => {
+    for (const key of ['a', 'b']) void (async () => state.set(key, 1))()
+  }
+  const commands = { each, timer: () => void setTimeout(() => {}), size: (state: State) => state.size }
+  const law = defineLaw({ name: 'careless', commands })
+  const parliament = await TestParliament.start({ law })
+  try {
+    const careless = (await parliament.connect()).law<typeof law>().commands
+    for (const call of [careless.each, careless.timer])
+      await expect(call()).rejects.toThrow(/behind.*defined-law\.test/)
+    expect(await careless.size()).toBe(0)
   } finally {
     await parliament.stop()
   }

@@ -40,9 +40,12 @@ const atEachLevel = (call: (citizen: Citizen, options: object) => Promise<unknow
 
 const NEVER = { key: 'a/none', is: 'never' }
 
-/** A call of the library that is missing here does not compile, and fails the last test. `law` needs another law. */
+/** A call of the library that is missing here does not compile, and fails the last test. Three need another law. */
 const LIBRARY: Readonly<
-  Record<Exclude<keyof Citizen, symbol | 'close' | 'inTouch' | 'onTouch' | 'setTls' | 'law'>, readonly Row[]>
+  Record<
+    Exclude<keyof Citizen, symbol | 'close' | 'inTouch' | 'onTouch' | 'setTls' | 'law' | 'pauseLaw' | 'resumeLaw'>,
+    readonly Row[]
+  >
 > = {
   put: [
     ['a key', 'to write', (c) => c.put('a/k', '1')],
@@ -185,7 +188,7 @@ describe.each(['president', 'follower'] as const)('at the %s', (at) => {
 test('the table has each call of the library', () => {
   const members = [...Object.getOwnPropertyNames(Citizen.prototype), ...Object.keys(shared)]
   const calls = members.filter(
-    (name) => !['constructor', 'close', 'inTouch', 'onTouch', 'setTls', 'law'].includes(name),
+    (name) => !['constructor', 'close', 'inTouch', 'onTouch', 'setTls', 'law', 'pauseLaw', 'resumeLaw'].includes(name),
   )
   expect(Object.keys(LIBRARY).sort()).toEqual(calls.sort())
 })

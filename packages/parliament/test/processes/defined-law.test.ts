@@ -23,6 +23,9 @@ beforeAll(async () => {
     import Bank from ${urlOf('examples/own-law/bank.js')}
     const careless = (accounts) => {
       setTimeout(() => accounts.set('late', 1))
+      setTimeout(() => setImmediate(() => { throw 'no Error' }))
+      queueMicrotask(() => null.field)
+      ;[1].forEach(async () => (await null).field)
       ;[1].forEach(async () => Bank.commands.deposit(accounts, 'nobody', -1))
     }
     const hasty = async () => { throw new Error('too late') }
@@ -60,7 +63,10 @@ test('what a command leaves behind in a timer or a promise stops no priest', asy
   expect(await call('call', 'careless')).toMatchObject({ code: 0 })
   for (const { name, pid } of island.ready.priests) {
     const logged = () => readFileSync(join(island.dir, name, 'log.jsonl'), 'utf8').split('"late error"').length - 1
-    await eventually(`two errors in the log of ${name}`, () => (logged() === 2 ? true : null))
+    await eventually(`five errors in the log of ${name}`, () => (logged() === 5 ? true : null))
+    expect(readFileSync(join(island.dir, name, 'log.jsonl'), 'utf8')).toMatch(
+      /"work left behind".*careless.*law\.mjs:4:/,
+    )
     expect(await island.status(name)).toMatchObject({ pid })
   }
 })

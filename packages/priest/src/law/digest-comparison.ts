@@ -36,6 +36,8 @@ export interface DigestsOptions {
   readonly me: Birth
   /** The roll in force. Its members compare, even if the roll was another one at the number of the digest. */
   readonly roll: () => readonly Seat[]
+  /** It is told what a majority shares with this priest, and no other answers count up to there. */
+  readonly past?: () => { readonly boundTo: number; bind(digest: Digest): void } | null | undefined
 }
 
 /**
@@ -106,8 +108,11 @@ export class Digests {
     const answers = heaviest(sameDecrees, ({ digest }) => digest.answers)
     if (answers === null) return NOTHING
     if (answers.weight === all && answers.digest.answers === own.answers) this.settled.add(own.number)
+    const past = this.options.past?.()
+    if (past && own.number <= past.boundTo) return NOTHING
     if (isMajority(answers.weight)) {
       const theirs = answers.digest
+      if (theirs.answers === own.answers) past?.bind(own)
       return theirs.answers === own.answers ? NOTHING : { kind: 'other answers', theirs }
     }
     const unknown = known.reduce((left, { weight }) => left - weight, all)

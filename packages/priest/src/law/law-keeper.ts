@@ -4,13 +4,23 @@ import {
   type LawExecutor,
   type Membership,
   readTime,
+  TERMS_LEVEL,
   type Unanswered,
 } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import { type Ballot, type Birth, type Decree, nameOf, type RollPlan, type Seat } from '@paxon/synod'
+import {
+  type Ballot,
+  type BindingDigest,
+  type Birth,
+  type Decree,
+  nameOf,
+  type RollPlan,
+  type Seat,
+} from '@paxon/synod'
 import type { LawState, PriestStatus, RollState } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
+import type { AgreedPast, Halt } from './agreed-past.js'
 import { type Digest, Digests, digestText } from './digest-comparison.js'
 import { LawRebuild } from './replay.js'
 import { errorOf, restoreLaw } from './restore-law.js'
@@ -23,6 +33,8 @@ export interface LawKeeperOptions {
   readonly executor: LawExecutor
   /** A snapshot of the executor from before it applied any decree. */
   readonly firstState: Uint8Array
+  /** Only a law of the user's own has one. */
+  readonly past?: AgreedPast | null
   readonly ledger: Ledger
   readonly clock: Clock
   /** The roll in force. */
@@ -61,8 +73,15 @@ const SECOND_MS_MIN = 500
  *   the last snapshot that a majority shares and rebuilt from the ledger, once.
  * - If its answers differ again, or no majority agrees on any, the user's law is not deterministic, and answers nothing
  *   any more.
+ *
+ * A law of the user's own is also held to its {@link AgreedPast}. It counts as `rebuilding` until it has reproduced that,
+ * and is halted if it cannot.
  */
 export class LawKeeper {
+  /** Why the law carries out nothing more; null while it does. Only a new start or a snapshot ends that. */
+  halt: Halt | null = null
+  /** The last decree of which a peer has sent digests. */
+  private lastReceived = 0
   private readonly options: LawKeeperOptions
   private readonly digests: Digests
   private rebuild: LawRebuild | null = null
@@ -91,7 +110,10 @@ export class LawKeeper {
 
   constructor(options: LawKeeperOptions) {
     this.options = options
-    this.digests = new Digests(options)
+    this.digests = new Digests({
+      ...options,
+      past: () => (this.level >= TERMS_LEVEL && this.lawState === 'good' ? options.past : null),
+    })
     this.requestedTo = this.reportedTo = options.executor.number
     this.membership = options.executor.membership
   }
@@ -141,7 +163,7 @@ export class LawKeeper {
 
   /** This priest's own digests at the last few numbers. */
   get ownDigests(): readonly Digest[] {
-    return this.digests.own
+    return this.options.past?.isChecked === false ? [] : this.digests.own
   }
 
   /** Parliament time of the law, ms; never falls. */
@@ -151,6 +173,7 @@ export class LawKeeper {
 
   /** @returns null while the law is rebuilt: the outcome comes later, through `onApplied` */
   apply(number: number, decree: Decree): DecreeOutcome | null {
+    if (this.halt !== null) return null
     this.requestedTo = number
     if (this.rebuild !== null) {
       this.timeBeforeRebuild = Math.max(this.timeBeforeRebuild, readTime(decree) ?? 0)
@@ -158,13 +181,63 @@ export class LawKeeper {
       return null
     }
     const before = this.options.executor.time
-    const outcome = this.options.executor.apply(number, decree)
-    if (this.lawState === 'good') this.options.onCarriedOut?.(number, decree, outcome)
-    if (number % COMPARE_EVERY === 0 || this.isSecondDue(before)) this.recordDigest()
+    const outcome = this.carryOut(number, decree)
+    if (outcome === null) return null
+    if (this.lawState === 'good' || this.lawState === 'rebuilding') this.options.onCarriedOut?.(number, decree, outcome)
+    const isAmended = this.options.executor.terms.amendedAt === number
+    if (number % COMPARE_EVERY === 0 || isAmended || this.isSecondDue(before)) this.recordDigest()
     // The comparison may have shown that this outcome is wrong, and begun a rebuild.
     if (this.rebuild !== null) return null
     this.report(number)
     return outcome
+  }
+
+  /** @returns null if the outcome contradicts the agreed past */
+  private carryOut(number: number, decree: Decree): DecreeOutcome | null {
+    const { executor, past } = this.options
+    if (!past) return executor.apply(number, decree)
+    let outcome: DecreeOutcome | null = null
+    try {
+      outcome = executor.apply(number, decree)
+      past.applied()
+    } catch (error) {
+      if (!past.threw(error)) throw error
+    }
+    this.review()
+    return this.halt === null && this.rebuild === null ? outcome : null
+  }
+
+  /**
+   * Acts on what the agreed past says now.
+   * @param isFresh the law was just built from the ledger, so a rebuild would not help
+   */
+  review(isFresh = this.wasRebuilt || this.rebuild !== null): void {
+    const { past } = this.options
+    if (!past || this.lawState === 'in doubt') return
+    const { halt } = past
+    if (halt === null) {
+      const state = past.isChecked && this.rebuild === null ? 'good' : 'rebuilding'
+      if (this.lawState !== state && this.lawState !== 'not deterministic') this.setState(state)
+    } else if (halt.kind === 'differs' && !isFresh && this.lawState !== 'not deterministic')
+      this.beginRebuild(differsUpTo(halt.from.number), halt.from)
+    else if (halt.kind !== this.halt?.kind) this.haltFor(halt)
+  }
+
+  private haltFor(halt: Halt): void {
+    const { lawName, log, onDigests } = this.options
+    const { kind, why } = halt
+    const waits = kind === 'needs a snapshot'
+    log[waits ? 'warn' : 'error']({ event: 'law halted', law: lawName, kind, why }, `halts the law ${lawName}: ${why}`)
+    this.halt = halt
+    this.rebuild?.stop()
+    this.digests.forgetOwn()
+    onDigests([])
+    this.setState(waits ? 'rebuilding' : 'not deterministic')
+  }
+
+  /** Sends the digests as of the last decree, without waiting until the law is idle. */
+  compareNow(): void {
+    if (this.rebuild === null && this.options.executor.number > this.lastRecorded) this.recordDigest()
   }
 
   private report(number: number): void {
@@ -194,12 +267,15 @@ export class LawKeeper {
   /** A peer has sent all digests that it keeps of itself. */
   receiveDigests(from: Birth, digests: readonly Digest[]): void {
     this.digests.receive(from, digests)
+    this.lastReceived = Math.max(this.lastReceived, digests.at(-1)?.number ?? 0)
     this.compareDigests()
   }
 
   tick(now: number): void {
     this.rebuild?.readOn()
     const { number } = this.options.executor
+    // That peer may be about to leave, and wait for ours.
+    if (this.options.past && number === this.lastReceived) this.compareNow()
     if (this.rebuild !== null || number !== this.idle.number) this.idle = { number, since: now }
     else if (number > this.lastRecorded && now - this.idle.since >= REST_MS) this.recordDigest()
   }
@@ -220,7 +296,7 @@ export class LawKeeper {
   }
 
   private recordDigest(): void {
-    if (this.lawState === 'in doubt') return
+    if (this.lawState === 'in doubt' || this.halt !== null || this.options.past?.isChecked === false) return
     this.lastRecorded = this.options.executor.number
     this.digests.record(digestOf(this.options.executor))
     this.options.onDigests(this.digests.own)
@@ -238,11 +314,7 @@ export class LawKeeper {
       return this.notDeterministic(`no majority agrees on its answers to decrees 1 to ${number}`)
     if (comparison.kind !== 'other answers') return
     if (this.wasRebuilt) this.notDeterministic(differsAfterRebuild(number))
-    else
-      this.beginRebuild(
-        `its answers to decrees 1 to ${comparison.theirs.number} are not those of a majority`,
-        comparison.theirs,
-      )
+    else this.beginRebuild(differsUpTo(number), comparison.theirs)
   }
 
   /**
@@ -283,8 +355,9 @@ export class LawKeeper {
   }
 
   /** @param theirs the digest of the majority that this law differed from; null where only its state did */
-  private beginRebuild(why: string, theirs: Digest | null): void {
-    const { executor, ledger, clock, lawName, log, firstState, onBroken } = this.options
+  private beginRebuild(why: string, theirs: BindingDigest | null): void {
+    const { executor, ledger, clock, lawName, log, firstState, past, onBroken } = this.options
+    past?.rewind()
     log.error({ event: 'law rebuilt', law: lawName, why }, `rebuilds the law ${lawName} from the ledger: ${why}`)
     if (theirs !== null) this.wasRebuilt = true
     this.highestLevel = this.level
@@ -300,20 +373,29 @@ export class LawKeeper {
       restore: (done) => {
         // The heap has no room for the wrong state beside the one that is read.
         executor.makeRoom(firstState)
-        restoreLaw({ ledger, executor, firstState, upTo: this.reportedTo, log }, done)
+        restoreLaw({ ledger, executor, firstState, upTo: this.reportedTo, log }, (error) => {
+          if (error === null) {
+            past?.restored()
+            this.review()
+          }
+          done(error)
+        })
       },
       requestedTo: () => this.requestedTo,
       onApplied: (number, decree, outcome) => {
+        past?.applied()
+        this.review()
+        if (this.halt !== null) return
         this.options.onCarriedOut?.(number, decree, outcome)
         this.appliedInRebuild(number, outcome, theirs)
       },
       onDone: () => this.rebuildDone(),
-      onBroken,
+      onBroken: (error) => (past?.threw(error) ? this.review() : onBroken(error)),
     })
     this.rebuild.begin()
   }
 
-  private appliedInRebuild(number: number, outcome: DecreeOutcome, theirs: Digest | null): void {
+  private appliedInRebuild(number: number, outcome: DecreeOutcome, theirs: BindingDigest | null): void {
     if (number % COMPARE_EVERY === 0) this.digests.record(digestOf(this.options.executor))
     if (number === theirs?.number) {
       const digest = digestOf(this.options.executor)
@@ -333,7 +415,7 @@ export class LawKeeper {
         { event: 'law is back', law: lawName },
         `has rebuilt the law ${lawName} up to decree ${executor.number}, and answers again`,
       )
-      this.setState('good')
+      if (this.options.past?.isChecked !== false) this.setState('good')
     }
     this.recordDigest()
   }
@@ -343,6 +425,8 @@ export class LawKeeper {
     this.options.onState(state)
   }
 }
+
+const differsUpTo = (number: number): string => `its answers to decrees 1 to ${number} are not those of a majority`
 
 const differsAfterRebuild = (number: number): string =>
   `rebuilt from the same decrees, it answers differently from a majority up to decree ${number}`

@@ -11,6 +11,8 @@ const REPLAY_BYTES = 4 * 1024 * 1024
 export interface ReplayOptions {
   /** Asked before each page; once it is false nothing more is applied, and `done` is not called. */
   readonly isWanted?: () => boolean
+  /** Once it is true nothing more is applied, and the replay is done. */
+  readonly isHalted?: () => boolean
   readonly onApplied?: (number: number, decree: Decree, outcome: DecreeOutcome) => void
 }
 
@@ -25,9 +27,9 @@ export function replayLedger(
   done: (error: Error | null) => void,
   options: ReplayOptions = {},
 ): void {
-  const { isWanted = () => true, onApplied } = options
+  const { isWanted = () => true, isHalted = () => false, onApplied } = options
   if (!isWanted()) return
-  if (executor.number >= upTo) return done(null)
+  if (executor.number >= upTo || isHalted()) return done(null)
   ledger.read(executor.number, REPLAY_BYTES, (run, unreadable) => {
     if (!isWanted()) return
     if (unreadable !== null) return done(unreadable)
@@ -43,7 +45,7 @@ export function replayLedger(
     try {
       for (const [i, decree] of run.decrees.entries()) {
         const number = run.from + i
-        if (number === executor.number + 1 && number <= upTo)
+        if (number === executor.number + 1 && number <= upTo && !isHalted())
           onApplied?.(number, decree, executor.apply(number, decree))
       }
     } catch (error) {

@@ -217,13 +217,13 @@ function stepsReached(usedPercent: number, before: number): number {
 /** Logs that the key-value store or a prefix with a limit fills up, and that it has room again. */
 export class StoreLog {
   private readonly log: Log
-  private readonly store: Pick<KeyValueLaw, 'use' | 'prefixUse'>
+  private readonly store: Pick<KeyValueLaw, 'use'> & Partial<Pick<KeyValueLaw, 'prefixUse'>>
   /** How many of the steps were reached. */
   private reached = 0
   /** The same for each prefix that has reached any. */
   private reachedBy: ReadonlyMap<string, number> = new Map()
 
-  constructor(log: Log, store: Pick<KeyValueLaw, 'use' | 'prefixUse'>) {
+  constructor(log: Log, store: StoreLog['store']) {
     this.log = log
     this.store = store
   }
@@ -247,7 +247,7 @@ export class StoreLog {
 
   private tickPrefixes(): void {
     const reachedBy = new Map<string, number>()
-    for (const use of this.store.prefixUse) {
+    for (const use of this.store.prefixUse ?? []) {
       const before = this.reachedBy.get(use.prefix) ?? 0
       const reached = stepsReached(use.usedPercent, before)
       if (reached > 0) reachedBy.set(use.prefix, reached)

@@ -70,7 +70,8 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
   ]
 }
 
-function ofCitizens({ status: { store }, counts, member, citizens }: MetricsFacts): Metric[] {
+function ofCitizens({ status, counts, member, citizens }: MetricsFacts): Metric[] {
+  const store = status.store ?? status.ownLaw?.memory
   const law = member?.store?.law
   const overdueMs = law?.overdueMs()
   return [

@@ -3,6 +3,7 @@ import { invariant, type LegislatorCore, type Name, NumberMap, type Tag } from '
 import type { CitizenReply, ParliamentError, RollAnswer } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
 import type { LawKeeper } from '../law/law-keeper.js'
+import type { OwnLaw } from '../law/own-law.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
 import type { PriestLoop } from '../loop.js'
 import { type RequestLimits, TurnBudget } from '../request-limits.js'
@@ -22,7 +23,9 @@ export interface RequestOptions {
   readonly core: LegislatorCore
   readonly loop: Pick<PriestLoop, 'step' | 'post' | 'schedule' | 'isLawBehind'>
   readonly times: Times
-  readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'>
+  readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'> & Partial<Pick<LawKeeper, 'halt'>>
+  /** Missing with the built-in law. */
+  readonly ownLaw?: Pick<OwnLaw, 'amendments' | 'isLeaving'> | null
   readonly store: Pick<Store, 'levelOf' | 'effectOf' | 'needsPreparing' | 'prepare' | 'copies'> | null
   readonly watches: Pick<Watches, 'watchers' | 'standingOf' | 'pace'> | null
   readonly clock: Clock

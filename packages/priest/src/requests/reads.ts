@@ -147,7 +147,7 @@ export class Reads {
       return this.askCopy(request, asked.body, asked.copy.decree)
     request.atLeast = Math.max(atLeast, asked.type === 'inquiry' ? asked.seen : 0)
     if (law.state === 'in doubt') return this.failAsBehind(request)
-    if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(me, options.lawName, 'none'))
+    if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(options, 'none'))
     if (law.state === 'rebuilding' || law.number < request.atLeast) return this.waitingForLaw.push(request)
     if (request.requester.isCongested) return open.fail(request, repliesUnread(me))
     if (asked.type === 'roll') {

@@ -1,4 +1,4 @@
-import { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL } from '@paxon/law'
+import { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL, TERMS_LEVEL } from '@paxon/law'
 import type { Name, Tag } from '@paxon/synod'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
 import { refusalBelow } from '../law/level-refusal.js'
@@ -72,7 +72,7 @@ export class RequestTable {
   private refusalOf(request: PendingRequest, openBytes: number): ParliamentError | null {
     const { message: asked } = request
     const { reads, writes } = this
-    const { limits, me, law, lawName } = this.options
+    const { limits, me, law } = this.options
     const waiting =
       (asked.type === 'inquiry' ? reads.postponed.length : 0) +
       (isLocalInquiry(asked)
@@ -81,8 +81,9 @@ export class RequestTable {
     const isFull = waiting >= limits.waitingMax || reads.bytes + writes.queue.bytes >= limits.waitingBytesMax
     return (
       bodyTooLarge(request) ??
-      (law.state === 'not deterministic' ? lawNotDeterministic(me, lawName, 'none') : null) ??
+      (law.state === 'not deterministic' ? lawNotDeterministic(this.options, 'none') : null) ??
       this.refusalForOwner(request.owner) ??
+      (asked.type === 'save' && asked.law !== undefined && !this.options.ownLaw ? noOwnLaw() : null) ??
       (law.level < LATEST_LEVEL ? refusalBelow(this.levelOf(asked), this.options) : null) ??
       request.effect?.refusal ??
       (openBytes >= CITIZEN_BYTES_MAX ? tooManyBytes(me) : null) ??
@@ -97,7 +98,7 @@ export class RequestTable {
   }
 
   private levelOf(asked: RequestMessage): number {
-    if (asked.type === 'save') return SNAPSHOTS_LEVEL
+    if (asked.type === 'save') return asked.law === undefined ? SNAPSHOTS_LEVEL : TERMS_LEVEL
     if (asked.type === 'roll' || asked.type === 'want') return MEMBERSHIP_LEVEL
     return asked.type === 'session' ? FIRST_LEVEL : (this.options.store?.levelOf(asked.type, asked.body) ?? FIRST_LEVEL)
   }
@@ -200,10 +201,12 @@ export class RequestTable {
   /** The law may answer again, or may not any more. */
   lawStateChanged(): void {
     const { reads, writes } = this
-    const { law, loop, me, lawName } = this.options
+    const { law, loop } = this.options
     if (law.state === 'not deterministic')
       for (const queue of [writes.queue, reads.queue, reads.local])
-        for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(me, lawName, 'none'))
+        for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(this.options, 'none'))
+    // A halted law never comes to the decrees that were proposed here.
+    for (const request of law.halt ? this.open.byNumber.values() : []) this.giveUp(request, 'the law was halted')
     for (const request of reads.waitingForLaw.remove()) reads.answer(request, request.atLeast)
     loop.schedule()
   }
@@ -279,3 +282,6 @@ export class RequestTable {
     }
   }
 }
+
+const noOwnLaw = (): ParliamentError =>
+  new ParliamentError('BAD_REQUEST', 'this parliament keeps the built-in store; only a law of your own can be paused')

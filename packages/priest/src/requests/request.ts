@@ -151,8 +151,8 @@ export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(message
   let frame: T[] = []
   let bodyBytes = 0
   for (const message of messages) {
-    // The prefixes in a status can take a third of the longest head.
-    if ('status' in message && message.status.store?.prefixes) {
+    // The prefixes in a status can take a third of the longest head, and so can the commands of a law.
+    if ('status' in message && (message.status.store?.prefixes || message.status.ownLaw)) {
       frames.push([message])
       frame = []
       bodyBytes = 0
@@ -246,10 +246,19 @@ export function parliamentWentBack(at: number, seen: number): ParliamentError {
   return new ParliamentError('WRONG_PARLIAMENT', `${what}: ${why}; connect a new citizen to go on from here`)
 }
 
-export function lawNotDeterministic(me: Name, lawName: string, outcome: Outcome): ParliamentError {
-  const what = `the law ${lawName} is not deterministic: ${me} answers nothing from it any more`
+export function lawNotDeterministic(
+  { me, lawName, law }: { readonly me: Name; readonly lawName: string; readonly law: Partial<Pick<LawKeeper, 'halt'>> },
+  outcome: Outcome,
+): ParliamentError {
+  const what = law.halt
+    ? `${me} has halted the law ${lawName}: ${law.halt.why}`
+    : `the law ${lawName} is not deterministic: ${me} answers nothing from it any more`
   return new ParliamentError('LAW_NOT_DETERMINISTIC', what, outcome)
 }
+
+/** Citizens of all releases repeat a call after this code, at the same priest. */
+export const lawPaused = (): ParliamentError =>
+  new ParliamentError('OVERLOADED', 'the law is paused for a change, until "parliament law resume" is run')
 
 /** The decree has passed, and the law did not execute it as this request. @param number of that decree */
 export function notExecuted(
@@ -259,6 +268,8 @@ export function notExecuted(
   switch (kind) {
     case 'ended':
       return new ParliamentError('SESSION_ENDED', 'the session has ended; the decree may have passed before')
+    case 'paused':
+      return lawPaused()
     case 'full':
       return new ParliamentError('SESSION_FULL', 'too many answers of the session are not acknowledged')
     case 'acknowledged':

@@ -1,7 +1,7 @@
 import { type DecreeOutcome, encodeDated } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
-import { encodeRollAnswer, encodeSessionId } from '@paxon/wire'
+import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon/wire'
 import { diskFull, tooLate } from '../request-limits.js'
 import type { Life } from './forwarding.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
@@ -10,6 +10,7 @@ import {
   becomesDecree,
   envelopeOf,
   lawNotDeterministic,
+  lawPaused,
   notExecuted,
   outcomeUnknown,
   type PendingRequest,
@@ -67,7 +68,7 @@ export class Writes {
   /** Gives the core as many as it has room for. */
   propose(): void {
     const { queue, open } = this
-    const { core, loop, clock, time, law, store, me } = this.options
+    const { core, loop, clock, time, law, store, ownLaw, me } = this.options
     // Only the president refuses petitions for full disks, since a decree costs every disk the same.
     if (core.refusesForDiskSpace) {
       for (const request of queue) if (!NEEDED_ON_FULL_DISKS.has(request.message.type)) open.fail(request, diskFull(me))
@@ -75,6 +76,7 @@ export class Writes {
       this.needsPreparing = false
     }
     if (this.needsPreparing && store?.prepare() === false) return
+    if (ownLaw && (ownLaw.isLeaving || law.halt || !ownLaw.amendments.prepare(queue))) return
     let left = Math.min(core.petitionRoom, queue.length)
     if (left === 0 || this.waitsForBatch()) return
     const now = clock.now()
@@ -82,13 +84,31 @@ export class Writes {
     // A petition that the core refuses during this loop is enqueued again and waits for the next turn.
     while (left > 0) {
       const next = queue.take(left, Math.min(core.petitionRoomBytes, STEP_BYTES_MAX))
-      const taken = next.filter((request) => !request.done && !this.refusedAsLate(request, now))
-      const envelopes = taken.map((request) => envelopeOf(request, parliamentTime, law.level, this.nextUnique))
+      const taken = next.filter(
+        (request) => !request.done && !this.refusedAsLate(request, now) && !this.refusedInPause(request),
+      )
+      const envelopes = taken.map(
+        (request) => this.amendmentFor(request) ?? envelopeOf(request, parliamentTime, law.level, this.nextUnique),
+      )
       const decrees = encodeDated(envelopes, time.dateNote(law.level))
       const petitions = taken.map((request, i) => ({ decree: decrees[i] ?? NO_BYTES, tag: open.tag(request, now) }))
       if (petitions.length > 0) loop.step({ type: 'Petition', petitions })
       left = Math.min(left - next.length, core.petitionRoom)
     }
+  }
+
+  private amendmentFor({ message: asked }: PendingRequest) {
+    return asked.type === 'save' && asked.law ? this.options.ownLaw?.amendments.decreeFor(asked.law) : undefined
+  }
+
+  private refusedInPause(request: PendingRequest): boolean {
+    const amendments = this.options.ownLaw?.amendments
+    if (amendments?.isPaused !== true) return false
+    const { message: asked } = request
+    const resumes = asked.type === 'save' && asked.law === 'running'
+    const refusal = resumes ? amendments.objectionToResuming : asked.type === 'petition' ? lawPaused() : null
+    if (refusal !== null) this.open.fail(request, refusal)
+    return refusal !== null
   }
 
   /**
@@ -146,21 +166,28 @@ export class Writes {
     const request = open.untag(open.byNumber.get(number))
     if (request === undefined) return
     this.passed(request)
-    const { me, law, lawName, roll } = this.options
-    if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(me, lawName, 'unknown'))
+    const { me, law, ownLaw, roll } = this.options
+    if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(this.options, 'unknown'))
     if (law.state === 'in doubt')
       return open.fail(request, outcomeUnknown(`the ledger of ${me} is in doubt; the decree may have passed`))
     const { type } = request.message
     const { kind } = outcome
     if (kind === 'unanswered' || (kind === 'answered' && type === 'inquiry')) return this.reads.reply(request, outcome)
     if (kind === 'answered') {
-      if (!request.requester.isCongested) return open.answer(request, outcome.number, outcome.bytes)
+      const bytes =
+        ownLaw && 'body' in request.message
+          ? ownLaw.amendments.explained(outcome.bytes, request.message.body)
+          : outcome.bytes
+      if (!request.requester.isCongested) return open.answer(request, outcome.number, bytes)
       const lost = 'the decree has passed; its answer is lost, since replies are not being read'
       return open.fail(request, outcomeUnknown(lost))
     }
     if (kind === 'session')
       return open.answer(request, outcome.number, outcome.id === undefined ? NO_BYTES : encodeSessionId(outcome.id))
-    if (kind === 'save' && type === 'save') return open.answer(request, number, NO_BYTES)
+    if (kind === 'out of turn' && type === 'save')
+      return open.fail(request, new ParliamentError('OVERLOADED', 'another change of the law came first'))
+    if ((kind === 'save' || kind === 'amended') && request.message.type === 'save')
+      return open.answer(request, number, utf8(request.message.law ?? ''))
     if ((kind === 'wanted' || kind === 'out of turn') && type === 'want')
       return open.answer(request, number, encodeRollAnswer(roll()))
     open.fail(request, notExecuted(kind, number))

@@ -50,7 +50,7 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
       return toTopic(request.topic, rights)
     case 'save':
     case 'saved':
-      return onlyShared('make a backup')
+      return onlyShared('law' in request ? 'pause or resume the law' : 'make a backup')
     case 'want':
       return onlyShared('change the roll')
     case 'roll':

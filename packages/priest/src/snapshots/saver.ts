@@ -22,6 +22,8 @@ export interface SnapshotSaverOptions {
   readonly store: SnapshotStore
   readonly clock: Clock
   readonly log: Log
+  /** While this is false, the last snapshot waits in memory for {@link SnapshotSaver.begin}. */
+  readonly mayWrite?: () => boolean
   readonly onSaved: (info: SnapshotInfo) => void
 }
 
@@ -86,9 +88,9 @@ export class SnapshotSaver {
     this.current = null
   }
 
-  private begin(): void {
+  begin(): void {
     const { next } = this
-    if (this.current !== null || next === null) return
+    if (this.current !== null || next === null || this.options.mayWrite?.() === false) return
     this.next = null
     const { number, pieces } = next
     try {

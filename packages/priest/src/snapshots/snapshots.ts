@@ -4,6 +4,7 @@ import type { Clock } from '@paxon/messenger'
 import type { Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
+import type { AgreedPast } from '../law/agreed-past.js'
 import type { Log } from '../logging/log.js'
 import { roomBeside } from '../memory-budget.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -74,6 +75,8 @@ const SLOW_BYTES_PER_MS = 1_000
  * the ledger.
  */
 export class Snapshots {
+  /** Set before a law of the user's own carries out any decree. */
+  past: AgreedPast | null = null
   private readonly options: SnapshotsOptions
   private readonly agreement: SnapshotAgreement
   private readonly saver: SnapshotSaver
@@ -99,7 +102,13 @@ export class Snapshots {
     const { birth, ledger, clock, log, messenger } = options
     const send = (to: Name, part: SnapshotPart) => this.send(to, part)
     this.agreement = new SnapshotAgreement(birth)
-    this.saver = new SnapshotSaver({ store: ledger.snapshots, clock, log, onSaved: () => this.changed() })
+    this.saver = new SnapshotSaver({
+      store: ledger.snapshots,
+      clock,
+      log,
+      mayWrite: () => this.past === null || (this.past.isChecked && this.past.halt === null),
+      onSaved: () => this.changed(),
+    })
     this.sender = new SnapshotSender({
       ledger,
       clock,
@@ -196,6 +205,12 @@ export class Snapshots {
     this.changed()
   }
 
+  /** What a halted law was saving is of no use, and it may need a snapshot from others. */
+  lawHalted(): void {
+    this.saver.abandon()
+    this.receiver.begin()
+  }
+
   /** A part that a peer has sent. @throws BadFrame */
   received(from: Identity, bytes: Uint8Array): void {
     const part = decodeSnapshotPart(bytes)
@@ -225,6 +240,11 @@ export class Snapshots {
 
   tick(now: number): void {
     this.sender.tick(now)
+    // A law that has halted before a pause does not know of it, so any later snapshot is worth a new start.
+    const from = this.boundaryToCross ?? (this.past?.halt ? this.past.base + 1 : null)
+    if (from !== null && this.options.ledger.snapshots.all.some(({ agreed, number }) => agreed && number >= from))
+      return this.options.onReceived()
+    this.saver.begin()
     this.cut()
     if (this.options.ledger.snapshots.all.some(({ agreed }) => !agreed)) this.compare()
     const { keptFrom, snapshots } = this.options.ledger
@@ -245,9 +265,15 @@ export class Snapshots {
     const { ledger, member, messenger } = this.options
     const known = member()
     if (known === null) return ledger.opened.lacksSnapshot ? ledger.keptFrom - 1 : null
+    if (this.boundaryToCross !== null) return Math.max(this.boundaryToCross, ledger.keptFrom - 1)
     const next = known.core.heldTo + 1
     for (const [name, keptFrom] of this.keptFrom) if (keptFrom > next && messenger.isConnected(name)) return next
     return null
+  }
+
+  /** The law can go on only from a snapshot that includes this decree. */
+  private get boundaryToCross(): number | null {
+    return this.past?.halt?.kind === 'needs a snapshot' ? this.past.boundary : null
   }
 
   /** This priest's snapshots have changed, or the first decree that it keeps. */
@@ -266,7 +292,9 @@ export class Snapshots {
     for (const info of ledger.snapshots.all) {
       const { number, agreed } = info
       if (agreed || this.agreeing.has(number)) continue
-      const judgement = this.agreement.judge(info, known.core.roll)
+      // The priests that have shared the snapshot of a boundary may be away.
+      const isOfBoundary = info.digest === this.past?.agreed.boundary?.snapshot
+      const judgement = isOfBoundary ? 'agreed' : this.agreement.judge(info, known.core.roll)
       if (judgement === 'agreed') {
         // The record that its decrees have passed may not be written yet. If the priest were killed now, the next
         // opening would take the ledger for one that is behind its snapshot, and let all decrees before that go.

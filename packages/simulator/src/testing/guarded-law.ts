@@ -1,8 +1,10 @@
-import { type DefinedLaw, defineLaw, isDefinedLaw, type Law, type LawFunctions, Refused } from '@paxon/law'
+import { type DefinedLaw, defineLaw, hasPromises, isDefinedLaw, type Law, type LawFunctions, Refused } from '@paxon/law'
+import { Leftovers } from '@paxon/priest'
 
 /**
  * The same law, in whose commands the clock and random numbers throw. All priests of a test share one clock, so a
- * command that reads it would mostly pass there, and fail only in production.
+ * command that reads it would mostly pass there, and fail only in production. A command that leaves asynchronous
+ * work behind is refused too.
  */
 export function guardedLaw(law: Law | DefinedLaw): Law | DefinedLaw {
   if (!isDefinedLaw(law)) return law
@@ -25,9 +27,15 @@ function guarded(command: string, work: () => unknown): unknown {
     construct: (target, args, newTarget) =>
       args.length === 0 ? refuse('new Date()', 'an argument') : Reflect.construct(target, args, newTarget),
   })
+  const places: string[] = []
+  const leftovers = new Leftovers(({ where }) => places.push(where))
   try {
-    return work()
+    const result = work()
+    // The law itself refuses a result with promises, and handles their rejections.
+    if (places.length === 0 || hasPromises(result)) return result
+    throw new Refused(`The command ${command} leaves asynchronous work behind ${places[0]}: make it synchronous.`)
   } finally {
+    leftovers.stop()
     globalThis.Date = RealDate
     Date.now = now
     Math.random = random

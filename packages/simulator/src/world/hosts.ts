@@ -1,5 +1,5 @@
 import { God } from '@paxon/god'
-import { FIRST_LEVEL, LATEST_LEVEL, type Law } from '@paxon/law'
+import { type DefinedLaw, FIRST_LEVEL, LATEST_LEVEL, type Law } from '@paxon/law'
 import {
   BLOCK_BYTES,
   type Disk,
@@ -76,6 +76,8 @@ export class PriestHost {
   private readonly stoppedNote = new MemoryNote()
   private running: RunningPriest | null = null
   private inService: boolean
+  /** In a run with deploys, the law of the next start. */
+  deployed: DefinedLaw | null = null
   private starts = 0
   private hasAnsweredWrongly = false
   /** The highest feature level that the priest's program supports. Earlier releases support lower ones. */
@@ -185,7 +187,7 @@ export class PriestHost {
         : { secret: plan.secret, rights: { clients: { secrets: [ENTRY_SECRET], write: [''] } } }),
       listen: { host: this.hostname, port: PEER_PORT },
       insecure: true,
-      law: this.law(),
+      law: this.deployed ?? this.law(),
       ...plan.limits,
       ...plan.snapshots,
       latestLevel: this.latestLevel,

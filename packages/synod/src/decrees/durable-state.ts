@@ -3,7 +3,7 @@ import { type Decree, forEachDecree, lastOf, partOf, type Run, type Vote } from 
 import type { Founding, FoundingBallot } from '../founding/founding.js'
 import { legislatorText, type Name } from '../names.js'
 import { RangeMap } from '../range-map.js'
-import type { Address, LedgerRecord, PeerLedger } from '../records.js'
+import type { Address, Agreed, LedgerRecord, PeerLedger } from '../records.js'
 
 /**
  * What the ledger holds for a number above writtenTo: the priest's latest vote, or a decree that it
@@ -38,6 +38,7 @@ export interface DurableState {
   founding: Founding | null
   addresses: ReadonlyMap<Name, Address>
   peerLedgers: readonly PeerLedger[]
+  agreed: Agreed
   /**
    * The incarnation under which the law gave this birth a seat; null if it has had none, or only that of the founding.
    */
@@ -59,6 +60,7 @@ export const emptyDurableState = (): DurableState => ({
   founding: null,
   addresses: new Map(),
   peerLedgers: [],
+  agreed: { digest: null, boundary: null },
   incarnation: null,
   doubted: null,
 })
@@ -107,6 +109,9 @@ export function applyRecord(state: DurableState, record: LedgerRecord): void {
       return
     case 'PeerLedgers':
       state.peerLedgers = record.peers
+      return
+    case 'Agreed':
+      state.agreed = record.agreed
       return
     case 'Seated':
       state.incarnation = record.incarnation

@@ -48,7 +48,7 @@ export class Readmission {
   }
 
   /** A learner asks for the seat of its name. */
-  seatWanted(who: Identity, { heldTo }: SeatWanted, progress: ReplicaProgress): void {
+  seatWanted(who: Identity, { heldTo, answers }: SeatWanted, progress: ReplicaProgress): void {
     const { rolls, now, me } = this.context
     if (who.name === me.name || rolls.latest.roll.named(who.name) === undefined) return
     if (rolls.seatOf(who) !== undefined) return
@@ -56,6 +56,7 @@ export class Readmission {
     const hasNoProgress = before?.who.birth === who.birth && heldTo <= before.heldTo
     const keepsUp = progress.keepsUp(heldTo, this.log.passedTo)
     if (!keepsUp) progress.addLaggingLearner(who.name)
+    if (answers === false) return void this.learners.delete(who.name)
     const lastProgressAt = hasNoProgress ? before.lastProgressAt : now
     this.learners.set(who.name, { who, heldTo, keepsUp, at: now, lastProgressAt })
   }

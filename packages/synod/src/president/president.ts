@@ -94,6 +94,7 @@ export class President {
 
   /** Tries a ballot above all that this priest has tried or promised. It is in the ledger before NextBallot is sent. */
   tryNewBallot(above: Ballot | null): void {
+    if (this.context.isLawHalted) return
     const inheritedPetitions = this.inHand?.inheritedPetitions ?? new InheritedPetitions(this.context)
     for (const { from, value } of this.proposer.inFlight.clear()) {
       const { decree, tag } = value
@@ -394,6 +395,7 @@ export class President {
   tick(lateMs: number): void {
     const { inHand } = this
     if (inHand === null) return
+    if (this.context.isLawHalted) return this.resign('its law answers nothing')
     // While this process stood still, answers may have come that it has not counted yet.
     inHand.progressWait.leaveOut(lateMs, this.context.now)
     this.followTransit(inHand)

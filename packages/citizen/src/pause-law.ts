@@ -1,0 +1,27 @@
+import { type AmendEnvelope, TERMS_LEVEL } from '@paxon/law'
+import { badRequest, ParliamentError } from '@paxon/wire'
+import { type BackupCalls, SAVE_MS } from './backup.js'
+
+export type LawMode = AmendEnvelope['mode']
+
+/** Pauses or resumes a law of the user's own. A pause is done once a majority has saved the state. */
+export async function setLawMode({ status, call }: BackupCalls, law: LawMode): Promise<{ readonly decree: number }> {
+  const { name, latestLevel = 1 } = await status()
+  if (latestLevel < TERMS_LEVEL) throw olderRelease(name)
+  const { decree, by, body } = await call((done) => ({ kind: 'save', law, done }))
+  // The call may have gone on to an older priest, which takes it for the start of a backup and answers with no bytes.
+  if (body.length === 0) throw olderRelease(by)
+  if (law !== 'running') await call((done) => ({ kind: 'saved', decree, offset: null, done }), SAVE_MS).catch(notSaved)
+  return { decree }
+}
+
+function notSaved(cause: unknown): never {
+  if (!(cause instanceof ParliamentError)) throw cause
+  const what = 'The law is paused, but its state may not be saved. Do not edit it yet: pause it again, or resume it.'
+  throw new ParliamentError(cause.code, `${what} ${cause.message}`, 'unknown', { cause })
+}
+
+const olderRelease = (name: string) =>
+  badRequest(
+    `Pausing a law needs feature level ${TERMS_LEVEL}, and ${name} runs an older release: upgrade all priests with the law unchanged.`,
+  )

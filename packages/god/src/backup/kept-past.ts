@@ -1,0 +1,31 @@
+import type { LawExecutor } from '@paxon/law'
+import type { Agreed } from '@paxon/synod'
+import { ParliamentError } from '@paxon/wire'
+
+const OR_ELSE =
+  'If nothing else is left, --rewrite-past (the option rewritePast) takes what this law makes of the decrees'
+
+/**
+ * Holds the law of `refound` to what the ledgers say that a majority has shared. Call it for the state at which the law
+ * begins, and after each decree.
+ * @throws ParliamentError USAGE
+ */
+export function requireSamePast(executor: LawExecutor, known: readonly Agreed[]): void {
+  for (const { boundary, digest } of known) {
+    if (boundary !== null && executor.number < boundary.number)
+      throw new ParliamentError(
+        'USAGE',
+        `the law may have been changed at decree ${boundary.number}, and none of these ledgers has an intact snapshot that includes it: add the folder of another priest, or restore a backup. ${OR_ELSE}`,
+      )
+    // Where decrees are missing, the answers differ with any law.
+    if (
+      digest?.number === executor.number &&
+      digest.decrees === executor.decreesDigest &&
+      digest.answers !== executor.digest
+    )
+      throw new ParliamentError(
+        'USAGE',
+        `this law answers the decrees up to ${digest.number} differently than the parliament did: give the old law here, and start the new parliament with the edited one. ${OR_ELSE}`,
+      )
+  }
+}

@@ -1,0 +1,30 @@
+import { type Command, command } from '../define-command.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { asCitizen, citizenSettings } from '../settings/priests.js'
+
+const pause = command({
+  usage: 'pause',
+  describe: 'hold back all commands and save the state, so that the priests can be restarted with an edited law',
+  settings: citizenSettings,
+  examples: [['law pause', 'before a deploy or a rollback that edits or removes a command']],
+  run: async ({ values, json }) => {
+    const { decree } = await asCitizen(values, (citizen, signal) => citizen.pauseLaw({ signal }))
+    const next = 'Restart every priest with the new law, and then run "parliament law resume".'
+    print(json, { decree, isPaused: true }, `The law is paused at decree ${decree}, and its state is saved.\n${next}`)
+    return EXIT.DONE
+  },
+})
+
+const resume = command({
+  usage: 'resume',
+  describe: 'put the law that the priests have now into force, and carry out commands again',
+  settings: citizenSettings,
+  examples: [['law resume', 'after all priests were restarted, or to call the change off']],
+  run: async ({ values, json }) => {
+    const { decree } = await asCitizen(values, (citizen, signal) => citizen.resumeLaw({ signal }))
+    print(json, { decree, isPaused: false }, `The law runs again as of decree ${decree}.`)
+    return EXIT.DONE
+  },
+})
+
+export const lawCommands: readonly Command[] = [pause, resume]

@@ -1,0 +1,32 @@
+import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
+import type { StatusLine } from '../commands/ask-all-priests.js'
+
+/** What `status` says below its table about a law of the user's own. */
+export function lawTexts(lines: readonly StatusLine[]): string[] {
+  const laws = lines.flatMap(({ name, applied, ownLaw }) => (ownLaw ? [{ ...ownLaw, name, at: applied ?? 0 }] : []))
+  const [latest] = laws.toSorted((a, b) => b.at - a.at)
+  if (latest === undefined) return []
+  const { isPaused, inForce, memory } = latest
+  const all = [...new Set([...(inForce ?? []), ...laws.flatMap(({ commands = [] }) => commands)])]
+  const texts: string[] = []
+  if (isPaused) texts.push('The law is paused, and carries out no command until "parliament law resume" is run.')
+  else if (inForce !== undefined) {
+    const unused = all.filter((command) => !inForce.includes(command))
+    texts.push(`Commands in force: ${inForce.join(', ') || 'none'}.`)
+    if (unused.length > 0) texts.push(`Not in force yet: ${unused.join(', ')}.`)
+  }
+  for (const { name, commands, halted } of laws) {
+    const lacked = all.filter((command) => commands?.includes(command) === false)
+    if (lacked.length > 0) texts.push(`${name} lacks ${lacked.join(', ')}.`)
+    if (halted !== null) texts.push(`${name} has halted its law: ${halted}.`)
+  }
+  if (memory !== undefined) {
+    const { usedBytes, limitBytes, usedPercent } = memory
+    texts.push(`The state of the law takes ${megabytes(usedBytes)} of ${megabytes(limitBytes)} (${usedPercent}%).`)
+    if (usedPercent >= STORE_WARN_PERCENT)
+      texts.push('At 100% commands that add to it are refused: raise the limit with "parliament decree limit".')
+  }
+  return texts.map((text) => showInvisible(text))
+}
+
+const megabytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`

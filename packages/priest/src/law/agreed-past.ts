@@ -1,0 +1,128 @@
+import { BrokenLawError, type LawExecutor } from '@paxon/law'
+import type { Agreed, BindingDigest, Boundary } from '@paxon/synod'
+import { quoted } from '@paxon/wire'
+
+/** Why a law must not go on. The text says what to do. */
+export type Halt =
+  | { readonly kind: 'differs'; readonly why: string; readonly from: BindingDigest }
+  | { readonly kind: 'lacks a command' | 'needs a snapshot'; readonly why: string }
+
+/** The digests of so many decrees are kept. A priest that is killed has bound all but a few thousand. */
+const KEPT = 16_384
+const WORDS = 4
+const RECIPE = 'see docs/STATE-MACHINE.md, "Change a law"'
+
+/**
+ * Holds a law of the user's own to what a majority has shared, as this priest's ledger or a peer tells it.
+ * docs/internals/PROTOCOL.md has the rules, under "Changing a law".
+ */
+export class AgreedPast {
+  /** What the ledger has to keep. It is the same object until that changes. */
+  agreed: Agreed
+  /** The decree of the snapshot from which the law has started. Infinite while one is being read. */
+  base = Number.POSITIVE_INFINITY
+  private readonly executor: LawExecutor
+  readonly replayedTo: number
+  private readonly recent = new Uint32Array(KEPT * WORDS)
+  /** Binding digests that the law has yet to reproduce. */
+  private readonly due = new Map<number, BindingDigest>()
+  private missed: BindingDigest | null = null
+
+  /** @param replayedTo the last decree that an earlier run of this priest may have carried out, with any law */
+  constructor(executor: LawExecutor, agreed: Agreed, replayedTo: number) {
+    this.executor = executor
+    this.agreed = agreed
+    this.replayedTo = replayedTo
+    this.rewind()
+  }
+
+  get boundTo(): number {
+    return this.agreed.digest?.number ?? 0
+  }
+
+  get boundary(): number {
+    return this.agreed.boundary?.number ?? 0
+  }
+
+  /** Whether the law has reproduced all that is known to be binding. */
+  get isChecked(): boolean {
+    return this.due.size === 0
+  }
+
+  /** Null while the law may go on. */
+  get halt(): Halt | null {
+    const { boundary, missed, executor } = this
+    if (this.base > executor.number) return null
+    const lacked = executor.lackedCommands[0]
+    const isStuck = missed !== null || lacked !== undefined
+    // A law that has come to the pause in this run is the old one, and may answer questions until it is replaced.
+    if (this.base < boundary && (isStuck || executor.number < boundary || boundary <= this.replayedTo)) {
+      const why = `the law may have been changed at decree ${boundary}, so earlier decrees must not be carried out again: it waits for a snapshot from another priest; ${RECIPE}`
+      return { kind: 'needs a snapshot', why }
+    }
+    if (missed !== null) {
+      const why = `it answers the decrees up to ${missed.number} differently than before, so it was edited or is not deterministic. Start once with the old law, and run "parliament law pause" (under "up", press Ctrl-C) before the edit; ${RECIPE}`
+      return { kind: 'differs', why, from: missed }
+    }
+    if (lacked === undefined) return null
+    const why = `it lacks the command ${quoted(lacked)}, which is in force. Start with a law that has it, and run "parliament law pause" (under "up", press Ctrl-C) before you remove it; ${RECIPE}`
+    return { kind: 'lacks a command', why }
+  }
+
+  /** The law is about to be put back to a snapshot. */
+  rewind(): void {
+    this.base = Number.POSITIVE_INFINITY
+    this.missed = null
+    if (this.agreed.digest !== null) this.due.set(this.boundTo, this.agreed.digest)
+  }
+
+  restored(): void {
+    this.base = this.executor.number
+    for (const number of this.due.keys()) if (number < this.base) this.due.delete(number)
+    this.applied()
+  }
+
+  applied(): void {
+    const { number } = this.executor
+    this.executor.copyDigests(this.recent, (number % KEPT) * WORDS)
+    const digest = this.due.get(number)
+    if (digest !== undefined) this.check(digest)
+  }
+
+  /** To throw at a decree that a majority has answered is to answer differently. @returns whether that has happened */
+  threw(error: unknown): boolean {
+    const [digest] = this.due.values()
+    if (digest === undefined || !(error instanceof BrokenLawError)) return false
+    this.missed ??= digest
+    return true
+  }
+
+  /** A peer has said what it knows. */
+  told({ digest, boundary }: Agreed): void {
+    if (boundary !== null) this.raiseBoundary(boundary)
+    if (digest === null || digest.number <= this.boundTo || this.halt !== null) return
+    const { number } = this.executor
+    if (digest.number > number || this.base > number) this.due.set(digest.number, digest)
+    else if (digest.number >= this.base && digest.number > number - KEPT) this.check(digest)
+  }
+
+  /** A majority has shared this digest, which the law has produced too. */
+  bind(digest: BindingDigest): void {
+    if (digest.number > this.boundTo) this.agreed = { ...this.agreed, digest }
+  }
+
+  raiseBoundary(boundary: Boundary): void {
+    if (boundary.number > this.boundary) this.agreed = { ...this.agreed, boundary }
+  }
+
+  private check(digest: BindingDigest): void {
+    const at = (digest.number % KEPT) * WORDS
+    const own = [...this.recent.subarray(at, at + WORDS)].map((word) => word.toString(16).padStart(8, '0')).join('')
+    this.due.delete(digest.number)
+    // Other decrees are no fault of the law. The comparison with the peers finds the ledger that has them.
+    if (!own.startsWith(digest.decrees)) return
+    if (own.endsWith(digest.answers)) return this.bind(digest)
+    this.due.set(digest.number, digest)
+    this.missed ??= digest
+  }
+}

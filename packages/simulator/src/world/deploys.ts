@@ -1,0 +1,183 @@
+import { callBody, type DefinedLaw, defineLaw, fieldsIn, type State } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
+import type { Plan } from '../faults/plan.js'
+import { Chance } from './chance.js'
+import type { PriestHost, World } from './hosts.js'
+import { type ProgramPlan, SimulatedProgram } from './programs.js'
+
+/** One seed in eight has a second run, in which a law of `defineLaw` is deployed and rolled back under the same faults. */
+export const drawsDeploys = (seed: number): boolean => new Chance(`${seed}`).split('deploys').happens(1 / 8)
+
+/** The plan of that run. The programs of the store cannot talk to such a law, and older releases cannot protect it. */
+export const planOfDeploys = (plan: Plan): Plan => ({
+  ...plan,
+  citizens: [],
+  leases: null,
+  lawError: null,
+  rollChanges: null,
+  rival: null,
+  godCalls: null,
+  godLeavesMs: null,
+  olderReleaseShare: 0,
+})
+
+/** A release of the law. Another `fee` is an edit, and another number of `commands` adds or removes some. */
+interface Release {
+  readonly fee: number
+  readonly commands: number
+}
+
+/** Each call notes its result, which depends on the fee of its own time and on all calls before it. */
+function lawOf({ fee, commands }: Release): DefinedLaw {
+  const pay = (state: State<number>, token: string): number => {
+    const sum = (state.get('sum') ?? 0) + fee
+    state.set('sum', sum)
+    state.set(token, state.has(token) ? -1 : sum)
+    return sum
+  }
+  return defineLaw({
+    name: 'fees',
+    commands: Object.fromEntries(Array.from({ length: commands }, (_, i) => [`pay${i}`, pay])),
+    questions: { all: (state) => Object.fromEntries(state) },
+  })
+}
+
+const FAULTS_MS = 12_000
+const CALL_MS = 2_000
+const END_MS = 90_000
+
+/** A team that deploys, edits and rolls back its law while its program calls it, and checks each answer at the end. */
+export class Deploys extends SimulatedProgram<ProgramPlan> {
+  private readonly hosts: readonly PriestHost[]
+  private release: Release = { fee: 1, commands: 1 }
+  /** By token: the result of a call, or undefined if it was said to have no effect. */
+  private readonly told = new Map<string, unknown>()
+  private calls = 0
+
+  constructor(world: World, hosts: readonly PriestHost[], chance: Chance) {
+    const plan = { name: 'team', at: [], learn: false, clockRate: 1, freezeEveryMs: null, freezeMs: [0, 0] } as const
+    super(
+      world,
+      plan,
+      hosts.map(({ url }) => url),
+      chance,
+      world.plan.secret,
+    )
+    this.hosts = hosts
+    for (const host of hosts) host.deployed = lawOf(this.release)
+  }
+
+  /** @param endFaults returns whether a majority still has its ledgers */
+  async run(endFaults: () => boolean): Promise<void> {
+    const { scheduler, verdict } = this.world
+    let isDone = false
+    void Promise.all([this.callOn(), this.callOn(), this.deployOn()]).then(async () => {
+      await this.check()
+      isDone = true
+    })
+    await scheduler.runUntil(() => false, FAULTS_MS)
+    this.finish()
+    if (!verdict.isClean || !endFaults()) return
+    await scheduler.runUntil(() => isDone, END_MS)
+    if (isDone || !verdict.isClean) return
+    const states = this.hosts.map(({ name, status }) => `${name}: ${status?.ownLaw?.halted ?? status?.law?.state}`)
+    verdict.noProgress(`the deploys of a law did not end (${states.join('; ')})`)
+  }
+
+  private async deployOn(): Promise<void> {
+    const { chance } = this
+    while (!this.isFinished) {
+      await this.wait(chance.waitMs(800))
+      const step = chance.pick(['add', 'roll back', 'edit', 'call off'] as const)
+      const { fee, commands } = this.release
+      this.world.trace.log(this.world.scheduler.now, 'team', `deploy: ${step}`)
+      if (step === 'add') await this.deploy({ fee, commands: commands + 1 })
+      else if (step === 'roll back') {
+        // If the last command is in force, the priests halt, and only the way forward helps.
+        await this.deploy({ fee, commands: Math.max(1, commands - 1) })
+        await this.deploy({ fee, commands })
+      } else {
+        await this.insist(() => this.citizen.pauseLaw({ deadlineMs: 4 * CALL_MS }))
+        if (step === 'edit') await this.deploy({ fee: chance.integer(1, 3), commands: chance.integer(1, 3) })
+        await this.insist(
+          () => this.citizen.resumeLaw(),
+          // A fault has restarted some priests, so the others have to follow.
+          ({ code }) => code === 'BAD_REQUEST' && this.deploy(this.release),
+        )
+      }
+    }
+  }
+
+  /** A priest that is down gets the law at its next start. */
+  private async deploy(release: Release): Promise<void> {
+    this.release = release
+    for (const host of this.hosts) {
+      host.deployed = lawOf(release)
+      if (host.status === null) continue
+      host.kill()
+      host.start()
+      await this.wait(this.chance.waitMs(300))
+    }
+    await this.wait(CALL_MS / 2)
+  }
+
+  /** It proposes, since the library would not send a name that its priest lacks. */
+  private async callOn(): Promise<void> {
+    while (!this.isFinished) {
+      await this.wait(this.chance.waitMs(60))
+      await this.call(this.chance.integer(0, this.release.commands)).catch(ignoreRefusal)
+    }
+  }
+
+  private async call(command: number): Promise<unknown> {
+    const token = `call ${++this.calls}`
+    try {
+      const body = callBody('command', `pay${command}`, [token])
+      const { result } = fieldsIn(
+        (await this.citizen.propose(body, { deadlineMs: this.isFinished ? 5 * CALL_MS : CALL_MS })).answer,
+      )
+      this.world.trace.log(this.world.scheduler.now, 'team', `${token} of pay${command} → ${result ?? 'not in force'}`)
+      this.told.set(token, result)
+      return result
+    } catch (error) {
+      if (error instanceof ParliamentError && error.outcome === 'none') this.told.set(token, undefined)
+      throw error
+    }
+  }
+
+  /** The last command must come into force, and every priest must come to a state that fits all answers. */
+  private async check(): Promise<void> {
+    const { hosts, citizen, world } = this
+    while ((await this.insist(() => this.call(this.release.commands - 1))) === undefined) await this.wait(100)
+    const { answer } = await this.insist(() => citizen.inquire(callBody('question', 'all', [])))
+    const state: Record<string, unknown> = Object(fieldsIn(answer).result)
+    for (const [token, result] of this.told)
+      if (state[token] !== result) world.verdict.wrong(`${token} was told ${result}, and the state has ${state[token]}`)
+    if (Object.values(state).includes(-1)) world.verdict.wrong('a call of the deployed law was carried out twice')
+    const isAlike = ({ status }: PriestHost) =>
+      status?.law?.state === 'good' && status.law.answers === hosts[0]?.status?.law?.answers
+    while (!hosts.every(isAlike)) await this.wait(100)
+  }
+
+  private async insist<T>(call: () => Promise<T>, onError?: (error: ParliamentError) => unknown): Promise<T> {
+    for (;;) {
+      try {
+        return await call()
+      } catch (error) {
+        if (!(error instanceof ParliamentError)) throw error
+        this.world.trace.log(this.world.scheduler.now, 'team', `tries again: ${error.message}`)
+        await onError?.(error)
+        await this.wait(100)
+      }
+    }
+  }
+
+  private wait(ms: number): Promise<void> {
+    if (this.isFinished) for (const host of this.hosts) host.start()
+    return new Promise((resolve) => this.process.clock.after(ms, resolve))
+  }
+}
+
+function ignoreRefusal(error: unknown): void {
+  if (!(error instanceof ParliamentError)) throw error
+}

@@ -1,0 +1,15 @@
+import { AgreedPast } from '../../../priest/src/law/agreed-past.js'
+import { simulateDeploys } from '../../src/run.js'
+
+afterEach(() => jest.restoreAllMocks())
+
+test.each([2, 9, 13])('seed %i keeps every answer through deploys, edits and rollbacks', async (seed) => {
+  expect(await simulateDeploys({ seed })).toMatchObject({ ending: 'clean', why: null })
+})
+
+test('priests that never halt their laws are found', async () => {
+  jest.spyOn(AgreedPast.prototype, 'halt', 'get').mockReturnValue(null)
+  let ending = 'clean'
+  for (let seed = 1; seed <= 30 && ending === 'clean'; seed++) ({ ending } = await simulateDeploys({ seed }))
+  expect(ending).not.toBe('clean')
+})
