@@ -90,9 +90,10 @@ const commonPart = {
   name: 'the common part of the command line',
   setup(bundle) {
     const parts = [NAMED.run, PROGRAMS['try-law']].map((path) => `./packages/${path}`)
-    bundle.onResolve({ filter: /^(\.|@paxon)/ }, ({ kind, path, resolveDir }) => {
-      // Embedded priests load x509 too.
-      const isPart = kind === 'entry-point' ? parts.includes(path) : kind === 'dynamic-import' && !path.includes('x509')
+    bundle.onResolve({ filter: /^(\.|@paxon)/ }, ({ kind, path, importer, resolveDir }) => {
+      // What the library imports on demand is no part, or a program's bundler would follow it into every command.
+      const isLate = kind === 'dynamic-import' && /parliament.dist.(parliament|index|command-list)\.js$/.test(importer)
+      const isPart = kind === 'entry-point' ? parts.includes(path) : isLate
       if (!isPart) return undefined
       const file = path.startsWith('.') ? join(resolveDir, path) : fileURLToPath(import.meta.resolve(path))
       return { path: relative(ROOT, file).split(sep).join('/'), namespace: 'part' }

@@ -10,6 +10,7 @@ import { ownEnvironment } from '../../../../testing/processes/command-server.js'
 /** Which modules a command loads, and from where. Its input and output are pipes, as in a script or a container. */
 
 const ROOT = join(PROGRAM, '../..')
+const ESBUILD = join(ROOT, 'node_modules/.bin/esbuild')
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'loading-')))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -75,11 +76,12 @@ test.each(['index.js', 'cjs/index.cjs'])('the classes of dist/%s have their name
   expect(await run('--no-warnings', '-p', misnamed)).toBe('\n')
 })
 
-test('the library names no file in the way that webpack takes for an import', async () => {
-  const { files } = await loadedBy(join(ROOT, 'dist/index.js'))
-  expect(files).toContain('dist/index.js')
-  const texts = files.map((path) => readFileSync(join(ROOT, path), 'utf8'))
-  expect(texts.flatMap((text) => text.match(/new URL\(.*, import\.meta\.url\)/g) ?? [])).toEqual([])
+test('a bundler finds in the library neither the commands nor a URL that webpack takes for an import', () => {
+  const file = join(folder, 'library.mjs')
+  const flags = ['--bundle', '--platform=node', '--format=esm', '--packages=external', '--ignore-annotations']
+  execFileSync(ESBUILD, ['dist/index.js', ...flags, '--log-level=error', `--outfile=${file}`], { cwd: ROOT })
+  const found = readFileSync(file, 'utf8').match(/"(?:ws|yargs)"|new URL\(.*, import\.meta\.url\)/g)
+  expect([...new Set(found)]).toEqual(['"ws"'])
 })
 
 test('a Node that is too old is told which versions work', async () => {
@@ -92,7 +94,7 @@ test('a bundled priest that cannot find its native module says how to install it
     new Priest({ name: 'alpha', dir: 'bundled', god: [], listen: { host: '127.0.0.1', port: 0 } })
       .enter().catch(({ message }) => console.log(message))`
   const flags = ['--bundle', '--platform=node', '--log-level=error', `--outfile=${join(folder, 'bundle.cjs')}`]
-  execFileSync(join(ROOT, 'node_modules/.bin/esbuild'), flags, { cwd: ROOT, input: contents })
+  execFileSync(ESBUILD, flags, { cwd: ROOT, input: contents })
   expect(await run('bundle.cjs')).toContain('pnpm add fs-native-extensions')
 })
 
