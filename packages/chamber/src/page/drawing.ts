@@ -310,7 +310,8 @@ export class Drawing {
     const { middle, width, height } = this.ledgerBox(name)
     const [left, top] = [middle.x - width / 2, middle.y - height / 2]
     const shown = ledger.slice(-this.ledgerLines)
-    const digits = Math.max(...shown.map(({ number }) => shortNumber(number).length))
+    // An ellipsis is nearly as wide as two digits.
+    const digits = Math.max(...shown.map(({ number }) => shortNumber(number).replace('…', '00').length))
     const margin = hasWords ? 8 + DIGIT_WIDTH * Math.max(2, digits) : 9
     return svg(
       'g',
