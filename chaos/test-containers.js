@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { missedBounds, summarize } from './bounds.js'
@@ -9,7 +9,7 @@ import { testChamber, testLink } from './containers/chamber-test.js'
 import { testAudit, testOnePort, testResume, testSignals } from './containers/compose-tests.js'
 import { testCutLedgers } from './containers/cut-ledgers-test.js'
 import { testKubernetes, testThreeHosts } from './containers/deploy-tests.js'
-import { ComposeParliament, compose, ROOT, runOutside } from './containers/docker.js'
+import { ComposeParliament, compose, docker, ROOT, runOutside } from './containers/docker.js'
 import { testFirstStart, testStory, WITH_CITIZENS } from './containers/story-test.js'
 import { patternOf, Shell, stepsOf } from './containers/walkthrough.js'
 import { HistoryFile, readHistory } from './history.js'
@@ -39,11 +39,18 @@ const PARTS = ['story', 'page', 'compose', 'deploy']
 const parts = process.argv.length > 2 ? process.argv.slice(2) : PARTS
 if (!parts.every((part) => PARTS.includes(part))) throw new Error(`The parts of this test are ${PARTS.join(', ')}.`)
 
-const removeAll = () =>
+const ENV = join(ROOT, '.env')
+if (existsSync(ENV) && !readFileSync(ENV).equals(readFileSync(join(ROOT, 'tour.env'))))
+  throw new Error('This test writes .env, in which you have settings of your own. Move that file away first.')
+
+function removeAll() {
   execFileSync('docker', ['compose', ...WITH_CITIZENS, 'down', '--volumes', '--remove-orphans'], {
     cwd: ROOT,
     stdio: 'inherit',
   })
+  // Only the page runs with the settings of the tour. The other parts read the logs as JSON.
+  rmSync(ENV, { force: true })
+}
 const seed = Date.now() % 1_000_000
 const folder = mkdtempSync(join(tmpdir(), 'parliament-containers-'))
 const shell = new Shell(ROOT, join(folder, 'bin'))
@@ -117,19 +124,38 @@ async function testPage() {
   file = new HistoryFile(join(folder, 'history.jsonl'), { test: 'containers', seed, priests: parliament.names })
   load = new Load(parliament.urls, file, new Random(seed), { pauseMs: LOAD_PAUSE_MS, secret })
   await testLink(shell.output.find((line) => line.includes('#secret=')))
+  await testUrl()
   for (const step of steps) await runStep(step)
   const alarms = unexpectedAlarms(shell.output, walked)
   if (alarms.length > 0) throw new Error(`The page does not lead one to expect these lines:\n${alarms.join('\n')}`)
   if ((await compose(...WITH_CITIZENS, 'logs')).includes(secret)) throw new Error('A log has the secret.')
   await load.stop()
   // The ledgers must come to rest.
-  await compose(...WITH_CITIZENS, 'rm', '--stop', '--force', 'ada', 'bob')
+  await compose('stop', 'ada', 'bob')
   await parliament.allCaughtUp(load.highest, BACK_MS_MAX)
   await load.readStates()
   const ledgers = await parliament.settledLedgers(load.highest, SETTLE_MS)
   file.close()
   check(readHistory(file.path), ledgers)
   parliament.close()
+  await testOtherTerminal()
+}
+
+/** The URL that the page has exported is all that a program on this machine needs. */
+async function testUrl() {
+  await shell.run('echo "$PARLIAMENT_URL"')
+  const url = shell.output.findLast((line) => line.startsWith('paxon'))
+  const { value } = await runOutside('get', 'colour', '--url', url)
+  if (value !== 'blue') throw new Error(`With the URL of the page, the colour is ${value}.`)
+}
+
+/** This process has none of the variables of the page's shell. */
+async function testOtherTerminal() {
+  await compose('up', '--wait', '--force-recreate', '--no-deps', 'alpha')
+  if (!(await compose('logs', 'alpha')).includes('] INFO: ')) throw new Error('A recreated priest has no readable log.')
+  await compose('down')
+  const left = await docker('ps', '--all', '--quiet', '--filter', 'label=com.docker.compose.project=parliament')
+  if (left !== '') throw new Error(`"docker compose down" has left these containers: ${left}`)
 }
 
 async function testCompose() {
