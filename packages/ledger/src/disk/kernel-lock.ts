@@ -5,6 +5,8 @@ import { ParliamentError } from '@paxon/wire'
 import { errorCode } from './disk.js'
 
 const PACKAGE = 'fs-native-extensions'
+/** As in package.json. Later versions do not export the file that is loaded here. */
+const WANTED = `${PACKAGE}@1.5.1`
 
 /** The native part of that package. */
 interface Addon {
@@ -25,10 +27,12 @@ function loadAddon(): Addon {
     return createRequire(import.meta.url ?? __filename)(`${PACKAGE}/prebuilds/${system}/${PACKAGE}.node`) as Addon
   } catch (cause) {
     const why = cause instanceof Error ? (cause.message.split('\n', 1)[0] ?? '') : String(cause)
-    // The package has a build for each of these systems, so there the package itself is missing.
-    const isMissing = errorCode(cause) === 'MODULE_NOT_FOUND' && /^(linux|darwin)-(x64|arm64)$/.test(system)
+    // The package has a build for each of these systems, so there it is missing itself, or has another version.
+    const isMissing =
+      ['MODULE_NOT_FOUND', 'ERR_PACKAGE_PATH_NOT_EXPORTED'].some((code) => code === errorCode(cause)) &&
+      /^(linux|darwin)-(x64|arm64)$/.test(system)
     const message = isMissing
-      ? `the package ${PACKAGE}, which locks files, was not found. A bundle cannot contain it: leave paxon out of the bundle, or run "npm install ${PACKAGE}" or "pnpm add ${PACKAGE}" where the program runs`
+      ? `the package ${WANTED}, which locks files, was not found. A bundle cannot contain it: leave paxon out of the bundle, or run "npm install -E ${WANTED}" or "pnpm add -E ${WANTED}" where the program runs`
       : `files cannot be locked on this system, ${system} (${why}): run priests and god on Linux or macOS, on x64 or arm64`
     throw new ParliamentError('USAGE', message, 'none', { cause })
   }

@@ -95,7 +95,10 @@ test('a bundled priest that cannot find its native module says how to install it
       .enter().catch(({ message }) => console.log(message))`
   const flags = ['--bundle', '--platform=node', '--log-level=error', `--outfile=${join(folder, 'bundle.cjs')}`]
   execFileSync(ESBUILD, flags, { cwd: ROOT, input: contents })
-  expect(await run('bundle.cjs')).toContain('pnpm add fs-native-extensions')
+  const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
+  const advice = `pnpm add -E fs-native-extensions@${dependencies['fs-native-extensions']}`
+  expect(await run('bundle.cjs')).toContain(advice)
+  expect(readFileSync(join(ROOT, 'docs/INSTALL.md'), 'utf8')).toContain(advice)
 })
 
 test('the package has the licence of each package that its bundles have a copy of', () => {
