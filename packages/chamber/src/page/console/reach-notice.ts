@@ -22,7 +22,7 @@ export class ReachNotice {
 }
 
 function adviceFor(priests: ReachNotice['addresses']): Child[] {
-  const names = new Intl.ListFormat('en').format(priests.map(({ name }) => name))
+  const names = priests.map(({ name }) => name).join(' and ')
   const links = priests.flatMap(({ url }) => {
     const href = `${url.startsWith('wss:') ? 'https' : 'http'}://${new URL(url).host}/live`
     return [' ', html('a', { href, target: '_blank' }, href)]
