@@ -336,7 +336,7 @@ inBrowser('the live page', isHere, (newPage) => {
       const shown = async () => {
         const lines = await words.locator('li').all()
         return await Promise.all(
-          lines.map(async (line) => `${await line.getAttribute('value')} ${await line.textContent()}`),
+          lines.map(async (line) => `${await line.getAttribute('data-number')} ${await line.textContent()}`),
         )
       }
       const isWrite = (line: string) => line.includes('colour')
