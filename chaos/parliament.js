@@ -4,6 +4,7 @@ import { promisify } from 'node:util'
 import { Citizen, ParliamentError } from 'paxon/client'
 import { builtProgram } from '../scripts/build-stamp.cjs'
 import { signal } from '../testing/processes/machine.js'
+import { startServe } from '../testing/processes/serve.js'
 import { startUp } from '../testing/processes/up.js'
 
 /**
@@ -25,13 +26,14 @@ const STATUS_MS = 500
 const POLL_MS = 20
 const run = promisify(execFile)
 
-/** The real processes of `parliament up`, at free ports. God restarts priests that die. */
+/** The real processes of `parliament up` or `parliament serve`, at free ports. Priests that are killed start again. */
 export class Parliament {
   /** @type {readonly { name: string, url: string }[]} */
   priests = []
+  /** The options that a client needs besides `at`. */
+  access
   #folder
-  #options
-  #up
+  #processes
   /** The ids of all processes of priests that were ever seen. @type {Set<number>} */
   #pids = new Set()
   /** One client for each priest. @type {Map<string, Citizen>} */
@@ -40,23 +42,28 @@ export class Parliament {
   /**
    * @param {string} folder the island's folder, which must not exist yet
    * @param {number} priests how many
-   * @param {readonly string[]} flags further flags of `up`
-   * @param {{ secret?: string }} options of the clients
+   * @param {readonly string[]} flags further flags of `up` or `serve`
+   * @param {{ secret?: string, isServed?: boolean }} options `secret`: that of the clients; `isServed`: each priest runs
+   *   under `serve`, with TLS. `command` and `comesTo` need `up`.
    */
-  constructor(folder, priests, flags = [], options = {}) {
+  constructor(folder, priests, flags = [], { isServed = false, ...access } = {}) {
     this.#folder = folder
-    this.#options = options
-    const words = ['--priests', `${priests}`, '--log-level', 'error', ...flags]
-    this.#up = startUp([process.execPath, COMMAND], folder, words)
+    this.access = access
+    const command = [process.execPath, COMMAND]
+    this.#processes = isServed
+      ? startServe(command, folder, flags, { count: priests, restart: true })
+      : startUp(command, folder, ['--priests', `${priests}`, '--log-level', 'error', ...flags])
   }
 
   get urls() {
     return this.priests.map(({ url }) => url)
   }
 
-  /** Waits until `parliament up` says that it is ready. */
+  /** Waits until the parliament is ready. */
   async ready() {
-    this.#follow(await this.#up.ready())
+    const priests = await this.#processes.ready()
+    this.access = this.#processes.access?.() ?? this.access
+    this.#follow(priests)
   }
 
   /** Waits until `parliament up` has processes for these names and for no others, after a change of the roll. */
@@ -74,7 +81,7 @@ export class Parliament {
     this.priests = priests
     for (const { name, url, pid } of priests) {
       if (pid !== null) this.#pids.add(pid)
-      if (url !== null && !this.#clients.has(name)) this.#clients.set(name, clientOf(url, this.#options))
+      if (url !== null && !this.#clients.has(name)) this.#clients.set(name, clientOf(url, this.access))
     }
   }
 
@@ -122,12 +129,12 @@ export class Parliament {
   async end() {
     for (const client of this.#clients.values()) client.close()
     for (const pid of this.#pids) signal(pid, 'SIGCONT')
-    await this.#up.end()
+    const killed = (await this.#processes.end()) ?? 0
     const left = [...this.#pids].filter((pid) => this.#isPriest(pid))
     for (const pid of left) signal(pid, 'SIGKILL')
     // A priest may have been restarted without ever being seen here. `down` finds it by its lock.
     await run(process.execPath, [COMMAND, 'down', '--dir', this.#folder]).catch(() => {})
-    return left.length
+    return killed + left.length
   }
 
   /** @returns the report of `parliament audit --trace --json` */

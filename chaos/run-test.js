@@ -12,14 +12,15 @@ const CUTTING = ['--snapshot-every', '500', '--history', '0MiB']
 
 /**
  * Runs a test on a new parliament, ends and audits that, and ends this process. A failed test leaves its folder.
- * @param {{ test: string, seed: number, priests: number, isCut: boolean, lastNames?: string[] }} options `lastNames`:
- *   the priests at the end, if the test changes the roll
+ * @param {{ test: string, seed: number, priests: number, isCut: boolean, isServed?: boolean, lastNames?: string[] }}
+ *   options `lastNames`: the priests at the end, if the test changes the roll
  * @param {Run} run
  */
-export async function runTest({ test, seed, priests, isCut, lastNames }, run) {
+export async function runTest({ test, seed, priests, isCut, isServed, lastNames }, run) {
   const folder = mkdtempSync(join(tmpdir(), `parliament-${test}-`))
   const path = join(folder, 'history.jsonl')
-  const parliament = new Parliament(join(folder, 'island'), priests, ['--messagebook', ...(isCut ? CUTTING : [])])
+  const flags = ['--messagebook', ...(isCut ? CUTTING : [])]
+  const parliament = new Parliament(join(folder, 'island'), priests, flags, { isServed })
   const abort = () =>
     void parliament.end().finally(() => {
       rmSync(folder, { recursive: true, force: true })

@@ -16,7 +16,8 @@ import { runTest } from './run-test.js'
  *
  * With `--cut` the priests save snapshots all the time and cut their ledgers, so that kills meet both. The ledgers then
  * lack most decrees, and what was acknowledged must be in the state of each priest. `--short` takes half as long, and
- * `--seed N` kills the same priests in the same order as an earlier run.
+ * `--seed N` kills the same priests in the same order as an earlier run. With `--serve` the priests run as they are
+ * deployed, under `serve` with TLS, instead of under `up`.
  */
 const TESTS = {
   kills: {
@@ -47,6 +48,7 @@ const { values } = parseArgs({
     three: { type: 'boolean' },
     cut: { type: 'boolean' },
     short: { type: 'boolean' },
+    serve: { type: 'boolean' },
     seed: { type: 'string' },
   },
 })
@@ -60,7 +62,7 @@ const text = (count) => count.toLocaleString('en-US')
 /** @type {import('./run-test.js').Run} */
 async function run(parliament, file) {
   const random = new Random(seed)
-  const load = new Load(parliament.urls, file, new Random(seed + 1))
+  const load = new Load(parliament.urls, file, new Random(seed + 1), parliament.access)
   const faults = new FaultInjector(parliament, file, random)
   const began = performance.now()
   const rounds = ROUNDS[test]
@@ -117,4 +119,4 @@ function ledgersText(ledgers) {
   return `${text(passedTo)} decrees have passed, and the ledgers begin with ${ledgers.map(({ keptFrom }) => text(keptFrom)).join('; ')}`
 }
 
-await runTest({ test, seed, priests, isCut: values.cut === true }, run)
+await runTest({ test, seed, priests, isCut: values.cut === true, isServed: values.serve }, run)

@@ -6,7 +6,20 @@ import config from '../jest.config.js'
 
 const ROOT = join(__dirname, '..')
 const TOOLS = ['bash', 'cat', 'dirname', 'head', 'mktemp', 'rm', 'tail', 'tee']
-const PROGRAMS = ['chromium', 'curl', 'docker', 'ip', 'micromamba', 'nginx', 'openssl', 'prometheus', 'python3']
+const PROGRAMS = [
+  'cc',
+  'chromium',
+  'curl',
+  'docker',
+  'ip',
+  'micromamba',
+  'nft',
+  'nginx',
+  'openssl',
+  'prometheus',
+  'python3',
+  'unshare',
+]
 
 /** Runs a copy of `.ci/run` among stand-ins for all scripts and programs. Its `apt-get` installs nothing. */
 function runCi({ lacking = '', user = 0, failing = '', hash = 'abcdef0', flags = [] as string[] } = {}) {
@@ -59,6 +72,7 @@ test.each([
   { lacking: 'chromium', user: 0, verdict: 'failed' },
   { lacking: 'nginx', user: 0, verdict: 'failed' },
   { lacking: 'nginx', user: 1000, verdict: 'skipped' },
+  { lacking: 'nft', user: 0, verdict: 'failed' },
   { lacking: 'micromamba', user: 0, verdict: 'skipped' },
   { lacking: 'docker', user: 0, verdict: 'skipped' },
 ])('without $lacking, as user $user, its tests are named as $verdict', ({ lacking, user, verdict }) => {
