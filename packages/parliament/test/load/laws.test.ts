@@ -279,7 +279,7 @@ test('BEHIND: the ledger of the only priest that can be reached is in doubt; it 
   disk.readLater = (path, offset, length, done) =>
     readLater(path, offset, length, (error, bytes) => done(error, flipped(bytes, 'my value')))
   void follower.start({ law: new TwistedLaw() })
-  await island.until(() => follower.status.president !== null)
+  await island.until(() => follower.status.law !== null)
   // This asks at a socket. The library would ask again at once, until the priest has begun again.
   const waits = atDoor(island, follower.name)
   const asked = { type: 'inquiry', level: 'at-least', seen: decree + 1, left: 5_000, body: getQuestion('x') } as const

@@ -155,7 +155,7 @@ const CAUSES: readonly Cause[] = [
   },
   {
     what: 'the law is not deterministic',
-    fires: ['PaxonLawSilent'],
+    fires: ['PaxonLawSilent', 'PaxonPriestNotReady'],
     options: () => ({ law: wrongLaw() }),
     once: ({ citizen }) => void citizen.put('key', 'value').catch(() => {}),
   },
