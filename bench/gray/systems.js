@@ -77,7 +77,7 @@ export function startEtcd(hosts, folder, program) {
       `--initial-cluster=${hosts.map((each) => `${each.name}=${peerUrl(each)}`)}`,
     ]
     const log = openSync(logOf(host), 'a')
-    spawn(host.runner[0], [...host.runner.slice(1), program, ...flags], { stdio: ['ignore', log, log] })
+    spawn(host.runner[0], [...host.runner.slice(1), program, ...flags], { detached: true, stdio: ['ignore', log, log] })
   }
   const call = async (host, path, body, ms) => JSON.parse(await request(`${clientUrl(host)}/v3/${path}`, { body, ms }))
   const putAt = (host, key, value, ms) => call(host, 'kv/put', { key: btoa(key), value: btoa(value) }, ms)

@@ -41,7 +41,8 @@ export function startServe(command, dir, flags = [], { count = 3, hosts, restart
     const [program, ...args] = [...runner, ...command, 'serve', '--charter', charter, '--host', address, '--dir', dir]
     const path = join(dir, `${name}.log`)
     const log = openSync(path, 'a')
-    const child = spawn(program, [...args, ...flags], { env, stdio: ['ignore', log, log] })
+    // Linux shares the processor among sessions, so each priest gets its own, as it does under `up` and under systemd.
+    const child = spawn(program, [...args, ...flags], { env, detached: true, stdio: ['ignore', log, log] })
     closeSync(log)
     logs.add(path)
     running.add(child)
