@@ -38,6 +38,18 @@ export class TypedUpdate<Output> {
 
   /** @throws InvalidValue if the result does not fit, or cannot be stored without a change that nobody has asked for */
   async encode(result: unknown): Promise<Decoded<Output>> {
+    const merged = await this.#merge(result)
+    const rounded = roundedIn(this.#text)
+    if (rounded.size === 0) return merged
+    // The function answers for the numbers that it has returned.
+    for (const { value } of partsOf(result)) rounded.delete(value)
+    for (const { value, path } of partsOf(JSON.parse(merged.text)))
+      if (rounded.has(value))
+        throw this.#refusal(path, 'is an integer above 2^53 that would be rounded. Store it as a string.')
+    return merged
+  }
+
+  async #merge(result: unknown): Promise<Decoded<Output>> {
     await this.#pause()
     const draft = new Draft(this.#root, result)
     if (draft.partialList !== null)
@@ -149,6 +161,13 @@ function without(json: unknown, shapes: ReadonlySet<string>, shape = ''): unknow
   if (!isFields(json)) return json
   const kept = Object.entries(json).filter(([name]) => !shapes.has(shapeBelow(shape, name)))
   return Object.fromEntries(kept.map(([name, field]) => [name, without(field, shapes, shapeBelow(shape, name))]))
+}
+
+/** What `JSON.parse` makes of those integers in this JSON that would be written back with other digits. */
+function roundedIn(json: string): Set<unknown> {
+  if (!/\d{16}/.test(json)) return new Set()
+  const tokens = json.replace(/\\./g, '').match(/"[^"]*"|[-+.\deE]+/g) ?? []
+  return new Set(tokens.filter((token) => /^-?\d{16,}$/.test(token) && String(Number(token)) !== token).map(Number))
 }
 
 function isJson(value: unknown): boolean {

@@ -214,3 +214,19 @@ test('keepTtl keeps what the earlier write of a transaction has left', async () 
   const all = await settled(island, Promise.all(keys.map((key) => citizen.get(key))))
   expect(all.map(({ ttlMs }) => ttlMs !== undefined)).toEqual([true, false, false, true])
 })
+
+test('an integer that the function never saw is not rounded', async () => {
+  const keys = citizen.json('', z.object({ n }))
+  const update = async (id: string) => {
+    await settled(island, citizen.put('k', `{"n":1,"id":${id}}`))
+    const end = await settled(
+      island,
+      keys.update('k', () => ({ n: 2 })),
+    ).catch((error) => error)
+    return [end.path, (await settled(island, citizen.get('k'))).value]
+  }
+  for (const id of ['9007199254740993', '-1152921504606846976'])
+    expect(await update(id)).toEqual([['id'], `{"n":1,"id":${id}}`])
+  for (const id of ['9007199254740992', '["9007199254740993",9007199254740992]', '0.30000000000000004'])
+    expect(await update(id)).toEqual([undefined, `{"n":2,"id":${id}}`])
+})
