@@ -1,9 +1,9 @@
 import type { Ballot, Decree, DurableState, Identity, LedgerRecord, Name } from '@paxon/synod'
-import { type Disk, errorCode, isFileError, readSkippingBadSectors } from '../disk/disk.js'
+import { type Disk, errorCode, isFileError, readOrNull, readSkippingBadSectors } from '../disk/disk.js'
 import { MalformedError } from '../file/checksummed-frame.js'
 import { applyBatch, type DecreeIndex, type DecreeRange, readRuns, type StoredRun } from '../file/decree-index.js'
-import { type Kept, pageName } from '../file/page.js'
-import { isIntact, readWhole } from '../snapshots/snapshot-file.js'
+import { BLOCK_BYTES, type Kept, pageName } from '../file/page.js'
+import { isIntact, readSnapshotHeader, readWhole } from '../snapshots/snapshot-file.js'
 import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
 import { doubtOfPages, foldersIn, type LedgerFolders } from './opening-cases.js'
 import { readSnapshotFolder, snapshotName } from './opening-snapshots.js'
@@ -324,6 +324,12 @@ export const parliamentIn = (disk: Disk, folder: string): string | null =>
     // the records.
     return lastHeader === null ? null : (lastHeader.parliament ?? readLedger(disk, folder)?.parliament ?? null)
   })
+
+/** The id of the parliament to which a snapshot's file belongs; null where its header cannot be read. */
+export function parliamentOfSnapshot(disk: Disk, path: string): string | null {
+  const block = nullIfRefused(() => readOrNull(disk, path, 0, BLOCK_BYTES))
+  return (block && readSnapshotHeader(block))?.parliament ?? null
+}
 
 /**
  * The name of the priest whose ledger is in a folder, by its last intact page.

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { NodeDisk, parliamentIn, readLedger } from '@paxon/ledger'
+import { NodeDisk, parliamentIn, parliamentOfSnapshot, readLedger } from '@paxon/ledger'
 import { isName } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 
@@ -51,6 +51,16 @@ export function refuseWrongFolder(dir: string, name: string, allowPlain: boolean
 /** The number up to which the ledger in a priest's folder has all decrees. It reads the ledger. */
 export const lastDecreeIn = (folder: string): number => readLedger(new NodeDisk(), folder)?.durableState.passedTo ?? 0
 
+const parliamentOf = (folder: string) => (hasPages(folder) ? parliamentIn(new NodeDisk(), folder) : null)
+
+/** Whether a restored snapshot lies beside the pages or a snapshot of another parliament. */
+function isMixed(folder: string): boolean {
+  const files = namesIn(join(folder, 'snapshots')).filter((file) => /^\d+\.snapshot$/.test(file))
+  if (!files.some((file) => Number.parseInt(file, 10) > RESTORED_FROM)) return false
+  const ids = files.map((file) => parliamentOfSnapshot(new NodeDisk(), join(folder, 'snapshots', file)))
+  return new Set([parliamentOf(folder), ...ids].filter((id) => id !== null)).size > 1
+}
+
 /**
  * `cp -r restored/alpha data/alpha` makes `data/alpha/alpha` if its target exists, and `cp -r restored data` makes
  * `data/restored/alpha`. The priest would go on with no state, or with the one that was to be replaced.
@@ -59,12 +69,10 @@ export const lastDecreeIn = (folder: string): number => readLedger(new NodeDisk(
  */
 export function refuseWrongCopy(dir: string, name: string): void {
   const own = join(dir, name)
-  const snapshots = namesIn(join(own, 'snapshots')).flatMap((file) => /^\d+(?=\.snapshot$)/.exec(file) ?? [])
-  if (new Set(snapshots.map((number) => Number(number) > RESTORED_FROM)).size > 1)
+  if (isMixed(own))
     throw usage(
       `a restored ledger was copied over an old one in ${own}: move that folder aside and copy again, as docs/BACKUP.md shows`,
     )
-  const parliamentOf = (folder: string) => (hasPages(folder) ? parliamentIn(new NodeDisk(), folder) : null)
   const restoredIn = (folder: string) =>
     namesIn(folder).flatMap((each) => (existsSync(join(folder, each, 'island.json')) ? join(folder, each, name) : []))
   const within = [...namesIn(own).map((each) => join(own, each)), ...restoredIn(own)]

@@ -253,7 +253,7 @@ test('a restored ledger that lies too deep is refused, and the line of restore a
   await restoreAt(1.8e12)
   shell('cp -R restored/alpha data/alpha')
   await expect(start('alpha', { dir })).rejects.toMatchObject(refusal('USAGE', /too deep/))
-  shell('rm -r data/alpha/alpha && touch data/alpha/snapshots/47.snapshot')
+  shell('rm -r data/alpha/alpha && cp -R restored/alpha data')
   await expect(start('alpha', { dir })).rejects.toMatchObject(refusal('USAGE', /copied over/))
 })
 
