@@ -11,7 +11,10 @@ export async function setLawMode({ status, call }: BackupCalls, law: LawMode): P
   const { decree, by, body } = await call((done) => ({ kind: 'save', law, done }))
   // The call may have gone on to an older priest, which takes it for the start of a backup and answers with no bytes.
   if (body.length === 0) throw olderRelease(by)
-  if (law !== 'running') await call((done) => ({ kind: 'saved', decree, offset: null, done }), SAVE_MS).catch(notSaved)
+  if (law === 'running') return { decree }
+  const saved = await call((done) => ({ kind: 'saved', decree, offset: null, done }), SAVE_MS).catch(notSaved)
+  // The priest keeps one of its few places for backups until we read the end, or else for a minute.
+  call((done) => ({ kind: 'saved', decree: saved.decree, offset: Number.MAX_SAFE_INTEGER, done })).catch(() => {})
   return { decree }
 }
 

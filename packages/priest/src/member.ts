@@ -60,6 +60,8 @@ export interface MemberOptions {
   readonly founding: Founding
   /** Why this birth must not vote any more; null when it may. */
   readonly doubted: string | null
+  /** An error has stopped the last run. A law that throws now was not corrected, and stops the priest again. */
+  readonly wasBroken: boolean
   readonly ledger: Ledger
   readonly law: Law
   readonly messenger: Messenger
@@ -168,7 +170,7 @@ export class Member implements LoopListener, MemberFacts {
     }
     const replayed = (error: Error | null) =>
       done(
-        error === null || past?.threw(error)
+        error === null || past?.threw(error) || (!options.wasBroken && past?.threwAtStart(error))
           ? new Member(options, durableState, executor, firstState, lastDecrees, past)
           : error,
       )
@@ -235,7 +237,7 @@ export class Member implements LoopListener, MemberFacts {
         lastDecrees.add(number, decree, outcome)
         options.snapshots.applied(number, decree, outcome, executor)
       },
-      onWrong: () => options.snapshots.lawWasWrong(),
+      onWrong: (mayBeEdited) => options.snapshots.lawWasWrong(mayBeEdited),
       onDigests: () => this.sendDigests(...messenger.connectedNames()),
       onApplied: (number, outcome) => {
         this.onApplied(number, outcome)

@@ -53,6 +53,7 @@ import { HISTORY_BYTES, SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapsh
 import { type Health, notReadyReason, statusOf } from './status-and-ready.js'
 import {
   Completion,
+  EXIT_INVARIANT,
   EXIT_LEDGER,
   EXIT_USAGE,
   type Stopped,
@@ -118,6 +119,7 @@ export class Priest {
   /** `closing`: everything was sent and written, and the last sync has not ended. */
   private state: 'new' | 'opening' | 'open' | 'leaving' | 'closing' | 'ended' = 'new'
   private present = true
+  private wasBroken = false
   /**
    * While the law was still read from the ledger, a peer remembered more of this ledger than it holds. The peer may
    * have gone by the time that the core exists, which must know of it before it votes.
@@ -273,6 +275,7 @@ export class Priest {
     try {
       stopped = this.note.read()
       if (stopped !== null && this.options.resume !== true) throw stoppedError(stopped)
+      this.wasBroken = stopped?.exit === EXIT_INVARIANT
       await this.listener.open()
       ledger = await openLedgerOf(this.name, this.options, this.environment, this.isOpening)
       if (ledger !== null) this.note.remove()
@@ -561,6 +564,7 @@ export class Priest {
       {
         founding,
         doubted,
+        wasBroken: this.wasBroken,
         ledger,
         law: this.law,
         messenger,

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import { httpDoor } from '@paxon/http'
+import { isDefinedLaw } from '@paxon/law'
 import { isTemporaryError } from '@paxon/ledger'
 import { EXIT_INVARIANT, EXIT_LEDGER, Leftovers, type Log, Priest, type StoppedNote, stoppedFile } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
@@ -45,11 +46,11 @@ async function run(values: Values<typeof settings>): Promise<number> {
     const given = { ...(await optionsOf(values)), ...secrets?.value.secrets }
     const priest = new Priest({ ...given, ...own, name, dir, tls: tlsFiles.tls, http: httpDoor })
     followFiles(priest, own.log, secrets, tlsFiles)
-    return { priest, enter: () => priest.enter(), done: priest.done }
+    return { law: given.law, priest, enter: () => priest.enter(), done: priest.done }
   })
 }
 
-type Prepared = { readonly priest: Priest } & Pick<Priest, 'enter' | 'done'>
+type Prepared = { readonly law: unknown; readonly priest: Priest } & Pick<Priest, 'enter' | 'done'>
 
 /**
  * Gives this process to a priest until it has left: the log, the signals and the exit code.
@@ -83,7 +84,9 @@ export async function runPriest(
     stop(EXIT_INVARIANT)
   }
   process.on('uncaughtException', (error) => broken(error)).on('unhandledRejection', broken)
-  const { priest, enter, done } = await prepare({ log, stoppedNote })
+  const { law, priest, enter, done } = await prepare({ log, stoppedNote })
+  // The hook finds nothing in a law of bytes, and slows each promise.
+  if (!isDefinedLaw(law)) leftovers?.stop()
   const ignoreSignals = onSignals((count) => {
     if (count > 1) stop(EXIT.DONE)
     setTimeout(stop, timesOf(values).exitAfterMs, EXIT.DONE)

@@ -68,7 +68,7 @@ function run(values: Values<typeof settings>): Promise<number> {
   const { name } = placeOf(readCharter(charter).founders, host)
   return runPriest(values, name, async (own) => {
     const { environment: _, ...options } = await optionsOf(values)
-    return prepareServing({
+    const { priest, enter, done } = await prepareServing({
       ...options,
       ...own,
       charter,
@@ -88,5 +88,6 @@ function run(values: Values<typeof settings>): Promise<number> {
         ca: values['tls-ca'] ?? undefined,
       },
     })
+    return { law: options.law, priest, enter, done }
   })
 }

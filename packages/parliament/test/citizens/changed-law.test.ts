@@ -1,5 +1,6 @@
 import { Citizen } from '@paxon/citizen'
-import { callBody, type DefinedLaw, defineLaw, fieldsIn, putBody, type State } from '@paxon/law'
+import { restore } from '@paxon/god'
+import { callBody, type DefinedLaw, defineLaw, fieldsIn, type Law, putBody, type State } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { Bank } from '../../../../testing/law/bank.js'
 import type { HostOptions } from '../../../../testing/priest/host.js'
@@ -13,6 +14,23 @@ const NAMES = ['alpha', 'beta', 'gamma']
 const Gift = defineLaw({ ...Bank, commands: { ...Bank.commands, gift: Bank.commands.deposit } })
 const deposit = (accounts: State<number>, to: string, amount: number) => Bank.commands.deposit(accounts, to, amount - 1)
 const Fee = defineLaw({ ...Bank, commands: { ...Bank.commands, deposit } })
+
+/** The same rules as a law of bytes, which throws at decrees that contain `unknown`. */
+function ofBytes(defined: DefinedLaw, unknown?: string): Law {
+  const law = defined.makeLaw()
+  return {
+    name: law.name,
+    version: law.version,
+    apply(decree, number, time) {
+      if (unknown !== undefined && Buffer.from(decree).includes(unknown)) throw new Error(`what is ${unknown}?`)
+      return law.apply(decree, number, time)
+    },
+    query: (question) => law.query(question),
+    snapshot: () => law.snapshot(),
+    restore: (snapshot) => law.restore(snapshot),
+  }
+}
+const wrapped = (law: DefinedLaw, unknown?: string): DefinedLaw => ({ ...Bank, makeLaw: () => ofBytes(law, unknown) })
 
 /** A bank in which ada has 100. */
 async function setUp(law: DefinedLaw = Bank, names = NAMES, options: HostOptions = {}) {
@@ -34,6 +52,16 @@ async function setUp(law: DefinedLaw = Bank, names = NAMES, options: HostOptions
       for (const name of some) void island.host(name).start({ law: next, ...more })
     },
     snapshots: (name: string) => island.host(name).disk.list(`island/${name}/snapshots`) ?? [],
+    /** Kills each priest as soon as it has saved a snapshot, before it hears that others have the same. */
+    async killOnceSaved(some: string[]) {
+      island.delayMs = () => 20
+      const hosts = some.map((name) => island.host(name))
+      await island.until(() => {
+        for (const host of hosts) if (host.isUp && host.status.snapshot?.state === 'new') host.kill()
+        return hosts.every((host) => !host.isUp)
+      })
+      island.delayMs = () => 0
+    },
     removeSnapshots(name: string) {
       const { disk } = island.host(name)
       const files = disk.list(`island/${name}/snapshots`) ?? []
@@ -43,6 +71,14 @@ async function setUp(law: DefinedLaw = Bank, names = NAMES, options: HostOptions
     },
   }
 }
+
+test.each([
+  ['beside the commands', wrapped(Fee)],
+  ['alone', { makeLaw: () => ofBytes(Fee) } as unknown as DefinedLaw],
+])('a makeLaw of the user is called, %s', async (_, law) => {
+  const { balance } = await setUp(law, ['alpha'])
+  expect(await balance()).toBe(99)
+})
 
 describe('a start never rewrites the past', () => {
   test.each([
@@ -86,6 +122,23 @@ describe('a start never rewrites the past', () => {
     expect(NAMES.flatMap(snapshots)).toEqual([])
     restart(Bank)
     await until(NAMES, (name) => island.host(name).status.snapshot?.state === 'agreed')
+  })
+
+  test('a start that is refused only by a hello keeps the snapshot of the old law', async () => {
+    const { island, citizen, commands, done, bound, restart, halted, snapshots, killOnceSaved } = await setUp()
+    const { name } = island.follower
+    const others = NAMES.filter((other) => other !== name)
+    const backup = citizen.backup().next()
+    await killOnceSaved([name])
+    await done(backup)
+    await done(commands.transfer('ada', 'bob', 1))
+    await bound(others)
+    const before = snapshots(name)
+    expect(before).toHaveLength(1)
+    restart(Fee, [name])
+    await halted(/differently/, [name])
+    expect(island.host(name).lines.map(({ event }) => event)).toContain('law rebuilt')
+    expect(snapshots(name)).toHaveLength(1)
   })
 
   test('two edited priests do not outvote the third, even if one learns the past only from a peer', async () => {
@@ -278,6 +331,110 @@ describe('an edit', () => {
     await done(citizen.resumeLaw())
     await done(commands.deposit('ada', 10))
     expect(await balance()).toBe(110)
+  })
+
+  test('is finished by priests that were killed before they knew that their snapshots agree', async () => {
+    const { island, citizen, commands, done, restart, balance, bound } = await setUp(Gift)
+    await bound()
+    // The others hear that the pause has passed, but nobody hears of a snapshot.
+    island.president.syncMs = () => 30
+    island.delayMs = (from) => (NAMES.includes(from) && island.host(from).status.snapshot ? 1_000 : 0)
+    citizen.pauseLaw({ deadlineMs: 200 }).catch(() => {})
+    await island.pass(500)
+    expect(NAMES.map((name) => island.host(name).status.snapshot?.state)).toEqual(['new', 'new', 'new'])
+    island.delayMs = () => 0
+    island.host('alpha').kill()
+    restart(Fee, ['beta', 'gamma'])
+    await done(citizen.resumeLaw())
+    await done(commands.deposit('ada', 10))
+    expect(await balance()).toBe(109)
+    expect(island.host('beta').lines).toContainEqual(expect.objectContaining({ kind: 'lacks a command' }))
+  })
+
+  test.each(['pauseLaw', 'resumeLaw'] as const)('%s has an unknown outcome if it may still pass', async (call) => {
+    const { island, citizen, done, own, until } = await setUp()
+    if (call === 'resumeLaw') await done(citizen.pauseLaw())
+    for (const name of NAMES) island.host(name).syncMs = () => 400
+    expect(await failure(island, citizen[call]({ deadlineMs: 200 }))).toEqual(said('OUTCOME_UNKNOWN', 'unknown'))
+    for (const name of NAMES) island.host(name).syncMs = () => 1
+    await until(NAMES, (name) => own(name)?.isPaused === (call === 'pauseLaw'))
+  })
+
+  test('a pause whose state cannot be saved says that the law is paused', async () => {
+    const law = ofBytes(Bank)
+    const { island, citizen, own } = await setUp(Bank, ['alpha'], { law })
+    law.snapshot = () => {
+      throw new Error('too large')
+    }
+    expect(await failure(island, citizen.pauseLaw())).toEqual(said('REFUSED_BY_LAW', 'unknown', /Do not edit/))
+    expect(own('alpha')?.isPaused).toBe(true)
+  })
+
+  test('of a law of bytes applies only to later decrees', async () => {
+    const { island, citizen, commands, done, restart, balance } = await setUp(wrapped(Bank))
+    await done(citizen.pauseLaw())
+    expect(await failure(island, commands.deposit('ada', 1_000))).toEqual(said('OVERLOADED', 'none', /law resume/))
+    restart(wrapped(Fee))
+    await done(citizen.resumeLaw())
+    await done(commands.deposit('ada', 10))
+    expect(await balance()).toBe(109)
+  })
+
+  test('a priest that was away fetches the state, although the new law throws at its last decrees', async () => {
+    const { island, citizen, commands, done, restart, ready, bound, own } = await setUp(wrapped(Bank))
+    await bound()
+    const boundTo = own('gamma')?.boundTo
+    for (let i = 0; i < 4; i++) await done(commands.transfer('ada', 'bob', 1))
+    expect(own('gamma')?.boundTo).toBe(boundTo)
+    island.host('gamma').kill()
+    await done(citizen.pauseLaw())
+    await island.pass(100)
+    restart(wrapped(Bank, 'transfer'))
+    await ready()
+    await done(citizen.resumeLaw())
+    await done(commands.deposit('ada', 10))
+    await bound()
+    expect(island.host('gamma').lines).toContainEqual(expect.objectContaining({ event: 'law halted', kind: 'throws' }))
+  })
+
+  test('a law that has stopped its priest stops it again, until it is corrected', async () => {
+    const { island, commands, restart, balance } = await setUp(wrapped(Bank, 'transfer'), ['alpha'])
+    const alpha = island.host('alpha')
+    await failure(island, commands.transfer('ada', 'bob', 1))
+    for (let i = 0; i < 2; i++) {
+      restart(wrapped(Bank, 'transfer'), ['alpha'], { resume: true })
+      await island.until(() => alpha.end !== null)
+      expect(alpha.end).toMatchObject({ code: 'INVARIANT_BROKEN' })
+    }
+    restart(wrapped(Bank), ['alpha'], { resume: true })
+    expect(await balance()).toBe(99)
+  })
+
+  test('pauses leave room for a backup, which restores to a law that runs', async () => {
+    const { citizen, done } = await setUp(Bank, ['alpha'])
+    for (let i = 0; i < 4; i++) await done(citizen.pauseLaw())
+    const pieces: Uint8Array[] = []
+    const read = async () => {
+      for await (const piece of citizen.backup()) pieces.push(piece)
+    }
+    await done(read())
+    const file = Buffer.concat(pieces)
+    const island = new Island('alpha')
+    const alpha = island.host('alpha')
+    await settled(
+      island,
+      restore({
+        file,
+        dir: '/restored',
+        disk: alpha.disk,
+        later: (call) => island.clock.after(0, call),
+        removeFolder: () => {},
+      }),
+    )
+    void alpha.start({ law: Fee, dir: '/restored' })
+    const { commands, questions } = citizenOf(island, ['alpha']).law<typeof Fee>()
+    await settled(island, commands.deposit('ada', 10))
+    expect(await settled(island, questions.balance('ada'))).toBe(109)
   })
 
   test('the pause of up outlasts an election, and ends with the next start', async () => {

@@ -1,10 +1,11 @@
-import { BrokenLawError, type LawExecutor } from '@paxon/law'
+import { BrokenLawError, type LawExecutor, TERMS_LEVEL } from '@paxon/law'
 import type { Agreed, BindingDigest, Boundary } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
 
 /** Why a law must not go on. The text says what to do. */
 export type Halt =
   | { readonly kind: 'differs'; readonly why: string; readonly from: BindingDigest }
+  | { readonly kind: 'throws'; readonly why: string; readonly error: Error }
   | { readonly kind: 'lacks a command' | 'needs a snapshot'; readonly why: string }
 
 /** The digests of so many decrees are kept. A priest that is killed has bound all but a few thousand. */
@@ -27,6 +28,7 @@ export class AgreedPast {
   /** Binding digests that the law has yet to reproduce. */
   private readonly due = new Map<number, BindingDigest>()
   private missed: BindingDigest | null = null
+  private thrown: Error | null = null
 
   /** @param replayedTo the last decree that an earlier run of this priest may have carried out, with any law */
   constructor(executor: LawExecutor, agreed: Agreed, replayedTo: number) {
@@ -51,10 +53,10 @@ export class AgreedPast {
 
   /** Null while the law may go on. */
   get halt(): Halt | null {
-    const { boundary, missed, executor } = this
+    const { boundary, missed, thrown, executor } = this
     if (this.base > executor.number) return null
     const lacked = executor.lackedCommands[0]
-    const isStuck = missed !== null || lacked !== undefined
+    const isStuck = missed !== null || thrown !== null || lacked !== undefined
     // A law that has come to the pause in this run is the old one, and may answer questions until it is replaced.
     if (this.base < boundary && (isStuck || executor.number < boundary || boundary <= this.replayedTo)) {
       const why = `the law may have been changed at decree ${boundary}, so earlier decrees must not be carried out again: it waits for a snapshot from another priest; ${RECIPE}`
@@ -63,6 +65,10 @@ export class AgreedPast {
     if (missed !== null) {
       const why = `it answers the decrees up to ${missed.number} differently than before, so it was edited or is not deterministic. Start once with the old law, and run "parliament law pause" (under "up", press Ctrl-C) before the edit; ${RECIPE}`
       return { kind: 'differs', why, from: missed }
+    }
+    if (thrown !== null) {
+      const why = `it throws at decree ${executor.number + 1} of its ledger. If the priest has missed a pause, it recovers once it reaches another priest. Otherwise correct the law, and start it again; ${RECIPE}`
+      return { kind: 'throws', why, error: thrown }
     }
     if (lacked === undefined) return null
     const why = `it lacks the command ${quoted(lacked)}, which is in force. Start with a law that has it, and run "parliament law pause" (under "up", press Ctrl-C) before you remove it; ${RECIPE}`
@@ -95,6 +101,15 @@ export class AgreedPast {
     if (digest === undefined || !(error instanceof BrokenLawError)) return false
     this.missed ??= digest
     return true
+  }
+
+  /**
+   * The new law of a priest that was away may throw at old decrees, and only a peer can tell it of the boundary.
+   * @returns whether the law halts, so that the priest stays up to hear that
+   */
+  threwAtStart(error: Error): boolean {
+    if (error instanceof BrokenLawError && this.executor.level >= TERMS_LEVEL) this.thrown = error
+    return this.thrown !== null
   }
 
   /** A peer has said what it knows. */

@@ -44,8 +44,8 @@ export interface LawKeeperOptions {
   readonly onDigests: (digests: readonly Digest[]) => void
   /** The law has carried out a decree: for the first time, or again while it is rebuilt. */
   readonly onCarriedOut?: (number: number, decree: Decree, outcome: DecreeOutcome) => void
-  /** The law is about to be rebuilt: what it has saved is wrong. */
-  readonly onWrong?: () => void
+  /** The law is about to be rebuilt: what it has saved is wrong. @param mayBeEdited it contradicts the agreed past */
+  readonly onWrong?: (mayBeEdited: boolean) => void
   /** The outcome of a decree that passed while the law was rebuilt. */
   readonly onApplied: (number: number, outcome: DecreeOutcome) => void
   readonly onState: (state: LawState) => void
@@ -227,7 +227,11 @@ export class LawKeeper {
     const { lawName, log, onDigests } = this.options
     const { kind, why } = halt
     const waits = kind === 'needs a snapshot'
-    log[waits ? 'warn' : 'error']({ event: 'law halted', law: lawName, kind, why }, `halts the law ${lawName}: ${why}`)
+    const err = halt.kind === 'throws' ? (halt.error.cause ?? halt.error) : undefined
+    log[waits ? 'warn' : 'error'](
+      { event: 'law halted', law: lawName, kind, why, err },
+      `halts the law ${lawName}: ${why}`,
+    )
     this.halt = halt
     this.rebuild?.stop()
     this.digests.forgetOwn()
@@ -357,6 +361,7 @@ export class LawKeeper {
   /** @param theirs the digest of the majority that this law differed from; null where only its state did */
   private beginRebuild(why: string, theirs: BindingDigest | null): void {
     const { executor, ledger, clock, lawName, log, firstState, past, onBroken } = this.options
+    const mayBeEdited = past?.halt?.kind === 'differs'
     past?.rewind()
     log.error({ event: 'law rebuilt', law: lawName, why }, `rebuilds the law ${lawName} from the ledger: ${why}`)
     if (theirs !== null) this.wasRebuilt = true
@@ -365,7 +370,7 @@ export class LawKeeper {
     this.setState('rebuilding')
     this.digests.forgetOwn()
     this.options.onDigests([])
-    this.options.onWrong?.()
+    this.options.onWrong?.(mayBeEdited)
     this.rebuild = new LawRebuild({
       ledger,
       clock,

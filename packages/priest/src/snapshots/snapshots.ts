@@ -96,11 +96,14 @@ export class Snapshots {
   private countedTo = 0
   /** Snapshots for which the store was told that a majority has them. */
   private readonly agreeing = new Set<number>()
+  /** The digests of the snapshots that were there when the ledger was opened. */
+  private readonly inherited: ReadonlySet<string>
 
   constructor(options: SnapshotsOptions) {
     this.options = options
     const { birth, ledger, clock, log, messenger } = options
     const send = (to: Name, part: SnapshotPart) => this.send(to, part)
+    this.inherited = new Set(ledger.snapshots.all.map(({ digest }) => digest))
     this.agreement = new SnapshotAgreement(birth)
     this.saver = new SnapshotSaver({
       store: ledger.snapshots,
@@ -195,13 +198,17 @@ export class Snapshots {
     )
   }
 
-  /** The law was found wrong: what it has saved is of no use. */
-  lawWasWrong(): void {
+  /**
+   * The law was found wrong: what it has saved is of no use.
+   * @param mayBeEdited an earlier run may have had the right law, so its snapshots stay until a majority judges them
+   */
+  lawWasWrong(mayBeEdited = false): void {
     this.saver.abandon()
     this.disputed.clear()
     this.agreeing.clear()
     const { snapshots } = this.options.ledger
-    for (const { number, agreed } of snapshots.all) if (!agreed) snapshots.remove(number)
+    for (const { number, agreed, digest } of snapshots.all)
+      if (!agreed && !(mayBeEdited && this.inherited.has(digest))) snapshots.remove(number)
     this.changed()
   }
 
