@@ -102,13 +102,17 @@ export class PaxonStore {
     }
   }
 
-  /** In a full prefix a counter cannot get another digit. With `passOnStoreError`, an error would free its client. */
+  /**
+   * In a full prefix a counter cannot get another digit. With `passOnStoreError`, an error would let all further
+   * requests of its client pass, so the client is blocked even below the limit.
+   */
   async #uncounted(key: string, error: ParliamentError): Promise<Counter> {
     if (error.code !== 'REFUSED_BY_LAW') throw error
     const { value, ttlMs } = await this.#citizen.get(key)
-    if (value === null || !/^[1-9]\d*$/.test(value) || Number(value) < (this.#limit ?? 0)) throw error
+    if (value === null || !/^[1-9]\d*$/.test(value)) throw error
     this.#warn('count a hit, and blocks its client', error)
-    return { value: Number(value), ttlMs, hits: this.#limit === null ? Number.MAX_SAFE_INTEGER : Number(value) + 1 }
+    const hits = this.#limit === null ? Number.MAX_SAFE_INTEGER : Math.max(Number(value), this.#limit) + 1
+    return { value: Number(value), ttlMs, hits }
   }
 
   #ifPresent<const Step extends TransactStep>(key: string, step: Step) {

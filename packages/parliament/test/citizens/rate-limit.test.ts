@@ -60,6 +60,19 @@ test(
 )
 
 test(
+  'a client whose counter cannot grow to the limit is blocked until the prefix has room',
+  withStore(async (store, citizen) => {
+    await citizen.put('rate/ada', '8', { ttlMs: 60_000 })
+    await citizen.limitPrefix('rate/', 250)
+    store.init({ windowMs: 60_000, limit: 20 })
+    for (const totalHits of [9, 21, 21]) expect(await store.increment('ada')).toMatchObject({ totalHits })
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('blocks'), { code: 'PAXON_RATE_LIMIT' }]])
+    await citizen.limitPrefix('rate/', 10_000)
+    expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
+  }),
+)
+
+test(
   'a counter of a longer window, or of none, ends when the client is told so',
   withStore(async (store, citizen) => {
     for (const ttlMs of [86_400_000, undefined]) {
