@@ -23,13 +23,15 @@ export async function runCommand(
   // The reader of JSON is loaded only where there is a file, so that other calls start sooner.
   const reader = file === undefined ? null : await import('./settings/config-file.js')
   const config = (await reader?.readConfig(String(file), command.settings)) ?? null
-  const resolved = resolveSettings(command.settings, { flags, env: process.env, config })
+  const sources = { flags, env: process.env, config }
+  const resolved = resolveSettings(command.settings, sources)
   for (const [name, { check, supply }] of Object.entries(command.settings)) {
     const value = resolved.values[name] ?? null
     if (value === null) continue
     for (const warning of (await check?.(value, resolved)) ?? []) warn(warning)
     Object.assign(resolved.values, await supply?.(value, resolved))
   }
+  for (const warning of reader?.overrideWarnings(resolved, sources) ?? []) warn(warning)
   const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
     const arg = args[index]
     return arg === undefined ? [] : [[name, arg] as const]

@@ -61,6 +61,8 @@ test.each([
   ['url --charter staging', AT],
   ['url --charter staging', CA],
   ['url --charter staging', { PARLIAMENT_RIGHTS: 'production/rights.json' }],
+  ['url --config staging.json', { PARLIAMENT_CHARTER: 'production' }],
+  ['token --config staging.json', { PARLIAMENT_URL: 'paxon://citizen:Sesame0123456789@127.0.0.1:2/END' }],
   ['serve --charter staging --print-config', SECRET],
   ['init 127.0.0.1:3 --charter third', SECRET],
 ])('%s warns of %j', async (line, variables) => {
@@ -72,6 +74,8 @@ test.each([
   ['url --charter staging', { PARLIAMENT_SECRET_FILE: 'copy' }],
   ['url --charter staging', { PARLIAMENT_SECRET_FILE: 'billing' }],
   ['url --charter staging --secret-file production/secret', {}],
+  ['url --config staging.json', { PARLIAMENT_CHARTER: './staging/' }],
+  ['url --config staging.json --charter staging', { PARLIAMENT_CHARTER: 'production' }],
   ['init 127.0.0.1:4 --charter fourth --secret-file copy', {}],
 ])('%s says nothing of %j', async (line, variables) => {
   expect(await parliament(line, variables)).toMatchObject({ code: 0, stderr: '' })

@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs'
-import { nearestName, ParliamentError, quoted } from '@paxon/wire'
+import { resolve } from 'node:path'
+import { cleanText, nearestName, ParliamentError, quoted } from '@paxon/wire'
 import { undeclared } from '../command-list.js'
 import { BACKSLASHES, inputJson } from './json-input.js'
-import { readOrRefuse, type Settings, type Sources } from './settings.js'
+import { RANK, type Resolved, rankOf, readOrRefuse, type Settings, type Sources } from './settings.js'
 import { fileBytes, path as pathFrom } from './value-parsers.js'
 
 /** A larger file is not the one that the user meant. */
@@ -27,6 +28,19 @@ export async function readConfig(given: string, own: Settings): Promise<Sources[
     if (isPath && [json[name]].flat().some(hasControl))
       throw usage(`${name} in ${path} is a path with a control character, such as \\t or \\n: ${BACKSLASHES}`)
   return { path, json }
+}
+
+/** Warns of a variable that replaces the parliament of the config file, since it may be left over in the shell. */
+export function overrideWarnings({ values, origins }: Resolved<Settings>, { config, env }: Sources): string[] {
+  const used = ['url', 'charter'].find((name) => values[name] != null && rankOf(origins[name]) === RANK.VARIABLE)
+  if (used === undefined || config === null) return []
+  const variable = String(origins[used])
+  const plain = (text: unknown) => resolve(cleanText(String(text)))
+  // A charter does not replace the addresses of the file, and a URL does.
+  return ['url', 'charter', ...(used === 'url' ? ['at'] : [])]
+    .filter((name) => name in values && config.json[name] != null && rankOf(origins[name]) < RANK.FLAG)
+    .filter((name) => plain(config.json[name]) !== plain(env[variable]))
+    .map((name) => `${variable} is used in place of ${name} in ${config.path}: unset it if it is of another parliament`)
 }
 
 function objectIn(path: string): Readonly<Record<string, unknown>> {
