@@ -644,6 +644,7 @@ export class Priest {
     if (this.member !== null) this.member.loop.post(event)
     else if (rollbackReason(event, ledger.opened.batch, ledger.opened.batch) !== null) this.rollbackNoticed = event
     this.member?.ownLaw?.peerMet(hello)
+    if (hasDialled) this.member?.requestTable.peerReturned(hello.name)
     this.member?.sendDigests(hello.name)
     snapshots.peerMet(hello.name)
   }

@@ -33,9 +33,10 @@ test('a mirror costs one request a second, also while decrees pass, and the pres
   const { island, follower, president, writer, mirrors } = await fleetAtFollower()
   const frames = { ofClients: 0, toPresident: 0 }
   let sent = 0
-  island.delayMs = (from, to) => {
+  island.delayMs = (from, to, bytes) => {
     if (from === 'citizen') frames.ofClients += 1
-    if (from === follower.name && to === president.name) frames.toPresident += 1
+    // Pings, pongs and receipts have no bytes, and their number does not grow with the clients.
+    if (from === follower.name && to === president.name && bytes > 0) frames.toPresident += 1
     // Answers take different times, as on any real network.
     return from === 'citizen' ? ++sent % 7 : 0
   }

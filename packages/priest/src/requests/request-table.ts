@@ -217,6 +217,13 @@ export class RequestTable {
       if (request.forwardedTo === name) this.giveUp(request, `the link to the president ${name} broke`)
   }
 
+  /** A priest has connected again, and has dropped its replies meanwhile. Reads are cheap to ask again. */
+  peerReturned(name: Name): void {
+    for (const request of this.open.byTag.values())
+      if (request.forwardedTo === name && !becomesDecree(request.message) && !earlierStateOf(request.message))
+        this.giveUp(request, `the link from the president ${name} broke`)
+  }
+
   /** Waits no longer for the reply to a forwarded request. A petition may have passed; an inquiry is asked again. */
   private giveUp(request: PendingRequest, why: string): void {
     this.open.untag(request)

@@ -43,7 +43,7 @@ const PETITIONS = [
 const SUCCESS_MS = 25
 /** How long priests wait before they write in their ledgers that decrees have passed. */
 const NOTED_MS = 75
-/** After this time a priest asks another one for a Page that has not arrived. */
+/** After this time a priest asks another one for a Page that the first one lacks. */
 const PAGE_MS = 200
 const BEAT_MS = 50
 
@@ -148,13 +148,15 @@ export class Story {
     for (const name of absent) chamber.leave(name)
   }
 
-  /** A president that lacks decrees asks one priest after another for them, including absent ones. */
+  /** A president that lacks decrees asks one priest after another for them, once it has noticed who is absent. */
   private *catchUp(leader: StoryPriest): Generator<void> {
     const { chamber } = this
     const passedTo = ({ core }: StoryPriest) => core?.passedTo ?? 0
     const isBehind = () => [...chamber.priests.values()].some((other) => passedTo(other) > passedTo(leader))
     for (let waited = 0; waited < ELECTION_MS && leader.core?.petitionRoom === 0 && isBehind(); waited += PAGE_MS) {
       chamber.now += PAGE_MS
+      for (const { core, seat } of chamber.priests.values())
+        if (core === null) chamber.step(leader, { type: 'PeerLost', name: seat.name, refused: false })
       chamber.tick(leader, 0)
       yield* chamber.deliverAll()
     }

@@ -24,6 +24,7 @@ const only =
     faults,
     faultsFrom: 'founding',
     lastingFaults: null,
+    gray: null,
     rollChanges: null,
     limiters: [],
     rival: null,
@@ -89,7 +90,7 @@ describe('a planted bug is found:', () => {
       return sweep.call(this, number, 2 * time, isFirst)
     })
     const busy = (plan: Plan) => ({ ...only({})(plan), writers: plan.writers.map((one) => ({ ...one, thinkMs: 40 })) })
-    const { why } = await simulate({ seed: withWriters, changePlan: busy })
+    const { why } = await firstFailure({ changePlan: ({ seed }) => ({ ...busy(drawPlan(withWriters)), seed }) })
     expect(why).toMatch(/sweeps t\/\S+ [\d.]+ ms after it was written for/)
   })
 
