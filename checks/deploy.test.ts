@@ -25,7 +25,7 @@ const commandsOf = (file: string): string[][] =>
 /** The variables that a file sets, or that its comments advise to set. */
 const variablesOf = (file: string): Record<string, string> =>
   Object.fromEntries(
-    [...read(file).matchAll(/(PARLIAMENT_\w+)(?:=|: |, value: "?)([^\s"]+?)\.?(?=[\s"])/g)].map(
+    [...read(file).matchAll(/(PARLIAMENT_\w+)(?:=|: |,?\s+value: "?)([^\s"]+?)\.?(?=[\s"])/g)].map(
       ([, name, value = '']) => [
         name,
         value.replaceAll('$(POD)', 'parliament-0').replaceAll('$(NAMESPACE)', 'default'),

@@ -239,7 +239,7 @@ function podOf(kind, name) {
   }
   const env = {}
   for (const [, key, value, field] of part.matchAll(
-    /- \{ name: (\w+), value(?:: "?([^"}]+?)"? |From: .*fieldPath: ([\w.]+) .*)\}/g,
+    /- \{\s+name: (\w+),\s+value(?:: "?([^"}]+?)"?,?\s+|From: .*fieldPath: ([\w.]+) .*)\}/g,
   ))
     env[key] = field === undefined ? value.replaceAll(/\$\((\w+)\)/g, (_, other) => env[other]) : fieldOf(field, name)
   const mounts = [...part.matchAll(/\{ name: (\w+), mountPath: ([\w/]+)/g)].map(([, volume, path]) => [volume, path])

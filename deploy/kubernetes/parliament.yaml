@@ -76,7 +76,10 @@ spec:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: PARLIAMENT_HOST, value: "$(POD)=$(POD).parliament.$(NAMESPACE).svc" }
             # The names of the Service, for clients of HTTP that dial it and not a pod.
-            - { name: PARLIAMENT_TLS_NAME, value: "parliament,parliament.$(NAMESPACE),parliament.$(NAMESPACE).svc,parliament.$(NAMESPACE).svc.cluster.local" }
+            - {
+                name: PARLIAMENT_TLS_NAME,
+                value: "parliament,parliament.$(NAMESPACE),parliament.$(NAMESPACE).svc,parliament.$(NAMESPACE).svc.cluster.local",
+              }
             - { name: PARLIAMENT_CHARTER, value: /charter }
           # Without requests a pod is the first to be evicted. Raise the memory with the store: see docs/LIMITS.md. There
           # is no limit, since a priest whose processor is throttled misses heartbeats.

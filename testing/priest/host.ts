@@ -18,7 +18,7 @@ export function drawer(seed: number): () => number {
   }
 }
 
-export type HostOptions = Partial<Omit<PriestOptions, 'name' | 'dir' | 'environment' | 'stoppedNote'>>
+export type HostOptions = Partial<Omit<PriestOptions, 'name' | 'environment' | 'stoppedNote'>>
 
 export type LogLine = Readonly<Record<string, unknown>> & { readonly msg: string; readonly time: number }
 

@@ -174,8 +174,12 @@ describe('a citizen never mixes up two parliaments', () => {
     test('nor does a learnt address, when the connection is lost', async () => {
       const { world, alpha, beta, connected } = overForwardedPort()
       const citizen = await connected()
-      alpha.cut()
-      await world.until(citizen.put('a', '1'))
+      // The address that has worked is tried first, so it must fail.
+      alpha.kill()
+      const put = citizen.put('a', '1')
+      await world.pass(1)
+      alpha.restart()
+      await world.until(put)
       expect([alpha.parliament.executed.length, beta.parliament.executed.length]).toEqual([1, 0])
       expect(beta.asked('hello')).toMatchObject([{ parliament: alpha.parliament.id }])
     })

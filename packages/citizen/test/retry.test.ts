@@ -137,6 +137,12 @@ describe('a call that is sent again is executed once', () => {
     expect(alpha.asked('petition').map(({ left }) => left)).toEqual([1_000, 2_000])
   })
 
+  test('a large write gets time to cross a slow link, up to half of its deadline', async () => {
+    const { world, alpha, citizen } = onePriest()
+    for (const bytes of [100, 96_000, 1_000_000]) await world.until(citizen.put('a', 'x'.repeat(bytes)))
+    expect(alpha.asked('petition').map(({ left }) => Math.round(left / 1_000))).toEqual([1, 3, 5])
+  })
+
   test('after a slow decree the next one gets more time at once, up to half of its deadline, and reads do not', async () => {
     const { world, alpha, citizen } = onePriest({
       script: (request, priest) => (isOf('petition')(request) ? null : priest.answer(request)),

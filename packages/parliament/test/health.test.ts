@@ -42,13 +42,25 @@ jest.mock('@paxon/messenger', () => ({
 beforeEach(() => jest.useFakeTimers())
 afterEach(() => jest.useRealTimers())
 
+/** The system's clock does not follow fake timers that are advanced by hand. */
+const clock = {
+  now: () => performance.now(),
+  after(ms: number, call: () => void) {
+    const timer = setTimeout(call, ms)
+    return () => clearTimeout(timer)
+  },
+}
+
 async function health(manner: typeof mockManner) {
   mockManner = manner
   connections = []
   decree = 0
   const leftMs = countdown(10_000)
   const addresses = { urls: Object.values(priests), names: new Map(), guessed: false, folder: null, parliament: null }
-  const ended = examine(addresses, accessWith(null, {}), leftMs).then((report) => ({ ...report, leftMs: leftMs() }))
+  const ended = examine(addresses, { ...accessWith(null, {}), clock }, leftMs).then((report) => ({
+    ...report,
+    leftMs: leftMs(),
+  }))
   await jest.advanceTimersByTimeAsync(10_010)
   return ended
 }

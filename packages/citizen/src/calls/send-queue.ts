@@ -191,7 +191,7 @@ export class SendQueue {
 
   /** The call's request, as sent from now on; null when it is too late for another attempt. */
   #send(call: Call, connection: PriestConnection, now: number): CitizenRequest | null {
-    const expectedMs = DECREE_TIMEOUTS * this.#lastDecreeMs + petitionBytes(call) / SLOWEST_BYTES_PER_MS
+    const expectedMs = Math.max(DECREE_TIMEOUTS * this.#lastDecreeMs, petitionBytes(call) / SLOWEST_BYTES_PER_MS)
     const left = call.priestTimeoutMs(now, this.#times, call.isWrite ? expectedMs : 0)
     if (left === null) return null
     this.#leaveState(call)

@@ -22,7 +22,11 @@ const resume = command({
   examples: [['law resume', 'after all priests were restarted, or to call the change off']],
   run: async ({ values, json }) => {
     const { decree } = await asCitizen(values, (citizen, signal) => citizen.resumeLaw({ signal }))
-    print(json, { decree, isPaused: false }, `The law runs again as of decree ${decree}.`)
+    print(
+      json,
+      { decree, isPaused: false },
+      `The law is not paused as of decree ${decree}. "parliament health" shows whether every priest runs it.`,
+    )
     return EXIT.DONE
   },
 })

@@ -119,7 +119,7 @@ function roleText(line: StatusLine, all: readonly StatusLine[]): string {
   const role = `${why === null ? state : `${state} (${whyText(why)})`}${standing === '' ? '' : `, ${standing}`}`
   const areOfOne = new Set(all.flatMap((line) => line.parliament ?? [])).size <= 1
   const whose = areOfOne || parliament === null ? '' : ` of parliament ${parliament.slice(0, 8)}…`
-  return `${role}${whose}${law === null || law.state === 'good' ? '' : `, law ${law.state}`}`
+  return `${role}${whose}${law === null || law.state === 'good' ? '' : `, law ${line.ownLaw?.halted ? 'halted' : law.state}`}`
 }
 
 /** Empty for a priest that has a seat and keeps it. */

@@ -148,7 +148,10 @@ test('a president that is cut off renews nothing, even if it does not resign', a
   const [ada, bob] = [new Holder(island, before.name), new Holder(island, island.follower.name)]
   const lease = await ada.lease()
   expect(await ada.renew(lease)).toEqual([{ lease, locks: [] }])
-  for (const name of island.names) if (name !== before.name) island.hub.blackhole(name, before.name)
+  for (const name of island.names) {
+    island.hub.cut(name, before.name)
+    island.hub.cut(before.name, name)
+  }
   const outcomes: string[] = []
   for (let i = 0; i < 10; i++) {
     ada.citizen.inquire(bytesOf({ renew: [lease] }), { deadlineMs: 500 }).then(
