@@ -43,7 +43,8 @@ export class Parliament {
    * @param {string} folder the island's folder, which must not exist yet
    * @param {number} priests how many
    * @param {readonly string[]} flags further flags of `up` or `serve`
-   * @param {{ secret?: string, isServed?: boolean }} options `secret`: that of the clients; `isServed`: each priest runs
+   * @param {{ secret?: string, isServed?: boolean }} options `secret`: that of the clients; `isServed`: each priest
+   * runs
    *   under `serve`, with TLS. `command` and `comesTo` need `up`.
    */
   constructor(folder, priests, flags = [], { isServed = false, ...access } = {}) {

@@ -11,7 +11,8 @@ import { NAMES } from '../../testing/processes/serve.js'
 
 /**
  * @typedef {{ name: string, ip: string, pid: number, runner: string[], disk: string, isNarrow?: boolean }} Host `pid`:
- *   of a process in its namespace; `runner`: a command that runs a program there; `disk`: the file that slow-sync.c reads
+ *   of a process in its namespace; `runner`: a command that runs a program there; `disk`: the file that slow-sync.c
+ *   reads
  */
 
 /** Where the servers of both systems listen for each other. */
@@ -40,7 +41,8 @@ const nft = (hosts, rulesOf) =>
 /** This process's own namespace gets the bridge. @returns {Promise<{ hosts: Host[], clients: Host }>} */
 export async function createHosts(count, folder) {
   const clients = { ip: '10.77.0.100', runner: [] }
-  // Without gso_max_segs a packet would have up to 64 KiB. Without an address of its own the bridge takes that of a port.
+  // Without gso_max_segs a packet would have up to 64 KiB. Without an address of its own the bridge takes that of a
+  // port.
   await batch(clients, 'ip', [
     'link set lo up',
     'link add hub type bridge',

@@ -5,7 +5,9 @@ const OUTLIER_FACTOR = 8
 /** A disk limps if each sync has taken at least this long, for at least this long, ms. */
 const LIMPING_SYNC_MS = 100
 const LIMPING_MS = 3_000
-/** After a priest has handed over because it limped, it takes no part in such a handover for this time, which doubles. */
+/**
+ * After a priest has handed over because it limped, it takes no part in such a handover for this time, which doubles.
+ */
 const REST_MS_FIRST = 60_000
 const REST_MS_MAX = 3_600_000
 

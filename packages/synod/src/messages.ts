@@ -128,7 +128,9 @@ export interface BeatAnswer {
   readonly isWatched?: boolean
   /** From feature level 6: the longest of the sender's last syncs, including the one under way. */
   readonly syncMs?: number
-  /** From feature level 6: the sender reaches a majority without the president, and would take over if that one limps. */
+  /**
+   * From feature level 6: the sender reaches a majority without the president, and would take over if that one limps.
+   */
   readonly canRelieve?: boolean
 }
 

@@ -165,8 +165,8 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   /**
-   * Reads, changes and writes a key, and begins again if somebody else has written it in between. Stored fields that the
-   * schema does not know stay, and so do those that `change` hands back unchanged. All else is the schema's input.
+   * Reads, changes and writes a key, and begins again if somebody else has written it in between. Stored fields that
+   * the schema does not know stay, and so do those that `change` hands back unchanged. All else is the schema's input.
    * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. A stored
    * `null` comes with `exists`, and stays if null is returned.
    * @throws InvalidValue if the stored value or the new one does not fit, or if an untouched field cannot be kept

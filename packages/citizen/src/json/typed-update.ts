@@ -74,7 +74,9 @@ export class TypedUpdate<Output> {
     })
   }
 
-  /** Those of these stored fields without which the value reads the same, so that the function cannot have seen them. */
+  /**
+   * Those of these stored fields without which the value reads the same, so that the function cannot have seen them.
+   */
   async #ignoredAmong(shapes: readonly string[]): Promise<readonly string[]> {
     if (shapes.length === 0) return []
     this.#probed += this.#text.length

@@ -12,7 +12,9 @@ import type { IslandRecord } from './island-file.js'
 
 /** How long a priest of this island is asked for its secret. One that hangs is adopted all the same. */
 const leftMs = () => 1_000
-/** How long a busy priest of this machine may take to say who it is. After that, its port counts as another program's. */
+/**
+ * How long a busy priest of this machine may take to say who it is. After that, its port counts as another program's.
+ */
 const COPY_ANSWER_MS = 5_000
 
 /**

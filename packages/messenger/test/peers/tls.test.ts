@@ -41,7 +41,9 @@ function priest(me: Name, clock: ManualClock) {
   return { network, messenger, received, faults }
 }
 
-/** Alpha is connected to beta through a proxy. That takes all bytes of this connection, and forwards them on request. */
+/**
+ * Alpha is connected to beta through a proxy. That takes all bytes of this connection, and forwards them on request.
+ */
 async function throttled() {
   const clock = new ManualClock()
   const [alpha, beta] = [priest(ALPHA, clock), priest(BETA, clock)]

@@ -22,7 +22,9 @@ function namesIn(folder: string): string[] {
 
 const hasPages = (folder: string): boolean => namesIn(join(folder, 'ledger')).some((name) => name.endsWith('.page'))
 
-/** Whether a priest's folder has nothing of any parliament. A start that found none leaves it so. It reads the ledger. */
+/**
+ * Whether a priest's folder has nothing of any parliament. A start that found none leaves it so. It reads the ledger.
+ */
 export function isEmpty(folder: string): boolean {
   const reading = hasPages(folder) ? readLedger(new NodeDisk(), folder) : null
   if (reading === null) return true

@@ -9,7 +9,9 @@ import { Island } from '../../../../testing/processes/island.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import { Load } from './load.js'
 
-/** Follows "Change over to a charter" of docs/UPGRADES.md under load. A call that fails ends the load with its error. */
+/**
+ * Follows "Change over to a charter" of docs/UPGRADES.md under load. A call that fails ends the load with its error.
+ */
 
 const MAKE_CERTIFICATES = join(__dirname, '../../../../testing/make-certificates.sh')
 const NAMES = ['alpha', 'beta', 'gamma'] as const

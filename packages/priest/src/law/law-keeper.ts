@@ -74,8 +74,8 @@ const SECOND_MS_MIN = 500
  * - If its answers differ again, or no majority agrees on any, the user's law is not deterministic, and answers nothing
  *   any more.
  *
- * A law of the user's own is also held to its {@link AgreedPast}. It counts as `rebuilding` until it has reproduced that,
- * and is halted if it cannot.
+ * A law of the user's own is also held to its {@link AgreedPast}. It counts as `rebuilding` until it has reproduced
+ * that, and is halted if it cannot.
  */
 export class LawKeeper {
   /** Why the law carries out nothing more; null while it does. Only a new start or a snapshot ends that. */

@@ -5,7 +5,9 @@ import { Chance } from './chance.js'
 import type { PriestHost, World } from './hosts.js'
 import { type ProgramPlan, SimulatedProgram } from './programs.js'
 
-/** One seed in eight has a second run, in which a law of `defineLaw` is deployed and rolled back under the same faults. */
+/**
+ * One seed in eight has a second run, in which a law of `defineLaw` is deployed and rolled back under the same faults.
+ */
 export const drawsDeploys = (seed: number): boolean => new Chance(`${seed}`).split('deploys').happens(1 / 8)
 
 /** The plan of that run. The programs of the store cannot talk to such a law, and older releases cannot protect it. */

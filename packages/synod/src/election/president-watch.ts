@@ -38,7 +38,9 @@ export class PresidentWatch {
     this.context = context
   }
 
-  /** A long message from the author of a ballot is no silence, and neither is its wait for a long LastVote from here. */
+  /**
+   * A long message from the author of a ballot is no silence, and neither is its wait for a long LastVote from here.
+   */
   tick(): void {
     const { now, timing, transitOf } = this.context
     for (const heard of [this.beat, this.promise]) {
