@@ -203,3 +203,14 @@ test('a slow president stays beside a less slow priest, if the third is away', a
   await writeFor(6_000)
   expect(ballots()).toBe(0)
 })
+
+test('a president with a disk that is known to be slow does not resign in favour of a priest that is away', async () => {
+  const { president, one, other, writerAt, ballots } = await parliament()
+  const { writeFor } = await writerAt(one)
+  other.kill()
+  for (const ms of [400, 900]) {
+    president.syncMs = () => ms
+    await writeFor(3_000)
+  }
+  expect(ballots()).toBe(0)
+})

@@ -1,6 +1,9 @@
 import { AgreedPast } from '../../../priest/src/law/agreed-past.js'
 import { simulateDeploys } from '../../src/run.js'
 
+/** Several seeds have to run until one shows the bug. */
+jest.setTimeout(120_000)
+
 afterEach(() => jest.restoreAllMocks())
 
 test.each([2, 9, 13])('seed %i keeps every answer through deploys, edits and rollbacks', async (seed) => {

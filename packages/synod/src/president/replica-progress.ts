@@ -211,8 +211,8 @@ export class ReplicaProgress {
   }
 
   /**
-   * The other priests may have a majority with disks that are quicker than this priest's sync under way. All count
-   * that are not known to be slow, present or not. If that sync hangs, slow ones that are present count too.
+   * The other priests may have a majority with disks that are quicker than this priest's sync under way. Those count
+   * that are present and not slow. If that sync hangs, either those that are away or those that are slow count too.
    */
   othersMayBeQuicker(roll: Roll): boolean {
     const { me, stalledMs, diskPace } = this.context
@@ -226,7 +226,8 @@ export class ReplicaProgress {
       if (latest !== undefined && this.isRecent(latest) && this.syncsWithin(name, stalledMs / HUNG_FACTOR))
         quicker |= seat
     }
-    return roll.isMajority(others) || (diskPace.seemsHung && roll.isMajority(quicker))
+    if (diskPace.seemsHung) return roll.isMajority(others) || roll.isMajority(quicker)
+    return roll.isMajority(others & this.presentSeats(roll, () => true))
   }
 
   private syncsWithin(name: Name, ms: number): boolean {
