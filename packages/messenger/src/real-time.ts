@@ -1,5 +1,6 @@
 type Name = 'setTimeout' | 'clearTimeout' | 'setImmediate' | 'clearImmediate' | 'queueMicrotask'
-export type Time = Pick<typeof globalThis, Name | 'performance' | 'Date'>
+/** The types of browsers have no immediates. */
+export type Time = Pick<typeof globalThis, Extract<keyof typeof globalThis, Name | 'performance' | 'Date'>>
 
 /** The fake timers of Vitest, Jest and Sinon have a `clock`, which has an interval if it advances by itself. */
 const fakeClock = () => (setTimeout as { clock?: { attachedInterval?: unknown } }).clock

@@ -133,15 +133,18 @@ const EXAMPLES = [
 const HELP_WIDTH_MAX = 110
 const helpWidth = (): number => Math.min(HELP_WIDTH_MAX, process.stdout.columns || HELP_WIDTH_MAX)
 
+/** Scripts find the commands by the heading and by the beginning of their lines, so both are as yargs writes them. */
 function commandSections(): string {
-  const indent = Math.max(...COMMANDS.map((entry) => commandName(entry).length)) + 4
+  const start = '  parliament '
+  const indent = start.length + Math.max(...COMMANDS.map((entry) => commandName(entry).length)) + 2
   const linesOf = (name: string) =>
     COMMANDS.filter((entry) => commandName(entry) === name)
       .flatMap(({ describe }) => wrap(describe, helpWidth() - indent))
-      .map((text, index) => `${(index === 0 ? `  ${name}` : '').padEnd(indent)}${text}\n`)
-  return Object.entries(HELP_SECTIONS)
-    .map(([title, names]) => `${title}:\n${names.flatMap(linesOf).join('')}\n`)
-    .join('')
+      .map((text, index) => `${(index === 0 ? start + name : '').padEnd(indent)}${text}\n`)
+  const sections = Object.entries(HELP_SECTIONS).map(
+    ([title, names]) => ` ${title}:\n${names.flatMap(linesOf).join('')}\n`,
+  )
+  return `Commands:\n${sections.join('')}`
 }
 
 /** @param choices for completions only: gives yargs the allowed values, about which its messages are several lines */

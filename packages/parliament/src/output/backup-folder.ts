@@ -13,7 +13,7 @@ export async function makeBackupFolder(folder: string): Promise<void> {
     // Its parent must exist, since that may be a disk which is not mounted.
     await mkdir(folder, { mode: 0o700 }).catch((error) => asErrno(error).code === 'EEXIST' || Promise.reject(error))
     await readdir(folder)
-    keepOutOfGit(folder, (name) => /^parliament-.*\.backup/.test(name))
+    keepOutOfGit(folder)
   } catch (error) {
     const why = `${folder} cannot be used as a folder (${asErrno(error).code}): with --keep, give --to a folder that you may write`
     throw new ParliamentError('USAGE', why)

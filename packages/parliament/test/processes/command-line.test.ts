@@ -287,7 +287,11 @@ describe('help', () => {
 
   test('parliament --help lists each command once, the everyday ones first, without colours where there is no terminal', async () => {
     const { stdout } = await terminal.run(['--help'])
-    const listed = [...stdout.matchAll(/^ {2}([a-z]+) {2}/gm)].map(([, name]) => name)
+    const listed = [
+      ...stdout
+        .slice(stdout.indexOf('\nCommands:\n'), stdout.indexOf('\nOptions:'))
+        .matchAll(/^ {2}parliament ([a-z]+) {2}/gm),
+    ].map(([, name]) => name)
     expect(listed.toSorted()).toEqual(names.toSorted())
     expect(listed.slice(0, 10)).toEqual(expect.arrayContaining(['up', 'get', 'put', 'status']))
     expect(stdout.split('Examples:\n')[1]).toContain('  parliament up')
