@@ -318,3 +318,18 @@ test('a roll has 31 seats at most', () => {
   expect(new Roll(seats(31)).seats).toHaveLength(31)
   expect(() => new Roll(seats(32))).toThrow(RangeError)
 })
+
+test('a lost decree is repeated although reads cause so many beats that none is ever due', () => {
+  const chamber = presidedOver()
+  chamber.petition('alpha', 'x')
+  chamber.settle('alpha')
+  chamber.drop(null, null)
+  for (let ms = 0; ms < 200; ms += 20) {
+    chamber.inquire('alpha')
+    chamber.deliverAll('alpha', 'beta', 'Beat')
+    chamber.deliverAll('beta', 'alpha', 'BeatAnswer')
+    chamber.wait(20)
+    chamber.tick('alpha')
+  }
+  expect(chamber.letters('alpha', 'beta', 'BeginBallot')).not.toEqual([])
+})

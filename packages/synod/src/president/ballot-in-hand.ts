@@ -41,6 +41,8 @@ export interface BallotInHand {
    * passed. Time during which this process stood still is left out.
    */
   readonly progressWait: Wait
+  /** While presiding: when it last looked for what has to be repeated. */
+  askedAgainAt: number
   /** When decrees were last repeated to each priest. */
   readonly repeatedAt: Map<Name, number>
   /** The quorum that the last Begun record names. */
@@ -81,6 +83,7 @@ export function newBallotInHand(
     boundTo: 0,
     hasPassedDecree: false,
     progressWait: new Wait(context.now),
+    askedAgainAt: context.now,
     repeatedAt: new Map(),
     quorum: [],
     announcedTo: 0,

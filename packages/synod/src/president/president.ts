@@ -408,15 +408,20 @@ export class President {
     if (inHand.status === 'trying') return this.tickTrying(inHand)
     this.context.electionTime.presidentHeard(this.context.now)
     if (this.handOverIfUnfit()) return
-    const isInFlight = this.inFlight > 0
-    if (this.isBeatDue(inHand)) {
-      this.sendBeat()
-      if (lacksLastVotes(inHand, this.context.rolls)) this.askForLastVotes(inHand)
-      this.proposer.beginAgain(inHand)
-      if (!inHand.hasPassedDecree && !isInFlight) this.passOliveDay(inHand)
-    } else if (this.log.passedTo > inHand.announcedTo) {
+    const { now, timing } = this.context
+    const isBeatDue = this.isBeatDue(inHand)
+    if (isBeatDue) this.sendBeat()
+    // Inquiries send beats too, so under many reads none is ever due.
+    if (isBeatDue || now - Math.max(inHand.askedAgainAt, inHand.phaseStartedAt) >= timing.beatMs) this.askAgain(inHand)
+    if (this.log.passedTo > inHand.announcedTo)
       this.context.sendToAll({ type: 'Success', ballot: inHand.ballot, upTo: announcePassedTo(inHand, this.log) })
-    }
+  }
+
+  private askAgain(inHand: BallotInHand): void {
+    inHand.askedAgainAt = this.context.now
+    if (lacksLastVotes(inHand, this.context.rolls)) this.askForLastVotes(inHand)
+    this.proposer.beginAgain(inHand)
+    if (!inHand.hasPassedDecree && this.inFlight === 0) this.passOliveDay(inHand)
   }
 
   /**
