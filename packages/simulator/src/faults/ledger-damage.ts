@@ -92,7 +92,8 @@ export class LedgerCondition {
   isImpaired(status: PriestStatus | null): boolean {
     if (this.harm !== null || this.mayBeDoubted) return true
     if (this.hasNoSeat && status !== null && status.state === 'legislator') this.hasNoSeat = false
-    if (this.mayLackSnapshot && status !== null && status.state === 'legislator') this.mayLackSnapshot = false
+    // A priest whose law has halted votes, although it may still lack the snapshot of a pause.
+    if (this.mayLackSnapshot && status?.state === 'legislator' && !status.ownLaw?.halted) this.mayLackSnapshot = false
     if (this.holesTo > 0 && status !== null && status.applied >= this.holesTo) this.holesTo = 0
     return this.hasNoSeat || this.mayLackSnapshot || this.holesTo > 0
   }
