@@ -251,6 +251,8 @@ export class Snapshots {
     const from = this.boundaryToCross ?? (this.past?.halt ? this.past.base + 1 : null)
     if (from !== null && this.options.ledger.snapshots.all.some(({ agreed, number }) => agreed && number >= from))
       return this.options.onReceived()
+    // A peer may have named its snapshots before it could be reached, and does not name them again.
+    if (this.boundaryToCross !== null) this.receiver.begin()
     this.saver.begin()
     this.cut()
     if (this.options.ledger.snapshots.all.some(({ agreed }) => !agreed)) this.compare()
