@@ -624,7 +624,8 @@ function drawProcessors({ priests, largeValues }: Plan, of: Chance): Partial<Pla
 /** A law that gives one wrong answer, so that its priest rebuilds it while the parliament goes on. */
 function drawLawError({ priests }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.lawError)
-  if (!chance.happens(SHARE)) return {}
+  // A single priest is its own majority. Its wrong answer becomes binding, so the next start rightly halts its law.
+  if (!chance.happens(SHARE) || priests.length === 1) return {}
   return { lawError: { priest: chance.pick(priests).name, from: chance.integer(1, LAW_ERROR_FROM_MAX) } }
 }
 
