@@ -82,11 +82,11 @@ export class OpenRequests {
     invariant(this.bytesByCitizen.size === 0, 'a request without a reply is in a queue or under way')
   }
 
-  /** The request is given to the core or forwarded. */
-  tag(request: PendingRequest, now: number): Tag {
+  /** The request is given to the core or forwarded, or takes over the tag of an earlier attempt. */
+  tag(request: PendingRequest, now: number, tag: Tag = this.nextTag++): Tag {
     // Its citizen may have been told that nothing was written.
     invariant(!request.done && request.tag === null, 'a request that has a reply, or is under way, is not sent')
-    request.tag = this.nextTag++
+    request.tag = tag
     request.sentAt = now
     this.byTag.set(request.tag, request)
     this.underWayBytes += request.bytes

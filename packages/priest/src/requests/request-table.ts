@@ -193,7 +193,7 @@ export class RequestTable {
    */
   failed(tag: Tag, why: 'unproposed' | 'abandoned'): void {
     const request = this.open.untag(this.open.byTag.get(tag))
-    if (request === undefined) return
+    if (request === undefined) return this.writes.overdue.clear()
     if (why === 'unproposed') return this.enqueue(request)
     this.open.fail(request, outcomeUnknown('the president resigned before the decree had passed; it may still pass'))
   }
@@ -205,6 +205,7 @@ export class RequestTable {
     if (law.state === 'not deterministic')
       for (const queue of [writes.queue, reads.queue, reads.local])
         for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(this.options, 'none'))
+    writes.overdue.clear()
     // A halted law never comes to the decrees that were proposed here.
     for (const request of law.halt ? this.open.byNumber.values() : []) this.giveUp(request, 'the law was halted')
     for (const request of reads.waitingForLaw.remove()) reads.answer(request, request.atLeast)
@@ -240,7 +241,9 @@ export class RequestTable {
     open.hasDeadlinePassed = false
     for (const request of [...writes.queue.remove(isOver), ...reads.queue.remove(isOver)])
       open.fail(request, this.aheadOfParliament(request) ?? this.whyNotSent(request))
+    writes.overdue.dropApplied()
     for (const request of open.byTag.values().filter(isOver)) {
+      writes.overdue.add(request)
       open.untag(request)
       const mayPass = becomesDecree(request.message)
       const late = mayPass ? outcomeUnknown('the decree did not pass in time; it may still pass') : noMajority()

@@ -5,6 +5,7 @@ import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon
 import { diskFull, tooLate } from '../request-limits.js'
 import type { Life } from './forwarding.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
+import { OverdueDecrees } from './overdue-decrees.js'
 import type { Reads } from './reads.js'
 import {
   becomesDecree,
@@ -31,14 +32,16 @@ const NO_BYTES = new Uint8Array(0)
 
 /**
  * The requests that become decrees: petitions, openings of sessions, and inquiries of level `decree`. The president
- * gives them to its core, `proposed` tells their numbers, and `applied` replies. A retry is a petition like any other:
- * the law recognises it by its session and sequence number, and gives the first answer again.
+ * gives them to its core, `proposed` tells their numbers, and `applied` replies. A retry waits for the decree of an
+ * earlier attempt that is known to be under way. Otherwise it is a petition like any other: the law recognises it by
+ * its session and sequence number, and gives the first answer again.
  */
 export class Writes {
   /** They wait for a president, or for room in its window. */
   readonly queue = new RequestQueue('in turn')
   /** Ends the wait for the batch before. */
   readonly batchTimer: SharedTimer
+  readonly overdue: OverdueDecrees
   private readonly options: RequestOptions
   private readonly open: OpenRequests
   private readonly reads: Reads
@@ -54,11 +57,15 @@ export class Writes {
     this.options = options
     this.open = open
     this.reads = reads
+    this.overdue = new OverdueDecrees(options.law)
     this.nextUnique = uniqueNumbers(options.life)
     this.batchTimer = new SharedTimer(options.clock, () => options.loop.schedule())
   }
 
   push(request: PendingRequest): void {
+    const earlier = this.overdue.takeFor(request)
+    if (earlier !== null)
+      return this.proposed(this.open.tag(request, this.options.clock.now(), earlier.tag), earlier.number)
     const { message: asked } = request
     if (this.queue.length === 0) this.needsPreparing = false
     this.needsPreparing ||= asked.type === 'petition' && this.options.store?.needsPreparing(asked.body) === true
@@ -153,7 +160,7 @@ export class Writes {
   proposed(tag: Tag, number: number): void {
     const { byTag, byNumber } = this.open
     const request = byTag.get(tag)
-    if (request === undefined) return
+    if (request === undefined) return this.overdue.clear()
     invariant(request.forwardedTo === null, 'a request is either proposed or forwarded')
     if (request.number !== null) byNumber.delete(request.number)
     request.number = number

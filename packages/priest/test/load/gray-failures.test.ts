@@ -214,3 +214,61 @@ test('a president with a disk that is known to be slow does not resign in favour
   }
   expect(ballots()).toBe(0)
 })
+
+describe('the retry of a write whose decree is still under way', () => {
+  async function retrierAt(entrance: 'president' | 'one') {
+    const all = await parliament()
+    const { island, president, one, other } = all
+    const citizen = island.greeting(all[entrance].name)
+    const session = await citizen.session()
+    await island.pass(500)
+    const { passed } = president.status
+    const attempt = async (left: number) => {
+      const count = citizen.replies.length
+      citizen.ask({ type: 'petition', session, seq: 1, acked: 0, left, body: putBody('a', 'mine') })
+      await island.until(() => citizen.replies.length > count)
+      return citizen.replies.at(-1)
+    }
+    const timeOut = async () => expect(await attempt(100)).toMatchObject({ type: 'error', outcome: 'unknown' })
+    return { ...all, followers: [one, other], passed, attempt, timeOut }
+  }
+
+  test.each(['president', 'one'] as const)('gets the answer of that decree, and adds none (%s)', async (entrance) => {
+    const { island, president, followers, passed, attempt, timeOut } = await retrierAt(entrance)
+    for (const host of followers) host.syncMs = () => 500
+    const began = island.clock.now()
+    await timeOut()
+    await timeOut()
+    expect(await attempt(5_000)).toMatchObject({ type: 'answer', decree: passed + 1 })
+    expect(island.clock.now() - began).toBeLessThan(600)
+    await island.pass(2_000)
+    expect(president.status.passed).toBe(passed + 1)
+  })
+
+  test('is answered too if that decree has passed meanwhile', async () => {
+    const { island, followers, passed, attempt, timeOut } = await retrierAt('president')
+    for (const host of followers) host.syncMs = () => 200
+    await timeOut()
+    await island.pass(1_000)
+    expect(await attempt(1_000)).toMatchObject({ type: 'answer', decree: passed + 1 })
+  })
+
+  test('does not get the answer of another decree that has taken the number', async () => {
+    const { island, president, one, followers, passed, attempt, timeOut, writerAt } = await retrierAt('president')
+    const ways = followers.flatMap(
+      ({ name }) =>
+        [
+          [name, president.name],
+          [president.name, name],
+        ] as const,
+    )
+    for (const way of ways) island.hub.cut(...way)
+    await timeOut()
+    await island.pass(3_000)
+    await (await writerAt(one)).write()
+    const retried = attempt(5_000)
+    for (const { name } of followers) island.hub.reset(name, president.name)
+    for (const way of ways) island.hub.mend(...way)
+    expect(await retried).toMatchObject({ type: 'answer', decree: passed + 4 })
+  })
+})

@@ -1,0 +1,47 @@
+import type { Tag } from '@paxon/synod'
+import type { PendingRequest } from './request.js'
+
+interface OverdueDecree {
+  readonly tag: Tag
+  readonly number: number
+}
+
+const keyOf = ({ message: asked, owner }: PendingRequest): string | null =>
+  asked.type === 'petition' ? JSON.stringify([owner, asked.session, asked.seq]) : null
+
+/**
+ * Decrees that this priest has proposed, and whose petitions timed out before they passed. A retry waits for such a
+ * decree. A second one would queue behind it on the slow link or disk, only to get the same answer.
+ */
+export class OverdueDecrees {
+  private readonly byPetition = new Map<string, OverdueDecree>()
+  private readonly law: { readonly number: number }
+
+  constructor(law: OverdueDecrees['law']) {
+    this.law = law
+  }
+
+  add(request: PendingRequest): void {
+    const { tag, number } = request
+    const key = keyOf(request)
+    if (key !== null && tag !== null && number !== null) this.byPetition.set(key, { tag, number })
+  }
+
+  /** Removes and returns the decree of an earlier attempt, unless the law has applied it already. */
+  takeFor(retry: PendingRequest): OverdueDecree | null {
+    const key = this.byPetition.size === 0 ? null : keyOf(retry)
+    if (key === null) return null
+    const decree = this.byPetition.get(key)
+    this.byPetition.delete(key)
+    return decree !== undefined && decree.number > this.law.number ? decree : null
+  }
+
+  dropApplied(): void {
+    for (const [key, { number }] of this.byPetition) if (number <= this.law.number) this.byPetition.delete(key)
+  }
+
+  /** Must be called when their numbers may become other decrees, whose answers the retries would then get. */
+  clear(): void {
+    this.byPetition.clear()
+  }
+}
