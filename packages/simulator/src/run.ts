@@ -188,7 +188,9 @@ class SeedRun {
     })
     this.citizenWithoutPlan = (who) => {
       const of: CitizenPlan = { ...who, inFlight: 1, thinkMs: 0, deadlineMs: [0, 0], reconnectMs: null }
-      return new SimulatedCitizen(this.world, of, urlsOf(of.at, true), this.history, lastRead, chance.split(of.name))
+      // A change of the roll may have given a priest another address since the run began.
+      const at = this.machines.filter(({ name }) => of.at.includes(name)).map(({ url }) => url)
+      return new SimulatedCitizen(this.world, of, at, this.history, lastRead, chance.split(of.name))
     }
     this.lastCitizen = this.citizenWithoutPlan({ name: 'last', at: [...urls.keys()], learn: true })
   }
