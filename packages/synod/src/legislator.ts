@@ -150,6 +150,11 @@ export class LegislatorCore {
     return this.log.passedTo
   }
 
+  /** This priest has all decrees up to here, though some may still wait for its disk. */
+  get missingAfter(): number {
+    return this.log.missingAfter
+  }
+
   /** All decrees up to here are in this priest's synced ledger. */
   get heldTo(): number {
     return this.log.heldTo

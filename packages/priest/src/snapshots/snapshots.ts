@@ -32,7 +32,7 @@ const RECORD_BYTES = 16
 export interface MemberFacts {
   readonly alpha: number
   readonly lawKeeper: { readonly level: number }
-  readonly core: Pick<LegislatorCore, 'roll' | 'heldTo'>
+  readonly core: Pick<LegislatorCore, 'roll' | 'heldTo' | 'missingAfter'>
   /** Tells how much memory watches and their changes take. */
   readonly store: { readonly watches: { readonly bytes: number } } | null
 }
@@ -275,7 +275,7 @@ export class Snapshots {
     const known = member()
     if (known === null) return ledger.opened.lacksSnapshot ? ledger.keptFrom - 1 : null
     if (this.boundaryToCross !== null) return Math.max(this.boundaryToCross, ledger.keptFrom - 1)
-    const next = known.core.heldTo + 1
+    const next = known.core.missingAfter + 1
     for (const [name, keptFrom] of this.keptFrom) if (keptFrom > next && messenger.isConnected(name)) return next
     return null
   }

@@ -42,7 +42,12 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     intervals: SNAPSHOT_INTERVALS,
     history: 'all',
     memory: null,
-    member: () => ({ alpha: 16, lawKeeper: { level: 3 }, core: { roll: seats, heldTo: 200 }, store: null }),
+    member: () => ({
+      alpha: 16,
+      lawKeeper: { level: 3 },
+      core: { roll: seats, heldTo: 200, missingAfter: 200 },
+      store: null,
+    }),
     onDiffers: () => false,
     onAgreed: () => undefined,
     onReceived: () => undefined,

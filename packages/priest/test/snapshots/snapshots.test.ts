@@ -396,3 +396,14 @@ test('a snapshot is agreed only once the ledger says that its decrees have passe
   const reading = readLedger(host.disk, 'island/alpha')
   expect(reading?.durableState.writtenTo).toBeGreaterThanOrEqual(host.status.snapshot?.decree ?? Number.NaN)
 })
+
+test('a priest fetches no snapshot for decrees that only wait for its own disk', async () => {
+  const island = await foundedWithSmallWindow()
+  const { president } = island
+  const [slow] = hosts(island).filter((host) => host !== president) as [Host]
+  const writer = await Writer.at(island, president)
+  slow.syncMs = () => 250
+  while ((president.status.keptFrom ?? 1) <= slow.status.applied + 1) await writer.write(4, 'x'.repeat(500))
+  await island.until(() => slow.status.applied === president.status.applied)
+  expect(logged(slow, 'fetches snapshot')).toEqual([])
+})
