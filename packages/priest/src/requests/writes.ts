@@ -64,7 +64,8 @@ export class Writes {
 
   push(request: PendingRequest): void {
     const earlier = this.overdue.takeFor(request)
-    if (earlier !== null)
+    // A former president forwards the retry, since its own law may be waiting for a disk that hangs.
+    if (earlier !== null && this.options.core.presides)
       return this.proposed(this.open.tag(request, this.options.clock.now(), earlier.tag), earlier.number)
     const { message: asked } = request
     if (this.queue.length === 0) this.needsPreparing = false

@@ -253,6 +253,14 @@ describe('the retry of a write whose decree is still under way', () => {
     expect(await attempt(1_000)).toMatchObject({ type: 'answer', decree: passed + 1 })
   })
 
+  test.each([100, 2_000])('goes to the next president after a wait of %i ms for a hung disk', async (ms) => {
+    const { island, president, passed, attempt } = await retrierAt('president')
+    president.disk.hang()
+    expect(await attempt(ms)).toMatchObject({ type: 'error', outcome: 'unknown' })
+    await island.until(() => ![null, president.name].includes(president.status.president))
+    expect(await attempt(1_000)).toMatchObject({ type: 'answer', decree: passed + 1 })
+  })
+
   test('does not get the answer of another decree that has taken the number', async () => {
     const { island, president, one, followers, passed, attempt, timeOut, writerAt } = await retrierAt('president')
     const ways = followers.flatMap(
