@@ -28,6 +28,7 @@ import { Attendance } from './attendance.js'
 import { DiskSpace } from './disk-space.js'
 import type { Environment } from './environment.js'
 import { AgreedPast } from './law/agreed-past.js'
+import { CONFIRMATIONS } from './law/confirmations.js'
 import { DIGESTS, decodeDigests, encodeDigests } from './law/digest-comparison.js'
 import { LastDecrees } from './law/last-decrees.js'
 import { LawKeeper } from './law/law-keeper.js'
@@ -62,6 +63,8 @@ export interface MemberOptions {
   readonly doubted: string | null
   /** An error has stopped the last run. A law that throws now was not corrected, and stops the priest again. */
   readonly wasBroken: boolean
+  /** The last decree that the ledger held when the priest was given its law. */
+  readonly loadedAt: number
   readonly ledger: Ledger
   readonly law: Law
   readonly messenger: Messenger
@@ -271,7 +274,7 @@ export class Member implements LoopListener, MemberFacts {
     const shared = { me: me.name, core, loop: this.loop, clock, time: this.time }
     this.store = Store.of(options.law, { ...shared, keeper: this.lawKeeper, own: this.own, log })
     const ofLaw = { me: me.birth, executor, keeper: this.lawKeeper, own: this.own, ledger, messenger, log }
-    this.ownLaw = past && new OwnLaw({ ...shared, ...ofLaw, past }, durableState.agreed)
+    this.ownLaw = past && new OwnLaw({ ...shared, ...ofLaw, past, loadedAt: options.loadedAt }, durableState.agreed)
     this.requestTable = new RequestTable({
       ...shared,
       ownLaw: this.ownLaw,
@@ -352,6 +355,7 @@ export class Member implements LoopListener, MemberFacts {
     }
     for (const part of frame.forwarded) {
       if (part[0] === DIGESTS) this.lawKeeper.receiveDigests(from.birth, decodeDigests(part))
+      else if (part[0] === CONFIRMATIONS && this.ownLaw) this.ownLaw.confirmations.received(from, part)
       else if (part[0] === SNAPSHOTS) this.options.snapshots.received(from, part)
       else this.options.door.receiveForwarded(from.name, part)
     }
@@ -370,6 +374,7 @@ export class Member implements LoopListener, MemberFacts {
     const isHalted = this.lawKeeper.halt !== null
     if (isHalted) this.options.snapshots.lawHalted()
     this.loop.post({ type: 'Law', answers: state === 'good', isHalted })
+    this.ownLaw?.confirmations.forget()
     this.requestTable.lawStateChanged()
     this.store?.watches.lawStateChanged(state)
   }

@@ -120,6 +120,8 @@ export class Priest {
   private state: 'new' | 'opening' | 'open' | 'leaving' | 'closing' | 'ended' = 'new'
   private present = true
   private wasBroken = false
+  /** The last decree that the ledger held when it was first opened. A later opening has the same law. */
+  private loadedAt: number | null = null
   /**
    * While the law was still read from the ledger, a peer remembered more of this ledger than it holds. The peer may
    * have gone by the time that the core exists, which must know of it before it votes.
@@ -471,13 +473,15 @@ export class Priest {
 
   private partsOf(ledger: Ledger): Parts {
     const { clock, network, chance } = this.environment
+    this.loadedAt ??= ledger.heldTo
+    const { loadedAt } = this
     const messenger: Messenger = new Messenger({
       network,
       clock,
       random: chance,
       limits: this.times.messenger,
       me: this.name,
-      hello: () => ({ ...this.hello(parts), ...ownLawHello(this.law, ledger, this.member?.ownLaw?.past) }),
+      hello: () => ({ ...this.hello(parts), ...ownLawHello(this.law, loadedAt, ledger, this.member?.ownLaw?.past) }),
       refusalOf: (hello, connected) => checkPeerHello(hello, connected, this.checkFacts(parts)),
       onConnected: (hello, direction) => this.peerMet(parts, hello, direction === 'in'),
       onLost: (name, refused) => this.peerLost(parts, name, refused),
@@ -565,6 +569,7 @@ export class Priest {
         founding,
         doubted,
         wasBroken: this.wasBroken,
+        loadedAt: this.loadedAt ?? 0,
         ledger,
         law: this.law,
         messenger,

@@ -218,6 +218,8 @@ const makeStatusSchema = () =>
       halted: z.string().nullable(),
       /** A start checks the answers up to this decree. */
       boundTo: numberSchema,
+      /** It has missed the last change of the law, so its answers wait until a majority has confirmed them. */
+      isUnproven: z.boolean().optional(),
       /** The commands that this priest has. */
       commands: z.array(z.string()).optional(),
       inForce: z.array(z.string()).optional(),

@@ -33,6 +33,8 @@ export const peerHelloSchema = object({
     boundary: object({ number: numberSchema, snapshot: z.string().regex(/^[0-9a-f]{32}$/) }).nullable(),
     /** The decree of the snapshot from which the law has started. */
     base: numberSchema,
+    /** The last decree that its ledger held when the priest was given this law. */
+    loadedAt: numberSchema,
     /** A checksum of the name of each of its commands. */
     seals: z.array(digestSchema).max(SEALS_MAX).optional(),
   }).optional(),

@@ -12,10 +12,12 @@ export interface AmendEnvelope {
   readonly mode: (typeof MODES)[number]
   /** The commands in force. Null for a law of bytes, and before the first of these decrees. */
   readonly commands: readonly string[] | null
+  /** The births that took part in the last change of the law. A decree without them leaves them as they are. */
+  readonly witnesses?: readonly string[]
 }
 
 /** What the replicated state says about a law of the user's own (docs/internals/PROTOCOL.md, "Changing a law"). */
-export interface Terms extends Pick<AmendEnvelope, 'mode' | 'commands'> {
+export interface Terms extends Pick<AmendEnvelope, 'mode' | 'commands' | 'witnesses'> {
   readonly amendedAt: number
   /** The decree with which the last pause began, however often it was repeated; 0 if there was none. */
   readonly pausedAt: number
@@ -24,40 +26,47 @@ export interface Terms extends Pick<AmendEnvelope, 'mode' | 'commands'> {
 export const NO_TERMS: Terms = { amendedAt: 0, mode: 'running', commands: null, pausedAt: 0 }
 
 /** The terms after decree `number`; null if it is out of turn. */
-export function amended(terms: Terms, number: number, { after, mode, commands }: AmendEnvelope): Terms | null {
+export function amended(terms: Terms, number: number, envelope: AmendEnvelope): Terms | null {
+  const { after, mode, commands, witnesses = terms.witnesses } = envelope
   if (after !== terms.amendedAt) return null
   return {
     amendedAt: number,
     mode,
     commands,
     pausedAt: mode === 'running' || terms.mode !== 'running' ? terms.pausedAt : number,
+    ...(witnesses && { witnesses }),
   }
 }
 
 /** What follows the version and the kind of the envelope. */
-export const amendmentBytes = ({ after, mode, commands }: AmendEnvelope): Uint8Array =>
-  encodeUtf8(JSON.stringify([after, mode, commands]))
+export const amendmentBytes = (envelope: AmendEnvelope): Uint8Array => encodeUtf8(amendmentText(envelope))
+
+const amendmentText = ({ after, mode, commands, witnesses }: AmendEnvelope): string =>
+  JSON.stringify([after, mode, commands, ...(witnesses ? [witnesses] : [])])
 
 export function readAmendment(bytes: Uint8Array): AmendEnvelope | null {
   const text = decodeUtf8(bytes) ?? ''
   try {
-    const { amendedAt: after, mode, commands } = termsFrom([...JSON.parse(text), 0])
-    return JSON.stringify([after, mode, commands]) === text ? { kind: 'amend', after, mode, commands } : null
+    const [number, mode, commands, witnesses] = JSON.parse(text)
+    const { amendedAt: after, pausedAt: _, ...terms } = termsFrom([number, mode, commands, 0, witnesses])
+    const envelope: AmendEnvelope = { kind: 'amend', after, ...terms }
+    return amendmentText(envelope) === text ? envelope : null
   } catch {
     return null
   }
 }
 
 /** As a snapshot has them. */
-export const termsJson = ({ amendedAt, mode, commands, pausedAt }: Terms): unknown[] | null =>
-  amendedAt === 0 ? null : [amendedAt, mode, commands, pausedAt]
+export const termsJson = ({ amendedAt, mode, commands, pausedAt, witnesses }: Terms): unknown[] | null =>
+  amendedAt === 0 ? null : [amendedAt, mode, commands, pausedAt, ...(witnesses ? [witnesses] : [])]
 
 /** @throws RangeError */
-export function termsFrom([amendedAt, given, commands, pausedAt]: readonly unknown[]): Terms {
+export function termsFrom([amendedAt, given, commands, pausedAt, witnesses]: readonly unknown[]): Terms {
   const mode = MODES.find((each) => each === given)
   if (!isWhole(amendedAt) || !isWhole(pausedAt) || mode === undefined || !(commands === null || isNames(commands)))
     throw new RangeError('the terms of the law are malformed')
-  return { amendedAt, mode, commands, pausedAt }
+  if (witnesses !== undefined && !isNames(witnesses)) throw new RangeError('the witnesses of the law are malformed')
+  return { amendedAt, mode, commands, pausedAt, ...(witnesses && { witnesses }) }
 }
 
 const isNames = (given: unknown): given is string[] =>

@@ -15,10 +15,11 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
     texts.push(`Commands in force: ${inForce.join(', ') || 'none'}.`)
     if (unused.length > 0) texts.push(`Not in force yet: ${unused.join(', ')}.`)
   }
-  for (const { name, commands, halted } of laws) {
+  for (const { name, commands, halted, isUnproven } of laws) {
     const lacked = all.filter((command) => commands?.includes(command) === false)
     if (lacked.length > 0) texts.push(`${name} lacks ${lacked.join(', ')}.`)
     if (halted !== null) texts.push(`${name} has halted its law: ${halted}.`)
+    else if (isUnproven) texts.push(`${name} has missed the last change of the law, so a majority checks its answers.`)
   }
   if (memory !== undefined) {
     const { usedBytes, limitBytes, usedPercent } = memory

@@ -454,3 +454,99 @@ describe('an edit', () => {
     )
   })
 })
+
+describe('a priest that has missed a change', () => {
+  const FIVE = [...NAMES, 'delta', 'epsilon']
+
+  /** The others have `Fee`, and no call has shown yet which law those that were away have. */
+  async function missed(law: DefinedLaw, how = 'was down', names = NAMES, away = ['gamma']) {
+    const bank = await setUp(Bank, names)
+    const { island, citizen, done, restart, ready, bound } = bank
+    const others = names.filter((name) => !away.includes(name))
+    await bound()
+    for (const name of away) island.host(name).kill()
+    if (how === 'has an empty disk') island.host('gamma').wipe()
+    await done(citizen.pauseLaw())
+    restart(Fee, others)
+    await ready(others)
+    if (how !== 'is back before the resume') await done(citizen.resumeLaw())
+    restart(law, away)
+    await ready()
+    await bound()
+    if (how === 'sees a change called off') await done(citizen.pauseLaw())
+    await done(citizen.resumeLaw())
+    if (how === 'is restarted once more') restart(law, away)
+    await ready()
+    const preside = async (name: string) => {
+      await done(citizen.preside(name))
+      await bank.until(names, (each) => island.host(each).status.president === name)
+    }
+    const local = citizenOf(island, ['gamma']).law<typeof Bank>({ level: 'local' }).questions
+    return { ...bank, preside, local }
+  }
+
+  test.each([
+    ['was down', NAMES, ['gamma']],
+    ['was down with another', FIVE, ['gamma', 'delta']],
+    ['has an empty disk', NAMES, ['gamma']],
+    ['is back before the resume', NAMES, ['gamma']],
+    ['is restarted once more', NAMES, ['gamma']],
+    ['sees a change called off', NAMES, ['gamma']],
+  ])('confirms no call with the old law as president, if it %s', async (how, names, away) => {
+    const { island, commands, done, preside, balance, restart, ready } = await missed(Bank, how, names, away)
+    await preside('gamma')
+    // Both laws agree on this call, which proves nothing about the next.
+    await expect(done(commands.transfer('eve', 'bob', 1))).rejects.toMatchObject({ code: 'REFUSED_BY_LAW' })
+    const calls = Promise.allSettled([commands.deposit('ada', 10), commands.transfer('ada', 'bob', 110)])
+    expect(await done(calls)).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'REFUSED_BY_LAW' } }])
+    expect(await balance()).toBe(109)
+    expect(island.host('gamma').get('/ready')?.status).toBe(503)
+    restart(Fee, away)
+    await ready()
+  })
+
+  test('answers no local question from a state that the old law has made', async () => {
+    const { island, commands, done, preside, local } = await missed(Bank)
+    await preside('alpha')
+    expect(await done(local.balance('ada'))).toBe(100)
+    await done(commands.deposit('ada', 10))
+    await island.until(() => island.host('gamma').status.applied === island.president.status.applied)
+    expect([109, 'LAW_NOT_DETERMINISTIC']).toContain(await done(local.balance('ada').catch(({ code }) => code)))
+  })
+
+  test('leaves the outcome open while no majority can tell which law is right', async () => {
+    const { island, commands, preside, restart, balance } = await missed(Bank)
+    await preside('gamma')
+    island.host('beta').kill()
+    expect(await failure(island, commands.deposit('ada', 10))).toMatchObject({ outcome: 'unknown' })
+    await expect(balance()).rejects.toMatchObject({ code: 'NO_MAJORITY' })
+    restart(Fee, ['gamma'])
+    expect(await balance()).toBe(109)
+  })
+
+  test('with the new law needs one more round trip and a bare majority, until it takes part in a change', async () => {
+    const { island, citizen, commands, done, preside, restart, ready, own, local } = await missed(Fee)
+    const roundTripsAt = async (name: string) => {
+      await preside(name)
+      const near = citizenOf(island, [name]).law<typeof Bank>().commands
+      await done(near.deposit('ada', 2))
+      island.delayMs = (from, to) => (NAMES.includes(from) && NAMES.includes(to) ? 20 : 0)
+      const before = island.clock.now()
+      await done(near.deposit('ada', 2))
+      island.delayMs = () => 0
+      return Math.round((island.clock.now() - before) / 40)
+    }
+    expect([await roundTripsAt('alpha'), await roundTripsAt('gamma')]).toEqual([1, 2])
+    expect(NAMES.filter((name) => own(name)?.isUnproven)).toEqual(['gamma'])
+    island.host('beta').kill()
+    await done(commands.deposit('ada', 2))
+    expect(await done(local.balance('ada'))).toBe(105)
+    await done(citizen.pauseLaw())
+    restart(Fee)
+    await ready()
+    await done(citizen.resumeLaw())
+    restart(Fee)
+    await ready()
+    expect(await roundTripsAt('gamma')).toBe(1)
+  })
+})

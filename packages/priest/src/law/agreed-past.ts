@@ -1,6 +1,7 @@
 import { BrokenLawError, type LawExecutor, TERMS_LEVEL } from '@paxon/law'
 import type { Agreed, BindingDigest, Boundary } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
+import { type Digest, digestText } from './digest-comparison.js'
 
 /** Why a law must not go on. The text says what to do. */
 export type Halt =
@@ -63,7 +64,7 @@ export class AgreedPast {
       return { kind: 'needs a snapshot', why }
     }
     if (missed !== null) {
-      const why = `it answers the decrees up to ${missed.number} differently than before, so it was edited or is not deterministic. Start once with the old law, and run "parliament law pause" (under "up", press Ctrl-C) before the edit; ${RECIPE}`
+      const why = `it answers the decrees up to ${missed.number} differently than before, so it was edited or is not deterministic. If other priests are ready, use their law. Otherwise start once with the old law, and run "parliament law pause" (under "up", press Ctrl-C) before the edit. If that law halts too, restore a backup, or run "parliament refound --rewrite-past"; ${RECIPE}`
       return { kind: 'differs', why, from: missed }
     }
     if (thrown !== null) {
@@ -118,7 +119,7 @@ export class AgreedPast {
     if (digest === null || digest.number <= this.boundTo || this.halt !== null) return
     const { number } = this.executor
     if (digest.number > number || this.base > number) this.due.set(digest.number, digest)
-    else if (digest.number >= this.base && digest.number > number - KEPT) this.check(digest)
+    else this.check(digest)
   }
 
   /** A majority has shared this digest, which the law has produced too. */
@@ -130,13 +131,21 @@ export class AgreedPast {
     if (boundary.number > this.boundary) this.agreed = { ...this.agreed, boundary }
   }
 
-  private check(digest: BindingDigest): void {
-    const at = (digest.number % KEPT) * WORDS
+  /** Null for a decree that the law has not carried out lately. */
+  digestAt(number: number): Digest | null {
+    if (number < this.base || number > this.executor.number || number <= this.executor.number - KEPT) return null
+    const at = (number % KEPT) * WORDS
     const own = [...this.recent.subarray(at, at + WORDS)].map((word) => word.toString(16).padStart(8, '0')).join('')
+    return { number, decrees: digestText(own.slice(0, 16)), answers: digestText(own.slice(16)) }
+  }
+
+  private check(digest: BindingDigest): void {
+    const own = this.digestAt(digest.number)
+    if (own === null) return
     this.due.delete(digest.number)
     // Other decrees are no fault of the law. The comparison with the peers finds the ledger that has them.
-    if (!own.startsWith(digest.decrees)) return
-    if (own.endsWith(digest.answers)) return this.bind(digest)
+    if (own.decrees !== digest.decrees) return
+    if (own.answers === digest.answers) return this.bind(digest)
     this.due.set(digest.number, digest)
     this.missed ??= digest
   }

@@ -19,6 +19,8 @@ export interface AmendmentsOptions {
   readonly executor: LawExecutor
   readonly keeper: Pick<LawKeeper, 'state' | 'number'>
   readonly past: Pick<AgreedPast, 'base' | 'replayedTo'>
+  /** As this priest says it in its hellos. */
+  readonly loadedAt: number
   readonly own: OwnDecrees
   readonly clock: Clock
   /** Those of the peers that are connected. */
@@ -100,7 +102,24 @@ export class Amendments {
     const { amendedAt: after, commands } = executor.terms
     if (mode !== 'running') return { kind: 'amend', after, mode, commands: this.commands && [] }
     const shared = this.commands?.filter((name) => this.lacking(name).length === 0) ?? null
+    if (executor.terms.mode === 'paused')
+      return { kind: 'amend', after, mode, commands: shared, witnesses: this.witnesses }
     return { kind: 'amend', after, mode, commands: this.isPaused ? shared : (commands ?? shared) }
+  }
+
+  /**
+   * The connected priests that were restarted during the pause. If the change is called off, it is the witnesses of the
+   * last one that were not.
+   */
+  private get witnesses(): string[] {
+    const { me, executor, past, loadedAt, hellos } = this.options
+    const { pausedAt, witnesses: before } = executor.terms
+    const isCalledOff = past.base < pausedAt
+    const isWitness = (birth: string, at: number) =>
+      isCalledOff ? at < pausedAt && before?.includes(birth) !== false : at >= pausedAt
+    return [{ birth: me, ownLaw: { loadedAt } }, ...hellos()]
+      .filter(({ birth, ownLaw }) => ownLaw !== undefined && isWitness(birth, ownLaw.loadedAt))
+      .map(({ birth }) => birth)
   }
 
   /** Why a paused law must not be resumed yet; null if it may. */

@@ -8,6 +8,7 @@ import { StoreLog } from '../logging/notices-and-stalls-log.js'
 import type { PriestLoop } from '../loop.js'
 import type { AgreedPast } from './agreed-past.js'
 import { Amendments, type AmendmentsOptions } from './amendments.js'
+import { Confirmations } from './confirmations.js'
 import type { LawKeeper } from './law-keeper.js'
 
 export interface OwnLawOptions extends Omit<AmendmentsOptions, 'hellos'> {
@@ -16,7 +17,7 @@ export interface OwnLawOptions extends Omit<AmendmentsOptions, 'hellos'> {
   readonly core: LegislatorCore
   readonly loop: Pick<PriestLoop, 'write' | 'schedule'>
   readonly ledger: Ledger
-  readonly messenger: Pick<Messenger, 'incomingHellos' | 'reconnectAll'>
+  readonly messenger: Pick<Messenger, 'incomingHellos' | 'reconnectAll' | 'forward' | 'isConnected'>
   readonly log: Log
 }
 
@@ -24,6 +25,7 @@ export interface OwnLawOptions extends Omit<AmendmentsOptions, 'hellos'> {
 export class OwnLaw {
   readonly past: AgreedPast
   readonly amendments: Amendments
+  readonly confirmations: Confirmations
   /** No write is proposed any more, since its answer would stay unbound. */
   isLeaving = false
   private readonly options: OwnLawOptions
@@ -39,6 +41,7 @@ export class OwnLaw {
     this.past = options.past
     this.written = written
     this.amendments = new Amendments({ ...options, hellos: () => messenger.incomingHellos })
+    this.confirmations = new Confirmations(options)
     this.memoryLog = executor.defined && new StoreLog(log, executor.defined)
   }
 
@@ -49,6 +52,7 @@ export class OwnLaw {
       isPaused: this.amendments.isPaused,
       halted: keeper.halt?.why ?? null,
       boundTo: this.past.boundTo,
+      ...(this.confirmations.isUnproven && { isUnproven: true }),
       ...(defined && { commands: [...defined.commands], memory: defined.use }),
       ...(terms.commands && { inForce: [...terms.commands] }),
     }
@@ -74,6 +78,7 @@ export class OwnLaw {
     const { pausedAt, amendedAt, mode, commands } = executor.terms
     const snapshot = ledger.snapshots.all.find(({ number, agreed }) => agreed && number >= pausedAt)
     if (snapshot !== undefined) this.past.raiseBoundary({ number: pausedAt, snapshot: snapshot.digest })
+    this.confirmations.tick()
     keeper.review()
     if (keeper.state !== 'good') return
     if (this.isLeaving) keeper.compareNow()
@@ -87,6 +92,7 @@ export class OwnLaw {
   turnEnds(): void {
     const { core, clock } = this.options
     if (core.presides && !this.isLeaving) this.amendments.prepare([])
+    this.confirmations.turnEnds()
     this.write()
     const { leaving } = this
     if (leaving === null) return
@@ -109,10 +115,15 @@ export class OwnLaw {
 }
 
 /** What a priest tells its peers of its law. @param past is missing while the law starts */
-export function ownLawHello(law: Law, ledger: Ledger, past: AgreedPast | undefined): Pick<PeerHello, 'ownLaw'> {
+export function ownLawHello(
+  law: Law,
+  loadedAt: number,
+  ledger: Ledger,
+  past: AgreedPast | undefined,
+): Pick<PeerHello, 'ownLaw'> {
   if (isBuiltInLaw(law)) return {}
   const agreed = past?.agreed ?? ledger.durableState.agreed
   const base = past !== undefined && Number.isFinite(past.base) ? past.base : 0
   const hasSeals = law instanceof FunctionsLaw && law.seals.length <= SEALS_MAX
-  return { ownLaw: { ...agreed, base, ...(hasSeals && { seals: [...law.seals] }) } }
+  return { ownLaw: { ...agreed, base, loadedAt, ...(hasSeals && { seals: [...law.seals] }) } }
 }

@@ -12,6 +12,7 @@ import type { Times } from '../scaled-timeouts.js'
 import type { Store } from '../store/store.js'
 import type { Watches } from '../store/watches.js'
 import type { Life } from './forwarding.js'
+import { HeldReplies } from './held-replies.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
 import { type CitizenKey, citizenOf } from './request-queue.js'
 
@@ -25,7 +26,7 @@ export interface RequestOptions {
   readonly times: Times
   readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'> & Partial<Pick<LawKeeper, 'halt'>>
   /** Missing with the built-in law. */
-  readonly ownLaw?: Pick<OwnLaw, 'amendments' | 'isLeaving'> | null
+  readonly ownLaw?: Pick<OwnLaw, 'amendments' | 'confirmations' | 'isLeaving'> | null
   readonly store: Pick<Store, 'levelOf' | 'effectOf' | 'needsPreparing' | 'prepare' | 'copies'> | null
   readonly watches: Pick<Watches, 'watchers' | 'standingOf' | 'pace'> | null
   readonly clock: Clock
@@ -54,6 +55,7 @@ export class OpenRequests {
   readonly deadlines: SharedTimer
   hasDeadlinePassed = false
   readonly turn: TurnBudget
+  readonly held: HeldReplies
   private readonly options: RequestOptions
   private readonly bytesByCitizen = new Map<CitizenKey, number>()
   private nextTag: Tag = 1
@@ -61,6 +63,7 @@ export class OpenRequests {
   constructor(options: RequestOptions) {
     this.options = options
     this.turn = new TurnBudget(options.clock)
+    this.held = new HeldReplies(options, this)
     this.deadlines = new SharedTimer(options.clock, () => {
       this.hasDeadlinePassed = true
       options.loop.schedule()

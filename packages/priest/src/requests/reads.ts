@@ -163,7 +163,8 @@ export class Reads {
     if (this.postpones(request)) return
     const answer = open.turn.timed(() => law.inquire(asked.body, request.owner))
     if (asked.keep === true && answer.kind === 'answered') store?.copies.keepFor(answer.bytes, law.number, law.time)
-    this.reply(request, answer)
+    if (open.held.isNeeded) open.held.add(request, answer, () => this.reply(request, answer))
+    else this.reply(request, answer)
   }
 
   private askCopy(request: PendingRequest, body: Uint8Array, decree: number): void {

@@ -121,6 +121,7 @@ export class RequestTable {
     if (open.hasDeadlinePassed) this.expire(clock.now())
     this.followPresident()
     reads.answerOwn()
+    open.held.release()
     open.turn.renew()
     if (reads.bytes + writes.queue.bytes === 0) return open.checkWithEmptyQueues()
     if (reads.queue.length + writes.queue.length === 0) return
@@ -201,7 +202,9 @@ export class RequestTable {
   /** The law may answer again, or may not any more. */
   lawStateChanged(): void {
     const { reads, writes } = this
-    const { law, loop } = this.options
+    const { law, loop, me } = this.options
+    if (law.state !== 'good')
+      for (const { request } of this.open.held.remove()) this.giveUp(request, `the law of ${me} is ${law.state}`)
     if (law.state === 'not deterministic')
       for (const queue of [writes.queue, reads.queue, reads.local])
         for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(this.options, 'none'))
@@ -239,6 +242,7 @@ export class RequestTable {
     const { reads, writes, open } = this
     const isOver = (request: PendingRequest) => open.isOver(request, now)
     open.hasDeadlinePassed = false
+    open.held.expire(now)
     for (const request of [...writes.queue.remove(isOver), ...reads.queue.remove(isOver)])
       open.fail(request, this.aheadOfParliament(request) ?? this.whyNotSent(request))
     writes.overdue.dropApplied()

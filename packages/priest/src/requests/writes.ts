@@ -174,10 +174,18 @@ export class Writes {
     const request = open.untag(open.byNumber.get(number))
     if (request === undefined) return
     this.passed(request)
-    const { me, law, ownLaw, roll } = this.options
+    const { me, law } = this.options
     if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(this.options, 'unknown'))
     if (law.state === 'in doubt')
       return open.fail(request, outcomeUnknown(`the ledger of ${me} is in doubt; the decree may have passed`))
+    if (open.held.isNeeded && 'body' in request.message)
+      open.held.add(request, outcome, () => this.reply(request, number, outcome))
+    else this.reply(request, number, outcome)
+  }
+
+  private reply(request: PendingRequest, number: number, outcome: DecreeOutcome): void {
+    const { open } = this
+    const { ownLaw, roll } = this.options
     const { type } = request.message
     const { kind } = outcome
     if (kind === 'unanswered' || (kind === 'answered' && type === 'inquiry')) return this.reads.reply(request, outcome)

@@ -1,0 +1,99 @@
+import type { LawExecutor } from '@paxon/law'
+import type { Messenger } from '@paxon/messenger'
+import type { Birth, Identity, LegislatorCore, Name } from '@paxon/synod'
+import { BadFrame } from '@paxon/wire'
+import type { PriestLoop } from '../loop.js'
+import type { AgreedPast } from './agreed-past.js'
+import { decodeDigests, encodeDigests } from './digest-comparison.js'
+import type { LawKeeper } from './law-keeper.js'
+
+export interface ConfirmationsOptions {
+  readonly me: Birth
+  readonly executor: Pick<LawExecutor, 'terms' | 'number'>
+  readonly keeper: Pick<LawKeeper, 'state'>
+  readonly past: Pick<AgreedPast, 'boundTo' | 'digestAt'>
+  readonly core: Pick<LegislatorCore, 'roll'>
+  readonly loop: Pick<PriestLoop, 'schedule'>
+  readonly messenger: Pick<Messenger, 'forward' | 'isConnected'>
+}
+
+/** The first byte of these parts among those that priests carry. `ASKS` or `TELLS` follows, and then one digest. */
+export const CONFIRMATIONS = 5
+const ASKS = 0
+const TELLS = 1
+
+/**
+ * A priest that has missed the last change of the law may still run the old one. It finds out here up to which decree
+ * a majority has given the same answers, in one round trip. The usual comparison of digests takes up to a second.
+ */
+export class Confirmations {
+  private readonly options: ConfirmationsOptions
+  /** Up to which decree each seat is known to have this law's answers. */
+  private readonly sameTo = new Map<Birth, number>()
+  /** The peers that wait for this law's digest of a decree. */
+  private readonly askers = new Map<Name, { readonly number: number; toldTo: number }>()
+  private askedTo = 0
+
+  constructor(options: ConfirmationsOptions) {
+    this.options = options
+  }
+
+  get isUnproven(): boolean {
+    return this.options.executor.terms.witnesses?.includes(this.options.me) === false
+  }
+
+  /** Whether a majority has given the answers of this law up to that decree. */
+  covers(number: number): boolean {
+    const { me, keeper, past, core } = this.options
+    if (keeper.state !== 'good') return false
+    let lead = 0
+    for (const { birth, weight } of core.roll)
+      lead += birth === me || (this.sameTo.get(birth) ?? 0) >= number ? weight : -weight
+    return lead > 0 || number <= past.boundTo
+  }
+
+  ask(number: number): void {
+    if (number <= this.askedTo) return
+    this.askedTo = number
+    for (const { name } of this.options.core.roll) this.send(name, ASKS, number)
+  }
+
+  /** @throws BadFrame */
+  received(from: Identity, part: Uint8Array): void {
+    const { past, core, loop } = this.options
+    const [theirs] = decodeDigests(part.subarray(2))
+    if (theirs === undefined) throw new BadFrame('a confirmation has no digest')
+    const { number, decrees, answers } = theirs
+    const own = past.digestAt(number)
+    if (part[1] === ASKS) this.askers.set(from.name, { number, toldTo: 0 })
+    else if (own?.decrees === decrees && own.answers === answers && core.roll.some(({ birth }) => birth === from.birth))
+      this.sameTo.set(from.birth, number)
+    loop.schedule()
+  }
+
+  /** A law that is behind tells how far it is, since under load it may never reach the latest question. */
+  turnEnds(): void {
+    for (const [name, asker] of this.askers) {
+      const number = Math.min(asker.number, this.options.executor.number)
+      if (number > asker.toldTo) this.send(name, TELLS, number)
+      asker.toldTo = number
+      if (number === asker.number) this.askers.delete(name)
+    }
+  }
+
+  /** Lets the last question be repeated, since messages may be lost. */
+  tick(): void {
+    this.askedTo = 0
+  }
+
+  /** A law that is rebuilt may come to other answers. */
+  forget(): void {
+    this.sameTo.clear()
+  }
+
+  private send(to: Name, kind: number, number: number): void {
+    const { keeper, past, messenger } = this.options
+    const digest = keeper.state === 'good' && messenger.isConnected(to) ? past.digestAt(number) : null
+    if (digest !== null) messenger.forward(to, Uint8Array.of(CONFIRMATIONS, kind, ...encodeDigests([digest])))
+  }
+}

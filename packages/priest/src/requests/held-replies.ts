@@ -1,0 +1,77 @@
+import type { DecreeOutcome } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
+import { tooManyWaiting } from '../request-limits.js'
+import type { OpenRequests, RequestOptions } from './open-requests.js'
+import { becomesDecree, outcomeUnknown, type PendingRequest } from './request.js'
+
+interface Held {
+  readonly request: PendingRequest
+  /** The last decree that the law had applied when it made the reply. */
+  readonly number: number
+  readonly bytes: number
+  readonly send: () => void
+}
+
+/**
+ * The replies of a priest that may have an old law, until a majority has confirmed the state that they come from. Their
+ * requests count as under way.
+ */
+export class HeldReplies {
+  private readonly options: RequestOptions
+  private readonly open: OpenRequests
+  private held: Held[] = []
+  private bytes = 0
+
+  constructor(options: RequestOptions, open: OpenRequests) {
+    this.options = options
+    this.open = open
+  }
+
+  /** Whether a reply that the law makes now has to wait. */
+  get isNeeded(): boolean {
+    const { ownLaw, law } = this.options
+    return ownLaw?.confirmations.isUnproven === true && !ownLaw.confirmations.covers(law.number)
+  }
+
+  add(request: PendingRequest, outcome: DecreeOutcome, send: () => void): void {
+    const { law, clock, limits, me } = this.options
+    if (this.bytes >= limits.waitingBytesMax || this.held.length >= limits.waitingMax)
+      return this.open.fail(request, becomesDecree(request.message) ? this.unconfirmed(request) : tooManyWaiting(me))
+    const bytes = request.bytes + (outcome.kind === 'answered' ? outcome.bytes.length : 0)
+    this.open.tag(request, clock.now())
+    this.held.push({ request, number: law.number, bytes, send })
+    this.bytes += bytes
+  }
+
+  /** Sends those that are confirmed, and asks the peers about the others. */
+  release(): void {
+    const confirmations = this.options.ownLaw?.confirmations
+    const [first, last] = [this.held[0], this.held.at(-1)]
+    if (confirmations === undefined || first === undefined || last === undefined) return
+    if (!confirmations.covers(last.number)) confirmations.ask(last.number)
+    if (!confirmations.covers(first.number)) return
+    for (const { send } of this.remove(({ number }) => confirmations.covers(number))) send()
+  }
+
+  expire(now: number): void {
+    for (const { request } of this.remove(({ request }) => this.open.isOver(request, now)))
+      this.open.fail(request, this.unconfirmed(request))
+  }
+
+  /** Removes and returns those for which the condition holds; without one, all. */
+  remove(condition: (held: Held) => boolean = () => true): Held[] {
+    const [kept, removed]: [Held[], Held[]] = [[], []]
+    for (const held of this.held) (condition(held) ? removed : kept).push(held)
+    this.held = kept
+    for (const { request, bytes } of removed) {
+      this.open.untag(request)
+      this.bytes -= bytes
+    }
+    return removed
+  }
+
+  private unconfirmed({ message: asked }: PendingRequest): ParliamentError {
+    const why = `${this.options.me} has missed a change of the law, and no majority has confirmed its answer: check that it runs the current law`
+    return becomesDecree(asked) ? outcomeUnknown(why) : new ParliamentError('NO_MAJORITY', why)
+  }
+}
