@@ -42,9 +42,13 @@ export class DiskPace {
     return Math.ceil(Math.max(this.stalledMs, ...this.lastMs))
   }
 
-  /** The sync under way takes far longer than this disk's last ones. An outlier of a slow disk does not. */
+  /**
+   * The sync under way takes far longer than this disk's last ones. An outlier of a slow disk does not. The longest of
+   * them is left out, since a disk often falters once before it hangs.
+   */
   get seemsHung(): boolean {
-    return this.stalledMs >= OUTLIER_FACTOR * Math.max(...this.lastMs)
+    const [, secondLongestMs = 0] = [...this.lastMs].sort((a, b) => b - a)
+    return this.stalledMs >= OUTLIER_FACTOR * secondLongestMs
   }
 
   /** How long each sync takes at least, if the disk limps; null if it does not. */

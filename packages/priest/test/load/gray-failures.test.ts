@@ -1,4 +1,5 @@
 import { putBody } from '@paxon/law'
+import { type Identity, LegislatorCore, type Message } from '@paxon/synod'
 import type { Host } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 
@@ -51,6 +52,18 @@ async function parliament() {
   }
   return { island, president, one, other, narrow, writerAt, ballots: () => stood() - stoodBefore, sent: () => bytes }
 }
+
+/** Replaces the messages that priests receive. One that becomes null is lost. */
+function changeMessages(change: (message: Message, from: string) => Message | null) {
+  const core = LegislatorCore.prototype as unknown as { receive(from: Identity, message: Message): void }
+  const { receive } = core
+  jest.spyOn(core, 'receive').mockImplementation(function (this: unknown, from, message) {
+    const changed = change(message, from.name)
+    if (changed !== null) receive.call(this, from, changed)
+  })
+}
+
+afterEach(() => jest.restoreAllMocks())
 
 describe('a value of 1 MB on narrow links, with one priest away,', () => {
   test.each([64, 250, 1_000])('is sent once at %i bytes/ms, and causes no election', async (rate) => {
@@ -112,14 +125,20 @@ test('a president whose bytes only trickle is replaced', async () => {
   expect(await far.write()).toBeLessThan(2_000)
 })
 
-test('a hung disk of the president is given up soon, though the new majority needs a slow one', async () => {
-  const { president, one, other, writerAt } = await parliament()
-  const { write, writeFor } = await writerAt(one)
-  other.syncMs = () => 400
-  await writeFor(1_500)
-  president.disk.hang()
-  expect(await write()).toBeLessThan(3_000)
-})
+test.each([1, 550])(
+  'a disk of the president that hangs after a sync of %i ms is given up soon, though the new majority needs a slow one',
+  async (lastMs) => {
+    const { president, one, other, writerAt } = await parliament()
+    const { write, writeFor } = await writerAt(one)
+    other.syncMs = () => 400
+    await writeFor(1_500)
+    let syncs = 0
+    president.syncMs = () => (++syncs === 1 ? lastMs : 1)
+    await write()
+    president.disk.hang()
+    expect(await write()).toBeLessThan(3_000)
+  },
+)
 
 describe('a president whose syncs take 500 ms', () => {
   test('hands over to a quick priest', async () => {
@@ -145,6 +164,29 @@ describe('a president whose syncs take 500 ms', () => {
       expect(ballots()).toBe(0)
     },
   )
+
+  test('stays if the laws of the others answer nothing', async () => {
+    const { president, writerAt, ballots } = await parliament()
+    const { writeFor } = await writerAt(president)
+    changeMessages((message) => (message.type === 'BeatAnswer' ? { ...message, answers: false } : message))
+    president.syncMs = () => 500
+    await writeFor(10_000)
+    expect(ballots()).toBe(0)
+  })
+
+  test('tries again only after one minute, and then after two, if it is elected again', async () => {
+    const { island, president, writerAt } = await parliament()
+    const { writeFor } = await writerAt(president)
+    const handovers: number[] = []
+    // Only its own questions for an election are answered, so nobody else stands.
+    changeMessages((message, from) => {
+      if (message.type === 'Handover') handovers.push(island.clock.now())
+      return message.type === 'Handover' || (message.type === 'Ask' && from !== president.name) ? null : message
+    })
+    president.syncMs = () => 500
+    await writeFor(200_000)
+    expect(handovers.map((at) => Math.round((at - Math.min(...handovers)) / 60_000))).toEqual([0, 1, 3])
+  })
 
   test('does not get the office back if whoever presides is slow', async () => {
     const { president, one, other, writerAt, ballots } = await parliament()
