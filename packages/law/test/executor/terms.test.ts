@@ -47,6 +47,17 @@ test('the bytes of feature level 6, which lower levels do not read', () => {
   expect([decree, DEPOSIT].map(setUp(5).pass)).toEqual(['unreadable', '{"wrote":"fa27988726b08307"}'])
 })
 
+test('the witnesses stay until a decree names others, also in a snapshot', () => {
+  const decree: Envelope = { kind: 'amend', after: 0, mode: 'running', commands: null, witnesses: ['a'] }
+  expect(textOf(encodeEnvelope(decree))).toBe('\u0001\u000f[0,"running",null,["a"]]')
+  const { executor, pass } = setUp()
+  expect([decree, amend(2, 'paused')].map(pass)).toEqual(['amended', 'save'])
+  expect(Buffer.from(executor.snapshot()).includes('[3,"paused",[],3,["a"]]')).toBe(true)
+  const other = setUp().executor
+  other.restore(executor.snapshot())
+  expect(other.terms.witnesses).toEqual(['a'])
+})
+
 test('decrees that pass late neither end a pause nor are carried out in it', () => {
   const decrees = [amend(0, 'paused'), amend(0, 'running', 'deposit'), DEPOSIT, amend(2, 'running', 'deposit'), DEPOSIT]
   expect(decrees.map(setUp().pass)).toEqual([

@@ -1,6 +1,7 @@
 import { Citizen } from '@paxon/citizen'
 import { restore } from '@paxon/god'
 import { callBody, type DefinedLaw, defineLaw, fieldsIn, type Law, putBody, type State } from '@paxon/law'
+import { Messenger } from '@paxon/messenger'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { Bank } from '../../../../testing/law/bank.js'
 import type { HostOptions } from '../../../../testing/priest/host.js'
@@ -304,6 +305,41 @@ describe('an edit', () => {
       expect(seen.mock.calls.map(([, , amount]) => amount)).toEqual(how === 'was away' ? [100, 10] : [10])
     },
   )
+
+  describe('a priest that was away fetches the state, although the lists of snapshots', () => {
+    afterEach(() => jest.restoreAllMocks())
+
+    /** Gamma returns under a fault, which ends once it has waited for a while. */
+    async function returnsUnder(beginFault: () => void, withinMs: number) {
+      const { island, citizen, done, restart, halted, bound, own } = await setUp()
+      island.host('gamma').kill()
+      await done(citizen.pauseLaw())
+      await bound(['alpha', 'beta'])
+      await island.pass(500)
+      beginFault()
+      restart(Fee, ['gamma'])
+      await halted(/waits for a snapshot/, ['gamma'])
+      await island.pass(500)
+      expect(own('gamma')?.halted).toMatch(/waits for a snapshot/)
+      jest.restoreAllMocks()
+      await island.until(() => island.host('gamma').get('/ready')?.status === 200, withinMs)
+    }
+
+    test('came before it could reach their senders', async () => {
+      const { isConnected } = Messenger.prototype
+      function onlyTowardsGamma(this: Messenger, name: Parameters<typeof isConnected>[0]) {
+        return name === 'gamma' && isConnected.call(this, name)
+      }
+      await returnsUnder(
+        () => jest.spyOn(Messenger.prototype, 'isConnected').mockImplementation(onlyTowardsGamma),
+        2_000,
+      )
+    })
+
+    test('were dropped, as by a full queue', async () => {
+      await returnsUnder(() => jest.spyOn(Messenger.prototype, 'forward').mockImplementation(() => {}), 7_000)
+    })
+  })
 
   test('a single priest that has lost the snapshot waits and says why', async () => {
     const { island, citizen, done, restart, halted, removeSnapshots } = await setUp(Bank, ['alpha'])

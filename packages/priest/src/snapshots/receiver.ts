@@ -38,6 +38,8 @@ interface Transfer {
 const LOOK_MS = 100
 /** After an error of the disk, and while nobody has the snapshot, the next attempt waits for so long, ms. */
 const RETRY_MS = 5_000
+/** A priest of any release answers with its list if it is asked for a snapshot that it lacks. */
+const LIST_WANTED: PieceWanted = { kind: 'wanted', number: 0, digest: '0'.repeat(32), offset: 0 }
 
 /**
  * Fetches a snapshot from other priests, piece by piece. If a priest goes, the next one that has the same snapshot is
@@ -47,6 +49,8 @@ export class SnapshotReceiver {
   private readonly options: SnapshotReceiverOptions
   /** What the peers have told last. */
   private readonly held = new Map<Name, Held>()
+  private readonly peers = new Set<Name>()
+  private cancelListTimer: (() => void) | null = null
   private transfer: Transfer | null = null
   private cancelTimer: () => void = () => {}
   private isStopped = false
@@ -85,7 +89,7 @@ export class SnapshotReceiver {
       .flatMap(([, { keptFrom, snapshots }]) => snapshots.filter(({ number }) => number + 1 >= keptFrom))
       .filter(({ agreed, number }) => agreed && number >= neededTo)
       .sort((a, b) => store.receivedOf(b) - store.receivedOf(a) || b.number - a.number)
-    if (info === undefined) return
+    if (info === undefined) return this.askForListsLater()
     try {
       const writer = store.receive(info)
       this.transfer = {
@@ -123,21 +127,37 @@ export class SnapshotReceiver {
 
   /** A peer can be reached again. */
   peerMet(name: Name): void {
+    this.peers.add(name)
+    this.askForListsLater()
     const { transfer } = this
     if (transfer?.giver === null && this.has(name, transfer.info)) this.ask(transfer, false)
   }
 
   /** Nothing can be sent to a peer any more. */
   peerLost(name: Name): void {
+    this.peers.delete(name)
     const { transfer } = this
     if (transfer?.isAwaited && transfer.giver === name) this.ask(transfer, true)
   }
 
   stop(): void {
     this.isStopped = true
+    this.cancelListTimer?.()
     this.cancelTimer()
     this.transfer?.writer.abandon()
     this.transfer = null
+  }
+
+  /** Peers send their lists only when they connect or have news, and a full queue drops them. */
+  private askForListsLater(): void {
+    const { clock, send, neededTo } = this.options
+    const isStalled = () => this.transfer === null && !this.isStopped && neededTo() !== null
+    if (this.cancelListTimer !== null || !isStalled()) return
+    this.cancelListTimer = clock.after(RETRY_MS, () => {
+      this.cancelListTimer = null
+      if (isStalled()) for (const name of this.peers) send(name, LIST_WANTED)
+      this.askForListsLater()
+    })
   }
 
   private goOn(transfer: Transfer): void {
