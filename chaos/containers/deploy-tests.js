@@ -25,7 +25,7 @@ const NEW_HOST = { name: 'delta', host: 'host-d', address: '10.177.0.14' }
 /**
  * Runs deploy/compose on three hosts, each of which is a container with its own address. The first fails and comes back
  * with another address under its old name; then it is needed for the majority, because the second fails. A fourth host
- * takes the seat of the second, and makes a backup.
+ * takes the seat of the second, and makes a backup, which is restored on the first three.
  */
 export async function testThreeHosts() {
   const folder = mkdtempSync(join(tmpdir(), 'parliament-hosts-'))
@@ -33,6 +33,15 @@ export async function testThreeHosts() {
     const project = ['-p', host, '--project-directory', join(folder, host)]
     const env = { ...process.env, HOST_NAME: host, ADDRESS: address }
     return run('docker', ['compose', ...project, ...HOST_FILES, ...words], { cwd: ROOT, env })
+  }
+  const restoreOn = ({ name, host, address }) => {
+    const compose = `docker compose -p ${host} --project-directory "$FOLDER/${host}" ${HOST_FILES.join(' ')}`
+    const script = restoreLinesOfManual()
+      .replaceAll('alpha', name)
+      .replace('restored', '"$FOLDER/restored"')
+      .replaceAll('docker compose', compose)
+    const env = { ...process.env, HOST_NAME: host, ADDRESS: address, FOLDER: folder }
+    return run('sh', ['-ec', script], { cwd: ROOT, env })
   }
   const [a, b, c] = HOSTS
   const command = (host, ...words) => docker('exec', `${host.host}-priest-1`, 'parliament', ...words)
@@ -75,7 +84,16 @@ export async function testThreeHosts() {
     await on(NEW_HOST, 'up', '-d')
     const roll = await changeRoll(`${c.host}-priest-1`, 'replace', b.name, NEW_HOST.name)
     deepStrictEqual(roll, [a.name, NEW_HOST.name, c.name])
-    console.log(`  three hosts: the roll became ${roll.join(', ')}; ${await testBackups(`${NEW_HOST.host}-backup-1`)}`)
+    await testBackups(`${NEW_HOST.host}-backup-1`)
+    await put(c, 'after the backup')
+    await on(NEW_HOST, 'cp', 'backup:/data', join(folder, 'backups'))
+    await runOutside('restore', join(folder, 'backups'), '--charter', charter, '--dir', join(folder, 'restored'))
+    await Promise.all([moved, b, c, NEW_HOST].map((host) => on(host, 'stop')))
+    await Promise.all([moved, b, c].map(restoreOn))
+    match(await command(b, 'get', 'x', '--deadline', `${BACK_MS_MAX}ms`), /^without host-b/)
+    const decree = await put(b, 'restored')
+    for (const host of HOSTS) await holds(host, decree)
+    console.log(`  three hosts: the roll became ${roll.join(', ')}; its backup was restored as the manual says`)
   } finally {
     await Promise.allSettled([...HOSTS, NEW_HOST].map((host) => on(host, 'down', '--volumes')))
     await docker('network', 'rm', HOST_NETWORK).catch(() => {})
@@ -83,16 +101,17 @@ export async function testThreeHosts() {
   }
 }
 
+const restoreLinesOfManual = () =>
+  /### With Compose\n.*?```sh\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/BACKUP.md'), 'utf8'))[1]
+
 /** The container of deploy/compose has made one backup, and its health check fails once that is too old. */
 async function testBackups(container) {
   const [, check] = JSON.parse(await docker('inspect', '--format', '{{json .Config.Healthcheck.Test}}', container))
   const inside = (script) => docker('exec', container, 'sh', '-c', script)
   const isHealthy = async () => (await inside(check).catch(() => null)) !== null
   await eventually(isHealthy, BACK_MS_MAX, `${container} made no backup`)
-  await inside('parliament restore /data/*.backup --dir /data/restored')
   await inside('touch -d "2 days ago" /data/*.backup')
   await rejects(inside(check))
-  return 'its backup was restored'
 }
 
 /** Runs `init`, and lets the user of the containers read the files. @returns the folder of the charter */
