@@ -71,7 +71,9 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   await scheduler.runUntil(() => isPaused() || !verdict.isClean, allowed.phaseMs)
 
   const ballots = Math.max(0, round() - before.round)
-  const [bytes, bytesMax] = [links.bytesBetweenPriests - before.bytes, allowed.bytes(ballots)]
+  const bytes = links.bytesBetweenPriests - before.bytes
+  // The part of a value that had arrived is lost with its connection, so a priest that returns needs all of it again.
+  const bytesMax = allowed.bytes(ballots) + lasting.returns * plan.valueBytes
   const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
   if (isPaused()) fail(`no write passed for ${allowed.pauseMs} ms`)
   else if (ballots > allowed.ballots) fail(`${ballots} ballots were tried, and not at most ${allowed.ballots},`)

@@ -228,6 +228,8 @@ const SLOWDOWN = 100
  * with each other, and have working disks, unharmed ledgers and seats. They are a majority, so decrees must pass.
  */
 export class LastingFaults {
+  /** How often priests have come back that are killed or isolated again and again. */
+  returns = 0
   private readonly world: World
   private readonly hosts: readonly PriestHost[]
   private readonly chance: Chance
@@ -343,7 +345,10 @@ export class LastingFaults {
       now()
       scheduler.after(this.chance.logBetween(...PHASE_MS), () => step(next, now))
     }
-    step(harm, repair)
+    step(harm, () => {
+      this.returns += 1
+      repair()
+    })
   }
 
   private isFounded({ disk, folder }: PriestHost): boolean {

@@ -14,6 +14,11 @@ const [{ seed } = { seed: 0 }] = plans.filter(
 )
 const CALM = { faults: [], strikesPresident: true, slowSyncMs: 0, bytesPerMs: 100_000, valueBytes: 0, valueAfterMs: 1 }
 
+function runWith(gray: Partial<GrayPlan>) {
+  const changes = { faults: {}, safetyMs: 100, rollChanges: null, gray: { ...CALM, ...gray } }
+  return simulate({ seed, changePlan: (plan) => ({ ...plan, ...changes }) })
+}
+
 test.each<[string, Partial<GrayPlan>, () => void]>([
   [
     'priests cannot tell that a large value is moving',
@@ -26,11 +31,14 @@ test.each<[string, Partial<GrayPlan>, () => void]>([
     () => jest.spyOn(DiskPace.prototype, 'longestMs', 'get').mockReturnValue(60_000),
   ],
 ])('the gray phase finds the stall if %s', async (_, gray, plant) => {
-  const changes = { faults: {}, safetyMs: 100, rollChanges: null, gray: { ...CALM, ...gray } }
-  const run = () => simulate({ seed, changePlan: (plan) => ({ ...plan, ...changes }) })
-  expect((await run()).why).toBeNull()
+  expect((await runWith(gray)).why).toBeNull()
   plant()
-  expect(await run()).toMatchObject({ ending: 'no progress', why: expect.stringContaining('in the gray phase') })
+  expect(await runWith(gray)).toMatchObject({ ending: 'no progress', why: expect.stringContaining('in the gray phase') })
+})
+
+test('a priest that is killed again and again before a large value has arrived may be sent it each time', async () => {
+  const faults = ['killed again and again'] as const
+  expect((await runWith({ faults, strikesPresident: false, bytesPerMs: 150, valueBytes: 900_000 })).why).toBeNull()
 })
 
 test('plans have large values together with narrow links', () => {
