@@ -120,6 +120,16 @@ export function hasPromises(value: unknown): boolean {
   return found
 }
 
+const GET_SIZE = Symbol('size')
+/** All states share this getter. With one of its own, V8 would make a slow dictionary of each. */
+const SIZE = {
+  enumerable: true,
+  configurable: true,
+  get(this: { [GET_SIZE](): number }) {
+    return this[GET_SIZE]()
+  },
+}
+
 /**
  * One call's use of the contents. Its writes are gathered, and reach the tree only with {@link commit}. To write to a
  * clone instead would copy the nodes on the way to each key, which doubles the time of a command in a large state.
@@ -171,21 +181,17 @@ export class StateAccess {
 
   #state(): State {
     const { decree, time } = this.#contents
-    const size = () => this.#step('', () => this.#contents.size)
-    return {
-      decree,
-      time,
-      get size() {
-        return size()
-      },
-      get: (key) => this.#get(key),
-      has: (key) => this.#has(key),
-      set: (key, value) => void this.#step(key, () => this.#write(key, jsonOf(value, `the value of ${shown(key)}`))),
-      delete: (key) => this.#step(key, () => this.#write(key, undefined)),
-      keys: (prefix) => this.#keys(prefix),
-      entries: (prefix) => this.#entries(prefix),
-      [Symbol.iterator]: () => this.#entries(),
-    }
+    const state = Object.defineProperty({ decree, time }, 'size', SIZE) as State
+    Object.defineProperty(state, GET_SIZE, { value: () => this.#step('', () => this.#contents.size) })
+    state.get = (key) => this.#get(key)
+    state.has = (key) => this.#has(key)
+    state.set = (key, value) =>
+      void this.#step(key, () => this.#write(key, jsonOf(value, `the value of ${shown(key)}`)))
+    state.delete = (key) => this.#step(key, () => this.#write(key, undefined))
+    state.keys = (prefix) => this.#keys(prefix)
+    state.entries = (prefix) => this.#entries(prefix)
+    state[Symbol.iterator] = () => this.#entries()
+    return state
   }
 
   #get(key: string): unknown {

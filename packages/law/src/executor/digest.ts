@@ -79,4 +79,8 @@ function mixB(b: number, word: number): number {
   return (imul((x << 15) | (x >>> 17), 5) + 0x561ccd1b) | 0
 }
 
-const hex = (word: number): string => (word >>> 0).toString(16).padStart(8, '0')
+/** Each command of `defineLaw` needs a text, and `toString(16)` is slow for large numbers. */
+const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
+
+const hex = (word: number): string =>
+  `${HEX[word >>> 24]}${HEX[(word >>> 16) & 255]}${HEX[(word >>> 8) & 255]}${HEX[word & 255]}`
