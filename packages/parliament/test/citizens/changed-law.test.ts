@@ -81,6 +81,20 @@ test.each([
   expect(await balance()).toBe(99)
 })
 
+test('a state that nears its limit is warned of in the log and in the status', async () => {
+  const Filler = defineLaw({
+    ...Bank,
+    commands: { ...Bank.commands, fill: (state) => state.set('a', 'x'.repeat(900_000)) },
+  })
+  const { island, citizen, done } = await setUp(Filler, ['alpha'])
+  const alpha = island.host('alpha')
+  await done(citizen.limitMemory(2 ** 20))
+  await done(citizen.law<typeof Filler>().commands.fill())
+  await island.until(() => alpha.lines.some(({ event }) => event === 'store nearly full'))
+  const lines = [{ ...alpha.status, absent: false, parliament: null }]
+  expect(lawTexts(lines).join(' ')).toMatch(/85%.*decree limit/)
+})
+
 describe('a start never rewrites the past', () => {
   test.each([
     ['an orderly end right after the call', NAMES],
@@ -558,6 +572,26 @@ describe('a priest that has missed a change', () => {
     await expect(balance()).rejects.toMatchObject({ code: 'NO_MAJORITY' })
     restart(Fee, ['gamma'])
     expect(await balance()).toBe(109)
+  })
+
+  test('holds only so many replies, and has room again once they have expired', async () => {
+    const { island, commands, done, preside, restart, ready } = await missed(Bank)
+    restart(Bank, ['gamma'], { requestLimits: { waitingMax: 2 } })
+    await ready()
+    await preside('alpha')
+    island.host('beta').kill()
+    await done(commands.deposit('ada', 10))
+    await island.until(() => island.host('gamma').status.applied === island.president.status.applied)
+    const near = citizenOf(island, ['gamma'])
+    const ask = (deadlineMs: number) =>
+      near
+        .law<typeof Bank>({ level: 'local', deadlineMs })
+        .questions.balance('ada')
+        .catch(({ code }) => code)
+    const held = Promise.all([ask(1_000), ask(1_000)])
+    await island.pass(50)
+    expect(await done(ask(200))).toBe('OVERLOADED')
+    expect([...(await done(held)), await done(ask(200))]).toEqual(Array(3).fill('NO_MAJORITY'))
   })
 
   test('with the new law needs one more round trip and a bare majority, until it takes part in a change', async () => {

@@ -1,4 +1,4 @@
-import { rmSync, writeFileSync } from 'node:fs'
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
@@ -20,9 +20,10 @@ afterEach(() => island.remove())
 const call = (...words: string[]) => run(...words, '--dir', island.dir)
 
 /** Writes the law that priests get at their next start. Each command tells what it has credited. */
-function deploy(fee: number, ...commands: string[]): string[] {
+function deploy(fee: number | string, ...commands: string[]): string[] {
   const file = join(dirname(island.dir), 'bank.mjs')
   const law = `import { defineLaw } from ${PAXON}
+    import { existsSync } from 'node:fs'
     const credit = (accounts, to, amount) => {
       accounts.set(to, (accounts.get(to) ?? 0) + amount - ${fee})
       return amount - ${fee}
@@ -55,6 +56,37 @@ test('under up an edit needs only an orderly end, and after a kill neither up no
     said: [{ error: { message: expect.stringMatching(/snapshot/) } }],
   })
   expect(await run(...refound, '--rewrite-past')).toMatchObject({ code: 0 })
+})
+
+test('a single priest that has given one wrong answer halts at its next start, and both ways out work', async () => {
+  const [glitch, backup] = [`${island.dir}.glitch`, `${island.dir}.backup`]
+  const law = deploy(`existsSync(${JSON.stringify(glitch)})`, 'deposit')
+  await island.raise('--priests', '1', '--no-restart', ...law)
+  await call('call', 'deposit', 'ada', '100')
+  expect(await call('backup', '--to', backup)).toMatchObject({ code: 0 })
+  writeFileSync(glitch, '')
+  expect((await call('call', 'deposit', 'ada', '10')).said).toEqual([{ result: 9 }])
+  rmSync(glitch)
+  await island.becomes('alpha', 'has bound all', ({ ownLaw, passed }) => ownLaw?.boundTo === passed)
+  // This decree is synced behind the digest.
+  await call('call', 'deposit', 'bob', '1')
+  await haveEnded([await island.signal('alpha', 'SIGKILL')])
+  await call('down')
+
+  const message = expect.stringMatching(/not deterministic.*backup.*refound --rewrite-past/)
+  expect(await call('up', ...law)).toMatchObject({ code: 1, said: [{ error: { message } }] })
+  const halted = `${island.dir}.halted`
+  renameSync(island.dir, halted)
+  for (const [result, ...wayOut] of [
+    [100, 'restore', backup],
+    [110, 'refound', join(halted, 'alpha'), '--rewrite-past', ...law],
+  ] as const) {
+    rmSync(island.dir, { recursive: true, force: true })
+    expect(await call(...wayOut)).toMatchObject({ code: 0 })
+    await island.raise(...law)
+    expect((await call('ask', 'balance', 'ada')).said).toEqual([{ result }])
+    await call('down')
+  }
 })
 
 test('under load a bank gains a command, is edited and rolled back, and takes in priests that lack its past', async () => {
