@@ -12,7 +12,6 @@ import type { Times } from '../scaled-timeouts.js'
 import type { Store } from '../store/store.js'
 import type { Watches } from '../store/watches.js'
 import type { Life } from './forwarding.js'
-import { HeldReplies } from './held-replies.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
 import { type CitizenKey, citizenOf } from './request-queue.js'
 
@@ -55,7 +54,6 @@ export class OpenRequests {
   readonly deadlines: SharedTimer
   hasDeadlinePassed = false
   readonly turn: TurnBudget
-  readonly held: HeldReplies
   private readonly options: RequestOptions
   private readonly bytesByCitizen = new Map<CitizenKey, number>()
   private nextTag: Tag = 1
@@ -63,7 +61,6 @@ export class OpenRequests {
   constructor(options: RequestOptions) {
     this.options = options
     this.turn = new TurnBudget(options.clock)
-    this.held = new HeldReplies(options, this)
     this.deadlines = new SharedTimer(options.clock, () => {
       this.hasDeadlinePassed = true
       options.loop.schedule()

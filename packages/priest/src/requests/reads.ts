@@ -4,6 +4,7 @@ import { invariant, type Tag } from '@paxon/synod'
 import { encodeMirrorPace, encodeRollAnswer } from '@paxon/wire'
 import { repliesUnread, tooLate } from '../request-limits.js'
 import { isEmptyQuestion } from '../rights/rules.js'
+import type { HeldReplies } from './held-replies.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import {
   becomesDecree,
@@ -45,10 +46,12 @@ export class Reads {
   readonly gatheringTimer: SharedTimer
   private readonly options: RequestOptions
   private readonly open: OpenRequests
+  private readonly held: HeldReplies
 
-  constructor(options: RequestOptions, open: OpenRequests) {
+  constructor(options: RequestOptions, open: OpenRequests, held: HeldReplies) {
     this.options = options
     this.open = open
+    this.held = held
     this.gatheringTimer = new SharedTimer(options.clock, () => this.releaseGathered())
   }
 
@@ -163,7 +166,7 @@ export class Reads {
     if (this.postpones(request)) return
     const answer = open.turn.timed(() => law.inquire(asked.body, request.owner))
     if (asked.keep === true && answer.kind === 'answered') store?.copies.keepFor(answer.bytes, law.number, law.time)
-    if (open.held.isNeeded) open.held.add(request, answer, () => this.reply(request, answer))
+    if (this.held.isNeeded) this.held.add(request, answer, () => this.reply(request, answer))
     else this.reply(request, answer)
   }
 

@@ -4,6 +4,7 @@ import { type CitizenReply, ParliamentError } from '@paxon/wire'
 import { refusalBelow } from '../law/level-refusal.js'
 import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX, tooLate, tooManyBytes, tooManyWaiting } from '../request-limits.js'
 import { encodeForwardedRequests, type Life } from './forwarding.js'
+import { HeldReplies } from './held-replies.js'
 import { OpenRequests, type RequestOptions } from './open-requests.js'
 import { Reads } from './reads.js'
 import {
@@ -40,6 +41,7 @@ export class RequestTable {
   readonly reads: Reads
   readonly writes: Writes
   private readonly open: OpenRequests
+  private readonly held: HeldReplies
   private readonly options: RequestOptions
   /** The last priest that was heard to preside. */
   private president: Name | null = null
@@ -48,8 +50,9 @@ export class RequestTable {
     this.options = options
     this.life = options.life
     this.open = new OpenRequests(options)
-    this.reads = new Reads(options, this.open)
-    this.writes = new Writes(options, this.open, this.reads)
+    this.held = new HeldReplies(options, this.open)
+    this.reads = new Reads(options, this.open, this.held)
+    this.writes = new Writes(options, this.open, this.held, this.reads)
   }
 
   submit(request: PendingRequest): void {
@@ -121,7 +124,7 @@ export class RequestTable {
     if (open.hasDeadlinePassed) this.expire(clock.now())
     this.followPresident()
     reads.answerOwn()
-    open.held.release()
+    this.held.release()
     open.turn.renew()
     if (reads.bytes + writes.queue.bytes === 0) return open.checkWithEmptyQueues()
     if (reads.queue.length + writes.queue.length === 0) return
@@ -204,7 +207,7 @@ export class RequestTable {
     const { reads, writes } = this
     const { law, loop, me } = this.options
     if (law.state !== 'good')
-      for (const { request } of this.open.held.remove()) this.giveUp(request, `the law of ${me} is ${law.state}`)
+      for (const { request } of this.held.remove()) this.giveUp(request, `the law of ${me} is ${law.state}`)
     if (law.state === 'not deterministic')
       for (const queue of [writes.queue, reads.queue, reads.local])
         for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(this.options, 'none'))
@@ -242,7 +245,7 @@ export class RequestTable {
     const { reads, writes, open } = this
     const isOver = (request: PendingRequest) => open.isOver(request, now)
     open.hasDeadlinePassed = false
-    open.held.expire(now)
+    this.held.expire(now)
     for (const request of [...writes.queue.remove(isOver), ...reads.queue.remove(isOver)])
       open.fail(request, this.aheadOfParliament(request) ?? this.whyNotSent(request))
     writes.overdue.dropApplied()

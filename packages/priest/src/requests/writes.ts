@@ -4,6 +4,7 @@ import { invariant, type Tag } from '@paxon/synod'
 import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon/wire'
 import { diskFull, tooLate } from '../request-limits.js'
 import type { Life } from './forwarding.js'
+import type { HeldReplies } from './held-replies.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import { OverdueDecrees } from './overdue-decrees.js'
 import type { Reads } from './reads.js'
@@ -44,6 +45,7 @@ export class Writes {
   readonly overdue: OverdueDecrees
   private readonly options: RequestOptions
   private readonly open: OpenRequests
+  private readonly held: HeldReplies
   private readonly reads: Reads
   private readonly nextUnique: () => number
   /** Whether the store has to prepare for one in the queue. All wait with it, so that none overtakes another. */
@@ -53,9 +55,10 @@ export class Writes {
   private lastPassedAt = Number.NEGATIVE_INFINITY
   private lastPassMs = 0
 
-  constructor(options: RequestOptions, open: OpenRequests, reads: Reads) {
+  constructor(options: RequestOptions, open: OpenRequests, held: HeldReplies, reads: Reads) {
     this.options = options
     this.open = open
+    this.held = held
     this.reads = reads
     this.overdue = new OverdueDecrees(options.law)
     this.nextUnique = uniqueNumbers(options.life)
@@ -178,8 +181,8 @@ export class Writes {
     if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(this.options, 'unknown'))
     if (law.state === 'in doubt')
       return open.fail(request, outcomeUnknown(`the ledger of ${me} is in doubt; the decree may have passed`))
-    if (open.held.isNeeded && 'body' in request.message)
-      open.held.add(request, outcome, () => this.reply(request, number, outcome))
+    if (this.held.isNeeded && 'body' in request.message)
+      this.held.add(request, outcome, () => this.reply(request, number, outcome))
     else this.reply(request, number, outcome)
   }
 
