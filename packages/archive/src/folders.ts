@@ -19,6 +19,7 @@ export function openArchive(disk: Disk, folder: string): LedgerReading {
   if (reading !== null) return reading
   const hint =
     hintWithin(disk, folder, (priest) => disk.list(`${priest}/ledger`) !== null) ??
+    hintAtBackup(disk, folder) ??
     'name the folder of a priest, such as ./island/alpha'
   throw new ParliamentError('USAGE', `there is no ledger in ${folder}: ${hint}`)
 }
@@ -67,11 +68,19 @@ function hintWithin(disk: Disk, folder: string, isIn: (priest: string) => boolea
   return inside === undefined ? null : `there is one in ${join(folder, inside)}`
 }
 
+/** The user has to choose among the backups of a folder, since the newest may be from after a mistake. */
+function hintAtBackup(disk: Disk, folder: string): string | null {
+  const name = look(folder, null, () => disk.list(resolve(folder)))?.find((each) => each.endsWith('.backup'))
+  return name === undefined
+    ? null
+    : `name the folder of a priest, or give "parliament export" one backup, such as ${join(folder, name)}`
+}
+
 /**
  * Looks into a folder. Where the path leads to a file instead, there is nothing either.
  * @throws ParliamentError USAGE where the system does not let us read it
  */
-function look<T, N>(folder: string, nothing: N, read: () => T): T | N {
+export function look<T, N>(folder: string, nothing: N, read: () => T): T | N {
   try {
     return read()
   } catch (error) {

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
 import { BrokenLawError, type Change, KeyValueLaw, LawExecutor, NewerLevelError, type StoredKey } from '@paxon/law'
-import { type BackupHead, type Disk, isFileError, type LedgerReading, readSnapshot } from '@paxon/ledger'
+import { type BackupHead, type Disk, isFileError, type LedgerReading, readSnapshot, snapshotsIn } from '@paxon/ledger'
 import type { Founding } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { openArchive } from '../folders.js'
+import { look, openArchive } from '../folders.js'
 import { causeOf, type PastChange } from './cause.js'
 
 /** A step of the reading ends after so many decrees or bytes, which bounds the memory of its changes. */
@@ -32,14 +32,26 @@ export class PastStore {
    */
   static ofFolder(disk: Disk, folder: string): PastStore {
     const reading = openArchive(disk, folder)
-    const { founding, doubted } = reading.durableState
+    const { founding, doubted, agreed, writtenTo } = reading.durableState
     const [refused] = reading.refused
     if (refused !== undefined)
       throw new ParliamentError('USAGE', `${folder} cannot be read (${refused.why}): run this as the priest's user`)
-    const doubt = reading.doubt ?? doubted
+    const doubt = reading.doubt ?? (doubted === reading.earlierDoubt ? null : doubted)
     if (doubt !== null) throw unusable(folder, `is damaged or in doubt (${doubt})`)
     if (founding === null) throw unusable(folder, 'belongs to no parliament yet')
     requireKeys(folder, founding.law)
+    // Priests with the built-in store record no digests.
+    if (agreed.digest !== null) throw ownLaw(folder, 'it only has the name of the built-in one')
+    if (writtenTo === 0 && !founding.roll.some(({ birth }) => birth === reading.me?.birth))
+      throw unusable(folder, 'has no decrees, since its priest has not caught up yet')
+    const saved = reading.snapshots.at(-1)?.number ?? 0
+    // A running priest may have saved that snapshot just after its ledger was read.
+    if (saved > lastIn(reading) && saved > lastIn(openArchive(disk, folder)))
+      throw unusable(
+        folder,
+        `lacks the decrees ${writtenTo + 1} to ${saved}, which its last snapshot includes`,
+        'try again if the priest is catching up, or ',
+      )
     return new PastStore(folder, founding, reading.keptFrom > 1 ? oldestSnapshot(disk, folder, reading) : null, reading)
   }
 
@@ -76,10 +88,7 @@ export class PastStore {
 
   /** Whether the ledger tells of decrees after {@link to}. A client may have been told that they have passed. */
   get hasLater(): boolean {
-    const state = this.reading?.durableState
-    return (
-      state !== undefined && (state.passedTo > this.to || [...state.entries.within()].some(({ to }) => to > this.to))
-    )
+    return this.reading !== null && lastIn(this.reading) > this.to
   }
 
   /** The present state is the one after this decree. */
@@ -135,7 +144,7 @@ export class PastStore {
       )
   }
 
-  /** A law that extends the built-in one may have kept its name. Only the states that it has saved show that. */
+  /** A law that extends the built-in one may have kept its name. Below level 6, only its snapshots show that. */
   private compareWithSnapshot(): void {
     const saved = this.reading?.snapshots.find(({ number, agreed }) => agreed && number === this.decree)
     if (saved === undefined) return
@@ -154,7 +163,13 @@ export class PastStore {
   }
 }
 
-function oldestSnapshot(disk: Disk, folder: string, { snapshots, keptFrom }: LedgerReading): Uint8Array {
+/** The last decree that a ledger tells of, whether it has passed or not. */
+const lastIn = ({ durableState: { passedTo, entries } }: LedgerReading): number =>
+  [...entries.within()].reduce((last, { to }) => Math.max(last, to), passedTo)
+
+function oldestSnapshot(disk: Disk, folder: string, { me, keptFrom }: LedgerReading): Uint8Array {
+  // A reading has no snapshots if it may not read them, which must not be taken for damage.
+  const snapshots = look(folder, [], () => snapshotsIn(disk, resolve(folder), me))
   for (const info of snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)) {
     const bytes = readSnapshot(disk, resolve(folder), info)
     if (bytes !== null) return bytes

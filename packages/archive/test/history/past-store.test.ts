@@ -64,3 +64,8 @@ test('a last batch that is not sealed yet is no error', () => {
   rewrite(disk, pagesOf(disk).at(-1) ?? '', (bytes) => bytes.write('half a batch', bytes.lastIndexOf(0xff) + 1))
   expect(changesIn(open(disk)).map(({ decree }) => decree)).toEqual([2, 3, 4])
 })
+
+test('a ledger that its priest has put in doubt is refused, and that of a founder without decrees is not', () => {
+  expect(() => open(diskOf({ alpha: [founded(), { type: 'Doubted', why: 'its decrees differ' }] }))).toThrow(FAILED)
+  expect(open(diskOf({ alpha: [founded()] })).to).toBe(0)
+})

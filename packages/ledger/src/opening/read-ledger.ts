@@ -50,6 +50,8 @@ export interface LedgerReading {
    * not. A record `Doubted` is not looked at here: `durableState` has it.
    */
   readonly doubt: string | null
+  /** Why the ledger before this one was put aside. `durableState.doubted` repeats it until there is a new doubt. */
+  readonly earlierDoubt: string | null
   /** The last batch that counts; 0 where there is none. */
   readonly batch: number
   /**
@@ -154,8 +156,16 @@ function batchesFor(reader: RecordReader | undefined): OnBatch {
  * @param folder that of the ledger, as for {@link readLedger}
  * @throws the error of the file system where they cannot be read
  */
-export const snapshotsIn = (disk: Disk, folder: string | LedgerFolders, me: Identity | null): readonly SnapshotInfo[] =>
-  readSnapshotFolder(disk, foldersIn(folder).snapshots, me?.birth ?? null).complete
+export function snapshotsIn(disk: Disk, folder: string | LedgerFolders, me: Identity | null): readonly SnapshotInfo[] {
+  for (let left = ATTEMPTS_MAX - 1; ; left--) {
+    try {
+      return readSnapshotFolder(disk, foldersIn(folder).snapshots, me?.birth ?? null).complete
+    } catch (error) {
+      // A running priest renames each snapshot twice, and removes old ones.
+      if (errorCode(error) !== 'ENOENT' || left === 0) throw error
+    }
+  }
+}
 
 const snapshotsOf = (disk: Disk, folder: string | LedgerFolders, me: Identity | null): readonly SnapshotInfo[] =>
   nullIfRefused(() => snapshotsIn(disk, folder, me)) ?? []
@@ -229,7 +239,7 @@ export function* readRecords(
 export function openReading(disk: Disk, folder: string): LedgerReading | null {
   const opened = nullIfRefused(() => readLastPage(disk, `${folder}/ledger`))
   if (opened === null) return readLedger(disk, folder)
-  const { me, start, keptFrom, pages, state, batch, index } = opened
+  const { me, start, keptFrom, earlierDoubt, pages, state, batch, index } = opened
   const indexOf = (place: number): DecreeIndex | null => {
     if (place === pages.length - 1) return index
     const page = nullIfRefused(() => scanPage(disk, `${folder}/ledger`, pages, place))
@@ -245,6 +255,7 @@ export function openReading(disk: Disk, folder: string): LedgerReading | null {
     snapshots: snapshotsOf(disk, folder, me),
     durableState: state,
     doubt: null,
+    earlierDoubt,
     batch,
     refused: [],
     get votesFrom() {
@@ -285,6 +296,7 @@ interface LastPage {
   readonly me: Identity
   readonly start: number
   readonly keptFrom: number
+  readonly earlierDoubt: string | null
   readonly pages: LedgerFolder['currentPages']
   readonly state: DurableState
   /** The last batch that counts. */
@@ -302,8 +314,8 @@ function readLastPage(disk: Disk, folder: string): LastPage | null {
   const { last, state, index } = scanPage(disk, folder, pages, pages.length - 1)
   if (last === null || state.holes.length > 0) return null
   applyBatch(state, index, last.batch, last.page, last.offset)
-  const { me, start, kept } = lastHeader
-  return { me, start, keptFrom: kept?.from ?? 1, pages, state, batch: last.batch.number, index }
+  const { me, start, kept, doubt } = lastHeader
+  return { me, start, keptFrom: kept?.from ?? 1, earlierDoubt: doubt, pages, state, batch: last.batch.number, index }
 }
 
 /** Whether all pages of a birth that were not cut are there, with intact headers. */
@@ -381,6 +393,7 @@ function readingOf(
     snapshots: snapshotsOf(disk, folder, found.lastHeader?.me ?? null),
     durableState: state,
     doubt: isRefused ? null : doubt,
+    earlierDoubt: found.lastHeader?.doubt ?? null,
     batch: last?.batch.number ?? 0,
     findings: met.findings,
     get wasCutSince() {

@@ -3,7 +3,7 @@ import { type PastChange, PastStore } from '@paxon/archive'
 import { BackupSource } from '@paxon/god'
 import { withoutControls } from '@paxon/law'
 import { NodeDisk } from '@paxon/ledger'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { counted, EXIT, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
 import { flag, type Settings, value } from '../settings/settings.js'
@@ -36,7 +36,7 @@ export const history = command({
       await printLines([changes.map((change) => (json ? JSON.stringify(change) : lineOf(change))).join('\n')])
     }
     const hint = count === 0 && !values.prefix ? '; add --prefix for the keys that begin with this one' : ''
-    printNote(`${knownIn(folder, store)}; found ${counted(count, 'change')}${hint}`)
+    printNote(`${knownIn(folder, store)}; found ${counted(count, 'change')}${soughtIfNone(count, key)}${hint}`)
     return EXIT.DONE
   },
 })
@@ -83,7 +83,9 @@ export const exportKeys = command({
       }
     }
     await printLines(lines())
-    printNote(`${knownIn(name, store)}; exported ${counted(count.printed, 'key')} as of decree ${store.decree}`)
+    printNote(
+      `${knownIn(name, store)}; exported ${counted(count.printed, 'key')}${soughtIfNone(count.printed, prefix)} as of decree ${store.decree}`,
+    )
     if (count.leftOut > 0)
       printNote(`left out ${counted(count.leftOut, 'key')} with a TTL or a lease; --expiring includes such keys`)
     return EXIT.DONE
@@ -141,6 +143,9 @@ function* withProgress(store: PastStore, to: number, isWanted: ((key: string) =>
     show('')
   }
 }
+
+/** An empty result often comes from a typo, or from a character that cannot be seen. */
+const soughtIfNone = (count: number, text: string): string => (count === 0 && text !== '' ? ` for ${quoted(text)}` : '')
 
 const knownIn = (source: string, { from, to, hasLater }: PastStore): string =>
   `${source} knows ${from > to ? `only the state after decree ${to}` : `decrees ${from} to ${to}`}${hasLater ? ' (later ones may have passed)' : ''}`

@@ -13,10 +13,13 @@ import { putAbsent } from '../../src/importing/put-absent.js'
 const ALL = ['alpha', 'beta', 'gamma']
 
 /** The simulated disk of a host knows its paths only as relative ones. */
-function storeOf({ disk, name }: Host): PastStore {
+function storeOf({ disk, name }: Host, beforeAccess: (path: string) => void = () => {}): PastStore {
   const view = Object.create(disk)
   for (const call of ['list', 'size', 'read'] as const)
-    view[call] = (path: string, from: number, length: number) => disk[call](relative('.', path), from, length)
+    view[call] = (path: string, from: number, length: number) => {
+      beforeAccess(path)
+      return disk[call](relative('.', path), from, length)
+    }
   return PastStore.ofFolder(view, `island/${name}`)
 }
 const changesIn = (store: PastStore) => [...store.advance(store.to, () => true)].flat()
@@ -154,6 +157,65 @@ test('a law that has only the name of the built-in one is refused at its snapsho
   await island.pass(500)
   expect(() => changesIn(storeOf(island.president))).toThrow(/law of your own/)
   citizen.close()
+})
+
+test('a law that extends the built-in one is refused before it has a snapshot', async () => {
+  const island = await Island.foundedWith({ law: new (class extends KeyValueLaw {})(1) }, 'alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  for (const key of 'ab') await failure(island, citizen.put(key, '1'))
+  await island.pass(2_500)
+  expect(() => changesIn(storeOf(island.president))).toThrow(/law of your own/)
+  citizen.close()
+})
+
+test('a ledger that has replaced a damaged one is refused while it is empty, and read once it has caught up', async () => {
+  const island = await Island.founded(...ALL)
+  const citizen = citizenOf(island, ALL)
+  await settled(island, citizen.put('k', '1'))
+  citizen.close()
+  const { follower } = island
+  const others = ALL.map((name) => island.host(name)).filter((host) => host !== follower)
+  follower.kill()
+  follower.restore(new Map([...follower.copy(), [`island/${follower.name}/ledger/00000099.page`, Uint8Array.of(1)]]))
+  expect(() => storeOf(follower)).toThrow(/damaged/)
+  for (const host of others) host.freeze()
+  await settled(island, follower.start())
+  expect(() => storeOf(follower)).toThrow(/caught up/)
+  for (const host of others) host.thaw()
+  await island.until(() => follower.status.role === 'legislator', 60_000)
+  expect(changesIn(storeOf(follower))).toMatchObject([{ key: 'k', value: '1' }])
+})
+
+describe('a cut ledger', () => {
+  let host: Host
+  const failing = (code: string, times: number) => {
+    let left = times
+    return (path: string) => {
+      if (path.endsWith('.snapshot') && left-- > 0) throw Object.assign(new Error(code), { code, syscall: 'open' })
+    }
+  }
+  beforeEach(async () => {
+    const island = await Island.foundedWith({ history: 0, snapshotIntervals: { decrees: 10 } }, 'alpha')
+    const citizen = citizenOf(island, ['alpha'])
+    host = island.president
+    while ((host.status.keptFrom ?? 1) === 1) await settled(island, citizen.put('k', 'x'.repeat(20_000)))
+    citizen.close()
+    await island.pass(500)
+  })
+
+  test('is refused if a snapshot shows that its last pages are lost', () => {
+    const pages = [...host.copy().keys()].filter((path) => path.endsWith('.page')).sort()
+    for (const page of pages.slice(2)) host.disk.remove(page)
+    expect(() => storeOf(host)).toThrow(/lacks the decrees/)
+  })
+
+  test('is read although its priest replaces a snapshot just then', () => {
+    expect(storeOf(host, failing('ENOENT', 1)).from).toBe(storeOf(host).from)
+  })
+
+  test('is not called damaged if the user may not read its snapshots', () => {
+    expect(() => storeOf(host, failing('EACCES', 99))).toThrow(/EACCES/)
+  })
 })
 
 test('an import of absent keys loses no concurrent increment, and says when it ends halfway', async () => {

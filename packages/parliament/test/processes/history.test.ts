@@ -92,6 +92,10 @@ describe('with stored data', () => {
     for (const line of lines) expect(line.match(/\p{Cc}/gu)?.join('')).toBe('\t'.repeat(5))
   })
 
+  test.each(['history', 'export'])('%s shows what it has looked for if it finds nothing', async (command) => {
+    expect((await run(`${command} level-5/alpha churn\r`)).stderr).toContain('"churn\\r"')
+  })
+
   test('a compressed backup and a restored folder have the keys of the backup', async () => {
     writeFileSync(terminal.path('backup.gz'), gzipSync(readFileSync(terminal.path('level-5.backup'))))
     await json('restore level-5.backup --dir restored')
@@ -106,6 +110,7 @@ describe('with stored data', () => {
     expect(await run('history level-5.backup x')).toMatchObject(refusal(2, /export/))
     expect(await run('export level-5')).toMatchObject(refusal(2, /level-5\/alpha/))
     expect(await run('export nowhere')).toMatchObject(refusal(2, /nowhere/))
+    expect(await run('export .')).toMatchObject(refusal(2, /level-5\.backup/))
     truncateSync(terminal.path('level-5.backup'), 1_000)
     expect(await run('export level-5.backup')).toMatchObject(refusal(2, /cut short/))
   })
