@@ -1,38 +1,19 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { readUrl } from '@paxon/wire'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { run } from '../src/index.js'
+import { parliament, workInTemporaryFolder } from './in-process.js'
 
 // Commands for staging, in a shell that has the variables of production. None gets as far as a connection.
 
-const [here, env] = [process.cwd(), process.env]
-const folder = temporaryFolder()
 const AT = { PARLIAMENT_AT: 'wss://127.0.0.1:2' }
 const SECRET = { PARLIAMENT_SECRET_FILE: 'production/secret' }
 const CA = { PARLIAMENT_TLS_CA: 'production/ca.crt' }
 const ALL = { ...AT, ...SECRET, ...CA }
 
-async function parliament(line: string, variables: object = {}) {
-  const printed = { stdout: '', stderr: '' }
-  for (const name of ['stdout', 'stderr'] as const)
-    jest.spyOn(process[name], 'write').mockImplementation((text) => {
-      printed[name] += String(text)
-      return true
-    })
-  process.env = { ...variables }
-  try {
-    return { code: await run(line.split(' ')), ...printed }
-  } finally {
-    process.env = env
-    jest.restoreAllMocks()
-  }
-}
-
 const ended = (code: number, said: RegExp) => ({ code, stderr: expect.stringMatching(said) })
 
+workInTemporaryFolder()
 beforeAll(async () => {
-  process.chdir(folder)
   await parliament('init 127.0.0.1:1 --charter staging')
   await parliament('init 127.0.0.1:2 --charter production')
   writeFileSync('billing', 'the secret of billing in staging')
@@ -41,7 +22,6 @@ beforeAll(async () => {
   writeFileSync('staging.json', '{ "charter": "staging" }')
   writeFileSync('production.json', '{ "secret-file": "production/secret" }')
 })
-afterAll(() => process.chdir(here))
 
 test.each([
   ...['put k v', 'url', 'token', 'status', 'health', 'backup', 'chamber'].map(

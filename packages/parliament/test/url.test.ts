@@ -4,53 +4,32 @@ import { Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
 import { TestParliament } from '@paxon/simulator'
 import { type ParliamentUrl, readUrl } from '@paxon/wire'
-import { temporaryFolder } from '../../../testing/folder.js'
 import { Authority } from '../../../testing/messenger/authority.js'
 import { COMMANDS } from '../src/command-list.js'
 import type { Command } from '../src/define-command.js'
-import { run } from '../src/index.js'
 import { runCommand } from '../src/run-command.js'
 import { godSettings } from '../src/settings/god.js'
 import { citizenSettings } from '../src/settings/priests.js'
+import { parliament, type Variables, withVariables, workInTemporaryFolder } from './in-process.js'
 
 // `parliament url`, and how commands take a URL. No command here gets as far as a connection.
 
-const [here, env] = [process.cwd(), process.env]
-const folder = temporaryFolder()
 const read = (path: string) => readFileSync(join('charter', path), 'utf8')
 const FOUNDERS = ['wss://127.0.0.1:1', 'wss://[::1]:2']
 const BILLING = 'Sesame of billing, the new one'
 const other = new Authority()
 
-type Variables = Readonly<Record<string, string>>
-
-async function parliament(line: string, variables: Variables = {}) {
-  const printed = { stdout: '', stderr: '' }
-  for (const name of ['stdout', 'stderr'] as const)
-    jest.spyOn(process[name], 'write').mockImplementation((text) => {
-      printed[name] += String(text)
-      return true
-    })
-  process.env = { ...variables }
-  return { code: await run(line.split(' ')), ...printed }
-}
-
 const writeRights = (...secretFiles: string[]) =>
   writeFileSync('charter/rights.json', JSON.stringify({ billing: { secretFiles, write: ['billing/'] } }))
 
+workInTemporaryFolder()
 beforeAll(async () => {
-  process.chdir(folder)
   await parliament('init 127.0.0.1:1 [::1]:2')
   appendFileSync('charter/ca.crt', other.cert)
   writeFileSync('charter/old', 'Sesame of billing, the old one')
   writeFileSync('charter/new', `${BILLING}\r\n`)
   writeFileSync('charter/accepted-old', 'Sesame of the parliament, the old one')
 })
-afterEach(() => {
-  process.env = env
-  jest.restoreAllMocks()
-})
-afterAll(() => process.chdir(here))
 
 describe('parliament url', () => {
   test('has the founders, the secret and every certificate of a charter, and no key that is among them', async () => {
@@ -131,12 +110,13 @@ test('every command that takes a charter to connect takes a URL before it', asyn
 describe('beside a URL', () => {
   async function valuesOf(settings: Command['settings'], flags: Variables, variables: Variables) {
     let found: unknown
-    process.env = { ...variables }
     const note: Command['run'] = async ({ values }) => {
       found = values
       return 0
     }
-    await runCommand({ usage: 'try', describe: '', examples: [], settings, run: note }, flags)
+    await withVariables(variables, () =>
+      runCommand({ usage: 'try', describe: '', examples: [], settings, run: note }, flags),
+    )
     return found
   }
   const url: ParliamentUrl = { at: ['wss://127.0.0.1:1'], secret: 'Sesame0123456789' }
