@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { Bank } from '../../../../testing/law/bank.js'
 import { textOf } from '../../../../testing/law/helpers.js'
 import {
@@ -5,9 +6,12 @@ import {
   callBody,
   decodeEnvelope,
   type Envelope,
+  encodeDated,
   encodeEnvelope,
   firstStateOf,
+  KeyValueLaw,
   LawExecutor,
+  putBody,
 } from '../../src/index.js'
 
 const amend = (after: number, mode: AmendEnvelope['mode'], ...commands: string[]): Envelope => ({
@@ -16,14 +20,14 @@ const amend = (after: number, mode: AmendEnvelope['mode'], ...commands: string[]
   mode,
   commands,
 })
-const DEPOSIT: Envelope = {
+const DEPOSIT = {
   kind: 'decree',
   session: 1,
   seq: 1,
   acked: 0,
   time: 0,
   body: callBody('command', 'deposit', ['ada', 100]),
-}
+} satisfies Envelope
 
 /** Decree 1 has opened a session. */
 function setUp(level = 6) {
@@ -56,6 +60,40 @@ test('the witnesses stay until a decree names others, also in a snapshot', () =>
   const other = setUp().executor
   other.restore(executor.snapshot())
   expect(other.terms.witnesses).toEqual(['a'])
+})
+
+// Version 0.5.0 has computed these hashes and digests from the same decrees.
+test.each([
+  ['a defined law', Bank.makeLaw(), DEPOSIT.body, 'da30d1fc43b3cda6 120ff20f3cf985b9 3d7045dd09d238d0'],
+  ['the store', new KeyValueLaw(), putBody('k', 'v'), '8f76cb0372500803 c03665ff23b7f9e2 49f12b46b99af771'],
+])('at feature level 6, the decrees, answers and snapshots of %s keep their bytes', (_, law, body, pinned) => {
+  const write = (seq: number): Envelope => ({ ...DEPOSIT, seq, time: seq, body, owner: 'ada' })
+  const ballot = [1, 'alpha', 1] as const
+  const change = [
+    amend(0, 'running', 'transfer'),
+    write(2),
+    amend(6, 'paused'),
+    write(3),
+    amend(6, 'running'),
+    amend(8, 'paused briefly'),
+    amend(11, 'running', 'deposit'),
+  ]
+  const envelopes: Envelope[] = [
+    { kind: 'session', time: 0, uniqueId: 0, owner: 'ada' },
+    write(1),
+    { kind: 'sweep', time: 1, ballot },
+    { kind: 'expire', ballot, leases: [3] },
+    { kind: 'inquire', time: 1, uniqueId: 0, body: callBody('question', 'balance', ['ada']) },
+    ...(law instanceof KeyValueLaw ? [] : change),
+    write(3),
+  ]
+  const executor = new LawExecutor(law, { seats: [], alpha: 1, level: 6 })
+  const snapshots = createHash('sha256')
+  for (const decree of encodeDated(envelopes, { date: 1_800_000_000_000, decreeBytesMax: 1_000 })) {
+    expect(['unreadable', 'ended']).not.toContain(executor.apply(executor.number + 1, decree).kind)
+    snapshots.update(executor.snapshot())
+  }
+  expect(`${executor.decreesDigest} ${executor.digest} ${snapshots.digest('hex').slice(0, 16)}`).toBe(pinned)
 })
 
 test('decrees that pass late neither end a pause nor are carried out in it', () => {

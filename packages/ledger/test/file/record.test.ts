@@ -9,6 +9,7 @@ const founding = {
   ...FOUNDING,
   roll: [...FOUNDING.roll, { name: nameOf('beta'), incarnation: 3, birth: birthOf('ffffffffffffffff'), weight: 2 }],
 }
+const agreed = { digest: { number: 9, decrees: 'd', answers: 'a' }, boundary: { number: 7, snapshot: 's' } }
 const empty = new Uint8Array(0)
 
 const RECORDS: readonly LedgerRecord[] = [
@@ -31,6 +32,7 @@ const RECORDS: readonly LedgerRecord[] = [
   { type: 'FoundingVoted', ballot: { round: 1, god: 'ab12' }, founding },
   { type: 'Founded', founding },
   { type: 'Addresses', addresses: new Map([[ALPHA, { peer: 'ws://höst:1', citizens: '' }]]) },
+  { type: 'Agreed', agreed },
   { type: 'Seated', incarnation: 3 },
   { type: 'Doubted', why: 'beta remembers more — „batch 7“' },
 ]
@@ -48,6 +50,15 @@ const read = (bytes: Buffer): LedgerRecord | null => {
 
 test.each(RECORDS.map((record) => [record.type, record] as const))('%s is read back as it was written', (_, record) => {
   expect(read(written(record))).toEqual(record)
+})
+
+test('what feature level 6 adds to records and checkpoints keeps its bytes', () => {
+  const field = '"agreed":{"digest":{"number":9,"decrees":"d","answers":"a"},"boundary":{"number":7,"snapshot":"s"}}'
+  expect(written({ type: 'Agreed', agreed }).toString()).toContain(`{"type":"Agreed",${field}}`)
+  const checkpoint = writeCheckpoint({ ...emptyDurableState(), agreed })
+  expect(checkpoint.toString()).toContain(field)
+  expect(readCheckpoint(checkpoint).state.agreed).toEqual(agreed)
+  expect(writeCheckpoint(emptyDurableState()).toString()).not.toContain('agreed')
 })
 
 test('a range of olive-days is one small record', () => {
