@@ -9,6 +9,7 @@ import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
+import { setTimeout } from 'node:timers/promises'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 
@@ -22,6 +23,7 @@ if (flags.clone === undefined) execFileSync(join(clone, 'node_modules/.bin/tsc')
 
 const load = (path) => import(pathToFileURL(join(clone, 'packages', path)).href)
 const { LATEST_LEVEL: level } = await load('law/dist/index.js')
+const { NodeDisk, readLedger } = await load('ledger/dist/index.js')
 const { Citizen, Priest, found, serve, writeCharter } = await load('parliament/dist/library.js')
 
 const NAMES = ['alpha', 'beta', 'gamma']
@@ -29,6 +31,8 @@ const DAY_MS = 86_400_000
 const VALUES = ['plain', '', 'Παξοί 🏛', 'two\nlines\r\n', '"\\', 'nul\0']
 /** With these options, ledgers are cut after a few thousand decrees. */
 const SMALL = { history: 0, snapshotIntervals: { decrees: 4_000 }, pageBytes: 64 * 1024 }
+/** The dates of the writes since then must lie between these two. */
+const datesSince = (from) => (level >= 6 ? { from, to: new Date() } : undefined)
 const folder = mkdtempSync(join(tmpdir(), 'record-'))
 const [packages, data] = ['packages', 'data'].map((name) => join(folder, name))
 
@@ -36,6 +40,7 @@ try {
   copyPrograms()
   const expected = await storeKeys()
   if (level >= 5) Object.assign(expected, await storeDefinedLaw(), await storeCharter())
+  if (level >= 6) Object.assign(expected, await storeChangedLaw())
   writeFileSync(join(data, 'expected.json'), JSON.stringify(expected, null, 2))
   pack(packages, `${release}-packages.tar.gz`)
   // Tests draw an authority of their own, since one that was stored would expire.
@@ -57,7 +62,7 @@ function copyPrograms() {
     if (isProgram.test(path)) cpSync(join(clone, 'packages', path), join(packages, path))
 }
 
-/** Founds an island, and ends it after `use`. */
+/** Starts an island, which is founded if it is new, and ends it after `use`. */
 async function withIsland(island, options, use) {
   const words = ['god', '--listen', `127.0.0.1:${port}`, '--found', NAMES.join(), '--json']
   const program = join(clone, 'packages/parliament/bin/parliament.js')
@@ -118,16 +123,26 @@ async function untilCut(priests, write) {
     await Promise.all(Array.from({ length: 500 }, write))
 }
 
+/** Waits until the ledger of alpha says that these writes have passed, since `history` shows no others. */
+async function untilRecorded(island, keys) {
+  const last = Math.max(...Object.values(keys).map(({ version }) => version ?? 0))
+  const signal = AbortSignal.timeout(120_000)
+  while (readLedger(new NodeDisk(), join(data, island, 'alpha')).durableState.writtenTo < last)
+    await setTimeout(50, null, { signal })
+}
+
 function storeKeys() {
   const island = `level-${level}`
   return withIsland(island, {}, async (citizen, untilCut) => {
+    const from = new Date()
     const state = { keys: {}, tokens: {}, prefixes: [] }
     await writeAll(citizen, 'in-snapshot', state)
     await untilCut(() => citizen.put('churn', ''))
     await writeFile(join(data, `${island}.backup`), citizen.backup())
     const inBackup = structuredClone(state)
     await writeAll(citizen, 'in-ledger', state)
-    return { [island]: state, [`${island}.backup`]: inBackup }
+    await untilRecorded(island, state.keys)
+    return { [island]: { ...state, dates: datesSince(from) }, [`${island}.backup`]: inBackup }
   })
 }
 
@@ -147,6 +162,24 @@ async function storeDefinedLaw() {
   })
 }
 
+/** An island whose law was edited in a pause, with calls of both laws in its ledgers, and a backup of it. */
+async function storeChangedLaw() {
+  const [before, after] = await Promise.all([import('./accounts-law.js'), import('./edited-accounts-law.js')])
+  await withIsland('changed-law', { law: before.default, history: 'all' }, async (citizen) => {
+    assert.equal(await citizen.law().commands.add('before', 7), 7)
+    await citizen.pauseLaw()
+  })
+  return await withIsland('changed-law', { law: after.default, history: 'all' }, async (citizen) => {
+    await citizen.resumeLaw()
+    const { add, open } = citizen.law().commands
+    assert.equal(await add('after', 7), 6)
+    await writeFile(join(data, 'changed-law.backup'), citizen.backup())
+    await open('opened')
+    assert.equal(await add('after', 7), 12)
+    return { 'changed-law.backup': { before: 7, after: 6 }, 'changed-law': { before: 7, after: 12, opened: 0 } }
+  })
+}
+
 /** A charter with one founder, and the folder `served` of that priest. */
 async function storeCharter() {
   const [charter, host] = [join(data, 'charter'), `127.0.0.1:${port}`]
@@ -154,9 +187,10 @@ async function storeCharter() {
   const member = await serve({ charter, host, dir: join(data, 'served') })
   try {
     const { parliament } = await found({ charter })
-    const keys = {}
+    const [keys, from] = [{}, new Date()]
     await writeKeys(member.citizen, 'served', keys)
-    return { served: { parliament, keys } }
+    await untilRecorded('served', keys)
+    return { served: { parliament, keys, dates: datesSince(from) } }
   } finally {
     await member.leave()
   }
