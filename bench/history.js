@@ -3,13 +3,24 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
-import { measureCommand } from './measure-command.js'
+import { measureCommandUnder } from './measure-command.js'
 import { startProduct } from './product.js'
 
 const FLAGS = ['--priests', '1', '--history', 'all', '--snapshot-every', '1000000000']
 const KEYS = 1_000
 const IN_FLIGHT = 256
 const DEADLINE_MS = 120_000
+/**
+ * Node lets garbage pile up in a longer run, so the peak alone does not show what a command needs. With these flags it
+ * crashes if it keeps much in its heap, and the peak still counts the buffers outside of it.
+ */
+const SMALL_HEAP = ['--max-old-space-size=16', '--max-semi-space-size=1']
+
+async function measure(nodeFlags, words) {
+  const { exit, cpu, MB } = await measureCommandUnder(nodeFlags, words)
+  if (exit !== 0) throw new Error(`${[...nodeFlags, ...words].join(' ')} exited with ${exit}`)
+  return { cpu, MB }
+}
 
 async function fill(product, count) {
   const citizen = await product.connect({ deadlineMs: DEADLINE_MS })
@@ -53,9 +64,13 @@ await runBenchmark(async (folder, started) => {
       export: ['export', alpha],
     }
     for (const [name, words] of Object.entries(commands)) {
-      const { exit, cpu, MB } = await measureCommand(...words)
-      if (exit !== 0) throw new Error(`${words.join(' ')} exited with ${exit}`)
-      rows[`${count}: ${name}`] = { 'processor time (s)': rounded(cpu), 'times the start': rounded(cpu / start), MB }
+      const { cpu, MB } = await measure([], words)
+      rows[`${count}: ${name}`] = {
+        'processor time (s)': rounded(cpu),
+        'times the start': rounded(cpu / start),
+        'peak (MB)': MB,
+        'peak with a heap of 16 MB': (await measure(SMALL_HEAP, words)).MB,
+      }
     }
   }
   console.table(rows)

@@ -10,10 +10,13 @@ const REPORT = `process.on('exit', () => {
 })`
 
 /** Seconds until the first line, seconds of CPU time in all, and the most memory that the process had. */
-export function measureCommand(...words) {
+export const measureCommand = (...words) => measureCommandUnder([], words)
+
+/** As {@link measureCommand}, with flags for Node. A process that crashes has no figures. */
+export function measureCommandUnder(nodeFlags, words) {
   const begun = performance.now()
   const report = `data:text/javascript,${encodeURIComponent(REPORT)}`
-  const child = spawn(process.execPath, ['--import', report, PROGRAM, ...words])
+  const child = spawn(process.execPath, [...nodeFlags, '--import', report, PROGRAM, ...words])
   let firstLine = Number.NaN
   let errors = ''
   child.stdout.once('data', () => {
@@ -24,6 +27,6 @@ export function measureCommand(...words) {
     errors += bytes
   })
   return new Promise((done) => {
-    child.on('close', (exit) => done({ exit, firstLine, ...JSON.parse(errors.split('\n').at(-1) ?? '') }))
+    child.on('close', (exit) => done({ exit, firstLine, ...JSON.parse(errors.split('\n').at(-1) || '{}') }))
   })
 }
