@@ -209,6 +209,11 @@ describe('a cut ledger', () => {
     expect(() => storeOf(host)).toThrow(/lacks the decrees/)
   })
 
+  test('is read from the older of its two snapshots', () => {
+    const numbers = (host.disk.list('island/alpha/snapshots') ?? []).map((name) => Number.parseInt(name, 10))
+    expect([numbers.length, storeOf(host).from]).toEqual([2, Math.min(...numbers) + 1])
+  })
+
   test('is read although its priest replaces a snapshot just then', () => {
     expect(storeOf(host, failing('ENOENT', 1)).from).toBe(storeOf(host).from)
   })
