@@ -299,7 +299,7 @@ describe('the retry of a write whose decree is still under way', () => {
     const { island, president, passed, attempt } = await retrierAt('president')
     president.disk.hang()
     expect(await attempt(ms)).toMatchObject({ type: 'error', outcome: 'unknown' })
-    await island.until(() => ![null, president.name].includes(president.status.president))
+    await island.until(() => (president.status.president ?? president.name) !== president.name)
     expect(await attempt(1_000)).toMatchObject({ type: 'answer', decree: passed + 1 })
   })
 
