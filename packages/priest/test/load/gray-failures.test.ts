@@ -257,6 +257,21 @@ test('a president with a disk that is known to be slow does not resign in favour
   expect(ballots()).toBe(0)
 })
 
+test('a needed disk whose stalls fall between the heartbeats causes no election', async () => {
+  const { island, president, one, other, writerAt, ballots } = await parliament()
+  const { write } = await writerAt(president)
+  other.kill()
+  changeMessages((message) => (message.type === 'BeatAnswer' ? { ...message, stalled: false } : message))
+  one.syncMs = () => 400
+  let longestMs = 0
+  for (let pauseMs = 0; pauseMs < 200; pauseMs += 20) {
+    longestMs = Math.max(longestMs, await write())
+    await island.pass(pauseMs)
+  }
+  expect(ballots()).toBe(0)
+  expect(longestMs).toBeGreaterThan(700)
+})
+
 describe('the retry of a write whose decree is still under way', () => {
   async function retrierAt(entrance: 'president' | 'one') {
     const all = await parliament()

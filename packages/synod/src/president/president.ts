@@ -564,7 +564,8 @@ export class President {
     const isTooLong = (ms: number) => ms >= timing.electionMs
     const waitedMs = now - progressWait.aliveAt
     const hasNoProgress =
-      isTooLong(waitedMs) && (isTooLong(waitedMs / DISK_ELECTIONS_MAX) || !progress.needsSlowDisks(rolls.current))
+      isTooLong(waitedMs) &&
+      (isTooLong(waitedMs / DISK_ELECTIONS_MAX) || !progress.needsSlowDisks(rolls.current, waitedMs))
     if (inHand.status === 'trying') return hasNoProgress ? 'its ballot was not answered' : null
     // A new president has heard how quick the other disks are only after an election time.
     const isSlowest = isTooLong(Math.min(stalledMs, now - phaseStartedAt)) && progress.othersMayBeQuicker(rolls.current)

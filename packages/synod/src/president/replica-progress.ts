@@ -68,6 +68,8 @@ const LAW_BEHIND_MAX_PER_ALPHA = 1 / 16
 const HUNG_FACTOR = 2
 /** Another disk is clearly better if its longest syncs are this many times as quick as this priest's shortest ones. */
 const BETTER_FACTOR = 4
+/** A vote waits for the sync under way and for its own. A third is allowed for its way, and for the clocks. */
+const SYNCS_PER_VOTE = 3
 const NOBODY: ReadonlySet<Name> = new Set()
 
 /**
@@ -204,9 +206,16 @@ export class ReplicaProgress {
     return roll.isMajority(set)
   }
 
-  /** Some disks are slow, and the priests that are present have no majority without them. */
-  needsSlowDisks(roll: Roll): boolean {
-    const slow = this.slowSeats(roll)
+  /**
+   * Some disks are slow, and the priests that are present have no majority without them. A disk that was not seen to
+   * stall counts too, as long as its syncs explain the wait.
+   */
+  needsSlowDisks(roll: Roll, waitedMs: number): boolean {
+    const { me, diskPace } = this.context
+    const explains = (syncMs = 0) => SYNCS_PER_VOTE * syncMs >= waitedMs
+    const own = roll.seatOf(me)
+    const others = this.presentSeats(roll, ({ who }) => explains(this.paces.get(who.name)?.syncMs)) & ~own
+    const slow = this.slowSeats(roll) | others | (explains(diskPace.longestMs) ? own : 0)
     return slow !== 0 && !roll.isMajority(this.presentSeats(roll, () => true) & ~slow)
   }
 
