@@ -33,7 +33,10 @@ test.each<[string, Partial<GrayPlan>, () => void]>([
 ])('the gray phase finds the stall if %s', async (_, gray, plant) => {
   expect((await runWith(gray)).why).toBeNull()
   plant()
-  expect(await runWith(gray)).toMatchObject({ ending: 'no progress', why: expect.stringContaining('in the gray phase') })
+  expect(await runWith(gray)).toMatchObject({
+    ending: 'no progress',
+    why: expect.stringContaining('in the gray phase'),
+  })
 })
 
 test('a priest that is killed again and again before a large value has arrived may be sent it each time', async () => {
