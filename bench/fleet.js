@@ -13,7 +13,7 @@ import { machine, markdown, median, whole } from './report.js'
  * Measures three priests of `serve` with a fleet of clients, each of which has a lease and a mirror.
  * Each kill has a parliament of its own, and takes one to three minutes on two cores.
  */
-const USAGE = `node bench/fleet.js [--clients 9000,...] [--processes 3] [--kill follower,president] [--against DIR]
+const USAGE = `node bench/fleet.js [--clients 3000,...] [--processes 3] [--kill follower,president] [--against DIR]
 
 --clients    how many there are; several sizes are measured one after the other
 --processes  among how many processes they are shared out
@@ -28,7 +28,7 @@ const CHANGES = 5
 
 const { values } = parseArgs({
   options: {
-    clients: { type: 'string', default: '9000' },
+    clients: { type: 'string', default: '3000' },
     processes: { type: 'string', default: '3' },
     kill: { type: 'string', default: 'follower,president' },
     against: { type: 'string' },
