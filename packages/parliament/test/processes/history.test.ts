@@ -48,6 +48,9 @@ test.each([
   ['0.4.0-data', 'level-5'],
   ['0.4.0-data', 'level-5.backup'],
   ['0.4.0-data', 'served'],
+  ['0.5.0-data', 'level-6'],
+  ['0.5.0-data', 'level-6.backup'],
+  ['0.5.0-data', 'served'],
 ])('%s: %s is read', async (archive, name) => {
   unpack(`${archive}.tar.gz`, terminal.folder)
   const expected = JSON.parse(readFileSync(terminal.path('expected.json'), 'utf8'))
@@ -63,8 +66,12 @@ test.each([
   const from = Number(/decrees (\d+) to/.exec((await run(`history ${source} x`)).stderr)?.[1])
   const known = keys.filter(([, { version }]) => version >= from)
   expect(known.length).toBeGreaterThan(0)
-  for (const [key, { value, version }] of known)
-    expect(last.get(key)).toMatchObject({ decree: version, value, time: null })
+  const dates = expected[name]?.dates
+  for (const [key, { value, version }] of known) {
+    const change = last.get(key)
+    expect(change).toMatchObject({ decree: version, value, time: dates ? expect.any(String) : null })
+    if (dates) expect([dates.from, change?.time, dates.to].sort()[1]).toBe(change?.time)
+  }
 })
 
 test('a folder that has only a vote for the last decree says that there may be more', async () => {

@@ -55,6 +55,7 @@ test.each([
   [3, '1718b970'],
   [4, '86f9fde1'],
   [5, '0.4.0'],
+  [6, '0.5.0'],
 ])('an island of level %d that %s has stored is audited, and goes on', async (level, release) => {
   unpack(`${release}-data.tar.gz`, folder)
   renameSync(join(folder, `level-${level}`), island.dir)
@@ -69,6 +70,7 @@ test.each([
   ['1718b970', 'level-3.backup', 1],
   ['86f9fde1', 'level-4.backup', 2],
   ['0.4.0', 'level-5.backup', 2],
+  ['0.5.0', 'level-6.backup', 2],
 ])('a backup of %s is restored', async (release, file, holders) => {
   unpack(`${release}-data.tar.gz`, folder)
   expect(await run('restore', join(folder, file), '--dir', island.dir)).toMatchObject({
@@ -78,16 +80,33 @@ test.each([
   await expectWhole(file)
 })
 
-test('an island of 0.4.0 with a law of defineLaw has its state', async () => {
-  unpack('0.4.0-data.tar.gz', folder)
+const lawIn = (file: string) => ['--law', resolve(__dirname, '../../../../chaos/released', file)]
+
+test.each(['0.4.0', '0.5.0'])('an island of %s with a law of defineLaw has its state', async (release) => {
+  unpack(`${release}-data.tar.gz`, folder)
   renameSync(join(folder, 'defined-law'), island.dir)
-  await island.raise('--law', resolve(__dirname, '../../../../chaos/released/accounts-law.js'))
+  await island.raise(...lawIn('accounts-law.js'))
   expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected('defined-law') }])
   expect((await run('call', 'add', 'in-ledger', '1', '--dir', island.dir)).said).toEqual([{ result: 9 }])
 })
 
-test('a charter of 0.4.0 is served from its folder, with a new authority and at another port', async () => {
-  unpack('0.4.0-data.tar.gz', folder)
+test.each(['changed-law', 'changed-law.backup'])('%s of 0.5.0 keeps the results of both its laws', async (name) => {
+  unpack('0.5.0-data.tar.gz', folder)
+  if (name === 'changed-law') renameSync(join(folder, name), island.dir)
+  else expect(await run('restore', join(folder, name), '--dir', island.dir)).toMatchObject({ code: 0 })
+  await island.raise(...lawIn('edited-accounts-law.js'))
+  expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected(name) }])
+  expect((await run('call', 'add', 'before', '3', '--dir', island.dir)).said).toEqual([{ result: 9 }])
+  for (const priest of island.ready.priests)
+    await island.becomes(
+      priest.name,
+      'has both commands in force',
+      ({ ownLaw }) => ownLaw?.halted === null && ownLaw.inForce?.join() === 'add,open',
+    )
+})
+
+test.each(['0.4.0', '0.5.0'])('a charter of %s is served from its folder, with a new CA and port', async (release) => {
+  unpack(`${release}-data.tar.gz`, folder)
   const [charter, other, host] = [join(folder, 'charter'), join(folder, 'other'), `127.0.0.1:${await freePort()}`]
   expect(await run('init', host, '--charter', other)).toMatchObject({ code: 0 })
   for (const file of ['ca.crt', 'ca.key']) renameSync(join(other, file), join(charter, file))
