@@ -3,6 +3,7 @@ import type { Ledger } from '@paxon/ledger'
 import {
   type Ballot,
   ballotText,
+  compareBallots,
   type Effects,
   type Event,
   type Founding,
@@ -132,12 +133,17 @@ function unfoundedReason(gods: 'own' | 'reached' | 'unproved' | readonly string[
     : `no god answers at ${gods.join(', ')}: start one there, or start this priest with the right address (--god), and with --round-trip if god is far away`
 }
 
-const HANDOVERS: readonly ResignReason[] = ['it leaves', 'it was asked to hand over', 'it was removed from the roll']
+const HANDOVERS: readonly ResignReason[] = [
+  'it leaves',
+  'it was asked to hand over',
+  'it was removed from the roll',
+  'another presides',
+]
 
 /** Logs each change of the president that this priest follows. Its own presidency is a notice of the core. */
 export class PresidentLog {
   private readonly log: Log
-  private readonly core: Pick<LegislatorCore, 'presidingBallot' | 'presides' | 'me'>
+  private readonly core: Pick<LegislatorCore, 'presidingBallot' | 'presides' | 'nextBal' | 'me'>
   private logged: Ballot | null = null
   /** The last ballot that its president has given up in order. */
   private resigned: Ballot | null = null
@@ -156,11 +162,12 @@ export class PresidentLog {
   }
 
   tick(): void {
-    const { presidingBallot: ballot, presides } = this.core
+    const { presidingBallot: ballot, presides, nextBal } = this.core
     if (sameBallot(ballot, this.logged)) return
-    const hasResigned = sameBallot(this.resigned, this.logged)
+    // A promise to a higher ballot means that a successor stands, as when two candidates began at the same time.
+    const expectsNext = sameBallot(this.resigned, this.logged) || compareBallots(nextBal, this.logged) > 0
     this.logged = ballot
-    if (ballot === null && hasResigned) this.log.info({ event: 'hears none' }, 'waits for the next president')
+    if (ballot === null && expectsNext) this.log.info({ event: 'hears none' }, 'waits for the next president')
     else if (ballot === null) this.log.warn({ event: 'hears none' }, 'hears no president')
     else if (!presides) {
       const { name } = ballot.by

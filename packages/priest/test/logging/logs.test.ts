@@ -101,6 +101,7 @@ test('each change of the president is logged once, except when this priest itsel
   const core = {
     presidingBallot: null as Ballot | null,
     presides: false,
+    nextBal: null,
     me: { ...own.by, birth: birthOf('a'.repeat(16)) },
   }
   const hearing = new PresidentLog(log, core)

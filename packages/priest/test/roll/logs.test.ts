@@ -91,6 +91,34 @@ test.each([
   expect(logged(island.host('beta'), 'hears none')).toMatchObject([{ level }])
 })
 
+test('a founding raises no alarm if a second candidate replaces the first president at once', async () => {
+  const island = new RollIsland('alpha', 'beta', 'gamma')
+  const [beta, gamma] = [island.host('beta'), island.host('gamma')]
+  // Beta does not hear that gamma stands, and presides while gamma still writes its higher ballot to its disk.
+  island.lose((from, to, { type }) => type === 'AskAnswer' && (to === 'alpha' || (from === 'gamma' && to === 'beta')))
+  const hasPresided = () => logged(beta, 'presides').length > 0
+  for (const host of [island.host('alpha'), beta]) host.syncMs = () => (hasPresided() ? 60 : 1)
+  gamma.syncMs = () => (hasPresided() ? 60 : logged(gamma, 'stood').length > 0 ? 250 : 1)
+  island.god()
+  await island.start(island.names)
+  await island.until(() => logged(gamma, 'presides').length > 0)
+  await island.pass(1_000)
+  expect(logged(beta, 'presides')).toHaveLength(1)
+  expect(island.names.flatMap((name) => alarmsOf(island.host(name)))).toEqual([])
+})
+
+test('a handover raises no alarm at a follower that hears of it from the successor', async () => {
+  const island = await RollIsland.of(['alpha', 'beta', 'gamma'])
+  const citizen = island.client('alpha')
+  island.delayMs = (from, to) => (from === 'alpha' && to === 'beta' ? 200 : 0)
+  for (const name of island.names) island.host(name).syncMs = () => 60
+  const beta = island.host('beta')
+  beta.lines.length = 0
+  await island.done(citizen.preside('gamma'))
+  expect(logged(beta, 'hears none')).toMatchObject([{ level: 'info' }])
+  citizen.close()
+})
+
 test('a newcomer that is slow to catch up does not miss the priests of earlier rolls', async () => {
   const island = await RollIsland.of(['alpha', 'beta'])
   const citizen = island.client('alpha')
