@@ -42,11 +42,13 @@ export class DiskPace {
     return Math.ceil(Math.max(this.stalledMs, ...this.lastMs))
   }
 
-  /**
-   * The sync under way takes far longer than this disk's last ones. An outlier of a slow disk does not. The longest of
-   * them is left out, since a disk often falters once before it hangs.
-   */
+  /** The sync under way takes far longer than this disk's last ones. An outlier of a slow disk does not. */
   get seemsHung(): boolean {
+    return this.stalledMs >= OUTLIER_FACTOR * Math.max(...this.lastMs)
+  }
+
+  /** The same without the longest of them, since a disk often falters once before it hangs. */
+  get mayBeHung(): boolean {
     const [, secondLongestMs = 0] = [...this.lastMs].sort((a, b) => b - a)
     return this.stalledMs >= OUTLIER_FACTOR * secondLongestMs
   }

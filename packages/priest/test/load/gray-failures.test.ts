@@ -257,6 +257,34 @@ test('a president with a disk that is known to be slow does not resign in favour
   expect(ballots()).toBe(0)
 })
 
+test('a president whose disk falters again and again does not resign in favour of a priest that is away', async () => {
+  const { president, one, other, writerAt, ballots } = await parliament()
+  const { writeFor } = await writerAt(one)
+  other.kill()
+  let syncs = 0
+  president.syncMs = () => (++syncs === 1 ? 400 : syncs % 4 === 1 ? 700 : 1)
+  await writeFor(6_000)
+  expect(ballots()).toBe(0)
+})
+
+test('a slow sync of the past does not keep a candidate in a ballot that nobody answers', async () => {
+  const { island, president, one, other, writerAt } = await parliament()
+  const { write } = await writerAt(president)
+  let syncs = 0
+  one.syncMs = () => (++syncs === 1 ? 3_000 : 1)
+  await write()
+  // Its disk no longer counts as slow after this.
+  await island.pass(10_000)
+  changeMessages((message, from) =>
+    from === other.name && ['Ask', 'LastVote'].includes(message.type) ? null : message,
+  )
+  one.lines.length = 0
+  president.kill()
+  const timeOf = (name: string) => one.lines.find(({ event }) => event === name)?.time ?? Number.NaN
+  await island.until(() => timeOf('resigned') > 0, 20_000)
+  expect(timeOf('resigned') - timeOf('stood')).toBeLessThan(1_000)
+})
+
 test('a needed disk whose stalls fall between the heartbeats causes no election', async () => {
   const { island, president, one, other, writerAt, ballots } = await parliament()
   const { write } = await writerAt(president)

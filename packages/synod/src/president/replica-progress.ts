@@ -208,11 +208,12 @@ export class ReplicaProgress {
 
   /**
    * Some disks are slow, and the priests that are present have no majority without them. A disk that was not seen to
-   * stall counts too, as long as its syncs explain the wait.
+   * stall counts too, as long as its syncs explain the wait. They do not explain why a majority is silent.
    */
   needsSlowDisks(roll: Roll, waitedMs: number): boolean {
     const { me, diskPace } = this.context
-    const explains = (syncMs = 0) => SYNCS_PER_VOTE * syncMs >= waitedMs
+    const isHeard = this.isMajorityHeard(roll)
+    const explains = (syncMs = 0) => isHeard && SYNCS_PER_VOTE * syncMs >= waitedMs
     const own = roll.seatOf(me)
     const others = this.presentSeats(roll, ({ who }) => explains(this.paces.get(who.name)?.syncMs)) & ~own
     const slow = this.slowSeats(roll) | others | (explains(diskPace.longestMs) ? own : 0)
@@ -222,6 +223,7 @@ export class ReplicaProgress {
   /**
    * The other priests may have a majority with disks that are quicker than this priest's sync under way. Those count
    * that are present and not slow. If that sync hangs, either those that are away or those that are slow count too.
+   * Those that are away need the surer sign, since they may be dead.
    */
   othersMayBeQuicker(roll: Roll): boolean {
     const { me, stalledMs, diskPace } = this.context
@@ -235,8 +237,8 @@ export class ReplicaProgress {
       if (latest !== undefined && this.isRecent(latest) && this.syncsWithin(name, stalledMs / HUNG_FACTOR))
         quicker |= seat
     }
-    if (diskPace.seemsHung) return roll.isMajority(others) || roll.isMajority(quicker)
-    return roll.isMajority(others & this.presentSeats(roll, () => true))
+    if (diskPace.mayBeHung && roll.isMajority(quicker)) return true
+    return roll.isMajority(diskPace.seemsHung ? others : others & this.presentSeats(roll, () => true))
   }
 
   private syncsWithin(name: Name, ms: number): boolean {
