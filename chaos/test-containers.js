@@ -218,8 +218,9 @@ try {
   if (parts.includes('deploy')) await testDeploy()
   cleanUp()
 } catch (failure) {
+  console.error(`\nThe last output was:\n${shell.output.slice(-SHOWN_OUTPUT).join('\n')}`)
+  // The cause comes last, because the summary of CI shows only the last lines.
   console.error(`\n${failure instanceof Error ? failure.message : failure}`)
-  console.error(`The last output was:\n${shell.output.slice(-SHOWN_OUTPUT).join('\n')}`)
   cleanUp()
   process.exit(1)
 }
