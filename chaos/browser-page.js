@@ -73,7 +73,7 @@ const SCENARIOS = {
       else if (event.kind === 'state') break
     }
     citizen.close()
-    return { value, isAllSeen: seen.every((text, index) => text === `${index + 1}`) && seen.length === count }
+    return { value, seen: seen.join(' ') }
   },
   /** A connection that must be refused. */
   async refused({ at, secret }) {

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { build } from 'esbuild'
 import { Site } from '../testing/browser.js'
 import { signal } from '../testing/processes/machine.js'
-import { Parliament } from './parliament.js'
+import { clientOf, Parliament } from './parliament.js'
 
 /**
  * Runs the client library in a page of a real, headless browser, against real priests that have a secret. With a folder
@@ -84,6 +84,9 @@ async function run(parliament, pages, foreignPages) {
     refused: null,
     wasHeld: true,
   })
+  // A priest keeps changes only while somebody watches there. Otherwise the page's watch could skip to the state.
+  const watchers = parliament.urls.map((url) => clientOf(url, { secret }))
+  await Promise.all(watchers.map((watcher) => watcher.watch({ key: 'other' }).next()))
   pages.onProgress = async (writes) => {
     if (Number(writes) !== KILL_AFTER) return
     const [status] = (await parliament.statuses()).filter((status) => status !== null)
@@ -91,7 +94,9 @@ async function run(parliament, pages, foreignPages) {
     console.log(`  killed ${status.president}, the president: ${signal(pid, 'SIGKILL')}`)
   }
   const writes = await show(pages, { scenario: 'manyWrites', count: WRITES, ...options })
-  expectResult('writes while the president is killed', writes, { value: `${WRITES}`, isAllSeen: true })
+  for (const watcher of watchers) watcher.close()
+  const seen = Array.from({ length: WRITES }, (_, index) => index + 1).join(' ')
+  expectResult('writes while the president is killed', writes, { value: `${WRITES}`, seen })
   const refused = { scenario: 'refused', ...options }
   const wrong = await show(pages, { ...refused, secret: 'x'.repeat(32) })
   expectResult('a wrong secret', wrong, { code: 'WRONG_SECRET', outcome: 'none' })

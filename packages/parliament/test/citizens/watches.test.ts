@@ -301,6 +301,28 @@ test('changes are noted only while somebody watches, and none is missing for who
   expect((await settled(island, again.next())).value).toMatchObject({ kind: 'state', entries: [{ value: '3' }] })
 })
 
+test.each([
+  ['each change if another client watches', true, { states: 1, changes: 2 }],
+  ['the state if nobody watches', false, { states: 2, changes: 0 }],
+])('a watch that is late to leave a dead priest gets %s at the next one', async (_, isWatched, expected) => {
+  const island = await Island.founded(...ALL)
+  const { follower, president } = island
+  const [citizen, writer] = [citizenOf(island, [follower.name, president.name]), citizenOf(island, [president.name])]
+  await settled(island, writer.put('b', '1'))
+  if (isWatched) await settled(island, writer.watch({ key: 'b' }).next())
+  await island.until(() => follower.status.applied === president.status.applied)
+  const fold = new Fold()
+  const followed = fold.follow(citizen.watch({ key: 'a' }))
+  await island.until(() => fold.states === 1)
+  island.hub.cut(president.name, follower.name)
+  for (const value of ['1', '2']) await settled(island, writer.put('a', value))
+  follower.kill()
+  await island.until(() => fold.map.get('a')?.value === '2')
+  expect(fold).toMatchObject(expected)
+  for (const each of [citizen, writer]) each.close()
+  await followed
+})
+
 test('BAD_REQUEST: a watch after a decree that has not passed', async () => {
   const island = await Island.founded(...ALL)
   const citizen = citizenOf(island, ALL)
