@@ -172,10 +172,7 @@ export async function testOnePort(connection) {
     await eventually(() => takesPart(name), SEEN_MS_MAX, `${name} was replaced and did not take part again`)
   }
   // Alpha must forward the requests, so it may not be the president.
-  if ((await runOutside('inquire', 'colour', ...connection)).by === 'alpha') {
-    await compose(...ONE_PORT_FILES, 'exec', '-T', 'beta', 'parliament', 'absent', 'alpha')
-    await compose(...ONE_PORT_FILES, 'exec', '-T', 'beta', 'parliament', 'present', 'alpha')
-  }
+  await compose(...ONE_PORT_FILES, 'exec', '-T', 'beta', 'parliament', 'preside', 'beta')
   const { decree } = await runOutside('decree', 'put', 'colour', value, ...connection)
   const inquiry = await runOutside('inquire', 'colour', ...connection)
   if (inquiry.value !== value || inquiry.by === 'alpha')

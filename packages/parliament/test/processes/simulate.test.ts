@@ -67,10 +67,10 @@ const bug = ${bug}
 ${of}.prototype.${method} = function (a, b) { return bug(a, b, () => right.call(this, a, b), noEffects) }`,
       )
       const env = { NODE_OPTIONS: `--import=${pathToFileURL(terminal.path('bug.mjs')).href}` }
-      const one = await terminal.run(['simulate', '--seed', '1', '--json'], { env })
-      expect(JSON.parse(one.stdout)).toMatchObject({ seed: 1, ending })
-      expect(one).toMatchObject({ code: exit, stderr: expect.stringContaining('parliament simulate --seed 1') })
-      const many = await terminal.run(['simulate', '--seed', '1', '--seeds', '2', '--jobs', '2', '--json'], { env })
+      const one = await terminal.run(['simulate', '--seed', '5', '--json'], { env })
+      expect(JSON.parse(one.stdout)).toMatchObject({ seed: 5, ending })
+      expect(one).toMatchObject({ code: exit, stderr: expect.stringContaining('parliament simulate --seed 5') })
+      const many = await terminal.run(['simulate', '--seed', '5', '--seeds', '2', '--jobs', '2', '--json'], { env })
       expect(many.code).toBe(exit)
     } finally {
       await terminal.clear()
