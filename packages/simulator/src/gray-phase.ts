@@ -13,13 +13,6 @@ const WARM_UP_MS = 1_500
 const FAILOVER_MS = 3_000
 /** What heartbeats and small writes may cost for each peer, in both directions together. */
 const SMALL_BYTES_PER_MS = 25
-/** Two priests that meet exchange four greetings, and each has about 80 bytes for the address of every visitor. */
-const MEETING_BYTES_PER_VISITOR = 4 * 80
-/**
- * With pages this small, which only the simulator has, each batch may begin a new one. It then waits for a step of a
- * snapshot, for the page's zeros, for its own sync, and for that of the folder.
- */
-const TINY_PAGES = { bytes: 16 * 1024, syncsPerBatch: 4 }
 
 export interface GraySite {
   /** All have seats, and have caught up. */
@@ -79,7 +72,8 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
 
   const ballots = Math.max(0, round() - before.round)
   const bytes = links.bytesBetweenPriests - before.bytes
-  const bytesMax = allowed.bytes(ballots) + lasting.returns * allowed.bytesPerReturn
+  // The part of a value that had arrived is lost with its connection, so a priest that returns needs all of it again.
+  const bytesMax = allowed.bytes(ballots) + lasting.returns * plan.valueBytes
   const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
   if (isPaused()) fail(`no write passed for ${allowed.pauseMs} ms`)
   else if (ballots > allowed.ballots) fail(`${ballots} ballots were tried, and not at most ${allowed.ballots},`)
@@ -91,25 +85,21 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   for (const { diskLatency } of legislators) diskLatency.steadyExtraMs = null
 }
 
-function allowanceOf(world: World, plan: GrayPlan, { priestCount }: GraySite) {
-  const { links, priests, rollChanges, pageBytes } = world.plan
+function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: GrayPlan, { priestCount }: GraySite) {
   const all = [...priests, ...(rollChanges?.spares ?? [])]
   const farthestMs = Math.max(...all.map(({ name }) => links.distanceMs[name] ?? 0))
   const roundTripMs = 2 * (2 * farthestMs + links.latencyMs + links.jitterMs)
   const syncMs = plan.slowSyncMs + 1.5 * Math.max(...all.map(({ disk }) => disk.syncMs))
-  const batchMs = syncMs * (pageBytes <= TINY_PAGES.bytes ? TINY_PAGES.syncsPerBatch : 1)
   const hasFaults = plan.faults.length > 0 || plan.slowSyncMs > 0
   // A value may be forwarded to the president before it is proposed. If that one fails, it travels in a LastVote, in
   // the next ballot, and in the client's retry.
   const ways = hasFaults ? 5 : 2.25
-  const pauseMs = Math.ceil(FAILOVER_MS + 10 * roundTripMs + 6 * batchMs + (ways * plan.valueBytes) / plan.bytesPerMs)
+  const pauseMs = Math.ceil(FAILOVER_MS + 10 * roundTripMs + 6 * syncMs + (ways * plan.valueBytes) / plan.bytesPerMs)
   const phaseMs = plan.valueAfterMs + pauseMs + FAILOVER_MS
   return {
     pauseMs,
     phaseMs,
     ballots: 4 * plan.faults.length + (plan.slowSyncMs > 0 ? 2 : 0),
-    // The part of a value that had arrived is lost with its connection, so a priest that returns needs all of it again.
-    bytesPerReturn: plan.valueBytes + (priestCount - 1) * MEETING_BYTES_PER_VISITOR * (rollChanges?.visitors ?? 0),
     bytes: (ballots: number) =>
       Math.ceil((priestCount - 1) * (SMALL_BYTES_PER_MS * phaseMs + (ways + 2 * ballots) * plan.valueBytes)),
   }

@@ -1,7 +1,7 @@
 import { Messenger } from '@paxon/messenger'
 import { NOTHING_IN_TRANSIT } from '@paxon/synod'
 import { DiskPace } from '../../../synod/src/disk-pace.js'
-import type { GrayPlan, Plan } from '../../src/faults/plan.js'
+import type { GrayPlan } from '../../src/faults/plan.js'
 import { drawPlan, simulate } from '../../src/index.js'
 
 jest.setTimeout(120_000)
@@ -14,8 +14,8 @@ const [{ seed } = { seed: 0 }] = plans.filter(
 )
 const CALM = { faults: [], strikesPresident: true, slowSyncMs: 0, bytesPerMs: 100_000, valueBytes: 0, valueAfterMs: 1 }
 
-function runWith(gray: Partial<GrayPlan>, more: Partial<Plan> = {}) {
-  const changes = { faults: {}, safetyMs: 100, rollChanges: null, gray: { ...CALM, ...gray }, ...more }
+function runWith(gray: Partial<GrayPlan>) {
+  const changes = { faults: {}, safetyMs: 100, rollChanges: null, gray: { ...CALM, ...gray } }
   return simulate({ seed, changePlan: (plan) => ({ ...plan, ...changes }) })
 }
 
@@ -42,19 +42,6 @@ test.each<[string, Partial<GrayPlan>, () => void]>([
 test('a priest that is killed again and again before a large value has arrived may be sent it each time', async () => {
   const faults = ['killed again and again'] as const
   expect((await runWith({ faults, strikesPresident: false, bytesPerMs: 150, valueBytes: 900_000 })).why).toBeNull()
-})
-
-test.each([16, 256])('a slow disk that saves snapshots stays within the bounds with pages of %i KiB', async (kib) => {
-  const snapshots = { snapshotIntervals: { decrees: 2, bytes: 1_282 }, history: 1_296 }
-  const { why } = await runWith({ faults: ['absent'], slowSyncMs: 600 }, { pageBytes: kib * 1024, snapshots })
-  expect(why).toBeNull()
-})
-
-test('a priest that is killed again and again may be told the addresses of all visitors each time', async () => {
-  const seed = 70_001_888
-  const { gray, rollChanges } = drawPlan(seed)
-  expect([gray?.faults[0], rollChanges?.visitors]).toEqual(['killed again and again', 68])
-  expect((await simulate({ seed })).why).toBeNull()
 })
 
 test('plans have large values together with narrow links', () => {
