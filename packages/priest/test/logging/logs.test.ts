@@ -124,6 +124,23 @@ test('each change of the president is logged once, except when this priest itsel
   ])
 })
 
+test.each([
+  ['another presides', 'waits for the next president'],
+  ['no majority answers its beats', 'hears no president'],
+] as const)('a president that resigns because %s logs that it %s', (why, text) => {
+  const me = { ...B.by, birth: birthOf('b'.repeat(16)) }
+  const core = { presidingBallot: B as Ballot | null, presides: true, nextBal: B, me }
+  const hearing = new PresidentLog(log, core)
+  hearing.tick()
+  hearing.stepped(
+    { ...noEffects(), notices: [{ event: 'resigned', ballot: B, why }] },
+    { type: 'Tick', chance: 0, lateMs: 0, stalledMs: 0 },
+  )
+  Object.assign(core, { presidingBallot: null, presides: false })
+  hearing.tick()
+  expect(lines).toEqual([[{ event: 'hears none' }, text]])
+})
+
 test('inquiries at which the law throws are logged at once, then every 10 s with a count, and never with their content', () => {
   const clock = new ManualClock()
   const faultLog = new FaultLog(log, clock)
