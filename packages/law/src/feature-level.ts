@@ -13,7 +13,7 @@
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
-export const LATEST_LEVEL = 6
+export const LATEST_LEVEL = 7
 /** From this level on a decree can set the memory limit of the key-value law. */
 export const MEMORY_LIMIT_LEVEL = 2
 /** From this level on the key-value law has transactions. */
