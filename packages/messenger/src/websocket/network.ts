@@ -91,11 +91,7 @@ function dialWebSocket(
     else fail(status === FULL ? 'full' : 'rejected', status)
   })
   // terminate() causes an error too, and an error that nobody handles would end the process.
-  webSocket.on('error', (error: DialError) => {
-    const ofTls = tlsFailureText(error, secured)
-    if (ofTls === null) fail(kindOf(error), error.errors?.map(({ message }) => message).join(', ') ?? error.message)
-    else fail('tls', ofTls)
-  })
+  webSocket.on('error', failWith)
   return giveUp
 
   /** Node's HTTP client calls this, and waits for the socket. */
@@ -103,9 +99,24 @@ function dialWebSocket(
     const host = String(to.host)
     stopConnecting = connectToHost(host, Number(to.port), (error, socket) => {
       if (socket === null) return connected(error)
-      if (url.startsWith('wss:')) secured = dialTls(socket.setNoDelay(), host, options.authorities)
-      connected(null, secured ?? socket)
+      if (url.startsWith('wss:')) secure(socket, host, connected)
+      else connected(null, socket)
     })
+  }
+  /** Newer Nodes end a request with "socket hang up" if it gets a socket whose handshake is still under way. */
+  function secure(plain: Socket, host: string, connected: (error: null, socket: Socket) => void): void {
+    const socket = dialTls(plain.setNoDelay(), host, options.authorities)
+    secured = socket
+    stopConnecting = () => socket.destroy()
+    socket.on('error', failWith).once('secureConnect', () => {
+      stopConnecting = () => {}
+      connected(null, socket)
+    })
+  }
+  function failWith(error: DialError): void {
+    const ofTls = tlsFailureText(error, secured)
+    if (ofTls === null) fail(kindOf(error), error.errors?.map(({ message }) => message).join(', ') ?? error.message)
+    else fail('tls', ofTls)
   }
   function settle(): boolean {
     if (settled) return false

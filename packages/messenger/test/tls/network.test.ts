@@ -1,5 +1,6 @@
 import { once } from 'node:events'
-import { connect } from 'node:tls'
+import { ClientRequest } from 'node:http'
+import { connect, type TLSSocket } from 'node:tls'
 import { Authority, DAY_MS } from '../../../../testing/messenger/authority.js'
 import { dial, inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
 import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
@@ -91,6 +92,21 @@ describe('a port with a certificate', () => {
     expect(await dial(new Side(good), plain.ws)).toEqual(failedWith(/no TLS/))
     expect(plain.accepted.peer).toEqual([])
   })
+})
+
+test('a dial gives its socket to the HTTP client only after the handshake', async () => {
+  const { wss } = await open(new Side(good))
+  const { onSocket } = ClientRequest.prototype
+  const authorized: boolean[] = []
+  const spy = jest.spyOn(ClientRequest.prototype, 'onSocket').mockImplementation(function (
+    this: ClientRequest,
+    socket,
+  ) {
+    authorized.push((socket as TLSSocket).authorized)
+    onSocket.call(this, socket)
+  })
+  await reach(new Side({ ca }), wss).finally(() => spy.mockRestore())
+  expect(authorized).toEqual([true])
 })
 
 describe('a dial says what is wrong with', () => {
