@@ -6,3 +6,13 @@ export interface Carrier {
   /** Bytes that the peer has not taken yet. */
   bufferedBytes(name: Name): number
 }
+
+// The first byte of a carried part says what it is.
+export const FORWARDED_REQUESTS = 0
+export const FORWARDED_REPLIES = 1
+export const DIGESTS = 2
+export const SNAPSHOTS = 3
+/** From feature level 4 on. */
+export const OWNED_REQUESTS = 4
+/** From feature level 6 on. */
+export const CONFIRMATIONS = 5

@@ -1,3 +1,4 @@
+export { FORWARDED_REPLIES } from './carrier.js'
 export { type Environment, nodeEnvironment } from './environment.js'
 export * from './god/god-link.js'
 export type { Bearer, HttpCounts, HttpDoor, HttpHost } from './http-host.js'
@@ -9,7 +10,7 @@ export type { BookForm } from './messagebook/decree-texts.js'
 export * from './priest.js'
 export { lawObjection, OPTIONS as PRIEST_OPTIONS, type OwnGod, type PriestOptions } from './priest-options.js'
 export { REQUEST_LIMITS, type RequestLimits } from './request-limits.js'
-export { FORWARDED_HEAD_BYTES, FORWARDED_REPLIES } from './requests/forwarding.js'
+export { FORWARDED_HEAD_BYTES } from './requests/forwarding.js'
 export type { Here } from './requests/in-process.js'
 export {
   ACCEPTED_SECRETS_MAX,

@@ -23,15 +23,15 @@ import {
   type Tag,
   type Timing,
 } from '@paxon/synod'
-import type { LawState, PeerFrame, RollState } from '@paxon/wire'
+import type { PeerFrame, RollState } from '@paxon/wire'
 import { Attendance } from './attendance.js'
+import { CONFIRMATIONS, DIGESTS, SNAPSHOTS } from './carrier.js'
 import { DiskSpace } from './disk-space.js'
 import type { Environment } from './environment.js'
-import { AgreedPast } from './law/agreed-past.js'
-import { CONFIRMATIONS } from './law/confirmations.js'
-import { DIGESTS, decodeDigests, encodeDigests } from './law/digest-comparison.js'
+import { decodeDigests, encodeDigests } from './law/digest-comparison.js'
 import { LastDecrees } from './law/last-decrees.js'
 import { LawKeeper } from './law/law-keeper.js'
+import { isHalted, type KeeperState, releasedState } from './law/law-state.js'
 import { OwnLaw } from './law/own-law.js'
 import { ParliamentTime } from './law/parliament-time.js'
 import { replayLedger } from './law/replay.js'
@@ -53,7 +53,6 @@ import type { Life } from './requests/forwarding.js'
 import { RequestTable } from './requests/request-table.js'
 import type { Times } from './scaled-timeouts.js'
 import { BackupSender } from './snapshots/backup-sender.js'
-import { SNAPSHOTS } from './snapshots/snapshot-messages.js'
 import type { MemberFacts, Snapshots } from './snapshots/snapshots.js'
 import { Store } from './store/store.js'
 
@@ -163,25 +162,25 @@ export class Member implements LoopListener, MemberFacts {
     }
     const upTo = heldToOf(durableState)
     const lastDecrees = new LastDecrees(options.law.name)
-    const past = executor.builtIn === null ? new AgreedPast(executor, durableState.agreed, upTo) : null
-    snapshots.past = past
-    const isHalted = () => past !== null && past.halt !== null
+    const ofLaw = { ...options, me: ledger.opened.me.birth, executor, clock: options.environment.clock }
+    const ownLaw = executor.builtIn === null ? new OwnLaw(ofLaw, durableState.agreed, upTo) : null
+    const guard = ownLaw?.guard
+    snapshots.ownLaw = ownLaw
     const onApplied = (number: number, decree: Decree, outcome: DecreeOutcome) => {
-      past?.applied()
       lastDecrees.add(number, decree, outcome)
       snapshots.applied(number, decree, outcome, executor)
     }
     const replayed = (error: Error | null) =>
       done(
-        error === null || past?.threw(error) || (!options.wasBroken && past?.threwAtStart(error))
-          ? new Member(options, durableState, executor, firstState, lastDecrees, past)
+        error === null || (!options.wasBroken && ownLaw?.survives(error))
+          ? new Member(options, durableState, executor, firstState, lastDecrees, ownLaw)
           : error,
       )
     restoreLaw({ ledger, executor, firstState, upTo, log }, (error) => {
       if (!isWanted()) return
       if (error !== null) return done(error)
-      past?.restored()
-      replayLedger(ledger, executor, upTo, replayed, { isWanted, isHalted, onApplied })
+      guard?.restored()
+      replayLedger(ledger, executor, upTo, replayed, { isWanted, guard, onApplied })
     })
   }
 
@@ -195,7 +194,7 @@ export class Member implements LoopListener, MemberFacts {
     executor: LawExecutor,
     firstState: Uint8Array,
     lastDecrees: LastDecrees,
-    past: AgreedPast | null,
+    ownLaw: OwnLaw | null,
   ) {
     const { founding, doubted, ledger, messenger, environment, timing, bounds, log, times } = options
     const { me, batch } = ledger.opened
@@ -230,7 +229,7 @@ export class Member implements LoopListener, MemberFacts {
       me: me.birth,
       lawName: options.law.name,
       executor,
-      past,
+      guard: ownLaw?.guard,
       firstState,
       ledger,
       clock,
@@ -273,8 +272,8 @@ export class Member implements LoopListener, MemberFacts {
     this.own = new OwnDecrees(core, this.lawKeeper, this.loop, () => this.time.dateNote(this.lawKeeper.level))
     const shared = { me: me.name, core, loop: this.loop, clock, time: this.time }
     this.store = Store.of(options.law, { ...shared, keeper: this.lawKeeper, own: this.own, log })
-    const ofLaw = { me: me.birth, executor, keeper: this.lawKeeper, own: this.own, ledger, messenger, log }
-    this.ownLaw = past && new OwnLaw({ ...shared, ...ofLaw, past, loadedAt: options.loadedAt }, durableState.agreed)
+    this.ownLaw = ownLaw
+    ownLaw?.join({ keeper: this.lawKeeper, core, loop: this.loop, own: this.own })
     this.requestTable = new RequestTable({
       ...shared,
       ownLaw: this.ownLaw,
@@ -370,13 +369,12 @@ export class Member implements LoopListener, MemberFacts {
     this.loop.schedule()
   }
 
-  private lawStateChanged(state: LawState): void {
-    const isHalted = this.lawKeeper.halt !== null
-    if (isHalted) this.options.snapshots.lawHalted()
-    this.loop.post({ type: 'Law', answers: state === 'good', isHalted })
+  private lawStateChanged(state: KeeperState): void {
+    if (isHalted(state)) this.options.snapshots.lawHalted()
+    this.loop.post({ type: 'Law', answers: state === 'good', isHalted: isHalted(state) })
     this.ownLaw?.confirmations.forget()
     this.requestTable.lawStateChanged()
-    this.store?.watches.lawStateChanged(state)
+    this.store?.watches.lawStateChanged(releasedState(state))
   }
 
   /** From here on older programs must neither open this ledger nor take part: they would go on wrongly. */
@@ -524,7 +522,9 @@ export class Member implements LoopListener, MemberFacts {
   /** A ledger that has never had a seat may be empty, and cannot tell by itself how much it lacks. */
   private get knowsRoll(): boolean {
     return (
-      !this.isCatchingUp && this.lawKeeper.halt === null && (this.core.presidentName !== null || !this.core.wantsSeat)
+      !this.isCatchingUp &&
+      !isHalted(this.lawKeeper.state) &&
+      (this.core.presidentName !== null || !this.core.wantsSeat)
     )
   }
 

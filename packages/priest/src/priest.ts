@@ -22,6 +22,7 @@ import {
   type PriestStatus,
   roundTripFrom,
 } from '@paxon/wire'
+import { SNAPSHOTS } from './carrier.js'
 import { connectionLimitsOf } from './connection-limits.js'
 import { type Environment, nodeEnvironment } from './environment.js'
 import { GodClient } from './god/god-client.js'
@@ -48,7 +49,6 @@ import type { Secrets } from './rights/secrets.js'
 import { Tokens } from './rights/tokens.js'
 import { type Times, timesFor } from './scaled-timeouts.js'
 import { tlsNetworkOf, withSecret } from './secure-network.js'
-import { SNAPSHOTS } from './snapshots/snapshot-messages.js'
 import { HISTORY_BYTES, SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapshots.js'
 import { type Health, notReadyReason, statusOf } from './status-and-ready.js'
 import {
@@ -481,7 +481,7 @@ export class Priest {
       random: chance,
       limits: this.times.messenger,
       me: this.name,
-      hello: () => ({ ...this.hello(parts), ...ownLawHello(this.law, loadedAt, ledger, this.member?.ownLaw?.past) }),
+      hello: () => ({ ...this.hello(parts), ...ownLawHello(this.law, loadedAt, ledger, this.member?.ownLaw) }),
       refusalOf: (hello, connected) => checkPeerHello(hello, connected, this.checkFacts(parts)),
       onConnected: (hello, direction) => this.peerMet(parts, hello, direction === 'in'),
       onLost: (name, refused) => this.peerLost(parts, name, refused),

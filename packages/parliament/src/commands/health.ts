@@ -2,6 +2,7 @@ import { type Access, askPriest, type PriestAnswer } from '@paxon/god'
 import { DISK_RESERVE_BYTES } from '@paxon/ledger'
 import { type ErrorCode, type PriestStatus, STORE_WARN_PERCENT } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { lawTrouble } from '../output/law-lines.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { changeOf, holdTexts, rollOf } from '../output/roll-standing.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
@@ -259,10 +260,10 @@ function absenceOf({ name, line, isHeard }: Seat, trial: Trial): Problem | null 
 const progressOf = ({ applied, held = applied }: PriestStatus): number => Math.min(applied, held)
 
 function troublesOf(line: Told, trial: Trial): Problem[] {
-  const { name, law, diskFreeBytes, snapshot } = line
+  const { name, diskFreeBytes, snapshot } = line
   const troubles: Problem[] = []
-  if (law !== null && law.state !== 'good')
-    troubles.push(problem('law', name, `the law of ${name} is ${line.ownLaw?.halted ? 'halted' : law.state}`))
+  const ofLaw = lawTrouble(line)
+  if (ofLaw !== null) troubles.push(problem('law', name, `the law of ${name} is ${ofLaw}`))
   else if (trial.passed && progressOf(line) < trial.decree)
     troubles.push(problem('lags', name, `${name} lags, at decree ${progressOf(line)} of ${trial.decree}`))
   if (diskFreeBytes !== undefined && diskFreeBytes < DISK_WARN_BYTES + (snapshot?.bytes ?? 0))

@@ -1,5 +1,11 @@
-import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
+import { type PriestStatus, STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
+
+/** Why the law of a priest gives no answers, in a word or two; null if it does. */
+export function lawTrouble({ law, ownLaw }: Pick<PriestStatus, 'law' | 'ownLaw'>): string | null {
+  if (ownLaw?.halted) return 'halted'
+  return law === null || law.state === 'good' ? null : law.state
+}
 
 /** What `status` says below its table about a law of the user's own. */
 export function lawTexts(lines: readonly StatusLine[]): string[] {

@@ -2,6 +2,7 @@ import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
 import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
+import { lawTrouble } from './law-lines.js'
 import { changeOf, rollOf, standingOf } from './roll-standing.js'
 import { wrap } from './wrap.js'
 
@@ -113,13 +114,14 @@ export const redrawn = (lines: readonly string[]): string =>
 /** The role of a priest with its reason, its parliament if there are several, and its law if that is silent. */
 function roleText(line: StatusLine, all: readonly StatusLine[]): string {
   if (line.pid === null) return standingText(line, all)
-  const { state, why, parliament, law } = line
+  const { state, why, parliament } = line
   // A learner tells itself why it has no seat.
   const standing = why !== null && isSpare(line, all) ? '' : standingText(line, all)
   const role = `${why === null ? state : `${state} (${whyText(why)})`}${standing === '' ? '' : `, ${standing}`}`
   const areOfOne = new Set(all.flatMap((line) => line.parliament ?? [])).size <= 1
   const whose = areOfOne || parliament === null ? '' : ` of parliament ${parliament.slice(0, 8)}…`
-  return `${role}${whose}${law === null || law.state === 'good' ? '' : `, law ${line.ownLaw?.halted ? 'halted' : law.state}`}`
+  const trouble = lawTrouble(line)
+  return `${role}${whose}${trouble === null ? '' : `, law ${trouble}`}`
 }
 
 /** Empty for a priest that has a seat and keeps it. */

@@ -1,13 +1,8 @@
-import { BrokenLawError, type LawExecutor, TERMS_LEVEL } from '@paxon/law'
-import type { Agreed, BindingDigest, Boundary } from '@paxon/synod'
+import { BrokenLawError, type DecreeOutcome, type LawExecutor, TERMS_LEVEL } from '@paxon/law'
+import type { Agreed, BindingDigest, Boundary, Decree } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
 import { type Digest, digestText } from './digest-comparison.js'
-
-/** Why a law must not go on. The text says what to do. */
-export type Halt =
-  | { readonly kind: 'differs'; readonly why: string; readonly from: BindingDigest }
-  | { readonly kind: 'throws'; readonly why: string; readonly error: Error }
-  | { readonly kind: 'lacks a command' | 'needs a snapshot'; readonly why: string }
+import type { Halt, LawGuard } from './law-state.js'
 
 /** The digests of so many decrees are kept. A priest that is killed has bound all but a few thousand. */
 const KEPT = 16_384
@@ -18,7 +13,7 @@ const RECIPE = 'see docs/STATE-MACHINE.md, "Change a law"'
  * Holds a law of the user's own to what a majority has shared, as this priest's ledger or a peer tells it.
  * docs/internals/PROTOCOL.md has the rules, under "Changing a law".
  */
-export class AgreedPast {
+export class AgreedPast implements LawGuard {
   /** What the ledger has to keep. It is the same object until that changes. */
   agreed: Agreed
   /** The decree of the snapshot from which the law has started. Infinite while one is being read. */
@@ -47,12 +42,10 @@ export class AgreedPast {
     return this.agreed.boundary?.number ?? 0
   }
 
-  /** Whether the law has reproduced all that is known to be binding. */
   get isChecked(): boolean {
     return this.due.size === 0
   }
 
-  /** Null while the law may go on. */
   get halt(): Halt | null {
     const { boundary, missed, thrown, executor } = this
     if (this.base > executor.number) return null
@@ -76,7 +69,6 @@ export class AgreedPast {
     return { kind: 'lacks a command', why }
   }
 
-  /** The law is about to be put back to a snapshot. */
   rewind(): void {
     this.base = Number.POSITIVE_INFINITY
     this.missed = null
@@ -89,7 +81,18 @@ export class AgreedPast {
     this.applied()
   }
 
-  applied(): void {
+  apply(number: number, decree: Decree): DecreeOutcome | null {
+    try {
+      const outcome = this.executor.apply(number, decree)
+      this.applied()
+      return this.halt === null ? outcome : null
+    } catch (error) {
+      if (this.threw(error)) return null
+      throw error
+    }
+  }
+
+  private applied(): void {
     const { number } = this.executor
     this.executor.copyDigests(this.recent, (number % KEPT) * WORDS)
     const digest = this.due.get(number)
@@ -97,7 +100,7 @@ export class AgreedPast {
   }
 
   /** To throw at a decree that a majority has answered is to answer differently. @returns whether that has happened */
-  threw(error: unknown): boolean {
+  private threw(error: unknown): boolean {
     const [digest] = this.due.values()
     if (digest === undefined || !(error instanceof BrokenLawError)) return false
     this.missed ??= digest
@@ -122,7 +125,6 @@ export class AgreedPast {
     else this.check(digest)
   }
 
-  /** A majority has shared this digest, which the law has produced too. */
   bind(digest: BindingDigest): void {
     if (digest.number > this.boundTo) this.agreed = { ...this.agreed, digest }
   }

@@ -28,7 +28,7 @@ export interface AmendmentsOptions {
 }
 
 type Mode = AmendEnvelope['mode']
-type Waiting = Iterable<{ readonly message: { readonly type: string; readonly body?: Uint8Array } }>
+export type Waiting = Iterable<{ readonly message: { readonly type: string; readonly body?: Uint8Array } }>
 
 /** If its priests still run after this time, `up` was killed before it could end them, ms. */
 const BRIEF_MS = 30_000

@@ -2,6 +2,7 @@ import type { LawExecutor } from '@paxon/law'
 import type { Messenger } from '@paxon/messenger'
 import type { Birth, Identity, LegislatorCore, Name } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
+import { CONFIRMATIONS } from '../carrier.js'
 import type { PriestLoop } from '../loop.js'
 import type { AgreedPast } from './agreed-past.js'
 import { decodeDigests, encodeDigests } from './digest-comparison.js'
@@ -17,8 +18,7 @@ export interface ConfirmationsOptions {
   readonly messenger: Pick<Messenger, 'forward' | 'isConnected'>
 }
 
-/** The first byte of these parts among those that priests carry. `ASKS` or `TELLS` follows, and then one digest. */
-export const CONFIRMATIONS = 5
+/** The second byte of a part. One digest follows. */
 const ASKS = 0
 const TELLS = 1
 

@@ -1,5 +1,7 @@
 import type { Birth, Brand, Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
+import { DIGESTS } from '../carrier.js'
+import type { LawGuard } from './law-state.js'
 
 /** 64 bits as 16 hex digits. */
 export type DigestText = Brand<string, 'DigestText'>
@@ -37,7 +39,7 @@ export interface DigestsOptions {
   /** The roll in force. Its members compare, even if the roll was another one at the number of the digest. */
   readonly roll: () => readonly Seat[]
   /** It is told what a majority shares with this priest, and no other answers count up to there. */
-  readonly past?: () => { readonly boundTo: number; bind(digest: Digest): void } | null | undefined
+  readonly guard?: () => Pick<LawGuard, 'boundTo' | 'bind'> | null
 }
 
 /**
@@ -108,11 +110,11 @@ export class Digests {
     const answers = heaviest(sameDecrees, ({ digest }) => digest.answers)
     if (answers === null) return NOTHING
     if (answers.weight === all && answers.digest.answers === own.answers) this.settled.add(own.number)
-    const past = this.options.past?.()
-    if (past && own.number <= past.boundTo) return NOTHING
+    const guard = this.options.guard?.()
+    if (guard && own.number <= guard.boundTo) return NOTHING
     if (isMajority(answers.weight)) {
       const theirs = answers.digest
-      if (theirs.answers === own.answers) past?.bind(own)
+      if (theirs.answers === own.answers) guard?.bind(own)
       return theirs.answers === own.answers ? NOTHING : { kind: 'other answers', theirs }
     }
     const unknown = known.reduce((left, { weight }) => left - weight, all)
@@ -146,8 +148,6 @@ function heaviest(digests: readonly Weighted[], textOf: (one: Weighted) => Diges
   return most
 }
 
-/** The first byte of digests among the parts that priests carry for each other; forwarding.ts has the other kinds. */
-export const DIGESTS = 2
 const NUMBER_BYTES = 8
 const TEXT_BYTES = 8
 const DIGEST_BYTES = NUMBER_BYTES + 2 * TEXT_BYTES

@@ -18,10 +18,18 @@ import {
   type RollPlan,
   type Seat,
 } from '@paxon/synod'
-import type { LawState, PriestStatus, RollState } from '@paxon/wire'
+import type { PriestStatus, RollState } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
-import type { AgreedPast, Halt } from './agreed-past.js'
 import { type Digest, Digests, digestText } from './digest-comparison.js'
+import {
+  type Halt,
+  hasFailed,
+  isHalted,
+  type KeeperState,
+  type LawGuard,
+  releasedState,
+  unguarded,
+} from './law-state.js'
 import { LawRebuild } from './replay.js'
 import { errorOf, restoreLaw } from './restore-law.js'
 import { rollPlanOf, rollStateOf } from './roll-conversions.js'
@@ -34,7 +42,7 @@ export interface LawKeeperOptions {
   /** A snapshot of the executor from before it applied any decree. */
   readonly firstState: Uint8Array
   /** Only a law of the user's own has one. */
-  readonly past?: AgreedPast | null
+  readonly guard?: LawGuard | undefined
   readonly ledger: Ledger
   readonly clock: Clock
   /** The roll in force. */
@@ -48,7 +56,7 @@ export interface LawKeeperOptions {
   readonly onWrong?: (mayBeEdited: boolean) => void
   /** The outcome of a decree that passed while the law was rebuilt. */
   readonly onApplied: (number: number, outcome: DecreeOutcome) => void
-  readonly onState: (state: LawState) => void
+  readonly onState: (state: KeeperState) => void
   /** The decrees of this ledger are not those of a majority: this birth must not vote any more. */
   readonly onDoubt: (why: string) => void
   readonly onBroken: (error: Error) => void
@@ -74,18 +82,19 @@ const SECOND_MS_MIN = 500
  * - If its answers differ again, or no majority agrees on any, the user's law is not deterministic, and answers nothing
  *   any more.
  *
- * A law of the user's own is also held to its {@link AgreedPast}. It counts as `rebuilding` until it has reproduced
+ * A law of the user's own is also held to its agreed past. It counts as `rebuilding` until it has reproduced
  * that, and is halted if it cannot.
  */
 export class LawKeeper {
-  /** Why the law carries out nothing more; null while it does. Only a new start or a snapshot ends that. */
+  /** The reason for the state `halted` or `waiting for a snapshot`. */
   halt: Halt | null = null
+  private readonly guard: LawGuard
   /** The last decree of which a peer has sent digests. */
   private lastReceived = 0
   private readonly options: LawKeeperOptions
   private readonly digests: Digests
   private rebuild: LawRebuild | null = null
-  private lawState: LawState = 'good'
+  private lawState: KeeperState = 'good'
   /** It was rebuilt because its answers differed. If they differ again, it is not deterministic. */
   private wasRebuilt = false
   /** It was rebuilt because its state differed, and none of its snapshots has agreed with a majority since. */
@@ -110,16 +119,16 @@ export class LawKeeper {
 
   constructor(options: LawKeeperOptions) {
     this.options = options
+    this.guard = options.guard ?? unguarded(options.executor)
     this.digests = new Digests({
       ...options,
-      past: () => (this.level >= TERMS_LEVEL && this.lawState === 'good' ? options.past : null),
+      guard: () => (this.level >= TERMS_LEVEL && this.lawState === 'good' ? this.guard : null),
     })
     this.requestedTo = this.reportedTo = options.executor.number
     this.membership = options.executor.membership
   }
 
-  /** Whether answers of the law may be given to citizens, and if not, why. */
-  get state(): LawState {
+  get state(): KeeperState {
     return this.lawState
   }
 
@@ -131,7 +140,7 @@ export class LawKeeper {
   /** For `parliament status`. */
   get status(): NonNullable<PriestStatus['law']> {
     const { decreesDigest, digest } = this.options.executor
-    return { state: this.lawState, decrees: decreesDigest, answers: digest }
+    return { state: releasedState(this.lawState), decrees: decreesDigest, answers: digest }
   }
 
   /** The feature level that the parliament has reached. */
@@ -163,7 +172,7 @@ export class LawKeeper {
 
   /** This priest's own digests at the last few numbers. */
   get ownDigests(): readonly Digest[] {
-    return this.options.past?.isChecked === false ? [] : this.digests.own
+    return this.guard.isChecked ? this.digests.own : []
   }
 
   /** Parliament time of the law, ms; never falls. */
@@ -173,7 +182,7 @@ export class LawKeeper {
 
   /** @returns null while the law is rebuilt: the outcome comes later, through `onApplied` */
   apply(number: number, decree: Decree): DecreeOutcome | null {
-    if (this.halt !== null) return null
+    if (isHalted(this.lawState)) return null
     this.requestedTo = number
     if (this.rebuild !== null) {
       this.timeBeforeRebuild = Math.max(this.timeBeforeRebuild, readTime(decree) ?? 0)
@@ -194,17 +203,9 @@ export class LawKeeper {
 
   /** @returns null if the outcome contradicts the agreed past */
   private carryOut(number: number, decree: Decree): DecreeOutcome | null {
-    const { executor, past } = this.options
-    if (!past) return executor.apply(number, decree)
-    let outcome: DecreeOutcome | null = null
-    try {
-      outcome = executor.apply(number, decree)
-      past.applied()
-    } catch (error) {
-      if (!past.threw(error)) throw error
-    }
-    this.review()
-    return this.halt === null && this.rebuild === null ? outcome : null
+    const outcome = this.guard.apply(number, decree)
+    if (outcome === null || this.lawState !== 'good') this.review()
+    return outcome
   }
 
   /**
@@ -212,13 +213,12 @@ export class LawKeeper {
    * @param isFresh the law was just built from the ledger, so a rebuild would not help
    */
   review(isFresh = this.wasRebuilt || this.rebuild !== null): void {
-    const { past } = this.options
-    if (!past || this.lawState === 'in doubt') return
-    const { halt } = past
+    if (this.lawState === 'in doubt') return
+    const { halt, isChecked } = this.guard
     if (halt === null) {
-      const state = past.isChecked && this.rebuild === null ? 'good' : 'rebuilding'
-      if (this.lawState !== state && this.lawState !== 'not deterministic') this.setState(state)
-    } else if (halt.kind === 'differs' && !isFresh && this.lawState !== 'not deterministic')
+      const state = isChecked && this.rebuild === null ? 'good' : 'rebuilding'
+      if (this.lawState !== state && !hasFailed(this.lawState)) this.setState(state)
+    } else if (halt.kind === 'differs' && !isFresh && !hasFailed(this.lawState))
       this.beginRebuild(differsUpTo(halt.from.number), halt.from)
     else if (halt.kind !== this.halt?.kind) this.haltFor(halt)
   }
@@ -236,7 +236,7 @@ export class LawKeeper {
     this.rebuild?.stop()
     this.digests.forgetOwn()
     onDigests([])
-    this.setState(waits ? 'rebuilding' : 'not deterministic')
+    this.setState(waits ? 'waiting for a snapshot' : 'halted')
   }
 
   /** Sends the digests as of the last decree, without waiting until the law is idle. */
@@ -279,7 +279,7 @@ export class LawKeeper {
     this.rebuild?.readOn()
     const { number } = this.options.executor
     // That peer may be about to leave, and wait for ours.
-    if (this.options.past && number === this.lastReceived) this.compareNow()
+    if (this.options.guard && number === this.lastReceived) this.compareNow()
     if (this.rebuild !== null || number !== this.idle.number) this.idle = { number, since: now }
     else if (number > this.lastRecorded && now - this.idle.since >= REST_MS) this.recordDigest()
   }
@@ -300,7 +300,7 @@ export class LawKeeper {
   }
 
   private recordDigest(): void {
-    if (this.lawState === 'in doubt' || this.halt !== null || this.options.past?.isChecked === false) return
+    if (this.lawState === 'in doubt' || isHalted(this.lawState) || !this.guard.isChecked) return
     this.lastRecorded = this.options.executor.number
     this.digests.record(digestOf(this.options.executor))
     this.options.onDigests(this.digests.own)
@@ -360,9 +360,9 @@ export class LawKeeper {
 
   /** @param theirs the digest of the majority that this law differed from; null where only its state did */
   private beginRebuild(why: string, theirs: BindingDigest | null): void {
-    const { executor, ledger, clock, lawName, log, firstState, past, onBroken } = this.options
-    const mayBeEdited = past?.halt?.kind === 'differs'
-    past?.rewind()
+    const { executor, ledger, clock, lawName, log, firstState, onBroken } = this.options
+    const mayBeEdited = this.guard.halt?.kind === 'differs'
+    this.guard.rewind()
     log.error({ event: 'law rebuilt', law: lawName, why }, `rebuilds the law ${lawName} from the ledger: ${why}`)
     if (theirs !== null) this.wasRebuilt = true
     this.highestLevel = this.level
@@ -380,22 +380,21 @@ export class LawKeeper {
         executor.makeRoom(firstState)
         restoreLaw({ ledger, executor, firstState, upTo: this.reportedTo, log }, (error) => {
           if (error === null) {
-            past?.restored()
+            this.guard.restored()
             this.review()
           }
           done(error)
         })
       },
       requestedTo: () => this.requestedTo,
-      onApplied: (number, decree, outcome) => {
-        past?.applied()
-        this.review()
-        if (this.halt !== null) return
+      apply: (number, decree) => {
+        const outcome = this.carryOut(number, decree)
+        if (outcome === null) return
         this.options.onCarriedOut?.(number, decree, outcome)
         this.appliedInRebuild(number, outcome, theirs)
       },
       onDone: () => this.rebuildDone(),
-      onBroken: (error) => (past?.threw(error) ? this.review() : onBroken(error)),
+      onBroken,
     })
     this.rebuild.begin()
   }
@@ -420,12 +419,12 @@ export class LawKeeper {
         { event: 'law is back', law: lawName },
         `has rebuilt the law ${lawName} up to decree ${executor.number}, and answers again`,
       )
-      if (this.options.past?.isChecked !== false) this.setState('good')
+      if (this.guard.isChecked) this.setState('good')
     }
     this.recordDigest()
   }
 
-  private setState(state: LawState): void {
+  private setState(state: KeeperState): void {
     this.lawState = state
     this.options.onState(state)
   }

@@ -1,52 +1,110 @@
 import { FunctionsLaw, isBuiltInLaw, type Law, TERMS_LEVEL } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import type { Messenger } from '@paxon/messenger'
-import type { Agreed, LegislatorCore } from '@paxon/synod'
+import { type Agreed, invariant, type LegislatorCore } from '@paxon/synod'
 import { type PeerHello, type PriestStatus, SEALS_MAX } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 import { StoreLog } from '../logging/notices-and-stalls-log.js'
 import type { PriestLoop } from '../loop.js'
-import type { AgreedPast } from './agreed-past.js'
-import { Amendments, type AmendmentsOptions } from './amendments.js'
+import type { OwnDecrees } from '../own-decrees.js'
+import { AgreedPast } from './agreed-past.js'
+import { Amendments, type AmendmentsOptions, type Waiting } from './amendments.js'
 import { Confirmations } from './confirmations.js'
 import type { LawKeeper } from './law-keeper.js'
+import { isHalted, type LawGuard } from './law-state.js'
 
-export interface OwnLawOptions extends Omit<AmendmentsOptions, 'hellos'> {
-  readonly past: AgreedPast
-  readonly keeper: LawKeeper
-  readonly core: LegislatorCore
-  readonly loop: Pick<PriestLoop, 'write' | 'schedule'>
+export interface OwnLawOptions extends Pick<AmendmentsOptions, 'me' | 'executor' | 'loadedAt' | 'clock'> {
   readonly ledger: Ledger
   readonly messenger: Pick<Messenger, 'incomingHellos' | 'reconnectAll' | 'forward' | 'isConnected'>
   readonly log: Log
 }
 
+/** The parts of a member, which exist once the law has carried out the decrees of the ledger. */
+interface MemberParts {
+  readonly keeper: LawKeeper
+  readonly core: LegislatorCore
+  readonly loop: Pick<PriestLoop, 'write' | 'schedule'>
+  readonly own: OwnDecrees
+}
+
+type Parts = OwnLawOptions & MemberParts & { readonly amendments: Amendments; readonly confirmations: Confirmations }
+
 /** What a member does only for a law of the user's own. It joins the agreed past and the terms to ledger and peers. */
 export class OwnLaw {
-  readonly past: AgreedPast
-  readonly amendments: Amendments
-  readonly confirmations: Confirmations
+  private readonly past: AgreedPast
+  private joined: Parts | null = null
   /** No write is proposed any more, since its answer would stay unbound. */
-  isLeaving = false
+  private isLeaving = false
   private readonly options: OwnLawOptions
   private readonly memoryLog: StoreLog | null
   private written: Agreed
   private loggedAt = 0
   private leaving: { readonly until: number; readonly leave: () => void } | null = null
 
-  /** @param written what the ledger has */
-  constructor(options: OwnLawOptions, written: Agreed) {
-    const { executor, messenger, log } = options
+  /** @param written what the ledger has, which holds the decrees up to `heldTo` */
+  constructor(options: OwnLawOptions, written: Agreed, heldTo: number) {
+    const { executor, log } = options
     this.options = options
-    this.past = options.past
+    this.past = new AgreedPast(executor, written, heldTo)
     this.written = written
-    this.amendments = new Amendments({ ...options, hellos: () => messenger.incomingHellos })
-    this.confirmations = new Confirmations(options)
     this.memoryLog = executor.defined && new StoreLog(log, executor.defined)
   }
 
+  join(member: MemberParts): void {
+    const parts = { ...this.options, ...member, past: this.past, hellos: () => this.options.messenger.incomingHellos }
+    this.joined = { ...parts, amendments: new Amendments(parts), confirmations: new Confirmations(parts) }
+  }
+
+  private get parts(): Parts {
+    invariant(this.joined !== null, 'a law takes part only after its member was made')
+    return this.joined
+  }
+
+  get guard(): LawGuard {
+    return this.past
+  }
+
+  get amendments(): Amendments {
+    return this.parts.amendments
+  }
+
+  get confirmations(): Confirmations {
+    return this.parts.confirmations
+  }
+
+  /** What a majority has shared, and the decree of the snapshot from which the law has started. */
+  get known(): Agreed & { readonly base: number } {
+    const { agreed, base } = this.past
+    return { ...agreed, base: Number.isFinite(base) ? base : 0 }
+  }
+
+  /** The state of a halted law is never saved, and that of an unchecked one waits. */
+  get maySave(): boolean {
+    return this.past.isChecked && this.past.halt === null
+  }
+
+  /** The law can go on only from a snapshot that includes this decree. */
+  get boundaryToCross(): number | null {
+    return this.past.halt?.kind === 'needs a snapshot' ? this.past.boundary : null
+  }
+
+  /** A law that has halted before a pause does not know of it, so any later snapshot is worth a new start. */
+  get startsAgainFrom(): number | null {
+    return this.boundaryToCross ?? (this.past.halt && this.past.base + 1)
+  }
+
+  /** @returns whether the law only halts for this error of its start */
+  survives(error: Error): boolean {
+    return this.past.threwAtStart(error)
+  }
+
+  /** As president, proposes the terms that are due. @returns whether the waiting requests may be proposed */
+  prepare(waiting: Waiting): boolean {
+    return !this.isLeaving && !isHalted(this.parts.keeper.state) && this.amendments.prepare(waiting)
+  }
+
   get status(): NonNullable<PriestStatus['ownLaw']> {
-    const { executor, keeper } = this.options
+    const { executor, keeper } = this.parts
     const { defined, terms } = executor
     return {
       isPaused: this.amendments.isPaused,
@@ -60,7 +118,7 @@ export class OwnLaw {
 
   /** Calls back once the last answers are binding, so that the next start can check them, or after `ms`. */
   beforeLeaving(ms: number, leave: () => void): void {
-    const { clock, keeper, loop } = this.options
+    const { clock, keeper, loop } = this.parts
     if (keeper.level < TERMS_LEVEL || keeper.state !== 'good') return leave()
     this.isLeaving = true
     this.leaving = { until: clock.now() + ms, leave }
@@ -70,11 +128,11 @@ export class OwnLaw {
 
   peerMet({ ownLaw }: PeerHello): void {
     if (ownLaw !== undefined) this.past.told(ownLaw)
-    this.options.keeper.review()
+    this.parts.keeper.review()
   }
 
   tick(): void {
-    const { executor, ledger, keeper, log } = this.options
+    const { executor, ledger, keeper, log } = this.parts
     const { pausedAt, amendedAt, mode, commands } = executor.terms
     const snapshot = ledger.snapshots.all.find(({ number, agreed }) => agreed && number >= pausedAt)
     if (snapshot !== undefined) this.past.raiseBoundary({ number: pausedAt, snapshot: snapshot.digest })
@@ -90,8 +148,8 @@ export class OwnLaw {
   }
 
   turnEnds(): void {
-    const { core, clock } = this.options
-    if (core.presides && !this.isLeaving) this.amendments.prepare([])
+    const { core, clock } = this.parts
+    if (core.presides) this.prepare([])
     this.confirmations.turnEnds()
     this.write()
     const { leaving } = this
@@ -103,7 +161,7 @@ export class OwnLaw {
   }
 
   private write(): void {
-    const { keeper, loop, messenger, ledger } = this.options
+    const { keeper, loop, messenger, ledger } = this.parts
     const { agreed } = this.past
     if (agreed === this.written || keeper.level < TERMS_LEVEL) return
     ledger.raiseFormat(TERMS_LEVEL)
@@ -114,16 +172,15 @@ export class OwnLaw {
   }
 }
 
-/** What a priest tells its peers of its law. @param past is missing while the law starts */
+/** What a priest tells its peers of its law. @param own is missing while the law starts */
 export function ownLawHello(
   law: Law,
   loadedAt: number,
   ledger: Ledger,
-  past: AgreedPast | undefined,
+  own: OwnLaw | null | undefined,
 ): Pick<PeerHello, 'ownLaw'> {
   if (isBuiltInLaw(law)) return {}
-  const agreed = past?.agreed ?? ledger.durableState.agreed
-  const base = past !== undefined && Number.isFinite(past.base) ? past.base : 0
+  const known = own?.known ?? { ...ledger.durableState.agreed, base: 0 }
   const hasSeals = law instanceof FunctionsLaw && law.seals.length <= SEALS_MAX
-  return { ownLaw: { ...agreed, base, loadedAt, ...(hasSeals && { seals: [...law.seals] }) } }
+  return { ownLaw: { ...known, loadedAt, ...(hasSeals && { seals: [...law.seals] }) } }
 }

@@ -4,6 +4,7 @@ import type { Clock } from '@paxon/messenger'
 import type { Decree } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { beginSlice } from './apply-queue.js'
+import { type LawGuard, unguarded } from './law-state.js'
 
 /** How much of the ledger is read at once at the start. */
 const REPLAY_BYTES = 4 * 1024 * 1024
@@ -11,8 +12,8 @@ const REPLAY_BYTES = 4 * 1024 * 1024
 export interface ReplayOptions {
   /** Asked before each page; once it is false nothing more is applied, and `done` is not called. */
   readonly isWanted?: () => boolean
-  /** Once it is true nothing more is applied, and the replay is done. */
-  readonly isHalted?: () => boolean
+  /** Once it halts the law, the replay is done. */
+  readonly guard?: LawGuard | undefined
   readonly onApplied?: (number: number, decree: Decree, outcome: DecreeOutcome) => void
 }
 
@@ -27,9 +28,9 @@ export function replayLedger(
   done: (error: Error | null) => void,
   options: ReplayOptions = {},
 ): void {
-  const { isWanted = () => true, isHalted = () => false, onApplied } = options
+  const { isWanted = () => true, guard = unguarded(executor), onApplied } = options
   if (!isWanted()) return
-  if (executor.number >= upTo || isHalted()) return done(null)
+  if (executor.number >= upTo || guard.halt !== null) return done(null)
   ledger.read(executor.number, REPLAY_BYTES, (run, unreadable) => {
     if (!isWanted()) return
     if (unreadable !== null) return done(unreadable)
@@ -45,8 +46,10 @@ export function replayLedger(
     try {
       for (const [i, decree] of run.decrees.entries()) {
         const number = run.from + i
-        if (number === executor.number + 1 && number <= upTo && !isHalted())
-          onApplied?.(number, decree, executor.apply(number, decree))
+        if (number !== executor.number + 1 || number > upTo) continue
+        const outcome = guard.apply(number, decree)
+        if (outcome === null) break
+        onApplied?.(number, decree, outcome)
       }
     } catch (error) {
       return done(error instanceof Error ? error : new Error(String(error)))
@@ -66,7 +69,7 @@ export interface LawRebuildOptions {
    * must wait.
    */
   readonly requestedTo: () => number
-  readonly onApplied: (number: number, decree: Decree, outcome: DecreeOutcome) => void
+  readonly apply: (number: number, decree: Decree) => void
   /** The law has caught up with `requestedTo`. */
   readonly onDone: () => void
   /** The law cannot be restored, the ledger cannot be read, or the law threw. */
@@ -177,8 +180,8 @@ export class LawRebuild {
   }
 
   private apply(number: number, decree: Decree, isOver: () => boolean): void {
-    const { executor, requestedTo, onApplied } = this.options
+    const { executor, requestedTo, apply } = this.options
     if (this.isStopped || number !== executor.number + 1 || number > requestedTo() || isOver()) return
-    onApplied(number, decree, executor.apply(number, decree))
+    apply(number, decree)
   }
 }

@@ -10,7 +10,7 @@ import {
   type FrameParts,
   utf8,
 } from '@paxon/wire'
-import type { Carrier } from '../carrier.js'
+import { type Carrier, FORWARDED_REPLIES, FORWARDED_REQUESTS, OWNED_REQUESTS } from '../carrier.js'
 import { REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
 import type { Requester } from '../requester.js'
 import { type RequestMessage, splitIntoFrames } from './request.js'
@@ -22,10 +22,6 @@ import { type RequestMessage, splitIntoFrames } from './request.js'
  * have its name before the frame, where no citizen can write.
  */
 
-const REQUESTS = 0
-export const FORWARDED_REPLIES = 1
-/** From feature level 4 on. The kinds 2 and 3 are digests and snapshots. */
-const OWNED_REQUESTS = 4
 export const FORWARDED_HEAD_BYTES = 1 + 8
 
 /**
@@ -72,7 +68,7 @@ export const encodeForwardedRequests = (
   owner: string | null = null,
 ): Uint8Array =>
   owner === null
-    ? encode(REQUESTS, life, encodeRequests(requests))
+    ? encode(FORWARDED_REQUESTS, life, encodeRequests(requests))
     : encode(OWNED_REQUESTS, life, [Uint8Array.of(owner.length), utf8(owner), ...encodeRequests(requests)])
 export const encodeForwardedReplies = (life: Life, replies: readonly CitizenReply[]): Uint8Array =>
   encode(FORWARDED_REPLIES, life, encodeReplies(replies))
@@ -83,7 +79,7 @@ export function decodeForwarded(bytes: Uint8Array): Forwarded {
   const life = readLife(bytes)
   const frame = bytes.subarray(FORWARDED_HEAD_BYTES)
   if (bytes[0] === FORWARDED_REPLIES) return { kind: 'replies', life, replies: decodeReplies(frame) }
-  if (bytes[0] === REQUESTS) return { kind: 'requests', life, requests: requestsIn(frame) }
+  if (bytes[0] === FORWARDED_REQUESTS) return { kind: 'requests', life, requests: requestsIn(frame) }
   if (bytes[0] !== OWNED_REQUESTS) throw new BadFrame('a carried part is neither requests nor replies')
   const end = 1 + (frame[0] ?? 0)
   const owner = String.fromCharCode(...frame.subarray(1, end))

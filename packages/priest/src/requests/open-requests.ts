@@ -25,7 +25,7 @@ export interface RequestOptions {
   readonly times: Times
   readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'> & Partial<Pick<LawKeeper, 'halt'>>
   /** Missing with the built-in law. */
-  readonly ownLaw?: Pick<OwnLaw, 'amendments' | 'confirmations' | 'isLeaving'> | null
+  readonly ownLaw?: Pick<OwnLaw, 'amendments' | 'confirmations' | 'prepare'> | null
   readonly store: Pick<Store, 'levelOf' | 'effectOf' | 'needsPreparing' | 'prepare' | 'copies'> | null
   readonly watches: Pick<Watches, 'watchers' | 'standingOf' | 'pace'> | null
   readonly clock: Clock

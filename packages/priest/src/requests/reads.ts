@@ -2,6 +2,7 @@ import type { Answered, Unanswered } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeMirrorPace, encodeRollAnswer } from '@paxon/wire'
+import { hasFailed, isRecovering } from '../law/law-state.js'
 import { repliesUnread, tooLate } from '../request-limits.js'
 import { isEmptyQuestion } from '../rights/rules.js'
 import type { HeldReplies } from './held-replies.js'
@@ -102,7 +103,7 @@ export class Reads {
     for (const request of this.local.remove()) {
       const { message: asked } = request
       const mayNotWait = asked.type === 'inquiry' && asked.level === 'local'
-      if (mayNotWait && (law.number < asked.seen || law.state === 'rebuilding')) this.failAsBehind(request)
+      if (mayNotWait && (law.number < asked.seen || isRecovering(law.state))) this.failAsBehind(request)
       else this.answer(request, 0)
     }
   }
@@ -150,8 +151,8 @@ export class Reads {
       return this.askCopy(request, asked.body, asked.copy.decree)
     request.atLeast = Math.max(atLeast, asked.type === 'inquiry' ? asked.seen : 0)
     if (law.state === 'in doubt') return this.failAsBehind(request)
-    if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(options, 'none'))
-    if (law.state === 'rebuilding' || law.number < request.atLeast) return this.waitingForLaw.push(request)
+    if (hasFailed(law.state)) return open.fail(request, lawNotDeterministic(options, 'none'))
+    if (isRecovering(law.state) || law.number < request.atLeast) return this.waitingForLaw.push(request)
     if (request.requester.isCongested) return open.fail(request, repliesUnread(me))
     if (asked.type === 'roll') {
       if (asked.preside !== undefined) options.loop.post({ type: 'Preside', name: asked.preside })

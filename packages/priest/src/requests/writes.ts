@@ -2,6 +2,7 @@ import { type DecreeOutcome, encodeDated } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon/wire'
+import { hasFailed } from '../law/law-state.js'
 import { diskFull, tooLate } from '../request-limits.js'
 import type { Life } from './forwarding.js'
 import type { HeldReplies } from './held-replies.js'
@@ -87,7 +88,7 @@ export class Writes {
       this.needsPreparing = false
     }
     if (this.needsPreparing && store?.prepare() === false) return
-    if (ownLaw && (ownLaw.isLeaving || law.halt || !ownLaw.amendments.prepare(queue))) return
+    if (ownLaw?.prepare(queue) === false) return
     let left = Math.min(core.petitionRoom, queue.length)
     if (left === 0 || this.waitsForBatch()) return
     const now = clock.now()
@@ -178,7 +179,7 @@ export class Writes {
     if (request === undefined) return
     this.passed(request)
     const { me, law } = this.options
-    if (law.state === 'not deterministic') return open.fail(request, lawNotDeterministic(this.options, 'unknown'))
+    if (hasFailed(law.state)) return open.fail(request, lawNotDeterministic(this.options, 'unknown'))
     if (law.state === 'in doubt')
       return open.fail(request, outcomeUnknown(`the ledger of ${me} is in doubt; the decree may have passed`))
     if (this.held.isNeeded && 'body' in request.message)

@@ -1,13 +1,11 @@
 import type { SnapshotInfo } from '@paxon/ledger'
 import { BadFrame } from '@paxon/wire'
+import { SNAPSHOTS } from '../carrier.js'
 
 /*
  * What priests tell each other about snapshots. It travels as parts that the messenger carries unread, like digests
  * (law/digest-comparison.ts) and forwarded requests. Used from feature level 3 on.
  */
-
-/** The first byte of these parts; forwarding.ts and digest-comparison.ts have the other kinds. */
-export const SNAPSHOTS = 3
 
 /** Names a snapshot: two with the same number and digest have the same bytes. */
 export type SnapshotId = Pick<SnapshotInfo, 'number' | 'digest'>

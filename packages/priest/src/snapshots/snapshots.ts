@@ -4,7 +4,7 @@ import type { Clock } from '@paxon/messenger'
 import type { Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
-import type { AgreedPast } from '../law/agreed-past.js'
+import type { OwnLaw } from '../law/own-law.js'
 import type { Log } from '../logging/log.js'
 import { roomBeside } from '../memory-budget.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -76,7 +76,7 @@ const SLOW_BYTES_PER_MS = 1_000
  */
 export class Snapshots {
   /** Set before a law of the user's own carries out any decree. */
-  past: AgreedPast | null = null
+  ownLaw: Pick<OwnLaw, 'maySave' | 'boundaryToCross' | 'startsAgainFrom' | 'known'> | null = null
   private readonly options: SnapshotsOptions
   private readonly agreement: SnapshotAgreement
   private readonly saver: SnapshotSaver
@@ -109,7 +109,7 @@ export class Snapshots {
       store: ledger.snapshots,
       clock,
       log,
-      mayWrite: () => this.past === null || (this.past.isChecked && this.past.halt === null),
+      mayWrite: () => this.ownLaw?.maySave !== false,
       onSaved: () => this.changed(),
     })
     this.sender = new SnapshotSender({
@@ -247,12 +247,11 @@ export class Snapshots {
 
   tick(now: number): void {
     this.sender.tick(now)
-    // A law that has halted before a pause does not know of it, so any later snapshot is worth a new start.
-    const from = this.boundaryToCross ?? (this.past?.halt ? this.past.base + 1 : null)
+    const from = this.ownLaw?.startsAgainFrom ?? null
     if (from !== null && this.options.ledger.snapshots.all.some(({ agreed, number }) => agreed && number >= from))
       return this.options.onReceived()
     // A peer may have named its snapshots before it could be reached, and does not name them again.
-    if (this.boundaryToCross !== null) this.receiver.begin()
+    if (this.ownLaw?.boundaryToCross) this.receiver.begin()
     this.saver.begin()
     this.cut()
     if (this.options.ledger.snapshots.all.some(({ agreed }) => !agreed)) this.compare()
@@ -274,15 +273,10 @@ export class Snapshots {
     const { ledger, member, messenger } = this.options
     const known = member()
     if (known === null) return ledger.opened.lacksSnapshot ? ledger.keptFrom - 1 : null
-    if (this.boundaryToCross !== null) return Math.max(this.boundaryToCross, ledger.keptFrom - 1)
+    if (this.ownLaw?.boundaryToCross) return Math.max(this.ownLaw.boundaryToCross, ledger.keptFrom - 1)
     const next = known.core.missingAfter + 1
     for (const [name, keptFrom] of this.keptFrom) if (keptFrom > next && messenger.isConnected(name)) return next
     return null
-  }
-
-  /** The law can go on only from a snapshot that includes this decree. */
-  private get boundaryToCross(): number | null {
-    return this.past?.halt?.kind === 'needs a snapshot' ? this.past.boundary : null
   }
 
   /** This priest's snapshots have changed, or the first decree that it keeps. */
@@ -302,7 +296,7 @@ export class Snapshots {
       const { number, agreed } = info
       if (agreed || this.agreeing.has(number)) continue
       // The priests that have shared the snapshot of a boundary may be away.
-      const isOfBoundary = info.digest === this.past?.agreed.boundary?.snapshot
+      const isOfBoundary = info.digest === this.ownLaw?.known.boundary?.snapshot
       const judgement = isOfBoundary ? 'agreed' : this.agreement.judge(info, known.core.roll)
       if (judgement === 'agreed') {
         // The record that its decrees have passed may not be written yet. If the priest were killed now, the next

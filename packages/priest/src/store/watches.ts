@@ -3,6 +3,7 @@ import type { Clock } from '@paxon/messenger'
 import type { LegislatorCore } from '@paxon/synod'
 import { type CitizenReply, type CitizenRequest, type LawState, ParliamentError } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
+import { hasFailed } from '../law/law-state.js'
 import { roomBeside, shareOf } from '../memory-budget.js'
 import { TURN_BYTES_MAX, TurnBudget } from '../request-limits.js'
 import { errorReply } from '../requester.js'
@@ -305,7 +306,7 @@ export class Watches {
   private refusalForState(): ParliamentError | null {
     const { me, keeper } = this.options
     if (keeper.state === 'good') return null
-    const code = keeper.state === 'not deterministic' ? 'LAW_NOT_DETERMINISTIC' : 'BEHIND'
+    const code = hasFailed(keeper.state) ? 'LAW_NOT_DETERMINISTIC' : 'BEHIND'
     return new ParliamentError(code, `the law of ${me} is ${keeper.state}`, 'none')
   }
 
