@@ -99,6 +99,8 @@ export class FakeParliament {
         return { type: 'answer', id, parliament: this.id, decree: ruling.number, by, body: ruling.bytes }
       case 'ended':
         return errorReply(id, 'SESSION_ENDED')
+      case 'acknowledged':
+        return errorReply(id, 'OUTCOME_UNKNOWN')
       case 'full':
         return errorReply(id, 'SESSION_FULL')
       default:

@@ -670,7 +670,9 @@ export class Citizen {
    */
   [Symbol.asyncDispose](): Promise<void> {
     const deadlineMs = Math.min(this.#calls.deadlineMs(), this.#calls.times().deadlineMs)
-    this.#disposed ??= this.#parts.leases.endAll(closedError('none'), deadlineMs).then(() => this.close())
+    this.#disposed ??= this.#calls
+      .giveUpAnswersAfter(this.#parts.leases.endAll(closedError('none'), deadlineMs), deadlineMs)
+      .then(() => this.close())
     return this.#disposed
   }
 }

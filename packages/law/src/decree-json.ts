@@ -6,6 +6,7 @@ import {
   type Envelope,
   SESSION_ID_MIN,
 } from './executor/envelope.js'
+import { isFarewell } from './executor/sessions.js'
 import { KEY_VALUE } from './law.js'
 import type { Fields } from './operations/fields.js'
 import { OPERATIONS, type Operation, readOperation } from './operations/operations.js'
@@ -32,6 +33,8 @@ export type BodyJson =
   | { readonly op: 'amend'; readonly after: number; readonly mode: string; readonly commands: readonly string[] | null }
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
+  | { readonly op: 'farewell' }
+  | { readonly op: 'forget'; readonly upTo: number }
   | { readonly op: 'presides'; readonly ballot: string }
   | { readonly op: 'sweep'; readonly ballot: string }
   | { readonly op: 'expire'; readonly ballot: string; readonly leases: readonly number[] }
@@ -104,6 +107,8 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
       return { op: 'raise', level: envelope.level }
     case 'save':
       return { op: 'save' }
+    case 'forget':
+      return { op: 'forget', upTo: envelope.upTo }
     case 'presides':
     case 'sweep':
       return { op: envelope.kind, ballot: ballotText(envelope.ballot) }
@@ -115,6 +120,7 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
       return 'key' in question ? { op: 'inquire', key: question.key } : { op: 'inquire', ...question }
     }
     case 'decree': {
+      if (isFarewell(envelope)) return { op: 'farewell' }
       const operation = isKeyValue ? readOperation(envelope.body) : ''
       return typeof operation === 'string' ? { b64: base64(envelope.body) } : operation
     }
@@ -167,6 +173,8 @@ const OTHERS: { readonly [Op in OtherBody['op']]: TextRow<Extract<OtherBody, { o
   },
   raise: { shown: { level: 'number' }, text: ({ level }) => `raise the feature level to ${level}` },
   save: { shown: {}, text: () => 'save a snapshot' },
+  farewell: { shown: {}, text: () => 'farewell' },
+  forget: { shown: { upTo: 'number' }, text: ({ upTo }) => `forget the answers up to decree ${upTo}` },
   presides: { shown: { ballot: 'string' }, text: ({ ballot }) => `ballot ${ballot} presides` },
   sweep: { shown: { ballot: 'string' }, text: ({ ballot }) => `sweep keys that are due, in ballot ${ballot}` },
   expire: { shown: { ballot: 'string' }, text: ({ leases }) => `expire leases ${leases}` },

@@ -10,6 +10,7 @@
  * - 4: priests can be added to the roll and removed from it; and the key-value law has keys that expire, and counters.
  * - 5: the key-value law limits the memory of prefixes.
  * - 6: decrees have dates, and a law of the user's own can be changed safely.
+ * - 7: answers that nobody acknowledges expire.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
@@ -36,3 +37,5 @@ export const DATES_LEVEL = 6
 export const PREFIX_LIMITS_LEVEL = 5
 /** From this level on a law of the user's own has terms, and ledgers keep the digests that a majority has shared. */
 export const TERMS_LEVEL = 6
+/** From this level on a decree can drop old answers from the sessions. */
+export const FORGETTING_LEVEL = 7

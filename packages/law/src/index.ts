@@ -60,6 +60,7 @@ export type { FirstRoll, Membership, ReadmissionRefusal, RollInForce, RollSeat }
 export {
   ANSWERS_BYTES_MAX,
   type Answered,
+  isFarewell,
   SESSION_BYTES_MAX,
   SESSIONS_MAX,
   UNACKED_ANSWERS_MAX,

@@ -48,6 +48,7 @@ import type { Counts } from './metrics/counts.js'
 import { OwnDecrees } from './own-decrees.js'
 import type { KnownBatches } from './peer-hello.js'
 import { REQUEST_LIMITS, type RequestLimits } from './request-limits.js'
+import { AnswerExpiry } from './requests/answer-expiry.js'
 import type { CitizensDoor } from './requests/citizens-door.js'
 import type { Life } from './requests/forwarding.js'
 import { RequestTable } from './requests/request-table.js'
@@ -124,6 +125,7 @@ export class Member implements LoopListener, MemberFacts {
   readonly lastDecrees: LastDecrees
   private readonly messagebook: Messagebook | null
   private readonly options: MemberOptions
+  private readonly answerExpiry: AnswerExpiry
   private readonly time: ParliamentTime
   private readonly stallLog: StallLog
   private readonly presidentLog: PresidentLog
@@ -290,6 +292,7 @@ export class Member implements LoopListener, MemberFacts {
       limits: { ...REQUEST_LIMITS, ...options.requestLimits },
       isSyncing: () => ledger.syncingSince !== null,
     })
+    this.answerExpiry = new AnswerExpiry({ core, executor, own: this.own, keptMs: options.requestLimits.answersKeptMs })
     this.backups = new BackupSender({
       me: me.name,
       ledger,
@@ -463,6 +466,7 @@ export class Member implements LoopListener, MemberFacts {
     this.saveIfDue()
     this.ownLaw?.turnEnds()
     this.store?.proposeDue()
+    this.answerExpiry.proposeDue()
     this.requestTable.dispatch()
     this.store?.turnEnds()
     this.options.door.flushForwarded()
@@ -506,6 +510,7 @@ export class Member implements LoopListener, MemberFacts {
     this.lawKeeper.tick(now)
     this.ownLaw?.tick()
     this.options.snapshots.tick(now)
+    this.answerExpiry.tick(now)
     this.stallLog.tick(now)
     this.presidentLog.tick()
     this.diskSpace.check()

@@ -16,6 +16,8 @@ export interface RequestLimits {
   readonly waitingMax: number
   /** The most bytes of bodies among the requests that wait, and among those that are forwarded. */
   readonly waitingBytesMax: number
+  /** @internal Lets tests expire answers sooner. */
+  readonly answersKeptMs?: number
 }
 
 export const REQUEST_LIMITS: RequestLimits = { waitingMax: 20_000, waitingBytesMax: 64 * 1024 * 1024 }

@@ -116,6 +116,8 @@ export class Call {
   hasChangedSession = false
   /** A priest may have handed an attempt on, and nobody will report what became of it. */
   isDoubtful = false
+  /** A petition without a body, which acknowledges itself and all before it. */
+  isFarewell = false
   /** It is refused during an outage, unless it was sent already. */
   failsFast = false
   /** Why the last attempt failed. */
@@ -230,7 +232,7 @@ export class Call {
           id,
           session: this.petitionId.session.number,
           seq: this.petitionId.seq,
-          acked: this.petitionId.session.acked,
+          acked: this.isFarewell ? this.petitionId.seq : this.petitionId.session.acked,
           left,
           body: operation.body,
         }

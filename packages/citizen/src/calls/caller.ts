@@ -159,6 +159,14 @@ export class Caller implements LawCalls {
     }
   }
 
+  /** Waits for the last work of a citizen, and gives up its answers in the time that is left. */
+  async giveUpAnswersAfter(work: Promise<unknown>, deadlineMs: number): Promise<void> {
+    const { clock } = this.#environment
+    const deadlineAt = clock.now() + deadlineMs
+    await work
+    await this.#pending.giveUpAnswers(deadlineAt - clock.now())
+  }
+
   close(): void {
     this.#pending.close()
   }

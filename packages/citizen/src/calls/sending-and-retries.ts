@@ -121,6 +121,19 @@ export class PendingCalls implements ConnectionManagerOwner {
     this.#sendSoon()
   }
 
+  /** Lets the law drop the answers of the session. They also expire, so this is tried only briefly, and never fails. */
+  giveUpAnswers(leftMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const done = () => resolve()
+      if (this.#isClosed || this.#queue.session === null || !this.isConnected || leftMs <= 0) return done()
+      const deadlineMs = Math.min(leftMs, this.#options.times.firstTimeoutMs)
+      const call = this.#register({ kind: 'petition', body: new Uint8Array(0), done }, deadlineMs, done)
+      call.isFarewell = true
+      this.#queue.add(call)
+      this.#sendSoon()
+    })
+  }
+
   #refusalOfNewCall({ signal, isVital }: CallLimits): ParliamentError | null {
     if (this.#isClosed) return closedError('none')
     if (signal?.aborted) return abortedError(signal, 'none')
@@ -304,6 +317,8 @@ export class PendingCalls implements ConnectionManagerOwner {
     // The call has ended, or the error is about an earlier attempt. That attempt has made the call doubtful already.
     if (call === undefined || call.state.at !== 'priest' || call.state.connection !== connection) return
     const error = new ParliamentError(code, message, outcome)
+    // A priest before 0.6.0 replies with an error even though it has dropped the answers.
+    if (call.isFarewell) return this.#fail(call, error)
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
     if (isFinal(code)) return this.#failFinally(call, error)

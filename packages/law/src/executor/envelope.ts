@@ -24,6 +24,7 @@ export type Envelope =
   | EnrolEnvelope
   | SettleEnvelope
   | AmendEnvelope
+  | ForgetEnvelope
 
 /** A petition of a citizen. */
 export interface DecreeEnvelope extends Owned {
@@ -160,6 +161,15 @@ export interface SettleEnvelope {
   readonly after: number
 }
 
+/**
+ * Acknowledges, for their citizens, the answers that were given up to this decree, at feature level 7. Only a president
+ * proposes it. It has no time, and does no harm if it passes late or twice.
+ */
+export interface ForgetEnvelope {
+  readonly kind: 'forget'
+  readonly upTo: number
+}
+
 /** The most leases that a president lets end with one decree. */
 export const EXPIRED_MAX = 1_000
 
@@ -182,6 +192,7 @@ const ENROL = 11
 const SETTLE = 12
 const SWEEP = 13
 const AMEND = 15
+const FORGET = 16
 const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   decree: DECREE,
   session: SESSION,
@@ -196,6 +207,7 @@ const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   settle: SETTLE,
   sweep: SWEEP,
   amend: AMEND,
+  forget: FORGET,
 }
 
 // The order is: version, kind, time (of petitions, sessions, inquiries and sweeps), the other numbers of the kind, and
@@ -221,9 +233,9 @@ const WORDS: Readonly<Record<RollEnvelope['kind'], RegExp>> = {
   settle: /^[1-9]\d{0,15}$/,
 }
 
-/** A raise has its level after its version and kind. */
-const LEVEL_AT = 2
-const RAISE_BYTES = LEVEL_AT + INTEGER_BYTES
+/** A raise and a forget have one number after their version and kind. */
+const NUMBER_AT = 2
+const ONE_NUMBER_BYTES = NUMBER_AT + INTEGER_BYTES
 
 /** A save has its version and kind, and nothing else. */
 const SAVE_BYTES = 2
@@ -288,7 +300,8 @@ function lengthOf(envelope: Envelope): number {
     case 'amend':
       return WORDS_AT + amendmentBytes(envelope).length
     case 'raise':
-      return RAISE_BYTES
+    case 'forget':
+      return ONE_NUMBER_BYTES
     case 'save':
       return SAVE_BYTES
     case 'presides':
@@ -337,9 +350,9 @@ function write(bytes: Uint8Array, from: number, envelope: Envelope): number {
     bytes.set(text, at + WORDS_AT)
     return at + WORDS_AT + text.length
   }
-  if (envelope.kind === 'raise') {
-    writeInteger(bytes, at + LEVEL_AT, envelope.level)
-    return at + RAISE_BYTES
+  if (envelope.kind === 'raise' || envelope.kind === 'forget') {
+    writeInteger(bytes, at + NUMBER_AT, envelope.kind === 'raise' ? envelope.level : envelope.upTo)
+    return at + ONE_NUMBER_BYTES
   }
   if (envelope.kind === 'save') return at + SAVE_BYTES
   if (envelope.kind === 'presides') return writeBallot(bytes, at, envelope.ballot)
@@ -400,7 +413,7 @@ export function decodeEnvelope(decree: Uint8Array): Envelope | null {
   if (bytes[0] === VERSION && bytes[1] === WANT) return readWords('want', bytes)
   if (bytes[0] === VERSION && bytes[1] === ENROL) return readWords('enrol', bytes)
   if (bytes[0] === VERSION && bytes[1] === SETTLE) return readWords('settle', bytes)
-  if (bytes[0] === VERSION && bytes[1] === RAISE) return readRaise(bytes)
+  if (bytes[0] === VERSION && (bytes[1] === RAISE || bytes[1] === FORGET)) return readOneNumber(bytes)
   if (bytes[0] === VERSION && bytes[1] === AMEND) return readAmendment(bytes.subarray(WORDS_AT))
   if (bytes[0] === VERSION && bytes[1] === SAVE) return bytes.length === SAVE_BYTES ? { kind: 'save' } : null
   if (bytes[0] === VERSION && (bytes[1] === PRESIDES || bytes[1] === EXPIRE)) return readPresidents(bytes)
@@ -462,9 +475,10 @@ function readWords(kind: RollEnvelope['kind'], bytes: Uint8Array): RollEnvelope 
   return { kind, after, newcomers }
 }
 
-function readRaise(bytes: Uint8Array): RaiseEnvelope | null {
-  if (bytes.length !== RAISE_BYTES || !holdsInteger(bytes, LEVEL_AT)) return null
-  return { kind: 'raise', level: readInteger(bytes, LEVEL_AT) }
+function readOneNumber(bytes: Uint8Array): RaiseEnvelope | ForgetEnvelope | null {
+  if (bytes.length !== ONE_NUMBER_BYTES || !holdsInteger(bytes, NUMBER_AT)) return null
+  const number = readInteger(bytes, NUMBER_AT)
+  return bytes[1] === RAISE ? { kind: 'raise', level: number } : { kind: 'forget', upTo: number }
 }
 
 /** Reads what only presidents propose for themselves. */

@@ -26,7 +26,7 @@ const NO_BYTES = new Uint8Array(0)
 /**
  * The unacknowledged answers of a session, as records in one buffer in the order of their seqs.
  *
- * A client that ends leaves its last answers here, and all sessions together may have a million. As objects they would
+ * A client that dies leaves its last answers here, and all sessions together may have a million. As objects they would
  * fill the heap. Bytes that were written are never changed, so a snapshot can use them while decrees go on.
  */
 export class KeptAnswers {
@@ -92,6 +92,14 @@ export class KeptAnswers {
       this.count -= 1
     }
     if (this.buffer.length > 1.5 * (this.to - this.from) + 2 * SPARE_BYTES) this.moveWithGap(this.to, 0)
+  }
+
+  /** The highest seq up to which no kept answer is from a later decree than this one. */
+  answeredBy(decree: number): number {
+    let seq = this.ackedTo
+    for (let at = this.from; at < this.to && readInteger(this.buffer, at + NUMBER_AT) <= decree; at = this.endOf(at))
+      seq = readInteger(this.buffer, at)
+    return seq
   }
 
   /** Where the record of this seq is, or would be. Only retries, and petitions that were overtaken, need a search. */

@@ -4,6 +4,7 @@ import {
   DATES_LEVEL,
   EXPIRY_LEVEL,
   FIRST_LEVEL,
+  FORGETTING_LEVEL,
   LATEST_LEVEL,
   LEASES_LEVEL,
   MEMBERSHIP_LEVEL,
@@ -96,6 +97,8 @@ export type DecreeOutcome =
   | { readonly kind: 'expired'; readonly leases: readonly number[] }
   /** So many keys were due, and were deleted by this decree. */
   | { readonly kind: 'swept'; readonly keys: number }
+  /** Old answers were dropped from the sessions. */
+  | { readonly kind: 'forgotten' }
   /** The decree is no envelope. Nothing has changed. */
   | { readonly kind: 'unreadable' }
 
@@ -157,6 +160,7 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   swept: 17,
   amended: 18,
   paused: 19,
+  forgotten: 20,
 }
 
 const OLIVE_DAY: DecreeOutcome = { kind: 'olive-day' }
@@ -264,6 +268,11 @@ export class LawExecutor {
   copyDigests(words: Uint32Array, at: number): void {
     this.decreeDigest.copyTo(words, at)
     this.outcomeDigest.copyTo(words, at + 2)
+  }
+
+  /** @internal Whether a decree `forget` would drop an answer. */
+  canForget(upTo: number): boolean {
+    return this.featureLevel >= FORGETTING_LEVEL && this.sessions.hasAnswersUpTo(upTo)
   }
 
   /** How many sessions are open. */
@@ -438,6 +447,10 @@ export class LawExecutor {
         return this.carryOutOfPresident(number, envelope)
       case 'sweep':
         return this.featureLevel < EXPIRY_LEVEL ? UNREADABLE : this.sweep(number, envelope)
+      case 'forget':
+        if (this.featureLevel < FORGETTING_LEVEL) return UNREADABLE
+        this.sessions.forget(envelope.upTo)
+        return { kind: 'forgotten' }
       case 'want':
       case 'enrol':
       case 'settle':

@@ -1,4 +1,5 @@
 import { type ByteReader, ByteWriter, decodeUtf8, encodeUtf8, PIECE_BYTES } from '../encoding.js'
+import type { DecreeEnvelope } from './envelope.js'
 import { type Answered, KeptAnswers } from './kept-answers.js'
 import { isOwner } from './owner.js'
 
@@ -24,6 +25,13 @@ export const ANSWERS_BYTES_MAX = 256 * 1024 * 1024
 
 /** In a snapshot this stands where the id of a session would, which is never 0. The owner follows, and then the id. */
 export const OWNER_FOLLOWS = 0
+
+/**
+ * Whether this is the last petition of a citizen that ends in order. It acknowledges itself, so the law of every
+ * release drops all answers of the session, and carries out nothing.
+ */
+export const isFarewell = ({ seq, acked, body }: Pick<DecreeEnvelope, 'seq' | 'acked' | 'body'>): boolean =>
+  seq === acked && body.length === 0
 
 /** The session of one citizen. */
 export class Session {
@@ -109,6 +117,16 @@ export class Sessions {
     const before = answers.bytes
     answers.acknowledge(upTo)
     this.bytes -= before - answers.bytes
+  }
+
+  /** Whether {@link forget} would drop an answer. */
+  hasAnswersUpTo(decree: number): boolean {
+    return [...this.byId.values()].some(({ answers }) => answers.answeredBy(decree) > answers.acked)
+  }
+
+  /** Drops the answers up to this decree. Their sessions stay, so a late retry is recognised, and not carried out. */
+  forget(upTo: number): void {
+    for (const session of this.byId.values()) this.acknowledge(session, session.answers.answeredBy(upTo))
   }
 
   /**

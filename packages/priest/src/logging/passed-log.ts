@@ -1,4 +1,4 @@
-import { decodeEnvelope } from '@paxon/law'
+import { decodeEnvelope, isFarewell } from '@paxon/law'
 import { LogLimit } from '@paxon/messenger'
 import {
   type Ballot,
@@ -215,6 +215,7 @@ export class PassedLog {
     if (isOliveDay(decree)) return 'olive-day'
     const envelope = decodeEnvelope(decree)
     if (envelope?.kind !== 'decree') return envelope?.kind ?? 'unreadable'
+    if (isFarewell(envelope)) return 'farewell'
     return this.store?.nameOf(envelope.body) ?? 'write'
   }
 }

@@ -1,4 +1,4 @@
-import { type DecreeOutcome, encodeDated } from '@paxon/law'
+import { type DecreeOutcome, encodeDated, isFarewell } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon/wire'
@@ -202,6 +202,8 @@ export class Writes {
       const lost = 'the decree has passed; its answer is lost, since replies are not being read'
       return open.fail(request, outcomeUnknown(lost))
     }
+    if (kind === 'acknowledged' && request.message.type === 'petition' && isFarewell(request.message))
+      return open.answer(request, number, NO_BYTES)
     if (kind === 'session')
       return open.answer(request, outcome.number, outcome.id === undefined ? NO_BYTES : encodeSessionId(outcome.id))
     if (kind === 'out of turn' && type === 'save')

@@ -381,7 +381,8 @@ const VISITORS = [56, 70] as const
 export function drawPlan(seed: number): Plan {
   const chance = new Chance(`${seed}`).split('plan')
   const usual = drawUsual(seed, chance)
-  const plan = { ...usual, ...drawLargeValues(usual, chance) }
+  const sized = { ...usual, ...drawLargeValues(usual, chance) }
+  const plan = { ...sized, ...drawGray(sized, chance.split('gray')) }
   const special = {
     ...plan,
     ...drawDistance(plan, chance),
@@ -390,7 +391,6 @@ export function drawPlan(seed: number): Plan {
     ...drawSnapshots(plan, chance),
     ...drawProcessors(plan, chance),
     ...drawLastingFaults(plan, chance),
-    ...drawGray(plan, chance.split('gray')),
     ...drawReleases(chance),
     ...drawLeases(plan, chance),
   }
@@ -591,7 +591,7 @@ function drawDistance({ priests, citizens, links }: Plan, of: Chance): Partial<P
 }
 
 /** All limits of the product divided by the same number, so that a few bytes have the effect of 1 MiB. */
-function drawLimits({ alpha, largeValues }: Plan, of: Chance): Partial<Plan> {
+function drawLimits({ alpha, largeValues, gray }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.limits)
   // With a large α a new president has to propose thousands of olive-day decrees, and low limits let only a few pass at
   // a time.
@@ -607,7 +607,12 @@ function drawLimits({ alpha, largeValues }: Plan, of: Chance): Partial<Plan> {
         aheadBytes: scaled(BOUNDS.aheadBytes),
         inquiries: chance.integer(1, 50),
       },
-      requestLimits: { waitingMax: chance.integer(1, 50), waitingBytesMax: Math.round(chance.logBetween(200, 10_000)) },
+      requestLimits: {
+        waitingMax: chance.integer(1, 50),
+        waitingBytesMax: Math.round(chance.logBetween(200, 10_000)),
+        // Some retries then come too late, and wait for their deadlines. The gray phase would take that for a pause.
+        answersKeptMs: gray === null ? chance.logBetween(1_500, 6_000) : undefined,
+      },
     },
   }
 }

@@ -101,7 +101,8 @@ export class SimulatedCitizen {
   private reconnectLater(meanMs: number): void {
     this.world.scheduler.after(this.chance.waitMs(meanMs), () => {
       if (this.isFinished) return
-      this.citizen.close()
+      if (this.instances % 2 === 0) this.citizen.close()
+      else void this.citizen[Symbol.asyncDispose]()
       this.instances += 1
       this.seen = 0
       this.citizen = this.connect()
