@@ -1,10 +1,9 @@
 import { type DecreeOutcome, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
 import { isDiskFullError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
-import type { Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
+import type { Agreed, Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
-import type { OwnLaw } from '../law/own-law.js'
 import type { Log } from '../logging/log.js'
 import { roomBeside } from '../memory-budget.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -35,6 +34,14 @@ export interface MemberFacts {
   readonly core: Pick<LegislatorCore, 'roll' | 'heldTo' | 'missingAfter'>
   /** Tells how much memory watches and their changes take. */
   readonly store: { readonly watches: { readonly bytes: number } } | null
+}
+
+/** What a law of the user's own asks of the snapshots; law/own-law.ts explains the fields. */
+interface OwnLawFacts {
+  readonly known: Agreed
+  readonly maySave: boolean
+  readonly boundaryToCross: number | null
+  readonly startsAgainFrom: number | null
 }
 
 export interface SnapshotsOptions {
@@ -76,7 +83,7 @@ const SLOW_BYTES_PER_MS = 1_000
  */
 export class Snapshots {
   /** Set before a law of the user's own carries out any decree. */
-  ownLaw: Pick<OwnLaw, 'maySave' | 'boundaryToCross' | 'startsAgainFrom' | 'known'> | null = null
+  ownLaw: OwnLawFacts | null = null
   private readonly options: SnapshotsOptions
   private readonly agreement: SnapshotAgreement
   private readonly saver: SnapshotSaver
