@@ -229,6 +229,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/refound.js')).refound,
   },
   {
+    usage: 'adopt <restored>',
+    describe: "put a restored ledger in the place of this machine's",
+    load: async () => (await import('./commands/adopt.js')).adopt,
+  },
+  {
     usage: 'citizen',
     describe: 'run a demo client that keeps writing and taking a lock',
     load: async () => (await import('./commands/citizen.js')).citizen,
@@ -256,7 +261,7 @@ export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
   'More about keys and locks': ['cas', 'increment', 'decree', 'inquire', 'locks', 'unlock'],
   'Connect a program or a browser': ['url', 'token', 'chamber'],
   'Run on several machines': ['init', 'serve', 'found', 'roll', 'preside', 'authority'],
-  'Back up and recover': ['backup', 'restore', 'refound', 'export', 'import'],
+  'Back up and recover': ['backup', 'restore', 'refound', 'adopt', 'export', 'import'],
   'Find out what happened': ['logs', 'history', 'ledger', 'messagebook', 'audit'],
   'Use your own state machine (law)': ['call', 'ask', 'law'],
   'Try out Paxos and failures': ['synod', 'simulate', 'citizen', 'absent', 'present'],

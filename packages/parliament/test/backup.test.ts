@@ -1,10 +1,10 @@
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { restore } from '@paxon/god'
 import { NodeDisk, openLedger, readLedger } from '@paxon/ledger'
 import { birthOf, nameOf } from '@paxon/synod'
 import { temporaryFolder } from '../../../testing/folder.js'
-import { backupOf } from '../../../testing/god/backups.js'
+import { backupOf, LEASED } from '../../../testing/god/backups.js'
 import { backup } from '../src/commands/backup.js'
 import { run } from '../src/index.js'
 import { howToStart } from '../src/output/how-to-start.js'
@@ -42,14 +42,36 @@ test('the folder of --keep stands for its newest whole backup, unless it has tho
     join(folder, `parliament-${parliament.repeat(8)}-2026010${day}T000000.000Z.backup`)
   expect(await restoreFolder()).toBe(2)
   writeFileSync(file('a', 1), '')
-  writeFileSync(file('a', 2), backupOf())
+  writeFileSync(file('a', 2), backupOf({ parliament: 'a'.repeat(32) }))
   writeFileSync(`${file('a', 3)}.00000000.unfinished`, '')
   printed = ''
   expect(await restoreFolder()).toBe(0)
-  expect(JSON.parse(printed).file).toBe(file('a', 2))
+  const [warning, result = ''] = printed.split('\n')
+  expect(warning).toContain(file('a', 1))
+  expect(JSON.parse(result).file).toBe(file('a', 2))
   writeFileSync(file('b', 4), backupOf())
   expect(await restoreFolder()).toBe(2)
   expect(printed).toContain(`${file('a', 2)}, ${file('b', 4)}`)
+})
+
+test('of a folder, restore takes the highest decree at any depth and date, and passes over no damaged later file', async () => {
+  const folder = temporaryFolder()
+  const restoreFolder = (...flags: string[]) => run(['restore', folder, '--dir', temporaryFolder(), ...flags])
+  const named = (year: number) => `parliament-00112233-${year}0102T030405.006Z.backup`
+  const latest = join(folder, 'data', named(2026))
+  mkdirSync(join(folder, 'data'))
+  symlinkSync(folder, join(folder, 'data', 'circle'))
+  writeFileSync(join(folder, named(2999)), backupOf())
+  writeFileSync(latest, backupOf({}, LEASED))
+  expect(await restoreFolder()).toBe(0)
+  expect(printed).toContain(`${latest}: decree 8, dated 2026-01-02T03:04:05.006Z, 3 keys`)
+  writeFileSync(join(folder, 'by-hand.backup'), backupOf({ decree: 9 }))
+  expect(await restoreFolder()).toBe(0)
+  expect(printed).toContain('by-hand.backup: decree 9, 2 keys')
+  rmSync(join(folder, 'by-hand.backup'))
+  writeFileSync(join(folder, named(2027)), '')
+  expect(await restoreFolder()).toBe(2)
+  expect(printed).toContain(`${named(2027)} is empty`)
 })
 
 test('a restored island is audited, also where the ledger of one priest has begun anew', async () => {

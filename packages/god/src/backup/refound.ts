@@ -133,8 +133,9 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     alpha: founding.alpha,
     // The priests that are lost may have voted for so many more.
     lastNumber: executor.number + founding.alpha,
+    priests: executor.membership.seats.map(({ name }) => nameOf(name)),
   }
-  const names = priestNames(priests ?? executor.membership.seats.map(({ name }) => name))
+  const names = priestNames(priests ?? old.priests)
   const island = await writeIslandWith(old, { dir: resolve(dir), names, endLeases }, options)
   return { ...island, from: { parliament: founding.parliament, ...found }, ...left }
 }

@@ -39,7 +39,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   try {
     const { parliament, decree, law, alpha, bytes, priests: oldNames } = await source.head()
     const names = priests === undefined ? oldNames : priestNames(priests)
-    const old = { snapshot: source.snapshot(), bytes, law, alpha, lastNumber: decree }
+    const old = { snapshot: source.snapshot(), bytes, law, alpha, lastNumber: decree, priests: oldNames }
     const island = await writeIslandWith(
       old,
       { dir: resolve(dir), names, endLeases },

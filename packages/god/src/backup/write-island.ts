@@ -19,6 +19,7 @@ export interface OldState extends Pick<Founding, 'law' | 'alpha'> {
   readonly bytes: number
   /** The highest number that the old parliament is known to have given out. */
   readonly lastNumber: number
+  readonly priests: readonly Name[]
 }
 
 /** What users say of the island that `restore` or `refound` is to write. */
@@ -74,6 +75,10 @@ export interface WrittenIsland {
   /** All decrees that it passes have higher numbers than this one. */
   readonly decree: number
   readonly priests: readonly Name[]
+  /** The priests that had seats in the old parliament. */
+  readonly oldPriests: readonly Name[]
+  /** How many keys the old state had, those of leases included; null for a law of your own. */
+  readonly keys: number | null
   /** The law of the old parliament, which this one keeps. */
   readonly law: Founding['law']
   /** The leases and locks that the old parliament had. */
@@ -119,7 +124,15 @@ export async function writeIslandWith(
       isDiskFullError(error) ? noRoom : 'give the option `dir` a folder that you may write',
     )
   }
-  return { parliament, decree, priests: names, law: old.law, leases: first.leases() }
+  return {
+    parliament,
+    decree,
+    priests: names,
+    oldPriests: old.priests,
+    keys: first.keys(),
+    law: old.law,
+    leases: first.leases(),
+  }
 }
 
 /**

@@ -31,8 +31,8 @@ export function firstStateOf(
 }
 
 /**
- * {@link firstStateOf} for a snapshot of any size, of which only a piece at a time is in memory. `leases` is complete
- * once the last piece was drawn.
+ * {@link firstStateOf} for a snapshot of any size, of which only a piece at a time is in memory. `leases` and `keys` are
+ * complete once the last piece was drawn.
  * @param first has the name of the law, and says whether leases are left out with their locks and keys
  * @throws RangeError as {@link firstStateOf} does, also while the pieces are drawn
  * @internal
@@ -40,7 +40,12 @@ export function firstStateOf(
 export async function firstStateInPieces(
   snapshot: Pieces,
   first: FirstState & { readonly law: string; readonly endLeases: boolean },
-): Promise<{ readonly pieces: AsyncIterable<Uint8Array>; readonly level: number; readonly leases: () => OldLeases }> {
+): Promise<{
+  readonly pieces: AsyncIterable<Uint8Array>
+  readonly level: number
+  readonly leases: () => OldLeases
+  readonly keys: () => number | null
+}> {
   const reader = new PieceReader(snapshot)
   const { snapshot: head, level } = firstStateOf(await headWithoutSessions(reader), first)
   const filter = new LeaseFilter(first.endLeases)
@@ -48,7 +53,12 @@ export async function firstStateInPieces(
     yield head
     yield* first.law === KeyValueLaw.NAME ? filter.pass(reader.rest()) : reader.rest()
   }
-  return { pieces: pieces(), level, leases: () => filter.found }
+  return {
+    pieces: pieces(),
+    level,
+    leases: () => filter.found,
+    keys: () => (first.law === KeyValueLaw.NAME ? filter.keys : null),
+  }
 }
 
 /** Rolls take some 50 bytes for each ledger that ever had a seat. A greater length is damaged. */

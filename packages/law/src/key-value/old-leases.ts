@@ -42,6 +42,7 @@ export class LeaseFilter {
   private readonly count = { leases: 0, holders: 0, waiters: 0, keys: 0 }
   private readonly leases = new Map<number, OldLease>()
   private readonly holders: OldHolder[] = []
+  private linesWithText = 0
 
   constructor(endsLeases: boolean) {
     this.endsLeases = endsLeases
@@ -51,6 +52,11 @@ export class LeaseFilter {
   get found(): OldLeases {
     const { endsLeases: ended, count, leases, holders } = this
     return { ended, count, leases: [...leases.values()], holders }
+  }
+
+  /** How many keys have passed. Only their lines and the head begin with a text. */
+  get keys(): number {
+    return Math.max(0, this.linesWithText - 1)
   }
 
   /** Bytes that are not in lines pass unread, since a law that extends the built-in one may have added them. */
@@ -75,6 +81,7 @@ export class LeaseFilter {
     for (let from = 0, end = 0; from < lines.length; from = end) {
       end = lines.indexOf(LINE_END, from) + 1
       const line = lines.subarray(from, end)
+      if (line[1] === QUOTE) this.linesWithText += 1
       if (!isPlainEntry(line) && this.note(line) && this.endsLeases) continue
       if (length < from) lines.copyWithin(length, from, end)
       length += line.length

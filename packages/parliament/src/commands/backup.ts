@@ -4,10 +4,10 @@ import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { addBackup, makeBackupFolder } from '../output/backup-folder.js'
 import { writeBackupFile } from '../output/backup-target.js'
-import { EXIT, printPieces, progressLine } from '../output/print-and-exit-codes.js'
+import { EXIT, printNote, printPieces, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { orNull, type Settings, value } from '../settings/settings.js'
-import { path, wholeNumber } from '../settings/value-parsers.js'
+import { keyTtl, path, wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   to: value<string | null>('the file to write, which is replaced only by a whole backup; FILE.gz is compressed', path, {
@@ -19,6 +19,11 @@ const settings = {
     wholeNumber(1, 100_000),
     'one file',
   ),
+  'if-older': orNull(
+    'with --keep: do nothing if the folder has a younger backup of this parliament, or if there are no data yet',
+    keyTtl,
+    'always back up',
+  ),
   ...citizenSettings,
 } satisfies Settings
 
@@ -29,14 +34,24 @@ export const backup = command({
   examples: [
     ['backup --to island.backup', 'the parliament of ./island, without risk for the last backup'],
     ['backup --to backups --keep 7', 'on a schedule: the folder has the last seven'],
+    ['backup --to backups --keep 7 --if-older 1d', 'every few minutes: a backup each day, and after a restore'],
     ['backup --at ws://10.0.0.2:4701 | zstd > island.backup.zst', 'through another program'],
   ],
   run: async ({ values, json }) => {
     const file = values.to === '-' ? null : values.to
-    const { keep } = values
+    const { keep, 'if-older': ageMs } = values
+    if (ageMs !== null && keep === null)
+      throw new ParliamentError('USAGE', '--if-older needs a folder of backups: add --to backups --keep 7')
     if (keep !== null) {
       if (file === null) throw new ParliamentError('USAGE', '--keep needs a folder: give it one, such as --to backups')
       await makeBackupFolder(file)
+      const skipped = ageMs === null ? null : await (await import('./backup-due.js')).whyNotDue(file, ageMs, values)
+      if (skipped !== null) {
+        if (json) process.stderr.write(`${JSON.stringify({ skipped })}\n`)
+        // A scheduler would fill its log, or send a mail each time.
+        else if (process.stderr.isTTY) printNote(`no backup is due, since ${skipped}`)
+        return EXIT.DONE
+      }
     }
     if (file === null && process.stdout.isTTY)
       throw new ParliamentError('USAGE', 'a backup is no text for a terminal: write it to a file, --to island.backup')

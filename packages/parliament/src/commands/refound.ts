@@ -2,7 +2,7 @@ import { type Refounded, refound as refoundIsland } from '@paxon/god'
 import { Leftovers } from '@paxon/priest'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
-import { howToStart } from '../output/how-to-start.js'
+import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
@@ -40,7 +40,7 @@ export const refound = command({
   settings,
   args: { folder: 'the folders of all priests that are left, each DIR/NAME; they are only read' },
   examples: [
-    ['refound ./saved/alpha --charter charter --dir restored', 'a folder for each founder, for "serve --dir"'],
+    ['refound ./saved/alpha --charter charter --dir restored', 'a folder for each founder, for "adopt"'],
     ['refound ./saved/alpha ./saved/delta --dir ./island2', 'from two of five; says which decrees may be missing'],
     ['refound ./saved/alpha --priests ada,bob,eve --dir ./island2', 'with other priests'],
   ],
@@ -78,6 +78,7 @@ export const refound = command({
         howToStart(refounded, dir, values.law, charter),
       ].join('\n'),
     )
+    warnOfOtherRoll(refounded, charter)
     return EXIT.DONE
   },
 })

@@ -2,10 +2,11 @@ import { restore as restoreIsland } from '@paxon/god'
 import { ParliamentError } from '@paxon/wire'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
-import { newestBackupIn } from '../output/backup-folder.js'
-import { howToStart } from '../output/how-to-start.js'
+import { readBackupName } from '../output/backup-folder.js'
+import { latestBackupIn } from '../output/choose-backup.js'
+import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { counted, EXIT, print } from '../output/print-and-exit-codes.js'
 import { restoredCharter } from '../settings/charter.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import type { Settings } from '../settings/settings.js'
@@ -22,10 +23,10 @@ export const restore = command({
   describe: 'found another parliament with the state of a backup, and say how to start it',
   settings,
   args: {
-    file: 'what "parliament backup" has written, also compressed with gzip; the folder of --keep for its newest backup; - for stdin',
+    file: 'what "parliament backup" has written, also compressed with gzip; a folder for the backup with the highest decree in it or below; - for stdin',
   },
   examples: [
-    ['restore paxon.backup --charter charter --dir restored', 'a folder for each founder, for "serve --dir"'],
+    ['restore paxon.backup --charter charter --dir restored', 'a folder for each founder, for "adopt"'],
     [
       'restore island.backup --dir ./island2',
       'with priests of the same names, in a folder that is empty or does not exist yet',
@@ -41,24 +42,27 @@ export const restore = command({
         'USAGE',
         'stdin is a terminal: name the file of the backup, or pipe it into the command',
       )
-    const newest = file === '-' ? null : await newestBackupIn(file)
+    const latest = file === '-' ? null : await latestBackupIn(file)
     const restored = await restoreIsland({
-      file: file === '-' ? process.stdin : (newest ?? file),
+      file: file === '-' ? process.stdin : (latest ?? file),
       dir,
       endLeases,
       priests,
     })
-    const { parliament, decree, from, leases } = restored
+    const { parliament, decree, from, leases, keys } = restored
+    const date = readBackupName(latest ?? file)?.date
+    const facts = [`decree ${from.decree}`, date && `dated ${date}`, keys !== null && counted(keys, 'key')]
     print(
       json,
-      { parliament, decree, priests: restored.priests, from, leases, file: newest ?? undefined },
+      { parliament, decree, priests: restored.priests, from, leases, file: latest ?? undefined, date, keys },
       [
-        ...(newest === null ? [] : [`The newest backup is ${newest}.`]),
+        `The backup${latest === null ? '' : ' with the highest decree'} is ${latest ?? (file === '-' ? 'on stdin' : file)}: ${facts.filter(Boolean).join(', ')}.`,
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...oldLeasesText(leases),
         howToStart(restored, dir, null, charter),
       ].join('\n'),
     )
+    warnOfOtherRoll(restored, charter)
     return EXIT.DONE
   },
 })

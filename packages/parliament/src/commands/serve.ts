@@ -13,7 +13,7 @@ import { printConfig, runPriest } from './priest.js'
 const { name: _name, advertise: _advertise, insecure: _insecure, ...rows } = priestSettings
 const ofCharter = { defaultText: 'that of the charter' }
 
-const settings = {
+export const settings = {
   charter: charterDir,
   host: orNull(
     'what others dial: the host of a founder, or NAME=HOST:PORT for a machine that the charter does not name',

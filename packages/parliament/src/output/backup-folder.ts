@@ -1,5 +1,5 @@
 import { mkdir, readdir, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { asErrno, keepOutOfGit } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { writeBackupFile } from './backup-target.js'
@@ -48,24 +48,10 @@ export async function addBackup(
   return file
 }
 
-/**
- * The newest backup in a folder that {@link addBackup} has filled; null if the path is not a folder.
- * @throws ParliamentError USAGE if it has none, or those of several parliaments: the latest may be an empty one
- */
-export async function newestBackupIn(folder: string): Promise<string | null> {
-  const names = await readdir(folder).catch(() => null)
-  if (names === null) return null
-  const newest = new Map<string, string>()
-  for (const name of names.sort()) {
-    const [, parliament = '', time = ''] = /^parliament-([0-9a-f]{8})-(.*\.backup)$/.exec(name) ?? []
-    if (TIME.test(time)) newest.set(parliament, join(folder, name))
-  }
-  const [only, ...others] = newest.values()
-  if (only !== undefined && others.length === 0) return only
-  throw new ParliamentError(
-    'USAGE',
-    only === undefined
-      ? `${folder} is a folder without a file of "parliament backup --keep": name the file of a backup`
-      : `${folder} has backups of ${newest.size} parliaments, whose newest are ${[only, ...others].join(', ')}: name the file to restore`,
-  )
+const NAME = /^parliament-([0-9a-f]{8})-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d\.\d{3}Z)\.backup(?:\.gz)?$/
+
+/** The beginning of the parliament's id, and the date in ISO 8601; null unless {@link addBackup} has named the file. */
+export function readBackupName(file: string): { readonly parliament: string; readonly date: string } | null {
+  const name = basename(file)
+  return NAME.test(name) ? { parliament: name.replace(NAME, '$1'), date: name.replace(NAME, '$2-$3-$4:$5:$6') } : null
 }

@@ -1,16 +1,14 @@
 import { statSync } from 'node:fs'
-import { join } from 'node:path'
 import type { Restored } from '@paxon/god'
 import { KeyValueLaw } from '@paxon/law'
 import { shellWord } from '@paxon/wire'
 import type { Charter } from '../charter/charter.js'
 import { hostText } from '../charter/hosts.js'
+import { warn } from './print-and-exit-codes.js'
 
 /** The command that starts each founder. */
-export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>, more = '') =>
-  founders.map(
-    (each) => `  parliament serve --charter ${shellWord(dir)} --host ${shellWord(hostText(each, founders))}${more}`,
-  )
+export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>) =>
+  founders.map((each) => `  parliament serve --charter ${shellWord(dir)} --host ${shellWord(hostText(each, founders))}`)
 
 /**
  * Says how an island that was written is started.
@@ -26,19 +24,23 @@ export function howToStart(
   const numbers = `Its decrees have numbers above ${decree}.`
   if (charter === null)
     return `${numbers} Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
-  const copyLines = charter.founders.map(({ name }) => {
-    const own = `data/${name}`
-    return `  mkdir -p ${own} && mv ${own} ${own}.old-$(date +%s) && cp -R ${shellWord(join(dir, name))} data/`
-  })
   return [
     `${numbers}${ownerAdvice(dir)}`,
     `To replace the old parliament, stop all its priests, and copy ${dir} to each machine.`,
-    "There, run that priest's line as the priest's user, with its --dir in place of data:",
-    ...copyLines,
-    'Then start the priests as usual, and do not run "found":',
-    ...serveLines(charter, lawFlag),
-    'docs/BACKUP.md has these steps for systemd, Compose and Kubernetes.',
+    'Then run this on each, with the same --host and --dir as "serve" has there:',
+    `  parliament adopt ${shellWord(dir)} --charter ${shellWord(charter.dir)}`,
+    `When all have done so, start the priests as usual${lawFlag && `, with${lawFlag}`}, and do not run "found".`,
+    'docs/COMPOSE.md has these lines for Compose, and docs/BACKUP.md for systemd and Kubernetes.',
   ].join('\n')
+}
+
+/** A change of the roll leaves the charter as it is. But other names are also right for a move to other machines. */
+export function warnOfOtherRoll({ priests, oldPriests }: Restored, charter: Charter | null): void {
+  const [now, before] = [priests, oldPriests].map((names) => names.toSorted().join(', '))
+  if (charter !== null && now !== before)
+    warn(
+      `the old parliament had the priests ${before}, but these folders are for ${now}, whom the charter names. If those are not today's machines, correct the names and addresses in ${charter.files.config} on each machine, delete the new folders, and run this again`,
+    )
 }
 
 /** A folder that was there keeps its owner, who cannot write the files that another user has made in it. */

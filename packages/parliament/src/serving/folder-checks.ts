@@ -12,7 +12,7 @@ export const RESTORED_FROM = 2 ** 50
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
 /** A folder that cannot be listed is reported when the priest opens its ledger. */
-function namesIn(folder: string): string[] {
+export function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder)
   } catch {
@@ -36,18 +36,24 @@ export function isEmpty(folder: string): boolean {
 export function refuseWrongFolder(dir: string, name: string, allowPlain: boolean): void {
   refuseWrongCopy(dir, name)
   const own = join(dir, name)
+  refuseOtherName(dir, name)
+  if (allowPlain && isEmpty(own))
+    throw usage(
+      `${own} is empty, and only a priest that ran without TLS may go on without it: give its folder as the option \`dir\`, or leave out the option \`allowPlain\``,
+    )
+}
+
+/** @throws ParliamentError USAGE if this priest's folder is empty, and `dir` has the ledger of another */
+export function refuseOtherName(dir: string, name: string): void {
+  const own = join(dir, name)
   const others = namesIn(dir).filter((other) => other !== name && isName(other) && hasPages(join(dir, other)))
-  if ((others.length === 0 && !hasPages(dir) && !allowPlain) || !isEmpty(own)) return
+  if ((others.length === 0 && !hasPages(dir)) || !isEmpty(own)) return
   const other = others.find((each) => !isEmpty(join(dir, each)))
   if (other !== undefined)
     throw usage(
       `${own} is empty, and beside it is the ledger of ${other}: start ${other} here with the option \`host\`, restore a backup for the charter's names, or give ${name} a folder of its own with the option \`dir\``,
     )
   if (hasPages(dir)) throw usage(`${dir} is the folder of one priest: give the one above it as the option \`dir\``)
-  if (allowPlain)
-    throw usage(
-      `${own} is empty, and only a priest that ran without TLS may go on without it: give its folder as the option \`dir\`, or leave out the option \`allowPlain\``,
-    )
 }
 
 /** The number up to which the ledger in a priest's folder has all decrees. It reads the ledger. */
@@ -73,7 +79,7 @@ export function refuseWrongCopy(dir: string, name: string): void {
   const own = join(dir, name)
   if (isMixed(own))
     throw usage(
-      `a restored ledger was copied over an old one in ${own}: move that folder aside and copy again, as docs/BACKUP.md shows`,
+      `a restored ledger was copied over an old one in ${own}: restore again, and put the result in place with "parliament adopt", as docs/BACKUP.md shows`,
     )
   const restoredIn = (folder: string) =>
     namesIn(folder).flatMap((each) => (existsSync(join(folder, each, 'island.json')) ? join(folder, each, name) : []))
@@ -87,6 +93,6 @@ export function refuseWrongCopy(dir: string, name: string): void {
     .find((folder) => ours === null || lastDecreeIn(folder) > lastDecreeIn(own))
   if (deep !== undefined)
     throw usage(
-      `the ledger in ${deep} lies too deep, since ${name} reads ${join(own, 'ledger')}: put that folder in the place of ${own}, as docs/BACKUP.md shows, or move it out of ${dir}`,
+      `the ledger in ${deep} lies too deep, since ${name} reads ${join(own, 'ledger')}: move it out of ${dir}, and put a restored folder in place with "parliament adopt", as docs/BACKUP.md shows`,
     )
 }

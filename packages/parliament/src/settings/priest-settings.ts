@@ -13,7 +13,7 @@ import { type HostPort, hostPort, name, path, size, url, urls, wholeNumber } fro
 
 type Options = Partial<PriestOptions>
 
-interface Uses<T, Up> {
+export interface Uses<T, Up> {
   /** `up` takes the setting too, and passes it on to its priests. */
   readonly up?: Up
   /** The options of `Priest` that the value becomes. It is not called for null. */

@@ -231,7 +231,7 @@ test('it ends if its port is taken, or if another process answers at its address
   expect(isUnfounded(alpha)).toBe(true)
 })
 
-test('a restored ledger that lies too deep is refused, and the line of restore and the manual puts it right', async () => {
+test('a restored ledger that lies too deep is refused, and the line that restore prints puts it right', async () => {
   const { charter, folder, start } = await machines(1)
   const dir = join(folder, 'data')
   const shell = (line: string) => execSync(line, { cwd: folder })
@@ -244,9 +244,9 @@ test('a restored ledger that lies too deep is refused, and the line of restore a
   shell('rm -r data/alpha/alpha && cp -R restored data')
   await expect(start('alpha', { dir })).rejects.toMatchObject(refusal('USAGE', /restored.alpha lies too deep/))
 
-  const [line = 'none'] = /mkdir .*/.exec(howToStart(restored, 'restored', null, readCharter(charter))) ?? []
-  expect(readFileSync(join(__dirname, '../../../../docs/BACKUP.md'), 'utf8')).toContain(line)
-  shell(`${line} && rm -r restored`)
+  const [, line = 'none'] =
+    /parliament (adopt .*)/.exec(howToStart(restored, join(folder, 'restored'), null, readCharter(charter))) ?? []
+  await terminal.json([...line.split(' '), '--dir', dir])
   const alpha = await start('alpha', { dir })
   expect((await alpha.citizen.get('shape', WAIT)).value).toBe('value of shape')
   await alpha.leave()

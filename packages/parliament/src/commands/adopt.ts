@@ -1,0 +1,54 @@
+import { asErrno, isFileError } from '@paxon/ledger'
+import { ParliamentError } from '@paxon/wire'
+import { readCharter } from '../charter/charter.js'
+import { command } from '../define-command.js'
+import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { tlsFilesFrom } from '../reloading/certificates.js'
+import { adoptFolder } from '../serving/adopt.js'
+import { placeOf } from '../serving/place.js'
+import { requiredCharter } from '../settings/charter.js'
+import { deadline } from '../settings/shared-flags.js'
+import { accessWith } from './ask-all-priests.js'
+import { settings as ofServe } from './serve.js'
+
+const { charter, host, dir, 'secret-file': secretFile, 'tls-ca': tlsCa } = ofServe
+
+export const adopt = command({
+  usage: 'adopt <restored>',
+  describe:
+    "put what restore or refound has written in the place of this machine's ledger, and use up the copy. Run it on each machine while all priests are stopped. It is no cure for a lost disk",
+  settings: { charter, host, dir, 'secret-file': secretFile, 'tls-ca': tlsCa, deadline },
+  args: { restored: "this machine's copy of the --dir of restore or refound" },
+  examples: [['adopt restored --charter charter', 'with the same --host and --dir as serve, if it has any']],
+  run: async ({ values, args: { restored = '' }, json }) => {
+    const { founders, files } = readCharter(requiredCharter(values))
+    const { tls } = await tlsFilesFrom({ 'tls-ca': values['tls-ca'] ?? files.ca })
+    const adopted = await adoptFolder({
+      restored,
+      dir: values.dir,
+      me: placeOf(founders, values.host ?? undefined),
+      founders,
+      access: accessWith(values['secret-file'] ?? files.secret, tls),
+      answerMs: values.deadline,
+    }).catch((error) => {
+      if (!isFileError(error)) throw error
+      const advice = `run it again before you start the priest, with room on the disk, as a user who may write ${values.dir} and delete ${restored}`
+      throw new ParliamentError('USAGE', `adopt has not finished (${asErrno(error).message}): ${advice}`)
+    })
+    const { name, parliament, folder, hasSeat, aside, unreached } = adopted
+    print(
+      json,
+      adopted,
+      [
+        hasSeat
+          ? `${name} now has the ledger of parliament ${parliament} in ${folder}.`
+          : `${name} has no seat in parliament ${parliament}, so ${folder} is now empty, and ${name} will start as a learner.`,
+        ...(aside === null ? [] : [`Its old folder is now ${aside}.`]),
+        ...unreached.map((other) => `${other} could not be asked: make sure that it does not run.`),
+        `The copy in ${restored} is used up. Never use another copy for ${name}, not even after a lost disk.`,
+        'Start the priests when every machine has got this far.',
+      ].join('\n'),
+    )
+    return EXIT.DONE
+  },
+})

@@ -1,0 +1,42 @@
+import { readdir } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { ParliamentError } from '@paxon/wire'
+import { readBackupName } from '../output/backup-folder.js'
+import { tlsFilesFrom } from '../reloading/certificates.js'
+import { type citizenSettings, priestAddresses } from '../settings/priests.js'
+import type { Values } from '../settings/settings.js'
+import { countdown } from '../settings/shared-flags.js'
+import { accessWith, askStatus, isOver, surveyPriests } from './ask-all-priests.js'
+
+const ASK_AGAIN_MS = 500
+
+/**
+ * Why `backup --if-older` has nothing to do; null if a backup is due. Only files of the parliament that runs now count,
+ * so one is due after a restore. Those from the future do not count, nor do those in subfolders.
+ * @throws ParliamentError NO_PRESIDENT if that cannot be told
+ */
+export async function whyNotDue(folder: string, ageMs: number, values: Values<typeof citizenSettings>) {
+  const { parliament, store, ownLaw } = await workingPriest(values)
+  const dates = (await readdir(folder)).flatMap((name) => {
+    const named = readBackupName(name)
+    return named !== null && parliament?.startsWith(named.parliament) ? named.date : []
+  })
+  if (dates.length === 0 && (store ?? ownLaw?.memory)?.usedBytes === 0) return 'the parliament has no data yet'
+  const now = Date.now()
+  const recent = dates.sort().findLast((date) => Date.parse(date) <= now && Date.parse(date) > now - ageMs)
+  return recent === undefined ? null : `the last one is from ${recent}`
+}
+
+/** A priest without a president may have missed a restore. Asking for statuses costs no decree and no snapshot. */
+async function workingPriest(values: Values<typeof citizenSettings>) {
+  const addresses = await priestAddresses(values)
+  const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls, values.url)
+  for (const leftMs = countdown(values.deadline); !isOver(leftMs); await sleep(ASK_AGAIN_MS)) {
+    const lines = await surveyPriests(addresses, (url, parliament) => askStatus(url, parliament, access, leftMs))
+    const working = lines.filter(({ president }) => president !== null)
+    const [furthest] = working.sort((a, b) => (b.applied ?? 0) - (a.applied ?? 0))
+    if (furthest !== undefined) return furthest
+  }
+  const why = 'no priest with a president answers, so no backup can be made: see what "parliament health" says'
+  throw new ParliamentError('NO_PRESIDENT', why, 'none')
+}

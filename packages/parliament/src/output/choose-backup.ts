@@ -1,0 +1,65 @@
+import { readdir, realpath, stat } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { BackupSource } from '@paxon/god'
+import { asErrno } from '@paxon/ledger'
+import { ParliamentError } from '@paxon/wire'
+import { readBackupName } from './backup-folder.js'
+import { warn } from './print-and-exit-codes.js'
+
+const usage = (why: string) => new ParliamentError('USAGE', `${why}: name the file to restore`)
+
+/**
+ * The backup with the highest decree in a folder and its subfolders; null if the path is not a folder. The dates in the
+ * names do not decide, since a clock may have been wrong.
+ * @throws ParliamentError USAGE if it has none, or those of several parliaments, of which the last may be an empty one;
+ * or if one that cannot be read may be the latest
+ */
+export async function latestBackupIn(folder: string): Promise<string | null> {
+  if (!(await isFolder(folder))) return null
+  const backups = []
+  const unread = []
+  for await (const file of backupFilesIn(folder, new Set())) {
+    const source = new BackupSource(file)
+    const named = readBackupName(file)
+    try {
+      backups.push({ file, date: named?.date ?? '', ...(await source.head()) })
+    } catch (error) {
+      unread.push({ named, why: asErrno(error).message })
+    } finally {
+      await source.close()
+    }
+  }
+  backups.sort((a, b) => a.decree - b.decree || a.date.localeCompare(b.date))
+  const latest = [...new Map(backups.map((backup) => [backup.parliament, backup])).values()]
+  const [chosen] = latest
+  if (latest.length > 1)
+    throw usage(
+      `${folder} has backups of ${latest.length} parliaments, as it does after a restore. Their latest are ${latest.map(({ file }) => file).join(', ')}`,
+    )
+  for (const { named, why } of unread) {
+    if (named === null || !chosen?.parliament.startsWith(named.parliament) || named.date > chosen.date)
+      throw usage(`${why}. It may be the latest backup in ${folder}`)
+    warn(why)
+  }
+  if (chosen === undefined) throw usage(`${folder} is a folder without a file whose name ends in .backup`)
+  for (const { file, date, decree } of backups)
+    if (chosen.date !== '' && date > chosen.date)
+      warn(`${file} has a later date in its name, but only the state of decree ${decree}`)
+  return chosen.file
+}
+
+const isFolder = async (path: string) => (await stat(path).catch(() => null))?.isDirectory() === true
+
+/** @param seen the real paths of folders, since links may form a circle */
+async function* backupFilesIn(folder: string, seen: Set<string>): AsyncGenerator<string> {
+  const real = await realpath(folder)
+  if (seen.has(real) || basename(folder) === 'lost+found') return
+  seen.add(real)
+  const names = await readdir(folder).catch((error) => {
+    throw usage(`${folder} cannot be read (${asErrno(error).code}), and may have the latest backup`)
+  })
+  // The tar of macOS adds a file "._NAME" for each one.
+  for (const path of names.filter((name) => !name.startsWith('._')).map((name) => join(folder, name)))
+    if (await isFolder(path)) yield* backupFilesIn(path, seen)
+    else if (/\.backup(\.gz)?$/i.test(path)) yield path
+}

@@ -1,0 +1,188 @@
+import * as fs from 'node:fs'
+import { basename, dirname, join, sep } from 'node:path'
+import { type Access, askPatiently, readIsland } from '@paxon/god'
+import { checkSnapshots, IGNORE_FILE, NodeDisk, parliamentIn, readLedger, syncNames } from '@paxon/ledger'
+import { isLoopback } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import type { Founder } from '../charter/hosts.js'
+import { statusIn } from '../commands/ask-all-priests.js'
+import { lastDecreeIn, namesIn, RESTORED_FROM, refuseOtherName } from './folder-checks.js'
+
+// Puts a folder that `restore` or `refound` has written in the place of a priest's own. Such a folder has a seat, and
+// no votes. Used a second time, it would let its priest forget the votes that it has cast since, and two decrees could
+// pass under one number. No check can rule that out while the witnesses are down, so the copy is deleted too.
+
+interface Adoption {
+  /** The `--dir` of `restore`, or a copy of it. */
+  readonly restored: string
+  /** The `--dir` of `serve`. */
+  readonly dir: string
+  readonly me: Founder
+  readonly founders: readonly Founder[]
+  readonly access: Access
+  /** How long each of the other priests may take to answer. */
+  readonly answerMs: number
+}
+
+/** A restored parliament, and the number after which its decrees begin. */
+interface Beginning {
+  readonly parliament: string
+  readonly decree: number
+}
+
+const disk = new NodeDisk()
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
+const AGAIN = 'stop all priests, restore again into an empty folder, and copy that to every machine before "adopt"'
+const LOST_DISK =
+  'A restored folder is no cure for a lost disk: while the others have a majority, start this priest with an empty folder, and it learns from them'
+
+/**
+ * A priest without a seat in the restored parliament gets an empty folder. A call that was killed can be repeated.
+ * @throws ParliamentError USAGE; or an error of the file system
+ */
+export async function adoptFolder(adoption: Adoption) {
+  const { restored, dir, me, founders } = adoption
+  const { beginning, names, hasSeat } = readCopy(restored, me)
+  refuseOtherName(dir, me.name)
+  disk.makeFolder(join(dir, me.name))
+  // A link may lead to another disk, where the new ledger belongs too.
+  const own = fs.realpathSync(join(dir, me.name))
+  if (`${fs.realpathSync(restored)}${sep}${me.name}${sep}`.startsWith(own + sep))
+    throw usage(`${restored} overlaps with ${own}, which is to be replaced: keep the copy outside of ${dir}`)
+  const owner = fs.statSync(namesIn(own).length > 0 ? own : dirname(own))
+  const unlock = disk.lock(join(own, 'lock'))
+  if (unlock === null) throw usage(`${me.name} is running in ${own}: stop the priests on all machines first`)
+  const next = `${own}.unfinished`
+  try {
+    // After a refusal the priest must still be able to start.
+    for (const path of [own, join(own, 'lock')]) giveTo(owner, path)
+    refuseByDisk(own, beginning)
+    const unreached = await askOthers(adoption, beginning, hasSeat)
+
+    fs.rmSync(next, { recursive: true, force: true })
+    if (hasSeat) fs.cpSync(join(restored, me.name), next, { recursive: true, dereference: true })
+    else disk.makeFolder(next)
+    settle(next, owner)
+    if (hasSeat && !hasWholeState(next))
+      throw usage(`${join(restored, me.name)} is damaged, or mixed with an earlier copy: ${AGAIN}`)
+
+    const aside = namesIn(own).length > 1 ? `${own}.old-${new Date().toISOString().replace(/[-:]/g, '')}` : null
+    if (aside === null) fs.rmSync(join(own, 'lock'))
+    else fs.renameSync(own, aside)
+    fs.renameSync(next, own)
+    syncNames(dirname(own))
+
+    const isHere = ({ host }: Founder) => host === me.host || isLoopback(host)
+    const waiting = founders.filter((each) => each.name !== me.name && isHere(each)).map(({ name }) => name)
+    useUp(restored, names, waiting)
+    return { name: me.name, parliament: beginning.parliament, folder: own, hasSeat, aside, unreached }
+  } finally {
+    unlock()
+    fs.rmSync(next, { recursive: true, force: true })
+  }
+}
+
+function readCopy(restored: string, me: Founder) {
+  const island = readIsland(restored)
+  const names = island?.priests.map(({ name }) => name) ?? []
+  const hasSeat = names.includes(me.name)
+  const folders = names.map((name) => join(restored, name)).filter((folder) => fs.existsSync(folder))
+  const folder = hasSeat ? join(restored, me.name) : folders[0]
+  if (folder === undefined || !folders.includes(folder))
+    throw usage(
+      `${restored} has no restored folder for ${me.name}: name a copy of the whole --dir of "restore" or "refound", which "adopt" has not used up yet. ${LOST_DISK}`,
+    )
+  const beginning = unusedIn(folder)
+  if (beginning === null || beginning.parliament !== island?.parliament || beginning.name !== basename(folder))
+    throw usage(`${folder} is not as "restore" wrote it, since it has run, or was damaged or renamed: ${AGAIN}`)
+  // A copy that could not be deleted is not used at all.
+  for (const path of [restored, ...folders]) fs.accessSync(path, fs.constants.W_OK)
+  return { beginning, names, hasSeat }
+}
+
+/** `restore` opens each ledger twice, and each start of its priest once more. */
+const STARTS_OF_RESTORE = 2
+
+/** Null unless the folder has a restored ledger with which no priest was ever started. */
+function unusedIn(folder: string): (Beginning & { readonly name: string }) | null {
+  const reading = readLedger(disk, folder)
+  if (reading?.me == null || reading.start !== STARTS_OF_RESTORE || reading.findings.length > 0) return null
+  const { name, birth } = reading.me
+  const { founding, passedTo: decree } = reading.durableState
+  if (decree < RESTORED_FROM || !founding?.roll.some((seat) => seat.birth === birth)) return null
+  return { name, parliament: founding.parliament, decree }
+}
+
+const hasWholeState = (folder: string): boolean =>
+  unusedIn(folder) !== null &&
+  namesIn(join(folder, 'snapshots')).filter((name) => /^\d+\.snapshot$/.test(name)).length === 1 &&
+  checkSnapshots(disk, folder, readLedger(disk, folder)?.me ?? null)?.intact.length === 1
+
+/** Looks at the priest's folder, and at those that were moved aside. */
+function refuseByDisk(own: string, { parliament, decree }: Beginning): void {
+  const aside = namesIn(dirname(own)).filter((name) => name.startsWith(`${basename(own)}.`))
+  const used = [own, ...aside.map((name) => join(dirname(own), name))]
+    .filter((folder) => !folder.endsWith('.unfinished'))
+    .find((folder) => parliamentIn(disk, folder) === parliament && unusedIn(folder) === null)
+  if (used !== undefined)
+    throw usage(
+      `parliament ${parliament} has already run in ${used}, and this copy lacks its later votes: delete the copy. To go back to the backup, ${AGAIN}`,
+    )
+  if (lastDecreeIn(own) > decree)
+    throw usage(
+      `this copy is from an earlier restore than the ledger in ${own}, so versions and fencing tokens would go back: check the clock, ${AGAIN}`,
+    )
+}
+
+/**
+ * Once the restored parliament has worked, nobody can be sure that this priest took no part in it.
+ * @returns the priests that may be frozen or cut off
+ */
+async function askOthers({ me, founders, access, answerMs }: Adoption, beginning: Beginning, hasSeat: boolean) {
+  const answers = await Promise.all(
+    founders.map(async (founder) => ({ ...founder, ...(await askPatiently(founder.url, access, answerMs)) })),
+  )
+  for (const answer of answers) {
+    const { name, url, welcome, isAbsent } = answer
+    const error = answer.secretError ?? answer.tlsError
+    if (error !== undefined)
+      throw usage(`something runs at ${url}, the address of ${name}, and cannot be asked (${error}): stop it first`)
+    if (welcome === null && !isAbsent) continue
+    const status = statusIn(answer)
+    if (welcome?.parliament !== beginning.parliament || status?.roll === undefined || status.name === me.name)
+      throw usage(`${name} still runs at ${url}: stop the priests on all machines first`)
+    if (hasSeat && (status.president !== null || status.passed > beginning.decree))
+      throw usage(
+        `${name} shows that parliament ${beginning.parliament} has already run, so this copy may lack votes of ${me.name}: delete the copy. ${LOST_DISK}. Without a majority, use "parliament refound"`,
+      )
+  }
+  return answers.filter(({ name, isLate }) => isLate && name !== me.name).map(({ name }) => name)
+}
+
+function giveTo({ uid, gid }: fs.Stats, path: string): void {
+  if (process.geteuid?.() === 0) fs.lchownSync(path, uid, gid)
+}
+
+/** Makes a tree private to its owner, and writes it to the disk. */
+function settle(path: string, owner: fs.Stats): void {
+  const isFolder = fs.lstatSync(path).isDirectory()
+  if (isFolder) for (const name of fs.readdirSync(path)) settle(join(path, name), owner)
+  fs.chmodSync(path, isFolder ? 0o700 : 0o600)
+  giveTo(owner, path)
+  syncNames(path)
+}
+
+/**
+ * The folders of the other machines go too, or one of them could be fetched from here after a lost disk. One that a
+ * priest has used is no copy any more, and stays.
+ * @param waiting the other priests of this machine, which need their folders yet
+ */
+function useUp(restored: string, names: readonly string[], waiting: readonly string[]): void {
+  for (const folder of names.filter((name) => !waiting.includes(name)).map((name) => join(restored, name)))
+    if (unusedIn(folder) !== null) fs.rmSync(folder, { recursive: true })
+  if (!names.some((name) => fs.existsSync(join(restored, name)))) fs.rmSync(join(restored, 'island.json'))
+  // A new "restore" must find the folder empty.
+  if (namesIn(restored).every((name) => ['god.lock', IGNORE_FILE].includes(name)))
+    fs.rmSync(join(restored, 'god.lock'), { force: true })
+  syncNames(restored)
+}

@@ -1,0 +1,143 @@
+import * as fs from 'node:fs'
+import { join } from 'node:path'
+import { restore } from '@paxon/god'
+import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
+import { temporaryFolder } from '../../../../testing/folder.js'
+import { backupOf } from '../../../../testing/god/backups.js'
+import { freePorts } from '../../../../testing/processes/machine.js'
+import { writeCharter } from '../../src/charter/write-charter.js'
+import { run } from '../../src/index.js'
+import { found } from '../../src/serving/found.js'
+import { type Serving, serve } from '../../src/serving/serve.js'
+
+/** `adopt`, and the backups around a restore, over real sockets and disks. Commands and priests run in this process. */
+
+const NAMES = ['alpha', 'beta', 'gamma', 'delta']
+const WAIT = { deadlineMs: DEADLINE_MS }
+const running: Serving[] = []
+const stopAll = () => Promise.all(running.splice(0).map((each) => each.leave({ all: true })))
+afterEach(stopAll)
+
+async function machines(count: number) {
+  const folder = temporaryFolder()
+  const at = (...path: string[]) => join(folder, ...path)
+  const ports = await freePorts(NAMES.length)
+  const hostOf = (name: string) => `${name}=127.0.0.1:${ports[NAMES.indexOf(name)]}`
+  const [charter, priests] = [at('charter'), NAMES.slice(0, count)]
+  await writeCharter({ charter, hosts: priests.map(hostOf) })
+  const command = async (...words: string[]) => {
+    const spies = [process.stdout, process.stderr].map((stream) => jest.spyOn(stream, 'write').mockReturnValue(true))
+    try {
+      const code = await run([...words, '--charter', charter])
+      return `${code}: ${spies.flatMap(({ mock }) => mock.calls.map(([text]) => text)).join('')}`
+    } finally {
+      jest.restoreAllMocks()
+      process.exitCode = 0
+    }
+  }
+  return {
+    at,
+    charter,
+    command,
+    copy: (from: string, to: string) => fs.cpSync(at(from), at(to), { recursive: true }),
+    remove: (path: string) => fs.rmSync(at(path), { recursive: true }),
+    restoreTo: (dir: string, ms = 1.7e12) => restore({ file: backupOf(), dir: at(dir), priests, unixMs: () => ms }),
+    adopt: (name: string, from: string, dir = name) =>
+      command('adopt', at(from), '--host', hostOf(name), '--dir', at(dir)),
+    start: async (name: string, dir = name) => {
+      const member = await serve({ charter, host: hostOf(name), dir: at(dir) })
+      running.push(member)
+      return member
+    },
+  }
+}
+
+test('it moves the old folder aside, uses up its copy, and takes none that has run on this disk', async () => {
+  const { at, copy, remove, restoreTo, adopt, start } = await machines(1)
+  await restoreTo('restored')
+  copy('restored', 'spare')
+  copy('restored', 'interrupted')
+  expect(await adopt('alpha', 'interrupted')).toMatch(/^0/)
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  expect(await adopt('alpha', 'restored')).toMatch(/^2.*used up.*lost disk/)
+  await (await start('alpha')).citizen.put('shape', 'round', WAIT)
+  await restoreTo('restored', 1.8e12)
+  expect(await adopt('alpha', 'restored')).toMatch(/^2.*is running/)
+  expect(await adopt('alpha', 'restored', 'other-disk')).toMatch(/^2.*still runs/)
+  await stopAll()
+  expect(await adopt('alpha', 'spare')).toMatch(/^2.*already run/)
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  expect(await adopt('alpha', 'spare')).toMatch(/^2.*already run in \S+alpha\.old-/)
+  for (const name of fs.readdirSync(at('alpha'))) if (name !== 'alpha') remove(`alpha/${name}`)
+  expect(await adopt('alpha', 'spare')).toMatch(/^2.*earlier restore/)
+  expect((await (await start('alpha')).citizen.get('shape', WAIT)).value).toBe('value of shape')
+})
+
+test('after a lost disk, another priest shows that the copy has run, even one that is alone', async () => {
+  const { copy, remove, restoreTo, adopt, start } = await machines(3)
+  await restoreTo('restored')
+  await restoreTo('second', 1.8e12)
+  copy('restored', 'spare')
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  expect(await adopt('beta', 'restored', 'alpha')).toMatch(/^2.*the ledger of alpha/)
+  const alpha = await start('alpha')
+  expect(await adopt('beta', 'second')).toMatch(/^2.*alpha still runs/)
+  for (const name of ['beta', 'gamma']) expect(await adopt(name, 'restored')).toMatch(/^0/)
+  await start('beta')
+  const { version } = await alpha.citizen.put('shape', 'round', WAIT)
+  await eventually('the write at alpha', () => alpha.priest.status().passed >= version)
+  await stopAll()
+  remove('beta')
+  await start('alpha')
+  expect(await adopt('beta', 'spare')).toMatch(/^2.*alpha shows.*lost disk/)
+  expect(await adopt('delta', 'spare')).toMatch(/^0.*learner/)
+  await start('gamma')
+  for (const name of ['beta', 'delta'])
+    expect((await (await start(name)).citizen.get('shape', WAIT)).value).toBe('round')
+})
+
+test('a copy that is cut short, mixed, in the wrong place or has run is refused, and the old folder stays', async () => {
+  const { at, copy, restoreTo, adopt, start } = await machines(1)
+  await restoreTo('alpha', 1.6e12)
+  const before = fs.readdirSync(at('alpha'), { recursive: true })
+  const { decree } = await restoreTo('restored')
+  copy('alpha', 'mixed')
+  for (const to of ['short', 'mixed']) copy('restored', to)
+  fs.truncateSync(at(`short/alpha/snapshots/${decree}.snapshot`), 4_100)
+  for (const from of ['short', 'mixed']) expect(await adopt('alpha', from)).toMatch(/^2.*damaged/)
+  expect(await adopt('alpha', 'alpha')).toMatch(/^2.*overlaps/)
+  await start('alpha', 'restored')
+  await stopAll()
+  expect(await adopt('alpha', 'restored')).toMatch(/^2.*has run/)
+  expect(fs.readdirSync(at('alpha'), { recursive: true })).toEqual(before)
+})
+
+test('--if-older backs up after the first data, when the last backup is old or from the future, and after a restore', async () => {
+  const { at, charter, command, adopt, start } = await machines(1)
+  const backUp = (...more: string[]) =>
+    command('backup', '--to', at('backups'), '--keep', '7', '--if-older', '1d', ...more)
+  const { citizen } = await start('alpha')
+  expect(await backUp('--deadline', '100ms')).toMatch(/^1.*no backup can be made/)
+  await found({ charter, ...WAIT })
+  expect(await backUp('--json')).toMatch(/^0.*skipped.*no data/)
+  await citizen.put('shape', 'round', WAIT)
+  for (const year of [2001, 2999, null]) {
+    const { file } = JSON.parse((await backUp('--json')).slice(3))
+    expect(await backUp('--json')).toMatch(/^0.*skipped.*the last one/)
+    if (year !== null) fs.renameSync(file, file.replace(/\d{4}(?=\d{4}T\d{6}\.)/, year))
+  }
+  await stopAll()
+  expect(await command('restore', at('backups'), '--dir', at('restored'))).toMatch(/^0.* 1 key\./)
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  await start('alpha')
+  expect(await backUp()).toMatch(/^0: backed up/)
+})
+
+test('restore and refound warn if the charter names other priests than the old roll', async () => {
+  const { at, command } = await machines(2)
+  fs.writeFileSync(at('file'), backupOf())
+  expect(await command('restore', at('file'), '--dir', at('one'))).toMatch(/warning.*alpha, beta, gamma.*config\.json/)
+  expect(await command('refound', at('one/alpha'), '--dir', at('two'))).toMatch(/^0(?!.*warning)/s)
+  await restore({ file: backupOf(), dir: at('old'), priests: ['alpha', 'delta'] })
+  expect(await command('refound', at('old/alpha'), '--dir', at('three'))).toMatch(/warning.*alpha, delta/)
+})
