@@ -8,8 +8,9 @@ import { unexpectedAlarms } from './containers/alarms.js'
 import { testChamber, testLink } from './containers/chamber-test.js'
 import { testAudit, testOnePort, testResume, testSignals } from './containers/compose-tests.js'
 import { testCutLedgers } from './containers/cut-ledgers-test.js'
-import { testKubernetes, testThreeHosts } from './containers/deploy-tests.js'
+import { testKubernetes } from './containers/deploy-tests.js'
 import { ComposeParliament, compose, docker, ROOT, runOutside } from './containers/docker.js'
+import { testOperatorPage } from './containers/operator-test.js'
 import { testFirstStart, testStory, WITH_CITIZENS } from './containers/story-test.js'
 import { patternOf, Shell, stepsOf } from './containers/walkthrough.js'
 import { HistoryFile, readHistory } from './history.js'
@@ -178,7 +179,7 @@ async function testCompose() {
 
 async function testDeploy() {
   console.log('\nThe files of deploy/')
-  await testThreeHosts()
+  await testOperatorPage()
   await testKubernetes()
 }
 

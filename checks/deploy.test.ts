@@ -18,7 +18,7 @@ const FILES = [UNIT, BACKUP_UNIT, TIMER, COMPOSE, KUBERNETES]
 
 /** The words of each command that a file runs, whether it has them as a list or in a line of the shell. */
 const commandsOf = (file: string): string[][] =>
-  [...withoutComments(read(file)).matchAll(/(?:args|command): (\[.*\])$|(?:env|\|\|) parliament (.*)$/gm)].map(
+  [...withoutComments(read(file)).matchAll(/(?:args|command): (\[.*\])$|(?:env|timeout 1h) parliament (.*)$/gm)].map(
     ([, list, line = '']) => (list === undefined ? line.split(' ') : JSON.parse(list)),
   )
 
@@ -55,11 +55,19 @@ test.each([UNIT, COMPOSE, KUBERNETES])('serve accepts the flags of %s, and reads
   expect(Object.values(origins)).toEqual(expect.arrayContaining(Object.keys(variablesOf(file))))
 })
 
-test.each([BACKUP_UNIT, COMPOSE, KUBERNETES])('the backup of %s has the charter, and keeps seven files', (file) => {
-  expect(resolved(backup.settings, file, 'backup').values).toMatchObject({ charter: expect.any(String), keep: 7 })
-})
+test.each([BACKUP_UNIT, COMPOSE, KUBERNETES])(
+  'the backup of %s has the charter, and keeps seven daily files',
+  (file) => {
+    expect(resolved(backup.settings, file, 'backup').values).toMatchObject({
+      charter: expect.any(String),
+      keep: 7,
+      'if-older': 86_400_000,
+    })
+  },
+)
 
 test('systemd restarts a priest without a limit, unless it has stopped for good', () => {
+  expect(read(UNIT)).toContain('\nRestart=always\n')
   expect(read(UNIT)).toContain('\nStartLimitIntervalSec=0\n')
   expect(read(UNIT)).toContain(`\nRestartPreventExitStatus=${EXIT_INVARIANT} ${EXIT_LEDGER}\n`)
 })
@@ -86,7 +94,15 @@ test('the Service of deploy/kubernetes gives the pods the names that their chart
 
 test('the certificates in Kubernetes are also for the names of the Service', () => {
   const names = resolved(serve.settings, KUBERNETES, 'serve').values['tls-name']
-  expect(names).toEqual(expect.arrayContaining(['parliament', 'parliament.default.svc']))
+  expect(names).toEqual(expect.arrayContaining(['parliament', 'parliament.default.svc', 'parliament-http.default.svc']))
+})
+
+test('the Service for clients of HTTP leads only to pods that are ready', () => {
+  const service = read(KUBERNETES)
+    .split('\n---\n')
+    .find((part) => part.includes('{ name: parliament-http }'))
+  expect(service).toContain('selector: { app: parliament, part: priest }')
+  expect(service).not.toContain('publishNotReadyAddresses')
 })
 
 test('every container in Kubernetes requests a processor and memory, so that it is not the first to be evicted', () => {

@@ -1,118 +1,16 @@
 import { deepStrictEqual, match, rejects } from 'node:assert'
 import { execFile } from 'node:child_process'
-import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { eventually } from '../parliament.js'
 import { docker, ROOT, runOutside } from './docker.js'
-import { testChamberWithTls } from './tls.js'
 
-/** Runs the files of deploy/ in containers that stand for hosts and pods. */
+/** Runs deploy/kubernetes in containers that stand for pods. */
 const run = promisify(execFile)
 const BACK_MS_MAX = 20_000
 const CHANGE_MS_MAX = 60_000
-
-const HOST_FILES = ['-f', 'deploy/compose/compose.yml', '-f', 'chaos/containers/three-hosts.yml']
-const HOST_NETWORK = 'parliament-hosts'
-const HOSTS = [
-  { name: 'alpha', host: 'host-a', address: '10.177.0.11' },
-  { name: 'beta', host: 'host-b', address: '10.177.0.12' },
-  { name: 'gamma', host: 'host-c', address: '10.177.0.13' },
-]
-const NEW_HOST = { name: 'delta', host: 'host-d', address: '10.177.0.14' }
-
-/**
- * Runs deploy/compose on three hosts, each of which is a container with its own address. The first fails and comes back
- * with another address under its old name; then it is needed for the majority, because the second fails. A fourth host
- * takes the seat of the second, and makes a backup, which is restored on the first three.
- */
-export async function testThreeHosts() {
-  const folder = mkdtempSync(join(tmpdir(), 'parliament-hosts-'))
-  const on = ({ host, address }, ...words) => {
-    const project = ['-p', host, '--project-directory', join(folder, host)]
-    const env = { ...process.env, HOST_NAME: host, ADDRESS: address }
-    return run('docker', ['compose', ...project, ...HOST_FILES, ...words], { cwd: ROOT, env })
-  }
-  const restoreOn = ({ name, host, address }) => {
-    const compose = `docker compose -p ${host} --project-directory "$FOLDER/${host}" ${HOST_FILES.join(' ')}`
-    const script = restoreLinesOfManual()
-      .replaceAll('alpha', name)
-      .replace('restored', '"$FOLDER/restored"')
-      .replaceAll('docker compose', compose)
-    const env = { ...process.env, HOST_NAME: host, ADDRESS: address, FOLDER: folder }
-    return run('sh', ['-ec', script], { cwd: ROOT, env })
-  }
-  const [a, b, c] = HOSTS
-  const command = (host, ...words) => docker('exec', `${host.host}-priest-1`, 'parliament', ...words)
-  const put = async (host, value) => JSON.parse(await command(host, 'decree', 'put', 'x', value, '--json')).decree
-  const holds = (host, decree) => {
-    const isThere = async () => {
-      const lines = (await command(host, 'status', '--json').catch(() => '{}')).split('\n')
-      const status = lines.map((text) => JSON.parse(text)).find(({ name }) => name === host.name)
-      return status?.president != null && status.passed >= decree
-    }
-    return eventually(isThere, BACK_MS_MAX, `${host.name} on ${host.host} did not come to hold decree ${decree}`)
-  }
-  try {
-    const charter = await makeCharter(
-      folder,
-      HOSTS.map(({ host }) => host),
-    )
-    for (const { name, host } of [...HOSTS, NEW_HOST]) {
-      cpSync(charter, join(folder, host, 'charter'), { recursive: true })
-      const named = name === NEW_HOST.name ? `${name}=${host}` : host
-      writeFileSync(join(folder, host, 'parliament.env'), `PARLIAMENT_HOST=${named}\n`)
-    }
-    await docker('network', 'create', '--subnet', '10.177.0.0/24', HOST_NETWORK)
-    await Promise.all(HOSTS.map((host) => on(host, 'up', '-d', 'priest')))
-    await command(a, 'found')
-    await on(a, 'kill')
-    await holds(c, await put(b, 'without host-a'))
-    await on(a, 'rm', '--force')
-    const moved = { ...a, address: '10.177.0.21' }
-    await on(moved, 'up', '-d', 'priest')
-    await holds(moved, await put(c, 'host-a has another address'))
-    await testChamberWithTls(
-      charter,
-      HOSTS.map(({ name, host }) => ({ name, host, container: `${host}-priest-1` })),
-    )
-    await on(b, 'kill')
-    console.log(
-      `  three hosts: decree ${await put(moved, 'without host-b')} passed after host-a had got another address`,
-    )
-    await on(NEW_HOST, 'up', '-d')
-    const roll = await changeRoll(`${c.host}-priest-1`, 'replace', b.name, NEW_HOST.name)
-    deepStrictEqual(roll, [a.name, NEW_HOST.name, c.name])
-    await testBackups(`${NEW_HOST.host}-backup-1`)
-    await put(c, 'after the backup')
-    await on(NEW_HOST, 'cp', 'backup:/data', join(folder, 'backups'))
-    await runOutside('restore', join(folder, 'backups'), '--charter', charter, '--dir', join(folder, 'restored'))
-    await Promise.all([moved, b, c, NEW_HOST].map((host) => on(host, 'stop')))
-    await Promise.all([moved, b, c].map(restoreOn))
-    match(await command(b, 'get', 'x', '--deadline', `${BACK_MS_MAX}ms`), /^without host-b/)
-    const decree = await put(b, 'restored')
-    for (const host of HOSTS) await holds(host, decree)
-    console.log(`  three hosts: the roll became ${roll.join(', ')}; its backup was restored as the manual says`)
-  } finally {
-    await Promise.allSettled([...HOSTS, NEW_HOST].map((host) => on(host, 'down', '--volumes')))
-    await docker('network', 'rm', HOST_NETWORK).catch(() => {})
-    rmSync(folder, { recursive: true, force: true })
-  }
-}
-
-const restoreLinesOfManual = () =>
-  /### With Compose\n.*?```sh\n(.*?)```/s.exec(readFileSync(join(ROOT, 'docs/BACKUP.md'), 'utf8'))[1]
-
-/** The container of deploy/compose has made one backup, and its health check fails once that is too old. */
-async function testBackups(container) {
-  const [, check] = JSON.parse(await docker('inspect', '--format', '{{json .Config.Healthcheck.Test}}', container))
-  const inside = (script) => docker('exec', container, 'sh', '-c', script)
-  const isHealthy = async () => (await inside(check).catch(() => null)) !== null
-  await eventually(isHealthy, BACK_MS_MAX, `${container} made no backup`)
-  await inside('touch -d "2 days ago" /data/*.backup')
-  await rejects(inside(check))
-}
 
 /** Runs `init`, and lets the user of the containers read the files. @returns the folder of the charter */
 async function makeCharter(folder, hosts) {

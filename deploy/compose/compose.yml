@@ -1,15 +1,7 @@
-# Runs this machine's priest, and a daily backup. On each machine, build the image from the Dockerfile with
-# `docker build -t paxon-parliament .`, or name another one as PARLIAMENT_IMAGE in .env. Put the charter beside this
-# file, and run:
+# Runs this machine's priest and its backups. docs/COMPOSE.md has the lines to install, restore and upgrade it.
+# Build the image with `docker build -t paxon-parliament .`, or name another one as PARLIAMENT_IMAGE in .env.
 #
-#   sudo chown -R 1000 charter
-#   echo PARLIAMENT_HOST=a.example.org > parliament.env
-#   docker compose up -d
-#
-# Then, once and on any machine:
-#
-#   docker compose exec priest parliament found
-#
+# parliament.env names this machine, as in PARLIAMENT_HOST=a.example.org. The charter belongs to user 1000.
 # The charter must keep its owner when you copy a changed one: docs/SECURITY.md has the line for rsync.
 # parliament.env takes every variable of "parliament serve --help", such as PARLIAMENT_HOLD_LEVEL=4.
 name: parliament
@@ -46,7 +38,7 @@ services:
       interval: 5s
       timeout: 5s
       start_period: 60s
-  # Keeps the last seven backups; `docker compose cp backup:/data backups` copies them out. The age of the files says
+  # Backs up after the first data, after a restore, and then daily, and keeps the last seven. The names of the files say
   # when the next one is due, so restarts push none out. A failure is logged, and tried again each minute.
   backup:
     <<: *process
@@ -54,14 +46,28 @@ services:
     command:
       - |
         while true; do
-          find /data -name '*.backup' -mmin -1440 | grep -q . || parliament backup --to /data --keep 7
+          if timeout 1h parliament backup --to /data --keep 7 --if-older 1d
+          then rm -f /tmp/failed; else touch /tmp/failed; fi
           sleep 60
         done
     volumes: ["./charter:/charter:ro", "backups:/data"]
-    # It is unhealthy while no backup is younger than 25 hours.
+    tmpfs: ["/tmp:mode=1777"]
+    # It is unhealthy once a backup has been overdue for three minutes, or the parliament out of reach.
     healthcheck:
-      test: ["CMD-SHELL", "find /data -name '*.backup' -mmin -1500 | grep -q ."]
-      interval: 1m
+      test: ["CMD-SHELL", "test ! -e /tmp/failed"]
+      interval: 20s
+      retries: 9
+  # For single commands, as in `docker compose run --rm tool health`; `up` does not start it. It runs as root, since it
+  # works with both your files in this folder and those of user 1000.
+  tool:
+    <<: *process
+    profiles: [tool]
+    restart: "no"
+    user: "0:0"
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+    working_dir: /here
+    environment: { PARLIAMENT_CHARTER: /here/charter }
+    volumes: [".:/here", "data:/data", "backups:/backups"]
 
 volumes:
   data:

@@ -24,6 +24,14 @@ spec:
   selector: { app: parliament, part: priest }
   ports: [{ name: parliament, port: 4701 }]
 ---
+# For clients of HTTP. Unlike the Service above, it leads only to pods that are ready.
+apiVersion: v1
+kind: Service
+metadata: { name: parliament-http }
+spec:
+  selector: { app: parliament, part: priest }
+  ports: [{ name: parliament, port: 4701 }]
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: parliament }
@@ -75,10 +83,10 @@ spec:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: PARLIAMENT_HOST, value: "$(POD)=$(POD).parliament.$(NAMESPACE).svc" }
-            # The names of the Service, for clients of HTTP that dial it and not a pod.
+            # The names of both Services, for clients of HTTP that dial one of them and not a pod.
             - {
                 name: PARLIAMENT_TLS_NAME,
-                value: "parliament,parliament.$(NAMESPACE),parliament.$(NAMESPACE).svc,parliament.$(NAMESPACE).svc.cluster.local",
+                value: "parliament,parliament.$(NAMESPACE),parliament.$(NAMESPACE).svc,parliament.$(NAMESPACE).svc.cluster.local,parliament-http,parliament-http.$(NAMESPACE),parliament-http.$(NAMESPACE).svc,parliament-http.$(NAMESPACE).svc.cluster.local",
               }
             - { name: PARLIAMENT_CHARTER, value: /charter }
           # Without requests a pod is the first to be evicted. Raise the memory with the store: see docs/LIMITS.md. There
@@ -104,12 +112,13 @@ kind: PersistentVolumeClaim
 metadata: { name: parliament-backups }
 spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
 ---
-# Keeps the last seven backups. One that fails leaves a failed Job, with the reason in the log of its pod.
+# Backs up after the first data, after a restore, and then daily, and keeps the last seven. Most runs find nothing to do.
+# One that fails leaves a failed Job, with the reason in the log of its pod.
 apiVersion: batch/v1
 kind: CronJob
 metadata: { name: parliament-backup }
 spec:
-  schedule: "17 3 * * *"
+  schedule: "*/10 * * * *"
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -133,7 +142,7 @@ spec:
           containers:
             - name: backup
               image: paxon-parliament
-              args: ["backup", "--to", "/backups", "--keep", "7"]
+              args: ["backup", "--to", "/backups", "--keep", "7", "--if-older", "1d"]
               env:
                 - { name: PARLIAMENT_CHARTER, value: /charter }
               resources: { requests: { cpu: 100m, memory: 128Mi } }
