@@ -79,6 +79,7 @@ async function operate(machines, follow) {
     await follow('Put it in place 2')
     await allHave(value)
   }
+  const backUpNow = async () => `/backups${/, to \/data(\S+)/.exec(await follow('Back up 1'))[1]}`
   const backup = machines.container(A, 'backup')
   const daily = async () => (await docker('exec', backup, 'ls', '/data')).match(/\.backup$/gm)?.length ?? 0
   const untilDaily = async (count) => {
@@ -112,11 +113,11 @@ async function operate(machines, follow) {
   await untilDaily(2)
 
   await command(A, 'put', 'flags/dark', 'second')
-  const [, file] = /, to \/data(\S+)/.exec(await follow('Back up 1'))
+  const file = await backUpNow()
   doesNotMatch(await machines.run(A, 'ls backups'), /^data$/m)
   await command(A, 'put', 'flags/dark', 'another mistake')
   await rejects(follow('Choose the backup 2'), new RegExp(`2 parliaments.*${file}`))
-  await follow('Choose the backup 3', { FILE: `/backups${file}` })
+  await follow('Choose the backup 3', { FILE: file })
   await putInPlace('second')
 
   await follow('A lost disk 1')
@@ -149,8 +150,7 @@ async function operate(machines, follow) {
   match(await follow('Replace a machine 1'), /the roll is alpha, beta, delta/)
   await follow('Replace a machine 2')
   await allHave('third', [D])
-  await machines.run(D, 'docker compose stop')
-  doesNotMatch(await follow('Two lost disks 1'), /warning/)
+  doesNotMatch(await follow('Choose the backup 3', { FILE: await backUpNow() }), /warning/)
   match(await machines.run(A, 'as_root ls restored'), /^alpha\nbeta\ndelta\n/)
 }
 

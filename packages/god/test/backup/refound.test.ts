@@ -87,6 +87,8 @@ test('one of three: takes its votes, and says that they are uncertain and that l
   const folder = await ledgerOf('one', BETA, [voted(1, 1, ...DECREES, put(3, 'red')), passedTo(3)])
   const refounded = await refound({ folders: [folder], dir: at('one-new'), ...quietly() })
   expect(refounded).toEqual({
+    keys: 2,
+    oldPriests: ['alpha', 'beta', 'gamma'],
     parliament: expect.stringMatching(/^[0-9a-f]{32}$/),
     leases: expect.objectContaining({ ended: false, leases: [] }),
     decree: 1_800_000_000 * 2 ** 21,

@@ -34,6 +34,8 @@ test('all priests begin with the state of the backup, in a parliament of their o
   const restored = await restore({ file: backupOf(), dir, unixMs: () => UNIX_MS })
   const { parliament } = restored
   expect(restored).toEqual({
+    keys: 2,
+    oldPriests: ['alpha', 'beta', 'gamma'],
     parliament: expect.stringMatching(/^[0-9a-f]{32}$/),
     decree: FIRST,
     priests: ['alpha', 'beta', 'gamma'],
