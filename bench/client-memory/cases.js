@@ -124,7 +124,7 @@ export const CASES = {
   },
   'changes for watches': async (bench) => {
     await largeValues(bench)
-    await bench.client.ask([{ type: 'watch', topic: { key: 'other' }, after: null, seen: 0 }])
+    await bench.client.ask([{ type: 'watch', topic: { key: 'one' }, after: null, seen: 0, room: 1 }])
     await passEach(bench.client, 300, () => putBody('one', 'y'.repeat(1_000_000)), 1)
   },
   'short answers': async (bench) => {

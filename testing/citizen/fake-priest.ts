@@ -223,6 +223,7 @@ export class FakePriest {
         throw new Error('this priest makes no backups, unless its script does')
       // A watch is served by scripts, since its replies come later.
       case 'watch':
+      case 'more':
       case 'unwatch':
         return null
     }

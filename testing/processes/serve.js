@@ -92,5 +92,5 @@ export function startServe(command, dir, flags = [], { count = 3, hosts, restart
   /** How often a priest has become president so far, which it logs at the level `info`. */
   const elections = () => logText().split('"event":"presides"').length - 1
 
-  return { ready, end, access, elections }
+  return { ready, run, end, access, elections }
 }

@@ -76,7 +76,9 @@ export const MARGIN_MS = 100
 export const WATCH_SILENCE_MS = 12_000
 /** The connection for watches is kept for this time after the last of them has ended, ms. */
 export const WATCH_IDLE_MS = 10_000
-/** The most bytes of changes that wait for a slow reader. Beyond that it gets a fresh state instead. */
+/** A watch asks for more changes as long as the program has fewer unread bytes of them. */
+export const WATCH_ROOM_BYTES = 512 * 1024
+/** Older priests send without being asked, and so do all for mirrors. With more unread bytes they are told to stop. */
 export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 
 /** A mirror is in touch while a majority has confirmed that it has everything that had passed this long ago, ms. */

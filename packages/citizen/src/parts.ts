@@ -62,7 +62,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const calls = new Caller(search, defaultMs, options.failFast)
   const { deadlineMs, inquiry, list } = calls
   const feed = new WatchFeed(search)
-  const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen: () => lastSeen.decree })
+  const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen })
   const unhurried = besideWatches(calls, feed)
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock), unhurried)
   const locks = new LockTaker(calls, clock, leases, watches)

@@ -58,7 +58,7 @@ test('a priest that tells nothing but its status for 12 s is left for another', 
   await world.pass(11_900)
   expect(priests[1]?.asked('watch')).toEqual([])
   await world.pass(200)
-  expect(priests[1]?.asked('watch')).toMatchObject([{ after: 1 }])
+  expect(priests[1]?.asked('watch')[0]).toMatchObject({ after: 1 })
   await world.until(later)
 })
 
@@ -92,25 +92,21 @@ test('a watch is refused at once by a citizen that was closed, and leaves no tim
   expect(world.pending).toBe(0)
 })
 
-test('a program that waits for the rest of a state gets a fresh one if too much changes meanwhile', async () => {
-  let decree = 10
-  const { world, priests, citizen } = setUp(['alpha'], (request, priest, connection) => {
-    // The rest of the first state never comes.
-    if (request.type === 'inquiry') return null
-    if (request.type !== 'watch') return serving(request, priest, connection)
-    const body = Buffer.from(`{"entries":[["a","v",1]],"next":${decree === 10 ? '"a"' : null}}`)
-    return { type: 'state', id: request.id, decree, body }
-  })
-  const events = citizen.watch({ prefix: '' })
-  expect((await world.until(events.next())).value).toMatchObject({ kind: 'state', decree: 10, more: true })
-  const rest = events.next()
-  await world.pass(100)
+test('an older priest that sends more than the program reads is stopped, and later asked for the rest', async () => {
+  const { world, priests, citizen } = setUp(['alpha'], serving)
+  const [alpha] = priests as [FakePriest]
+  const events = citizen.watch(key)
+  await world.until(events.next())
+  const id = alpha.asked('watch')[0]?.id ?? 0
   const value = 'x'.repeat(1024 * 1024)
-  for (decree = 11; decree <= 15; decree++)
-    priests[0]?.say({ type: 'event', id: 1, decree, body: Buffer.from(JSON.stringify([['b', value, decree]])) })
-  const before = world.now()
-  expect((await world.until(rest)).value).toMatchObject({ kind: 'state', first: true, more: false })
-  expect(world.now() - before).toBeLessThan(1_000)
+  for (let decree = 11; decree <= 16; decree++)
+    alpha.say({ type: 'event', id, decree, body: Buffer.from(JSON.stringify([['a', value, decree]])) })
+  await world.pass(100)
+  expect(alpha.asked('unwatch')).toHaveLength(1)
+  for (const decree of [11, 12, 13, 14]) expect((await world.until(events.next())).value?.decree).toBe(decree)
+  await world.until(events.next())
+  expect(alpha.asked('watch').at(-1)).toMatchObject({ after: 14 })
+  expect(alpha.asked('more')).toEqual([])
 })
 
 test('a watch that was served goes on although one priest refuses the secret, while the others cannot be reached', async () => {

@@ -27,11 +27,14 @@ export function queryFields(query: string, { shape }: z.ZodObject): Record<strin
       .map((part) => unescaped('The query', part.replaceAll('+', ' ')))
     if (fields.has(name)) throw badRequest(`The query has ${quoted(name)} twice.`)
     const field: unknown = shape[name]
-    const isNumber = field instanceof z.ZodOptional && field.unwrap() instanceof z.ZodNumber && /^-?\d+$/.test(text)
+    const isNumber = field instanceof z.ZodOptional && takesNumbers(field.unwrap()) && /^-?\d+$/.test(text)
     fields.set(name, isNumber ? Number(text) : text)
   }
   return Object.fromEntries(fields)
 }
+
+const takesNumbers = (schema: unknown): boolean =>
+  schema instanceof z.ZodNumber || (schema instanceof z.ZodUnion && schema.options.some(takesNumbers))
 
 /** The text of a body, with every character that it has: also a byte order mark belongs to a value. */
 export function bodyText(body: Buffer): string {

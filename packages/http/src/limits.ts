@@ -11,8 +11,6 @@ export const HTTP_LIMITS = {
   bodiesBytesMax: 32 * MIB,
   /** Answers that all callers together have not read. */
   unreadBytesMax: 64 * MIB,
-  /** Streams for which changes are gathered while their readers are behind. The library keeps 4 MiB for each. */
-  stalledStreamsMax: 4,
   /** A stream ends when the priest has heard no president for so long. */
   outOfTouchMs: 2_000,
   /** How long a priest that leaves waits for open requests. */

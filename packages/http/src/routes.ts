@@ -185,7 +185,10 @@ const OF_KEYS: readonly Route[] = [
       takes: z.strictObject({
         key: key.optional(),
         prefix: z.string().optional(),
-        after: decree.optional().describe('Go on after this decree. Without it the state comes first.'),
+        after: z
+          .union([decree, z.string()])
+          .optional()
+          .describe('Go on after the line with this cursor, or after this decree. Without it the state comes first.'),
         ...ofCall,
       }),
       gives: s.watchLine,

@@ -96,15 +96,22 @@ export const lockLine = z.union([
   errorLine,
 ])
 
+const cursor = z.string().describe('Give it as "after" to go on behind this line.')
 export const watchLine = z.union([
   z.object({
     kind: z.literal('state'),
     decree,
+    cursor,
     entries: listOf(z.object({ key, value, version })),
     first: z.boolean().describe('A state begins: forget what you knew.'),
     more: z.boolean().describe('More of this state follows.'),
   }),
-  z.object({ kind: z.literal('change'), decree, changes: listOf(z.object({ key, value: value.nullable(), version })) }),
-  z.object({ kind: z.literal('seen'), decree }),
+  z.object({
+    kind: z.literal('change'),
+    decree,
+    cursor,
+    changes: listOf(z.object({ key, value: value.nullable(), version })),
+  }),
+  z.object({ kind: z.literal('seen'), decree, cursor }),
   errorLine,
 ])

@@ -1,6 +1,6 @@
 import type { Citizen, Page, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
-import { badRequest, ParliamentError } from '@paxon/wire'
+import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@paxon/wire'
 import type { HttpLimits } from './limits.js'
 import type { OpenRequest } from './open-request.js'
 
@@ -16,8 +16,6 @@ export class Streams {
   private readonly host: HttpHost
   private readonly limits: HttpLimits
   private readonly open = new Set<OpenRequest>()
-  /** The watches whose readers are behind, in the order in which they fell behind. */
-  private readonly stalled = new Set<Events>()
   private cancelLook: () => void = () => {}
 
   constructor(host: HttpHost, limits: HttpLimits) {
@@ -32,7 +30,7 @@ export class Streams {
   /** @throws ParliamentError why the stream has not begun, or has ended */
   async serve(request: OpenRequest, citizen: Citizen, what: Watched, options: WatchOptions): Promise<void> {
     const { signal } = request
-    const watch = (after: number | undefined) => citizen.watch(what, { ...options, after, signal })
+    const watch = (after: WatchOptions['after']) => citizen.watch(what, { ...options, after, signal })
     // This checks the arguments. Nothing is watched before the first event is asked for.
     let events = watch(options.after)
     await tryOut(citizen, what, options)
@@ -44,7 +42,10 @@ export class Streams {
     try {
       for (let place = options.after; !signal.aborted; events = watch(place)) {
         const reached = await this.writeEvents(request, events, place)
-        place = reached === 'long state' ? await writeState(request, citizen, what) : reached
+        place =
+          typeof reached === 'object'
+            ? await writeState(request, citizen, what, { ...reached, clock: this.host.clock })
+            : reached
       }
       throw signal.reason
     } finally {
@@ -53,40 +54,28 @@ export class Streams {
     }
   }
 
-  /** Writes events until their watch ends. @returns the decree after which the next watch has to go on */
-  private async writeEvents(request: OpenRequest, events: Events, after: number | undefined) {
+  /** Writes events until their watch ends. @returns where the next watch goes on, or whose long state comes first */
+  private async writeEvents(request: OpenRequest, events: Events, after: WatchOptions['after']) {
     // No variable here has an event: a thousand streams would each keep their last one until the next.
     const write = ({ done, value: event }: IteratorResult<WatchEvent, undefined>) => {
       if (done) return 'ended'
-      if (event.kind === 'state' && event.more) return 'long state'
-      return { decree: event.decree, hasRoom: request.writeLine(event) }
+      const isLongState = event.kind === 'state' && event.more
+      return { cursor: event.cursor, isLongState, hasRoom: isLongState || request.writeLine(event) }
     }
     for (let place = after; ; ) {
       const written = await events.next().then(write)
       if (written === 'ended') return place
-      if (written === 'long state') {
+      if (written.isLongState) {
         await events.return?.()
-        return written
+        return { parliament: placeOf(written.cursor)?.parliament ?? null }
       }
-      place = written.decree
+      place = written.cursor
       if (written.hasRoom) continue
-      const cancelStall = this.host.clock.after(STALL_MS, () => this.stall(events))
+      // The library gathers some changes for a watch that is not read, and a thousand such watches would fill the heap.
+      const cancelStall = this.host.clock.after(STALL_MS, () => void events.return?.())
       await request.drained()
       cancelStall()
-      this.stalled.delete(events)
     }
-  }
-
-  /**
-   * The library gathers changes for a watch that is not read, and a thousand such watches would fill the heap. So only
-   * a few go on. The others begin again when their readers have caught up, from the changes that the priest keeps.
-   */
-  private stall(events: Events): void {
-    this.stalled.add(events)
-    const [oldest] = this.stalled
-    if (oldest === undefined || this.stalled.size <= this.limits.stalledStreamsMax) return
-    this.stalled.delete(oldest)
-    void oldest.return?.()
   }
 
   /** The door cannot ask another priest, so a reader would take the silence of this one for no change. */
@@ -141,26 +130,48 @@ export async function writeLocks(request: OpenRequest, pages: LockPages): Promis
 /**
  * Writes a long state from the pages of a list, for which no changes are gathered meanwhile. A watch that was ended in
  * the middle of its state would have to begin again, and slow readers might never get to the end.
- * @returns the decree of the state; undefined if the priest has not kept it for long enough
+ * @returns the cursor of the state; undefined if the priest has not kept it for long enough
  */
-async function writeState(request: OpenRequest, citizen: Citizen, what: Watched): Promise<number | undefined> {
+async function writeState(
+  request: OpenRequest,
+  citizen: Citizen,
+  what: Watched,
+  { parliament, clock }: { readonly parliament: string | null; readonly clock: HttpHost['clock'] },
+): Promise<string | undefined> {
   const { signal } = request
   let after: string | undefined
+  const page = (limit?: number) => citizen.page({ prefix: what.prefix }, { level: 'local', after, limit, signal })
+  const keepState = (): (() => void) =>
+    clock.after(KEEP_STATE_MS, () => {
+      stopKeeping = keepState()
+      page(1).catch(() => {})
+    })
+  let stopKeeping = keepState()
   // As in `writeLocks`, no variable has a page while the reader is waited for.
   const write = ({ decree, entries, next }: Page) => {
-    const event: WatchEvent = { kind: 'state', decree, entries, first: after === undefined, more: next !== null }
-    return { decree, next, hasRoom: request.writeLine(event) }
+    const cursor = cursorOf(parliament, next === null ? decree : null)
+    const event: WatchEvent = {
+      kind: 'state',
+      decree,
+      cursor,
+      entries,
+      first: after === undefined,
+      more: next !== null,
+    }
+    return { cursor, next, hasRoom: request.writeLine(event) }
   }
   try {
     for (;;) {
-      const written = await citizen.page({ prefix: what.prefix }, { level: 'local', after, signal }).then(write)
+      const written = await page().then(write)
+      after = written.next ?? after
       if (!written.hasRoom) await request.drained()
-      if (written.next === null) return written.decree
-      after = written.next
+      if (written.next === null) return written.cursor
     }
   } catch (error) {
     if (error instanceof ParliamentError && error.code === 'STATE_GONE') return undefined
     throw error
+  } finally {
+    stopKeeping()
   }
 }
 
@@ -173,5 +184,6 @@ async function tryOut(citizen: Citizen, what: Watched, { after = 0, deadlineMs }
     what.key === undefined
       ? await citizen.page({ prefix: what.prefix }, { limit: 1, values: false, deadlineMs })
       : await citizen.get(what.key, { deadlineMs })
-  if (after > decree) throw badRequest(`after is ${after}, and the parliament has only come to decree ${decree}.`)
+  if (typeof after === 'number' && after > decree)
+    throw badRequest(`after is ${after}, and the parliament has only come to decree ${decree}.`)
 }

@@ -75,6 +75,7 @@ export {
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,
 } from './feature-level.js'
+export { changesByNote, noteOf } from './key-value/change-notes.js'
 export { memoryOf } from './key-value/entries.js'
 export * from './key-value/key-value-law.js'
 export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'

@@ -1,5 +1,6 @@
 import type { DurableState, Identity, LedgerRecord, Run } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
+import type { FileNotes } from './snapshots/file-notes.js'
 import type { SnapshotInfo, SnapshotStore } from './snapshots/snapshot-store.js'
 
 /** What an opening found the ledger to be. docs/internals/LEDGER.md has the table of these cases. */
@@ -68,6 +69,15 @@ export interface Ledger {
   /** Free bytes on the disk of the pages, asked of the disk each time. Infinity where the disk does not tell. */
   readonly freeBytes: number
   readonly snapshots: SnapshotStore
+  readonly notes: Pick<FileNotes, 'from' | 'goOnFrom' | 'add' | 'read' | 'onLost'>
+  /** The first decree that can be carried out again: the ledger has it, and the state before it is known. */
+  readonly historyFrom: number
+  /** About how many bytes of the pages were written after this decree. */
+  bytesAfter(number: number): number
+  /** Keeps the snapshots from which at least half of so many bytes of the pages can be carried out again. */
+  keepHistory(bytes: number): void
+  /** Begins a page now if that lets older ones go. */
+  cutNow(): void
   /** The first decree in the pages: 1 if none was cut. */
   readonly keptFrom: number
   /** By its synced records, all decrees up to here have passed, and the ledger holds them. */

@@ -95,7 +95,7 @@ gamma  present      legislator  gamma      3:gamma    1200     1199    0    12%
     return { columns, fits: Math.max(...lengths) < columns }
   })
   expect(widths.filter(({ columns, fits }) => !fits && columns > 30)).toEqual([])
-  expect(statusTable(LINES, false, 154)).toEqual(statusTable(LINES, false))
+  expect(statusTable(LINES, false, 168)).toEqual(statusTable(LINES, false))
 })
 
 test('80 columns have room for numbers of 16 digits, and long reasons stand below the table', () => {

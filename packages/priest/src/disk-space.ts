@@ -11,6 +11,7 @@ interface DiskSpaceOptions {
   readonly ledger: Pick<Ledger, 'freeBytes' | 'syncingSince'>
   readonly clock: Clock
   readonly log: Log
+  readonly onRead: (freeBytes: number) => void
   readonly onChange: (isFull: boolean) => void
 }
 
@@ -35,6 +36,7 @@ export class DiskSpace {
     this.checkedAt = now
     const { freeBytes } = ledger
     this.freeBytes = freeBytes
+    this.options.onRead(freeBytes)
     const isFull = freeBytes < DISK_RESERVE_BYTES
     if (isFull === this.isFull) return
     this.isFull = isFull

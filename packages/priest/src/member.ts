@@ -55,6 +55,7 @@ import { RequestTable } from './requests/request-table.js'
 import type { Times } from './scaled-timeouts.js'
 import { BackupSender } from './snapshots/backup-sender.js'
 import type { MemberFacts, Snapshots } from './snapshots/snapshots.js'
+import { ChangeHistory } from './store/change-history.js'
 import { Store } from './store/store.js'
 
 export interface MemberOptions {
@@ -168,14 +169,16 @@ export class Member implements LoopListener, MemberFacts {
     const ownLaw = executor.builtIn === null ? new OwnLaw(ofLaw, durableState.agreed, upTo) : null
     const guard = ownLaw?.guard
     snapshots.ownLaw = ownLaw
+    const history = ChangeHistory.of(options.law, ledger, log)
     const onApplied = (number: number, decree: Decree, outcome: DecreeOutcome) => {
       lastDecrees.add(number, decree, outcome)
+      history?.carriedOut(executor, decree, outcome)
       snapshots.applied(number, decree, outcome, executor)
     }
     const replayed = (error: Error | null) =>
       done(
         error === null || (!options.wasBroken && ownLaw?.survives(error))
-          ? new Member(options, durableState, executor, firstState, lastDecrees, ownLaw)
+          ? new Member(options, durableState, executor, firstState, lastDecrees, history, ownLaw)
           : error,
       )
     restoreLaw({ ledger, executor, firstState, upTo, log }, (error) => {
@@ -196,6 +199,7 @@ export class Member implements LoopListener, MemberFacts {
     executor: LawExecutor,
     firstState: Uint8Array,
     lastDecrees: LastDecrees,
+    history: ChangeHistory | null,
     ownLaw: OwnLaw | null,
   ) {
     const { founding, doubted, ledger, messenger, environment, timing, bounds, log, times } = options
@@ -239,9 +243,13 @@ export class Member implements LoopListener, MemberFacts {
       log,
       onCarriedOut: (number, decree, outcome) => {
         lastDecrees.add(number, decree, outcome)
+        history?.carriedOut(executor, decree, outcome)
         options.snapshots.applied(number, decree, outcome, executor)
       },
-      onWrong: (mayBeEdited) => options.snapshots.lawWasWrong(mayBeEdited),
+      onWrong: (mayBeEdited) => {
+        history?.rewind()
+        options.snapshots.lawWasWrong(mayBeEdited)
+      },
       onDigests: () => this.sendDigests(...messenger.connectedNames()),
       onApplied: (number, outcome) => {
         this.onApplied(number, outcome)
@@ -251,7 +259,13 @@ export class Member implements LoopListener, MemberFacts {
       onDoubt: (why) => this.loop.post({ type: 'Doubt', why }),
       onBroken: options.onBroken,
     })
-    this.diskSpace = new DiskSpace({ ledger, clock, log, onChange: (full) => this.loop.step({ type: 'Disk', full }) })
+    this.diskSpace = new DiskSpace({
+      ledger,
+      clock,
+      log,
+      onRead: (freeBytes) => options.snapshots.fitHistory(freeBytes),
+      onChange: (full) => this.loop.step({ type: 'Disk', full }),
+    })
     this.presidentLog = new PresidentLog(log, core)
     this.loop = new PriestLoop({
       me,
@@ -273,7 +287,7 @@ export class Member implements LoopListener, MemberFacts {
     })
     this.own = new OwnDecrees(core, this.lawKeeper, this.loop, () => this.time.dateNote(this.lawKeeper.level))
     const shared = { me: me.name, core, loop: this.loop, clock, time: this.time }
-    this.store = Store.of(options.law, { ...shared, keeper: this.lawKeeper, own: this.own, log })
+    this.store = history && new Store({ ...shared, history, keeper: this.lawKeeper, own: this.own, log })
     this.ownLaw = ownLaw
     ownLaw?.join({ keeper: this.lawKeeper, core, loop: this.loop, own: this.own })
     this.requestTable = new RequestTable({
@@ -419,6 +433,7 @@ export class Member implements LoopListener, MemberFacts {
   halt(): void {
     this.lawKeeper.stop()
     this.requestTable.halt()
+    this.store?.watches.halt()
     this.backups.stop()
     this.loop.stop()
     this.messagebook?.close()

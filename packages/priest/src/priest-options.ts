@@ -84,7 +84,8 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   readonly messagebook?: BookForm | undefined
   /**
    * How many bytes of old decrees the ledger keeps at least, once snapshots stand for them; default 64 MiB. `all` keeps
-   * every decree. The ledger always keeps what priests need that were away for a short time.
+   * every decree. Watches can read at least half of it. The ledger always keeps what priests need that were away for a
+   * short time.
    */
   readonly history?: number | 'all' | undefined
   /** How much passes between two snapshots while this priest presides; default 100,000 decrees or 32 MiB. */

@@ -64,7 +64,7 @@ import {
   stopReasonAtEntry,
   stopReasonOf,
 } from './stopping.js'
-import { memoryOfLaw } from './store/store.js'
+import { hasKeys, memoryOfLaw } from './store/store.js'
 
 /** How often {@link Priest.ready} looks, and how long it may wait at most, ms. */
 const READY_CHECK_MS = 10
@@ -532,6 +532,7 @@ export class Priest {
       times: this.times,
       intervals: { ...SNAPSHOT_INTERVALS, ...definedOf(snapshotIntervals) },
       memory: memoryOfLaw(this.law),
+      hasKeys: hasKeys(this.law),
       member: () => this.member,
       onDiffers: (why) => this.member?.lawKeeper.stateDiffers(why) === true,
       onAgreed: () => this.member?.lawKeeper.stateAgrees(),

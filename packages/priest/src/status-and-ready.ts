@@ -38,6 +38,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
   return {
     ...facts,
     ...snapshots,
+    ...(member?.store && { historyFrom: member.store.history.from }),
     state: core?.state ?? (openingText === null ? 'learner' : 'catching up'),
     role: core !== undefined && core.learnerReason === null ? 'legislator' : 'learner',
     why: core === undefined ? notMemberReason('it', openingText) : learnerReason(core),

@@ -3,7 +3,7 @@ import { deleteBody, encodeEnvelope, LATEST_LEVEL, putBody } from '@paxon/law'
 import { checkWatches } from '../src/checkers/watches.js'
 import { Verdict } from '../src/outcome.js'
 
-/** Decree 1 opens the session, 2 to 5 write, 6 is an olive-day. */
+/** Decree 1 opens the session, 2 to 5 write, 6 saves a snapshot. */
 const petition = (seq: number, body: Uint8Array) =>
   encodeEnvelope({ kind: 'decree', session: 1, seq, acked: 0, time: 0, body })
 const DECREES = [
@@ -12,11 +12,12 @@ const DECREES = [
   petition(2, putBody('b', 'x')),
   petition(3, putBody('a/1', 'y')),
   petition(4, deleteBody('a/1')),
-  new Uint8Array(0),
+  encodeEnvelope({ kind: 'save' }),
 ]
 
 const state = (decree: number, ...values: string[]): WatchEvent => ({
   kind: 'state',
+  cursor: '',
   decree,
   entries: values.map((value) => ({ key: 'a/1', value, version: decree })),
   first: true,
@@ -24,20 +25,21 @@ const state = (decree: number, ...values: string[]): WatchEvent => ({
 })
 const change = (decree: number, value: string | null, key = 'a/1'): WatchEvent => ({
   kind: 'change',
+  cursor: '',
   decree,
   changes: [{ key, value, version: decree }],
 })
-const seen = (decree: number): WatchEvent => ({ kind: 'seen', decree })
+const seen = (decree: number): WatchEvent => ({ kind: 'seen', cursor: '', decree })
 
 function complaint(...events: WatchEvent[]): string | null {
   const verdict = new Verdict(() => {})
-  checkWatches([{ name: 'w1', prefix: 'a/', events }], DECREES, LATEST_LEVEL, verdict)
+  checkWatches([{ name: 'w1', prefix: 'a/', events, mayBeCorrected: false }], DECREES, LATEST_LEVEL, verdict)
   return verdict.why
 }
 
 test('a watcher that is told everything in order is not complained about', () => {
   expect(complaint(state(1), change(2, 'x'), seen(3), change(4, 'y'), change(5, null), seen(6))).toBeNull()
-  expect(complaint(state(1), state(4, 'y'), change(5, null))).toBeNull()
+  expect(complaint(state(1), state(6))).toBeNull()
   expect(complaint()).toBeNull()
 })
 
@@ -46,6 +48,7 @@ test.each<[string, WatchEvent[], RegExp]>([
   ['a state that has a key too many', [state(1, 'x')], /state as of decree 1/],
   ['a change that is left out', [state(1), change(4, 'y')], /what decree 2 has changed/],
   ['a change that is left out before the next decree is seen', [state(2, 'x'), seen(4)], /what decree 4 has changed/],
+  ['a skip within the history', [state(1), state(4, 'y')], /history/],
   ['a change that comes twice', [state(1), change(2, 'x'), change(2, 'x')], /decree 2 after decree 2/],
   ['a wrong value', [state(1), change(2, 'y')], /wrong changes of decree 2/],
   ['a key that is not watched', [state(2, 'x'), change(3, 'x', 'b')], /wrong changes of decree 3/],

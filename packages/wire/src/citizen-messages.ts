@@ -135,7 +135,14 @@ const requestSchema = () =>
       topic: topicSchema(),
       after: numberSchema.nullable(),
       seen: numberSchema,
+      /**
+       * From version 4 on. The citizen wants each change, and has room for so many bytes of events. Without it the
+       * priest sends as fast as the network takes it, and sends the state where that is cheaper.
+       */
+      room: numberSchema.optional(),
     }),
+    /** From version 4 on. The reader of a watch has room for so many more bytes. There is no reply. */
+    object({ type: z.literal('more'), id: numberSchema, room: numberSchema }),
     /** Ends a watch. There is no reply, and events that were on their way still arrive. */
     object({ type: z.literal('unwatch'), id: numberSchema }),
     /**
@@ -239,6 +246,8 @@ const makeStatusSchema = () =>
     lag: numberSchema,
     /** The first decree that the ledger still has. Older releases do not name it, nor the last snapshot. */
     keptFrom: numberSchema.optional(),
+    /** The oldest decree whose changes this priest can tell. Only a priest with keys names it, from 0.6 on. */
+    historyFrom: numberSchema.optional(),
     snapshot: object({ decree: numberSchema, bytes: numberSchema, state: z.enum(SNAPSHOT_STATES) })
       .nullable()
       .optional(),
@@ -339,19 +348,25 @@ const replySchema = () =>
       status: rareSchema(makeStatusSchema),
       decrees: z.array(z.tuple([numberSchema, z.string()])).optional(),
     }),
-    /** A watch begins after this decree, as its citizen has asked. */
+    /** A watch begins after this decree, as its citizen has asked. One that is behind is also told its progress so. */
     object({ type: z.literal('watching'), id: numberSchema, decree: numberSchema }),
     /**
      * What a watch is about, as of this decree: the law's answer to the question for it. The first reply to a watch
-     * without `after`. Later it means that changes were left out, since they were not read in time or are not known.
+     * without `after`. Later it means that changes were left out; with `lacks`, that another priest may have them.
      */
-    object({ type: z.literal('state'), id: numberSchema, decree: numberSchema, bytes: bytesSchema }),
+    object({
+      type: z.literal('state'),
+      id: numberSchema,
+      decree: numberSchema,
+      lacks: z.literal(true).optional(),
+      bytes: bytesSchema,
+    }),
     eventsSchema,
     /**
-     * All events up to this decree were sent, for each watch of this connection that has begun. A priest that hears no
-     * president does not say so.
+     * All events up to this decree were sent, for each watch of this connection that has begun and is not named in
+     * `behind`. A priest that hears no president does not say so.
      */
-    object({ type: z.literal('seen'), decree: numberSchema }),
+    object({ type: z.literal('seen'), decree: numberSchema, behind: z.array(numberSchema).optional() }),
   ])
 type ReplyHead = z.infer<ReturnType<typeof replySchema>>
 

@@ -1,5 +1,6 @@
 export * from './bytes.js'
 export * from './citizen-messages.js'
+export * from './cursor.js'
 export * from './error-codes.js'
 export * from './founding-schemas.js'
 export * from './frame.js'

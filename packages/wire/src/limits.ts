@@ -16,3 +16,7 @@ export const MESSAGES_MAX = 4_096
 export const RUN_MAX = 65_536
 /** The bytes of one decree. */
 export const DECREE_BYTES_MAX = 1_200_000
+/** What an event takes of the room of its watch, beside the bytes of its body. */
+export const EVENT_ROOM_BYTES = 100
+/** A priest keeps a state for 60 s after its last page. A slow reader asks for one key after this time, ms. */
+export const KEEP_STATE_MS = 20_000

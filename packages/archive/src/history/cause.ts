@@ -16,6 +16,12 @@ export interface PastChange extends Cause {
   readonly key: string
   /** Null for a deletion. */
   readonly value: string | null
+  /** The time that the key had left after this change, if it has a time to live. */
+  readonly ttlMs?: number
+  /** The lease with which the key ends, if it has one. */
+  readonly lease?: number
+  /** What the change has replaced, if that was written before the history begins. */
+  readonly previous?: { readonly value: string; readonly version: number }
 }
 
 /** @param decree one that has changed a key */

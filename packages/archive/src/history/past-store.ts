@@ -3,9 +3,10 @@ import { resolve } from 'node:path'
 import { BrokenLawError, type Change, KeyValueLaw, LawExecutor, NewerLevelError, type StoredKey } from '@paxon/law'
 import { type BackupHead, type Disk, isFileError, type LedgerReading, readSnapshot, snapshotsIn } from '@paxon/ledger'
 import type { Founding } from '@paxon/synod'
-import { ParliamentError } from '@paxon/wire'
+import { definedOf, ParliamentError } from '@paxon/wire'
 import { look, openArchive } from '../folders.js'
 import { causeOf, type PastChange } from './cause.js'
+import { type Deletion, Deletions } from './deletions.js'
 
 /** A step of the reading ends after so many decrees or bytes, which bounds the memory of its changes. */
 const STEP_DECREES = 256
@@ -17,6 +18,7 @@ const STEP_BYTES = 256 * 1024
  */
 export class PastStore {
   private readonly law = new KeyValueLaw()
+  private readonly deletions = new Deletions()
   private readonly executor: LawExecutor
   /** The folder or file, as messages name it. */
   private readonly source: string
@@ -112,19 +114,29 @@ export class PastStore {
     if (this.decree >= to) return
     const changed: Change[] = []
     this.law.onChanges = isWanted && ((_, changes) => changed.push(...changes))
+    this.law.tellsLocks = false
+    const replaced = new Map<string, NonNullable<PastChange['previous']>>()
+    this.law.onReplacing =
+      isWanted && ((key, value, version) => version < this.from && replaced.set(key, { value, version }))
     const step: PastChange[] = []
     let bytes = 0
     try {
       for (const { number, decree, passed } of this.reading?.decrees() ?? []) {
         if (number <= this.decree) continue
         if (number > this.decree + 1 || !passed) break
-        if (this.executor.apply(number, decree).kind === 'save') this.compareWithSnapshot()
+        if (replaced.size > 0) replaced.clear()
+        const outcome = this.executor.apply(number, decree)
+        if (outcome.kind === 'save') this.compareWithSnapshot()
+        this.deletions.carriedOut(number, decree, outcome)
         let cause: ReturnType<typeof causeOf> | undefined
         for (const change of changed.splice(0)) {
           if (!('key' in change && isWanted?.(change.key))) continue
           cause ??= causeOf(decree, this.executor.level)
           const { time, who, operation } = cause
-          step.push({ decree: number, time, who, operation, key: change.key, value: change.value })
+          const { key, value } = change
+          const previous = replaced.get(key)
+          const end = value !== null && this.endOf(key)
+          step.push({ decree: number, time, who, operation, key, value, ...end, ...(previous && { previous }) })
         }
         if (number === to) break
         bytes += decree.length
@@ -142,6 +154,30 @@ export class PastStore {
         `lacks decree ${this.decree + 1}, since a file is damaged or was removed`,
         'try again if the priest has just cut its ledger, or ',
       )
+  }
+
+  /**
+   * The first deletion of keys with this prefix that the present state has only a part of. It moves on until it has seen
+   * that deletion go on, since its client may also have given up.
+   */
+  splitDeletion(prefix: string): Deletion | undefined {
+    const { decree } = this
+    const open = this.deletions.unfinished.filter(
+      (each) => each.prefix.startsWith(prefix) || prefix.startsWith(each.prefix),
+    )
+    const goesOn = ({ last }: Deletion) => last > decree
+    try {
+      if (open.length > 0) for (const _ of this.advance(this.to)) if (open.every(goesOn)) break
+    } catch {
+      return open[0]
+    }
+    return open.find(goesOn)
+  }
+
+  private endOf(key: string): Pick<StoredKey, 'ttlMs' | 'lease'> | null {
+    if (this.law.expiringCount + this.law.leaseCount === 0) return null
+    const [stored] = this.keys(key)
+    return definedOf({ ttlMs: stored?.ttlMs, lease: stored?.lease })
   }
 
   /** A law that extends the built-in one may have kept its name. Below level 6, only its snapshots show that. */

@@ -1,18 +1,32 @@
 import { type Clock, inBackground } from '@paxon/messenger'
-import { badRequest, ParliamentError, type Topic } from '@paxon/wire'
+import {
+  badRequest,
+  type CitizenReply,
+  type CitizenRequest,
+  EVENT_ROOM_BYTES,
+  KEEP_STATE_MS,
+  ParliamentError,
+  type Place,
+  type Topic,
+} from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
-import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
+import type { LastSeen } from '../connection/last-seen.js'
+import { WATCH_LAG_BYTES_MAX, WATCH_ROOM_BYTES } from '../defaults-and-limits.js'
 import { isFinal } from '../errors.js'
 import type { Moment } from '../moment.js'
-import type { Follower, WatchFeed } from './watch-feed.js'
+import type { Follower } from './follower.js'
+import type { WatchFeed } from './watch-feed.js'
 
 /** An event, and how to get the rest if it is a part of something longer. */
 export interface Piece<E> {
   readonly event: E
   /** Its approximate size in bytes. */
   readonly size: number
-  readonly more: (() => Promise<Piece<E>>) | null
+  readonly more: Rest<E> | null
 }
+
+/** Fetches the next piece, with so many entries at most. */
+type Rest<E> = (limit?: number) => Promise<Piece<E>>
 
 /** Makes events of what arrives. Whatever it throws ends the iteration. */
 export interface EventReader<E> {
@@ -26,7 +40,8 @@ export interface EventReader<E> {
 
 export interface FollowingOptions<E> {
   readonly topic: Topic
-  readonly after: number | null
+  readonly place: Place
+  readonly wantsEachChange: boolean
   readonly reader: EventReader<E>
   readonly signal: AbortSignal | undefined
   /** How long it may take until a priest serves it. After that it goes on whatever happens. */
@@ -35,8 +50,7 @@ export interface FollowingOptions<E> {
   readonly feed: WatchFeed
   /** Asks a majority for the last decree. Rejects with `WRONG_PARLIAMENT` if the citizen has seen a later one. */
   readonly latest: () => Promise<number>
-  /** Whether the citizen itself has seen this decree. */
-  readonly hasSeen: (decree: number) => boolean
+  readonly lastSeen: LastSeen
   /** Called when the first event is asked for, and when it has ended. */
   readonly onBegun: () => void
   readonly onEnded: () => void
@@ -44,7 +58,7 @@ export interface FollowingOptions<E> {
 
 interface Queued<E> extends Omit<Piece<E>, 'size'> {
   readonly bytes: number
-  readonly isSeen: boolean
+  readonly kind: 'state' | 'change' | 'seen'
 }
 
 interface Waiting<E> {
@@ -56,18 +70,26 @@ interface Waiting<E> {
  * One iteration over what changes. It begins with the first `next`, and ends without an error by `return` (as `break`
  * calls it), when its signal aborts, and when the citizen is closed.
  *
- * Events wait here until the program asks for them. If too many wait, they are dropped, and nothing is sent until the
- * program asks again; it then gets the state. The parts of a long state are only fetched when they are asked for.
+ * Events wait here until the program asks for them, and the priest is asked for more as they make room. The parts of a
+ * long state are only fetched when they are asked for.
  */
 export class Following<E> implements Follower, AsyncIterableIterator<E, undefined> {
   readonly topic: Topic
   readonly #options: FollowingOptions<E>
+  readonly wantsEachChange: boolean
   #after: number | null
+  /** The one that `after` belongs to, while no priest serves the watch; null for the citizen's own. */
+  #parliament: string | null
+  /** How many more bytes the priest was allowed to send than have arrived. */
+  #granted = 0
   #queue: Queued<E>[] = []
   #bytes = 0
   /** The rest of a state, which comes before the queue. */
   #more: Piece<E>['more'] = null
   #isFetching = false
+  /** A state was lost before its end. The next one is fetched at once, or a slow reader might never finish any. */
+  #readsAhead = false
+  #stopKeeping: () => void = () => {}
   /** How much of the present state was read so far. As many changes may wait in addition: a state is no lag. */
   #stateSize = 0
   /** Raised whenever what was fetched or is being fetched has become outdated. */
@@ -81,11 +103,13 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
   constructor(options: FollowingOptions<E>) {
     this.#options = options
     this.topic = options.topic
-    this.#after = options.after
+    this.wantsEachChange = options.wantsEachChange
+    this.#after = options.place.decree
+    this.#parliament = options.place.parliament
   }
 
   get after(): number | null {
-    return this.#after
+    return this.#isOf(this.#options.lastSeen.parliament) ? this.#after : null
   }
 
   get wantsConfirmations(): boolean {
@@ -127,32 +151,65 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.end()
   }
 
-  watching(decree: number): void {
-    this.#stopDeadline()
-    this.#after = decree
+  request(id: number, parliament: string | null): CitizenRequest {
+    const after = this.#isOf(parliament) ? this.#after : null
+    this.#granted = Math.max(0, WATCH_ROOM_BYTES - this.#bytes)
+    const room = this.wantsEachChange && { room: this.#granted }
+    return { type: 'watch', id, topic: this.topic, after, seen: this.#options.lastSeen.decree, ...room }
   }
 
-  state(decree: number, body: Uint8Array, by: string): void {
-    this.#stopDeadline()
-    this.#forgetEvents()
-    this.#after = decree
-    this.#read(() => {
-      const { size, ...piece } = this.#options.reader.state(decree, body, by)
-      this.#stateSize = size
-      this.#add({ ...piece, bytes: 0, isSeen: false })
+  received(reply: CitizenReply, by: string): void {
+    if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return
+    if (reply.type !== 'event') this.#stopDeadline()
+    this.#parliament = null
+    this.#after = reply.decree
+    try {
+      if (reply.type === 'state') this.#addState(this.#options.reader.state(reply.decree, reply.body, by), reply.lacks)
+      if (reply.type === 'event') this.#addChange(reply.decree, reply.body)
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  #isOf(parliament: string | null): boolean {
+    return this.#parliament === null || parliament === null || this.#parliament === parliament
+  }
+
+  /** @param isAfterGap the changes before it are right, and the program still gets them */
+  #addState(first: Piece<E>, isAfterGap = false): void {
+    const hasState = this.#more !== null || this.#queue.some(({ kind }) => kind === 'state')
+    if (hasState || !isAfterGap) this.#forgetEvents()
+    const { size, ...piece } = this.#readsAhead ? this.#ahead(first, this.#generation) : first
+    this.#stateSize = size
+    this.#keep(piece.more)
+    this.#add({ ...piece, bytes: 0, kind: 'state' })
+  }
+
+  #ahead(piece: Piece<E>, generation: number): Piece<E> {
+    if (piece.more === null || generation !== this.#generation) return piece
+    const next = piece.more().then((fetched) => this.#ahead(fetched, generation))
+    next.catch(() => {})
+    return { ...piece, more: () => next }
+  }
+
+  /** Shows the priest that the rest of a state is still wanted. */
+  #keep(rest: Rest<E> | null): void {
+    this.#stopKeeping()
+    if (rest === null) return
+    this.#stopKeeping = this.#options.clock.after(KEEP_STATE_MS, () => {
+      this.#keep(rest)
+      rest(1).catch(() => {})
     })
   }
 
-  event(decree: number, body: Uint8Array): void {
-    this.#after = decree
-    const bytes = body.length + EVENT_BYTES
-    this.#read(() => this.#add({ event: this.#options.reader.change(decree, body), more: null, bytes, isSeen: false }))
+  #addChange(decree: number, body: Uint8Array): void {
+    const bytes = body.length + EVENT_ROOM_BYTES
+    this.#granted -= bytes
+    this.#add({ event: this.#options.reader.change(decree, body), more: null, bytes, kind: 'change' })
     if (this.#bytes <= WATCH_LAG_BYTES_MAX + this.#stateSize || this.#state !== 'following') return
     this.#state = 'paused'
-    this.startOver()
+    this.#parliament = this.#options.lastSeen.parliament
     this.#options.feed.leave(this)
-    // The program may be waiting for the rest of a state, which is outdated now.
-    this.#give()
   }
 
   seen(decree: number): void {
@@ -166,24 +223,25 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
 
   startOver(): void {
     this.#forgetEvents()
-    this.#after = null
+    // A cursor that no priest has served yet may be of the new parliament.
+    if (this.#parliament === null) this.#after = null
   }
 
   /** Only the latest of consecutive `seen` events is kept, so that an unread watch does not grow. */
   #addSeen(event: E | null): void {
     if (event === null) return
-    if (this.#queue.at(-1)?.isSeen) this.#queue.pop()
-    this.#add({ event, more: null, bytes: 0, isSeen: true })
+    if (this.#queue.at(-1)?.kind === 'seen') this.#queue.pop()
+    this.#add({ event, more: null, bytes: 0, kind: 'seen' })
   }
 
   #begin(): void {
-    const { signal, clock, deadlineMs, feed, hasSeen } = this.#options
+    const { signal, clock, deadlineMs, feed, lastSeen } = this.#options
     if (signal?.aborted) return this.end()
     this.#state = 'following'
     this.#options.onBegun()
     if (signal !== undefined) this.#stopListening = onAbort(signal, () => this.end())
     this.#stopDeadline = clock.after(deadlineMs, () => this.fail(notServed(deadlineMs, feed.lastError)))
-    if (this.#after !== null && !hasSeen(this.#after)) this.delayed()
+    if ((this.after ?? 0) > lastSeen.decree) this.delayed()
     inBackground(() => feed.follow(this))
   }
 
@@ -192,7 +250,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     const { after } = this
     this.#options.latest().then(
       (latest) => {
-        if (after !== null && after === this.#after && after > latest) this.fail(notPassed(after, latest))
+        if (after !== null && after === this.after && after > latest) this.fail(notPassed(after, latest))
       },
       (error) => {
         if (isFinal(error.code) && error.code !== 'REFUSED_BY_LAW') this.fail(error)
@@ -207,16 +265,9 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#give()
   }
 
-  #read(read: () => void): void {
-    try {
-      read()
-    } catch (error) {
-      this.fail(error)
-    }
-  }
-
   #forgetEvents(): void {
     this.#generation += 1
+    this.#stopKeeping()
     this.#queue = []
     this.#bytes = 0
     this.#more = null
@@ -240,8 +291,16 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
       if (next === undefined) return this.#resume()
       this.#bytes -= next.bytes
       this.#more = next.more
+      this.#grant()
       this.#waiting.shift()?.resolve({ done: false, value: next.event })
     }
+  }
+
+  #grant(): void {
+    const room = WATCH_ROOM_BYTES - this.#bytes - this.#granted
+    if (!this.wantsEachChange || room < WATCH_ROOM_BYTES / 2) return
+    this.#granted += room
+    this.#options.feed.more(this, room)
   }
 
   #resume(): void {
@@ -250,7 +309,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     inBackground(() => this.#options.feed.follow(this))
   }
 
-  #fetch(more: () => Promise<Piece<E>>): void {
+  #fetch(more: Rest<E>): void {
     if (this.#isFetching) return
     this.#isFetching = true
     const generation = this.#generation
@@ -264,7 +323,8 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
       ({ size, ...piece }) =>
         settle(() => {
           this.#stateSize += size
-          this.#queue.unshift({ ...piece, bytes: 0, isSeen: false })
+          this.#keep(piece.more)
+          this.#queue.unshift({ ...piece, bytes: 0, kind: 'state' })
           this.#give()
         }),
       (error) => settle(() => this.#restart(error)),
@@ -275,6 +335,9 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
   #restart(error: unknown): void {
     const { code } = error as Partial<ParliamentError>
     if (code !== undefined && code !== 'STATE_GONE' && isFinal(code)) return this.fail(error)
+    this.#readsAhead = this.wantsEachChange
+    this.#state = 'following'
+    this.#parliament = null
     this.startOver()
     inBackground(() => this.#options.feed.follow(this))
   }
@@ -282,9 +345,6 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
 
 const notPassed = (after: number, latest: number): ParliamentError =>
   badRequest(`after is ${after}, and the parliament has only come to decree ${latest}: it must have passed.`)
-
-/** Roughly what an event takes besides its body. */
-const EVENT_BYTES = 100
 
 export function notServed(ms: number, last: ParliamentError | null): ParliamentError {
   const why = last === null ? '' : ` (the last try: ${last.message})`

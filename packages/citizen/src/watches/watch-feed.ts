@@ -2,12 +2,12 @@ import { SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
 import {
   badRequest,
+  CHANGES_VERSION,
   type CitizenReply,
   type CitizenRequest,
   CLOSE,
   ParliamentError,
   type PriestStatus,
-  type Topic,
   WATCH_VERSION,
 } from '@paxon/wire'
 import type { Answer } from '../calls/call.js'
@@ -17,31 +17,9 @@ import { PriestSearch, type SearchOptions } from '../connection/priest-search.js
 import { WATCH_IDLE_MS } from '../defaults-and-limits.js'
 import { closedError, isFinal, lateError, wrongParliamentError } from '../errors.js'
 import type { Moment } from '../moment.js'
+import { type Follower, isLacking } from './follower.js'
 import { Confirmations } from './mirror-in-touch.js'
-
-/** Somebody who follows a topic. */
-export interface Follower {
-  readonly topic: Topic
-  /** Where to go on: after this decree; null for the state. */
-  readonly after: number | null
-  /** Whether a majority is to confirm regularly that it lacks nothing. */
-  readonly wantsConfirmations: boolean
-  /** The priest sends what has changed after this decree. */
-  watching(decree: number): void
-  /** What was sent before is outdated: this is the state as of a decree. @param by the priest that sends it */
-  state(decree: number, body: Uint8Array, by: string): void
-  event(decree: number, body: Uint8Array): void
-  /** All events up to this decree have arrived. */
-  seen(decree: number): void
-  /** All that had passed at this moment has arrived. */
-  confirmed(asOf: Moment): void
-  /** The priest waits for a decree that it does not have, and has for long. */
-  delayed(): void
-  /** Another parliament is followed from now on, in which `after` means nothing. */
-  startOver(): void
-  /** No other attempt can help. */
-  fail(error: ParliamentError): void
-}
+import { OtherPriests } from './other-priests.js'
 
 interface Followed {
   readonly follower: Follower
@@ -58,6 +36,7 @@ export class WatchFeed implements PriestConnectionOwner {
   readonly #options: SearchOptions
   readonly #search: PriestSearch
   readonly #confirmations: Confirmations
+  readonly #others: OtherPriests
   readonly #followed = new NumberMap<Followed>()
   readonly #ids = new Map<Follower, number>()
   #lastId = 0
@@ -95,6 +74,13 @@ export class WatchFeed implements PriestConnectionOwner {
       confirmed: (ids, asOf) => this.#confirmed(ids, asOf),
       failed: (connection, why) => this.#notConfirmed(connection, why),
     })
+    this.#others = new OtherPriests({
+      clock,
+      lastSeen,
+      silenceMs: options.times.watchSilenceMs,
+      dial: (url, owner) => new PriestSearch(options, owner, 0).dialPresident(url, lastSeen.parliament),
+      giveBack: (follower) => this.follow(follower),
+    })
     lastSeen.onForgotten((why) => this.#replaced(why))
     this.#alarm = new SharedTimer(clock, () => this.#checkAlarm.setBy(clock.now()))
     this.#checkAlarm = new SharedTimer(clock, () => this.#check())
@@ -112,6 +98,7 @@ export class WatchFeed implements PriestConnectionOwner {
   /** Begins to follow, or begins again where the follower wants to go on. */
   follow(follower: Follower): void {
     if (this.#isClosed) return follower.fail(closedError('none'))
+    this.#others.leave(follower)
     this.#forget(follower)
     this.#lastId += 1
     this.#ids.set(follower, this.#lastId)
@@ -119,12 +106,20 @@ export class WatchFeed implements PriestConnectionOwner {
     this.#stopIdle?.()
     this.#stopIdle = null
     if (this.#welcome === null) return this.#connect()
-    this.#connection?.send([this.#request(this.#lastId, follower)])
+    this.#connection?.send([follower.request(this.#lastId, this.#welcome.parliament)])
     this.#alarm.setBy(this.#options.clock.now() + this.#options.times.watchSilenceMs)
     if (follower.wantsConfirmations) this.#confirmations.askSoon()
   }
 
+  /** The follower has room for so many more bytes. */
+  more(follower: Follower, room: number): void {
+    const id = this.#ids.get(follower)
+    if (id === undefined) this.#others.more(follower, room)
+    else if ((this.#welcome?.version ?? 0) >= CHANGES_VERSION) this.#connection?.send([{ type: 'more', id, room }])
+  }
+
   leave(follower: Follower): void {
+    this.#others.leave(follower)
     this.#forget(follower)
     if (this.#followed.size > 0 || this.#isClosed || this.#stopIdle !== null) return
     this.#stopIdle = this.#options.clock.after(WATCH_IDLE_MS, () => this.#end())
@@ -190,7 +185,7 @@ export class WatchFeed implements PriestConnectionOwner {
     const requests: CitizenRequest[] = []
     for (const [follower, id] of this.#ids) {
       this.#followed.set(id, { follower, askedAt: this.#since })
-      requests.push(this.#request(id, follower))
+      requests.push(follower.request(id, parliament))
     }
     if (this.#inquiry !== null) requests.push(this.#inquiry.request)
     for (let i = 0; i < requests.length; i += REQUESTS_PER_FRAME)
@@ -269,25 +264,31 @@ export class WatchFeed implements PriestConnectionOwner {
 
   #receive(connection: PriestConnection, reply: CitizenReply): void {
     switch (reply.type) {
-      case 'seen':
+      case 'seen': {
         this.#saw(connection, reply.decree)
         this.#search.helped()
         this.#patience.reset()
         this.#withoutPresident = 0
-        for (const { follower, askedAt } of this.#followed.values()) if (askedAt === null) follower.seen(reply.decree)
+        const behind = new Set(reply.behind)
+        for (const [follower, id] of this.#ids)
+          if (this.#followed.get(id)?.askedAt === null && !behind.has(id)) follower.seen(reply.decree)
         return
+      }
       case 'watching':
       case 'state':
       case 'event': {
         const followed = this.#followed.get(reply.id)
         if (followed === undefined) return
         if (followed.askedAt !== null && followed.follower.wantsConfirmations) this.#confirmations.askNow()
+        const { follower, askedAt } = followed
         followed.askedAt = null
         this.#saw(connection, reply.decree)
-        if (reply.type === 'watching') followed.follower.watching(reply.decree)
-        else if (reply.type === 'event') followed.follower.event(reply.decree, reply.body)
-        else followed.follower.state(reply.decree, reply.body, this.#welcome?.name ?? '')
-        return
+        if (isLacking(follower, reply, askedAt === null)) {
+          follower.received({ type: 'watching', id: reply.id, decree: follower.after ?? 0 }, '')
+          const urls = this.#options.book.all().filter((url) => url !== connection.url)
+          if (this.#others.take(follower, urls)) return this.#forget(follower)
+        }
+        return follower.received(reply, this.#welcome?.name ?? '')
       }
       case 'answer':
         if (reply.id !== this.#inquiry?.id || reply.parliament !== connection.parliament) return
@@ -330,10 +331,6 @@ export class WatchFeed implements PriestConnectionOwner {
     if (parliament !== null) this.#options.lastSeen.update(parliament, decree)
   }
 
-  #request(id: number, { topic, after }: Follower): CitizenRequest {
-    return { type: 'watch', id, topic, after, seen: this.#options.lastSeen.decree }
-  }
-
   #forget(follower: Follower): void {
     const id = this.#ids.get(follower)
     if (id === undefined) return
@@ -353,6 +350,10 @@ export class WatchFeed implements PriestConnectionOwner {
     this.#inquiry?.settle(null)
     for (const { follower } of this.#followed.values()) follower.startOver()
     if (this.#connection !== null) this.#next(this.#connection, why)
+    for (const follower of this.#others.followers) {
+      follower.startOver()
+      this.follow(follower)
+    }
   }
 
   /** Tries the next address of this round; after each round there is a pause. */

@@ -1,8 +1,9 @@
 import { EMPTY_QUESTION, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { badRequest, nameValue, type Topic, textOf } from '@paxon/wire'
+import { badRequest, cursorOf, nameValue, placeOf, type Topic, textOf } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
-import { type ListInquiry, pageOf, readPage } from '../keys/list.js'
+import type { LastSeen } from '../connection/last-seen.js'
+import { type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
@@ -18,10 +19,10 @@ export type Watched =
 /** Options of `watch`. */
 export interface WatchOptions {
   /**
-   * Go on after this decree: the `decree` of the last handled event, unless that was a state with `more`. Without it
-   * the state comes first, as it also does if the changes since then are not kept any more.
+   * Where to go on: the `cursor` of the last handled event. The state comes first without it, and if the cursor is of
+   * another parliament, of an unfinished state, or older than the history. A number means after that decree.
    */
-  readonly after?: number | undefined
+  readonly after?: number | string | undefined
   /** Ends the iteration when it aborts, without an error. */
   readonly signal?: AbortSignal | undefined
   /** How long it may take until a priest serves the watch, in ms. After that the watch outlasts any interruption. */
@@ -47,8 +48,7 @@ export interface WatchesOptions {
   readonly deadlineMs: (given: number | undefined) => number
   readonly inquiry: LawCalls['inquiry']
   readonly list: ListInquiry
-  /** The last decree that the citizen has seen in any answer. */
-  readonly lastSeen: () => number
+  readonly lastSeen: LastSeen
 }
 
 /** All that a citizen watches. */
@@ -63,10 +63,7 @@ export class OpenWatches {
   watch(what: Watched, options: WatchOptions = {}): AsyncIterableIterator<WatchEvent, undefined> {
     const topic = topicFrom(what)
     checkCall('watch', options, { after: true, ...OF_EVERY_CALL })
-    const { after } = options
-    if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
-      throw badRequest(`after is ${nameValue(after)}: it must be the number of a decree.`)
-    return this.#follow(topic, options, this.#readerOfKeys(topic))
+    return this.#follow(topic, options, this.#readerOfKeys(topic), true)
   }
 
   /** @param convert makes typed values of the texts */
@@ -133,11 +130,15 @@ export class OpenWatches {
     this.#options.feed.close()
   }
 
-  #follow<E>(topic: Topic, options: WatchOptions, reader: EventReader<E>) {
-    const { after = null, signal, deadlineMs } = options
+  #follow<E>(topic: Topic, options: WatchOptions, reader: EventReader<E>, wantsEachChange = false) {
+    const { after, signal, deadlineMs } = options
+    const place = after === undefined ? { parliament: null, decree: null } : placeOf(after)
+    if (place === null)
+      throw badRequest(`after is ${nameValue(after)}: it must be the cursor of an event, or the number of a decree.`)
     const following = new Following<E>({
       topic,
-      after,
+      place,
+      wantsEachChange,
       reader,
       signal,
       deadlineMs: this.#options.deadlineMs(deadlineMs),
@@ -149,7 +150,7 @@ export class OpenWatches {
           { failFast: false },
           ({ decree }) => decree,
         ),
-      hasSeen: (decree) => decree <= this.#options.lastSeen(),
+      lastSeen: this.#options.lastSeen,
       onBegun: () => this.#followings.add(following),
       onEnded: () => this.#followings.delete(following),
     })
@@ -159,35 +160,24 @@ export class OpenWatches {
   #readerOfKeys(topic: ReturnType<typeof topicFrom>): EventReader<WatchEvent> {
     return {
       state: (decree, body, by) =>
-        'key' in topic ? stateOfKey(topic.key, decree, body) : this.#page(topic, decree, body, by),
-      change: (decree, body) => ({ kind: 'change', decree, changes: changesIn(body) }),
-      seen: (decree) => ({ kind: 'seen', decree }),
+        this.#piece(topic, 'key' in topic ? pageOfKey(topic.key, decree, body) : pageOf(decree, by, body), true),
+      change: (decree, body) => ({ kind: 'change', decree, cursor: this.#cursor(decree), changes: changesIn(body) }),
+      seen: (decree) => ({ kind: 'seen', decree, cursor: this.#cursor(decree) }),
     }
   }
 
-  #page(
-    topic: { readonly prefix: string },
-    decree: number,
-    body: Uint8Array,
-    by: string,
-    first = true,
-  ): Piece<WatchEvent> {
-    const { entries, next } = pageOf(decree, by, body)
-    return this.#piece(topic, { decree, entries, next }, first)
+  #cursor(decree: number | null): string {
+    return cursorOf(this.#options.lastSeen.parliament, decree)
   }
 
-  #piece(
-    topic: { readonly prefix: string },
-    { decree, entries, next }: Awaited<ReturnType<typeof readPage>>,
-    first: boolean,
-  ): Piece<WatchEvent> {
+  #piece(topic: Watched, { decree, entries, next }: Page, first: boolean): Piece<WatchEvent> {
+    const more = next !== null
     return {
-      event: { kind: 'state', decree, entries, first, more: next !== null },
+      event: { kind: 'state', decree, cursor: this.#cursor(more ? null : decree), entries, first, more },
       size: entries.reduce((size, { key, value }) => size + key.length + value.length, 0),
-      more:
-        next === null
-          ? null
-          : async () => this.#piece(topic, await readPage(this.#options.list, topic, { after: next }), false),
+      more: more
+        ? async (limit) => this.#piece(topic, await readPage(this.#options.list, topic, { after: next, limit }), false)
+        : null,
     }
   }
 }
@@ -224,10 +214,10 @@ export function topicFrom(what: Watched): { readonly key: string } | { readonly 
   return { key }
 }
 
-function stateOfKey(key: string, decree: number, body: Uint8Array): Piece<WatchEvent> {
+function pageOfKey(key: string, decree: number, body: Uint8Array): Page {
   const { value, version } = decode(readGetAnswer, body, 'none')
   const entries = value === null || version === null ? [] : [{ key, value, version }]
-  return { event: { kind: 'state', decree, entries, first: true, more: false }, size: 0, more: null }
+  return { decree, entries, next: null }
 }
 
 const changesIn = (body: Uint8Array): KeyChange[] =>

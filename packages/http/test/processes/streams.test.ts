@@ -17,12 +17,18 @@ test('a watch is a line for each event, goes on after a decree, and ends with it
   expect((await lines.next()).value).toEqual({
     kind: 'state',
     decree,
+    cursor: expect.any(String),
     entries: [{ key: 'a b/1', value: 'one', version: decree }],
     first: true,
     more: false,
   })
   const { version } = await island.call('put', { key: 'a b/2', value: 'two\nlines' })
-  const change = { kind: 'change', decree: version, changes: [{ key: 'a b/2', value: 'two\nlines', version }] }
+  const change = {
+    kind: 'change',
+    decree: version,
+    cursor: expect.any(String),
+    changes: [{ key: 'a b/2', value: 'two\nlines', version }],
+  }
   const nextChange = async (from: typeof lines) => {
     for await (const line of from) if (line.kind !== 'seen') return line
   }
@@ -30,6 +36,21 @@ test('a watch is a line for each event, goes on after a decree, and ends with it
   expect(await nextChange(linesOf(await island.open(`/v1/watch?key=a%20b/2&after=${decree}`)))).toEqual(change)
   await island.metricBecomes('paxon_http_streams', 0)
   await island.metricBecomes('paxon_watches', 0)
+})
+
+test('a stream goes on after a cursor, and one of another parliament gives the state', async () => {
+  island = await HttpIsland.start()
+  const first = async (query: string) => {
+    for await (const line of linesOf(await island.open(`/v1/watch?key=k${query}`)))
+      if (line.kind !== 'seen') return line
+  }
+  const { cursor } = await first('')
+  for (const value of ['paid', 'shipped']) await island.call('put', { key: 'k', value })
+  const paid = await first(`&after=${cursor}`)
+  expect(paid).toMatchObject({ changes: [{ value: 'paid' }] })
+  expect(await first(`&after=${paid.cursor}`)).toMatchObject({ changes: [{ value: 'shipped' }] })
+  expect(await first(`&after=p${'0'.repeat(32)}.999`)).toMatchObject({ kind: 'state' })
+  expect(await island.ask('/v1/watch?key=k&after=yesterday')).toMatchObject({ status: 400 })
 })
 
 test('no changes are gathered for a reader that is behind, and it goes on where it was', async () => {
@@ -46,7 +67,7 @@ test('no changes are gathered for a reader that is behind, and it goes on where 
     writeLine: ({ kind }: { kind: string }) => kinds.push(kind) > 1,
     drained: () => new Promise<void>((resolve) => (drain = resolve)),
   } as unknown as OpenRequest
-  const served = new Streams(host, { ...HTTP_LIMITS, stalledStreamsMax: 0 }).serve(request, citizen, { key: 'k' }, {})
+  const served = new Streams(host, HTTP_LIMITS).serve(request, citizen, { key: 'k' }, {})
   await eventually('the state', () => kinds[0] ?? null)
   await island.metricBecomes('paxon_watches', 0)
   await citizen.put('k', 'meanwhile')
@@ -59,7 +80,7 @@ test('no changes are gathered for a reader that is behind, and it goes on where 
 })
 
 test('a reader of a long state that falls far behind misses nothing', async () => {
-  island = await HttpIsland.start({ limits: { stalledStreamsMax: 0 } })
+  island = await HttpIsland.start()
   const citizen = island.citizen()
   const value = 'v'.repeat(400_000)
   for (const key of ['1', '2', '3', '4']) await citizen.put(key, value)

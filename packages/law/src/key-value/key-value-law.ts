@@ -95,9 +95,13 @@ export class KeyValueLaw implements Law {
 
   /**
    * Called while a decree that has changed something is carried out, with all its changes together. Each key and lock
-   * is there once. It must not throw, and must not give this law anything to carry out.
+   * is there once. It must not throw, and must not give this law anything to carry out. `operation` has made them.
    */
-  onChanges: ((number: number, changes: readonly Change[]) => void) | null = null
+  onChanges: ((number: number, changes: readonly Change[], operation?: Operation | null) => void) | null = null
+  /** @internal Whether those changes include locks. Each change of a lock lists all of its holders. */
+  tellsLocks = true
+  /** @internal Called with what a key has, before it is written or deleted. */
+  onReplacing: ((key: string, value: string, version: number) => void) | null = null
 
   /**
    * Both limits must be the same on every priest.
@@ -128,15 +132,16 @@ export class KeyValueLaw implements Law {
     const operation = readOperation(decree, this.level)
     if (typeof operation === 'string') return encodeJson({ refused: operation })
     if (operation.op === 'put' && !('lease' in operation)) return this.applyPut(operation, number)
-    const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker))
+    const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker), operation)
     return encodeJson(typeof answer === 'string' ? { refused: answer } : answer)
   }
 
   /** A put without a lease is the most frequent decree. It changes one key, so its changes need not be gathered. */
-  private applyPut({ key, value }: Put, version: number): Uint8Array {
+  private applyPut(put: Put, version: number): Uint8Array {
+    const { key, value } = put
     const refusal = this.put(key, value, version)
     if (refusal !== null) return encodeJson({ refused: refusal })
-    this.onChanges?.(version, [{ key, value, version }])
+    this.onChanges?.(version, [{ key, value, version }], put)
     return encodePutAnswer(version)
   }
 
@@ -262,6 +267,7 @@ export class KeyValueLaw implements Law {
     endsAt: number,
   ): void {
     if (this.written !== null) this.written.push({ key, before: entry && { ...entry } })
+    if (entry !== undefined) this.onReplacing?.(key, entry.value, entry.version)
     const leaseBefore = entry === undefined ? 0 : entry.lease
     this.units += value.length + (entry === undefined ? key.length : -entry.value.length)
     this.count(key, bytes - (entry === undefined ? 0 : entry.bytes))
@@ -297,6 +303,7 @@ export class KeyValueLaw implements Law {
     const entry = this.entries.get(key)
     if (entry === undefined) return false
     if (this.written !== null) this.written.push({ key, before: { ...entry } })
+    this.onReplacing?.(key, entry.value, entry.version)
     this.units -= key.length + entry.value.length
     this.count(key, -entry.bytes)
     if (entry.lease !== 0) this.leases.disown(entry.lease, entry.sortKey)
@@ -306,17 +313,17 @@ export class KeyValueLaw implements Law {
   }
 
   /** Carries out a part of the work of a decree, and tells {@link onChanges} what it has changed. */
-  private telling<T>(number: number, work: () => T): T {
+  private telling<T>(number: number, work: () => T, operation: Operation | null = null): T {
     if (this.onChanges === null) return work()
-    const locks = new Set<string>()
+    const locks = this.tellsLocks ? new Set<string>() : null
     this.leases.noteChangesIn(locks)
     this.written = []
     const result = work()
     const changes = this.changesOfKeys(this.written, number)
-    for (const lock of locks) changes.push(this.changeOfLock(lock))
+    if (locks !== null) for (const lock of locks) changes.push(this.changeOfLock(lock))
     this.leases.noteChangesIn(null)
     this.written = null
-    if (changes.length > 0) this.onChanges(number, changes)
+    if (changes.length > 0) this.onChanges(number, changes, operation)
     return result
   }
 

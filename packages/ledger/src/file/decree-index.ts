@@ -39,6 +39,9 @@ export class DecreeIndex {
    */
   private open: DecreeRange | null = null
 
+  /** Up to which offset each page has decrees. */
+  private readonly used = new Map<number, number>()
+
   /** To be called before the record is applied to `state`. Records without decrees are ignored. */
   add(state: DurableState, record: LedgerRecord, page: number, offset: number, end: number): void {
     if (!('decrees' in record)) return
@@ -58,6 +61,22 @@ export class DecreeIndex {
     else if (last === open && joined !== range) this.ranges[this.ranges.length - 1] = joined
     else this.supersede(joined)
     this.open = joined
+    this.used.set(range.page, range.end)
+  }
+
+  /** Each start begins a page, so a page may be nearly empty. */
+  usedBytesOf(page: number): number {
+    return this.used.get(page) ?? 0
+  }
+
+  /** About how many bytes of the pages follow this decree. */
+  bytesAfter(number: number): number {
+    const range = this.ranges[this.firstEndingAt(number + 1)]
+    if (range === undefined) return 0
+    const { from, to, offset, end } = range
+    let bytes = -offset - ((end - offset) * Math.max(0, number + 1 - from)) / (to + 1 - from)
+    for (const [page, used] of this.used) if (page >= range.page) bytes += used
+    return Math.round(bytes)
   }
 
   find(number: number): DecreeRange | null {
@@ -92,6 +111,8 @@ export class DecreeIndex {
     const across = this.ranges[index]
     this.ranges = this.ranges.slice(index)
     if (across !== undefined && across.from < number) this.ranges[0] = { ...across, from: number }
+    const first = this.firstPageOf(number) ?? 0
+    for (const page of this.used.keys()) if (page < first) this.used.delete(page)
   }
 
   /** The first page that has a decree of this number or a later one; null where there is none. */

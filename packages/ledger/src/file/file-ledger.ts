@@ -4,6 +4,7 @@ import { ParliamentError } from '@paxon/wire'
 import { asBuffer, asErrno, type Disk, type DiskFile, writeAll } from '../disk/disk.js'
 import { CutError, type Ledger, type Opened, type ReadError } from '../ledger.js'
 import { noteFailedSync } from '../opening/torn-write.js'
+import { FileNotes } from '../snapshots/file-notes.js'
 import { FileSnapshots } from '../snapshots/file-snapshots.js'
 import type { SnapshotInfo } from '../snapshots/snapshot-store.js'
 import { type Batch, BatchBuilder, type ChainLink, SECTOR_BYTES } from './batch.js'
@@ -92,6 +93,8 @@ export class FileLedger implements Ledger {
   onSynced: Ledger['onSynced'] = nobody
   onFailed: Ledger['onFailed'] = nobody
   readonly snapshots: FileSnapshots
+  readonly notes: FileNotes
+  private historyBytes = 0
   private readonly options: FileLedgerOptions
   private readonly fileOperations = new FileOperationQueue()
   private readonly preallocator: PagePreallocator
@@ -147,7 +150,9 @@ export class FileLedger implements Ledger {
       birth: options.opened.me.birth,
       parliament: () => this.state.founding?.parliament ?? null,
       found,
+      history: () => ({ bytes: this.historyBytes, keptFrom: this.keptFrom, bytesAfter: (n) => this.bytesAfter(n) }),
     })
+    this.notes = new FileNotes({ disk, folder: snapshotsFolder, fileOperations: this.fileOperations })
     this.preallocator = new PagePreallocator(disk, folder, pageBytes, this.fileOperations, (error) =>
       this.preallocationFailed(error),
     )
@@ -166,6 +171,28 @@ export class FileLedger implements Ledger {
 
   get keptFrom(): number {
     return this.owner.kept?.from ?? 1
+  }
+
+  get historyFrom(): number {
+    const { keptFrom, snapshots } = this
+    if (keptFrom === 1) return 1
+    return (snapshots.all.find(({ agreed, number }) => agreed && number + 1 >= keptFrom)?.number ?? this.heldTo) + 1
+  }
+
+  bytesAfter(number: number): number {
+    return this.options.index.bytesAfter(number)
+  }
+
+  keepHistory(bytes: number): void {
+    this.historyBytes = bytes
+  }
+
+  cutNow(): void {
+    if (this.closers !== null) return
+    this.snapshots.removeSuperseded()
+    if (this.keptByNextPage() === this.owner.kept) return
+    this.mustTurnPage = true
+    this.flush()
   }
 
   get heldTo(): number {
@@ -273,6 +300,7 @@ export class FileLedger implements Ledger {
     this.closers ??= []
     this.preallocator.close()
     this.snapshots.close()
+    this.notes.close()
     this.pageFile.close()
     if (kind !== 'making page') this.release('abandoned')
   }
@@ -354,9 +382,9 @@ export class FileLedger implements Ledger {
   private firstPageOfHistory(): number {
     let first = this.page.page + 1
     let bytes = 0
-    for (const [page, size] of [...this.pageSizes].reverse()) {
+    for (const page of [...this.pageSizes.keys()].reverse()) {
       if (bytes >= this.wishedCut.historyBytes) break
-      bytes += size
+      bytes += this.options.index.usedBytesOf(page)
       first = page
     }
     return first
@@ -367,6 +395,8 @@ export class FileLedger implements Ledger {
     const { disk, folder, index } = this.options
     this.owner = { ...this.owner, kept }
     index.cutBefore(kept.from)
+    this.snapshots.removeSuperseded()
+    this.notes.cut(kept.from)
     for (const page of this.pageSizes.keys()) {
       if (page >= kept.page) return
       this.fileOperations.run((finished) => {
@@ -434,6 +464,7 @@ export class FileLedger implements Ledger {
     this.fileOperations.run((done) => {
       if (this.stage.kind === 'closing') {
         this.snapshots.close()
+        this.notes.close()
         this.pageFile.close()
         this.release('closed')
       }

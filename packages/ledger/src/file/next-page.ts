@@ -366,13 +366,17 @@ export class FileOperationQueue {
   }
 
   private next(): void {
-    if (this.isBusy) return
-    const operation = this.waiting.shift()
-    if (operation === undefined) return
-    this.isBusy = true
-    operation(() => {
-      this.isBusy = false
-      this.next()
-    })
+    // Operations that end at once are run in a loop, since thousands of them would overflow the stack.
+    while (!this.isBusy) {
+      const operation = this.waiting.shift()
+      if (operation === undefined) return
+      this.isBusy = true
+      let hasReturned = false
+      operation(() => {
+        this.isBusy = false
+        if (hasReturned) this.next()
+      })
+      hasReturned = true
+    }
   }
 }

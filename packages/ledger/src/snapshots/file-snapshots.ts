@@ -20,7 +20,13 @@ import {
   snapshotFileName,
   snapshotFileOf,
 } from './snapshot-file.js'
-import { type SnapshotInfo, SnapshotList, type SnapshotStore, type SnapshotWriter } from './snapshot-store.js'
+import {
+  type KeptHistory,
+  type SnapshotInfo,
+  SnapshotList,
+  type SnapshotStore,
+  type SnapshotWriter,
+} from './snapshot-store.js'
 
 export interface FileSnapshotsOptions {
   readonly disk: Disk
@@ -34,6 +40,7 @@ export interface FileSnapshotsOptions {
   readonly parliament: () => string | null
   /** What the opening found. */
   readonly found: readonly SnapshotInfo[]
+  readonly history: () => KeptHistory
 }
 
 type Done = (error: Error | null) => void
@@ -59,7 +66,7 @@ export class FileSnapshots implements SnapshotStore {
 
   /** The first decree that must stay in the ledger. */
   get firstNeeded(): number {
-    return this.list.firstNeeded
+    return this.list.firstNeeded(this.options.history())
   }
 
   write(number: number): SnapshotWriter {
@@ -212,8 +219,8 @@ export class FileSnapshots implements SnapshotStore {
     })
   }
 
-  private removeSuperseded(): void {
-    for (const { number } of this.list.superseded) this.remove(number)
+  removeSuperseded(): void {
+    for (const { number } of this.list.superseded(this.options.history())) this.remove(number)
   }
 
   /** If the removal fails, the next opening removes the file. */

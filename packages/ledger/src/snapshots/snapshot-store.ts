@@ -40,8 +40,8 @@ export interface SnapshotStore {
     done: (bytes: Uint8Array | null, error: ParliamentError | null) => void,
   ): void
   /**
-   * A majority has the same snapshot. `all` tells it once that is durable. The last two agreed ones are kept, and older
-   * ones are removed. Does nothing where there is no such snapshot.
+   * A majority has the same snapshot. `all` tells it once that is durable. The last two agreed ones are kept, and those
+   * that the history needs. Does nothing where there is no such snapshot.
    */
   agree(number: number): void
   remove(number: number): void
@@ -67,6 +67,14 @@ export interface SnapshotWriter {
   finish(done: (info: SnapshotInfo | null, error: Error | null) => void): void
   /** Gives the snapshot up. What was received stays, so that {@link SnapshotStore.receive} can go on with it. */
   abandon(): void
+}
+
+/** What decides which older snapshots stay. */
+export interface KeptHistory {
+  /** At least half of so many bytes of the ledger shall follow the oldest state. */
+  readonly bytes: number
+  readonly keptFrom: number
+  readonly bytesAfter: (number: number) => number
 }
 
 /** How many agreed snapshots are kept, and how many that no majority has agreed on. */
@@ -110,21 +118,39 @@ export class SnapshotList {
     }
   }
 
-  /** Those that may go: older ones than the last two agreed, and all but the last two that are not agreed. */
-  get superseded(): readonly SnapshotInfo[] {
+  /** Those that may go: all but the last two agreed, the last two that are not agreed, and the history's starts. */
+  superseded(history: KeptHistory): readonly SnapshotInfo[] {
     const oldest = this.agreed.at(-KEPT)?.number ?? 0
     const waiting = this.infos.filter(({ agreed }) => !agreed).slice(0, -KEPT)
-    const held = this.heldNumbers
-    return this.infos.filter((info) => !held.includes(info.number) && (info.number < oldest || waiting.includes(info)))
+    const kept = [...this.heldNumbers, ...this.startsOf(history).map(({ number }) => number)]
+    return this.infos.filter((info) => !kept.includes(info.number) && (info.number < oldest || waiting.includes(info)))
   }
 
   /**
-   * The first decree that must stay in the ledger: the one after the older of the last two agreed snapshots, so that a
-   * priest can start even if the newer one is damaged.
+   * The first decree that must stay in the ledger. It follows the older of the last two agreed snapshots, so that a
+   * priest can start even if the newer one is damaged, or an earlier one if that leaves too little history.
    */
-  get firstNeeded(): number {
+  firstNeeded(history: KeptHistory): number {
     const older = this.agreed.at(-KEPT)
-    return older === undefined ? 1 : Math.min(older.number, ...this.heldNumbers) + 1
+    if (older === undefined) return 1
+    const starts = this.startsOf(history)
+    const start = starts.findLast(({ bytes }) => bytes >= history.bytes / 2) ?? starts[0] ?? older
+    return Math.min(older.number, start.number, ...this.heldNumbers) + 1
+  }
+
+  /**
+   * The states from which the history starts, now or after later cuts, with the bytes that follow each. They lie at
+   * least half of the history apart, so that there are at most three, however many backups are made.
+   */
+  private startsOf({ bytes: wanted, keptFrom, bytesAfter }: KeptHistory) {
+    let starts: { readonly number: number; readonly bytes: number }[] = []
+    for (const number of [0, ...this.agreed.map((info) => info.number)]) {
+      if (number + 1 < keptFrom) continue
+      const [last, bytes] = [starts.at(-1), bytesAfter(number)]
+      if (last === undefined || bytes >= wanted) starts = [{ number, bytes }]
+      else if (last.bytes - bytes >= wanted / 2) starts.push({ number, bytes })
+    }
+    return starts
   }
 
   private get agreed(): readonly SnapshotInfo[] {

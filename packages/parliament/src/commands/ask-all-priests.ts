@@ -112,6 +112,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   parliament: null,
   lag: null,
   keptFrom: null,
+  historyFrom: null,
   snapshot: null,
   store: null,
   ownLaw: null,

@@ -31,10 +31,14 @@ export const history = command({
     const store = openFolder(folder)
     const isWanted = (each: string) => (values.prefix ? each.startsWith(key) : each === key)
     let count = 0
+    const remarks: string[] = []
     for (const changes of withProgress(store, store.to, isWanted)) {
       count += changes.length
       await printLines([changes.map((change) => (json ? JSON.stringify(change) : lineOf(change))).join('\n')])
+      if (!json && remarks.length <= REMARKS_MAX) remarks.push(...changes.flatMap(remarksOn))
     }
+    for (const remark of remarks.slice(0, REMARKS_MAX)) printNote(withoutControls(remark))
+    if (remarks.length > REMARKS_MAX) printNote('more changes have a TTL, a lease or an older value: --json shows all')
     const hint = count === 0 && !values.prefix ? '; add --prefix for the keys that begin with this one' : ''
     printNote(`${knownIn(folder, store)}; found ${counted(count, 'change')}${soughtIfNone(count, key)}${hint}`)
     return EXIT.DONE
@@ -88,6 +92,11 @@ export const exportKeys = command({
     )
     if (count.leftOut > 0)
       printNote(`left out ${counted(count.leftOut, 'key')} with a TTL or a lease; --expiring includes such keys`)
+    const split = store.splitDeletion(prefix)
+    if (split !== undefined)
+      printNote(
+        `warning: keys are missing, since the deletion of ${quoted(split.prefix)} took several decrees and began at ${split.first}: export with --before ${split.first} to get all of them`,
+      )
     return EXIT.DONE
   },
 })
@@ -149,6 +158,17 @@ const soughtIfNone = (count: number, text: string): string => (count === 0 && te
 
 const knownIn = (source: string, { from, to, hasLater }: PastStore): string =>
   `${source} knows ${from > to ? `only the state after decree ${to}` : `decrees ${from} to ${to}`}${hasLater ? ' (later ones may have passed)' : ''}`
+
+const REMARKS_MAX = 20
+
+/** What has no column. Scripts rely on the lines of stdout, so it goes to stderr. */
+function remarksOn({ decree, key, previous, ttlMs, lease }: PastChange): string[] {
+  return [
+    previous && `before decree ${decree}, ${key} was ${JSON.stringify(previous.value)} (version ${previous.version})`,
+    ttlMs && `after decree ${decree}, ${key} had a TTL of ${ttlMs} ms`,
+    lease && `after decree ${decree}, ${key} belonged to lease ${lease}`,
+  ].filter((remark) => typeof remark === 'string')
+}
 
 /** The value stands in quotes, so that none can be taken for a deletion. */
 const lineOf = ({ decree, time, who, operation, key, value }: PastChange): string =>

@@ -1,10 +1,11 @@
 import type { WatchEvent } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, placeOf } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { EXIT, endDespiteReader, printLines, shown } from '../output/print-and-exit-codes.js'
 import { coalesced } from '../running/coalesce.js'
 import { CommandRunner } from '../running/command-runner.js'
+import { KnownKeys } from '../running/known-keys.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { keyArgument, wholeNumber } from '../settings/value-parsers.js'
@@ -13,7 +14,7 @@ import { hasTerminal } from '../signals.js'
 const settings = {
   ...citizenSettings,
   prefix: flag('follow all keys that begin with <key>'),
-  after: value<number | null>('go on after this decree', wholeNumber(0, Number.MAX_SAFE_INTEGER), {
+  after: value<number | string | null>('go on after this decree, or after the event with this cursor', afterFrom, {
     default: null,
     defaultText: 'begin with what there is',
   }),
@@ -52,6 +53,15 @@ export const watch = command({
   },
 })
 
+function afterFrom(text: string): number | string {
+  if (placeOf(text) !== null) return text
+  try {
+    return wholeNumber(0, Number.MAX_SAFE_INTEGER)(text)
+  } catch (error) {
+    throw new RangeError(`${(error as Error).message}, or the cursor of an event`)
+  }
+}
+
 function* linesOf(event: WatchEvent, key: string): Iterable<string> {
   if (event.kind === 'state') {
     const since = `as of decree ${event.decree}`
@@ -81,6 +91,7 @@ async function runForEach(
   const runner = new CommandRunner({ graceMs: GRACE_MS, sharesSession: hasTerminal() })
   signal.addEventListener('abort', () => runner.signal('SIGTERM'))
   let input: Buffer[] = []
+  const known = new KnownKeys()
   try {
     for await (const event of events) {
       onServed()
@@ -90,8 +101,8 @@ async function runForEach(
         // A state may begin anew before its end.
         if (event.first) input = []
         addState(input, event)
-        if (event.more) continue
       }
+      if (!known.isNews(event)) continue
       const { exit } = await runner.run(program, { variable: ['PARLIAMENT_DECREE', event.decree], input })
       input = []
       if (exit !== 0 && !signal.aborted)
@@ -105,8 +116,11 @@ async function runForEach(
 }
 
 /** Adds a piece to the JSON of a whole state. That stays in parts, since it may be longer than a string can be. */
-function addState(parts: Buffer[], { decree, entries, first, more }: WatchEvent & { readonly kind: 'state' }): void {
+function addState(
+  parts: Buffer[],
+  { decree, cursor, entries, first, more }: WatchEvent & { readonly kind: 'state' },
+): void {
   if (first) parts.push(Buffer.from(`{"kind":"state","decree":${decree},"entries":[`))
   if (entries.length > 0) parts.push(Buffer.from((parts.length > 1 ? ',' : '') + JSON.stringify(entries).slice(1, -1)))
-  if (!more) parts.push(Buffer.from('],"first":true,"more":false}\n'))
+  if (!more) parts.push(Buffer.from(`],"first":true,"more":false,"cursor":"${cursor}"}\n`))
 }

@@ -23,6 +23,7 @@ const HEADS = [
   'ledger',
   'memory',
   'pid',
+  'history from',
 ]
 /** Columns with numbers are aligned to the right. */
 const RIGHT_ALIGNED: ReadonlySet<string> = new Set([
@@ -36,6 +37,7 @@ const RIGHT_ALIGNED: ReadonlySet<string> = new Set([
   'ledger',
   'memory',
   'pid',
+  'history from',
 ])
 /** Name, presence and role are always shown. The other columns are added in this order, where there is room. */
 const REQUIRED = ['', 'role']
@@ -53,6 +55,7 @@ const OPTIONAL = [
   'level',
   'snapshot',
   'kept from',
+  'history from',
 ]
 
 /**
@@ -219,6 +222,7 @@ function cellsOf(line: StatusLine, role: string): string[] {
     megabytes(line.ledgerBytes),
     megabytes(line.rss),
     `${line.pid}`,
+    `${line.historyFrom ?? '-'}`,
   ]
 }
 

@@ -10,17 +10,32 @@ const PIECE_ENTRIES = 64
  */
 export async function* coalesced(events: AsyncIterator<WatchEvent, undefined>): AsyncGenerator<WatchEvent, undefined> {
   let joined = new Joined()
+  let isOver = false
+  let wake = () => {}
+  // A watch sends only what its reader has room for, so it is read on while the command runs.
+  const reading = (async () => {
+    for (let next = await events.next(); !next.done; next = await events.next()) {
+      joined.add(next.value)
+      wake()
+    }
+  })().finally(() => {
+    isOver = true
+    wake()
+  })
+  reading.catch(() => {})
   try {
     for (;;) {
-      const next = events.next()
-      // An event that waits already comes before the next turn of the event loop.
-      if (joined.isWhole && (await Promise.race([next, setImmediate(null)])) === null) {
-        yield* joined.events()
+      // Events that have arrived together are all read before the next turn of the event loop.
+      await setImmediate()
+      if (isOver) return void (await reading)
+      const due = joined
+      if (due.isWhole) {
         joined = new Joined()
-      }
-      const { done, value } = await next
-      if (done) return
-      joined.add(value)
+        yield* due.events()
+      } else
+        await new Promise<void>((resolve) => {
+          wake = resolve
+        })
     }
   } finally {
     await events.return?.()
@@ -32,6 +47,7 @@ class Joined {
   isWhole = false
   private isState = false
   private decree = 0
+  private cursor = ''
   private readonly last = new Map<string, KeyChange>()
 
   add(event: WatchEvent): void {
@@ -46,17 +62,25 @@ class Joined {
       this.last.set(change.key, change)
     }
     this.decree = event.decree
+    this.cursor = event.cursor
     this.isWhole = event.kind === 'change' || !event.more
   }
 
   *events(): Iterable<WatchEvent> {
-    const { decree } = this
+    const { decree, cursor } = this
     const changes = [...this.last.values()]
-    if (!this.isState) return yield { kind: 'change', decree, changes }
+    if (!this.isState) return yield { kind: 'change', decree, cursor, changes }
     const entries = inOrderOfBytes(changes.filter((change): change is Entry => change.value !== null))
     for (let at = 0; at === 0 || at < entries.length; at += PIECE_ENTRIES) {
       const end = at + PIECE_ENTRIES
-      yield { kind: 'state', decree, entries: entries.slice(at, end), first: at === 0, more: end < entries.length }
+      yield {
+        kind: 'state',
+        decree,
+        cursor,
+        entries: entries.slice(at, end),
+        first: at === 0,
+        more: end < entries.length,
+      }
     }
   }
 }

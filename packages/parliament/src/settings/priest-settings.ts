@@ -71,7 +71,7 @@ export const priestSettings = {
   // The value stays a text, so that `--print-config` shows it with the user's unit.
   history: row(
     value(
-      'how much of old decrees the ledger keeps, such as 64MiB, or all',
+      'how much of old decrees the ledger keeps for watches, history and export, such as 64MiB, or all',
       (text) => (historyFrom(text) === 'all' ? 'all' : cleanText(text)),
       { env: 'PARLIAMENT_HISTORY', defaultText: '64MiB', default: '64MiB' },
     ),

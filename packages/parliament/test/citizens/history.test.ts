@@ -90,6 +90,12 @@ test.each([1, 2, 3, 4])('seed %d: the history is what a watch saw, and each stat
     await settled(island, writes)
     const { decree, entries } = await settled(island, citizen.page({ prefix: 'k/' }))
     lists.set(decree, entries)
+    if (round % 20 === 15) {
+      const host = island.host(ALL[(round + seed) % 3] ?? '')
+      host.kill()
+      host.disk.crash()
+      start(host)
+    }
     if (round % 20 !== 19) continue
     await island.pass(1_100)
     for (const host of hosts) {
@@ -97,12 +103,29 @@ test.each([1, 2, 3, 4])('seed %d: the history is what a watch saw, and each stat
       const { from, to } = store
       expect(to).toBeGreaterThanOrEqual(decree)
       expect(changesIn(storeOf(host))).toMatchObject(seen.filter(({ decree }) => decree >= from && decree <= to))
+      expect(host.status.historyFrom).toBe(from)
+      const late = citizenOf(island, [host.name])
+      const expected = seen.filter(({ decree }) => decree >= from && decree <= to)
+      const again = late.watch({ prefix: 'k/' }, { after: from - 1 })
+      for (let at = 0; at < expected.length; ) {
+        const { value: event } = await settled(island, again.next())
+        expect(event?.kind).not.toBe('state')
+        for (const { key, value, version } of event?.kind === 'change' ? event.changes : [])
+          expect({ decree: version, key, value }).toEqual(expected[at++])
+      }
+      late.close()
       for (const [at, listed] of [...lists].filter(([at]) => at >= from - 1)) {
         Array.from(store.advance(at))
         expect([...store.keys('k/')]).toMatchObject(listed)
         if (from > 1) comparedAfterCuts += 1
       }
     }
+  }
+  for (const [at, listed] of lists) {
+    const model = new Map(seen.filter(({ decree }) => decree <= at).map(({ key, value }) => [key, value]))
+    expect(new Map([...model].filter(([, value]) => value !== null))).toEqual(
+      new Map(listed.map(({ key, value }) => [key, value])),
+    )
   }
   expect(comparedAfterCuts).toBeGreaterThan(10)
   const operations = new Set(changesIn(storeOf(island.host('alpha'))).map(({ operation }) => operation))
@@ -210,7 +233,9 @@ describe('a cut ledger', () => {
   })
 
   test('is read from the older of its two snapshots', () => {
-    const numbers = (host.disk.list('island/alpha/snapshots') ?? []).map((name) => Number.parseInt(name, 10))
+    const numbers = (host.disk.list('island/alpha/snapshots') ?? [])
+      .filter((name) => name.endsWith('.snapshot'))
+      .map((name) => Number.parseInt(name, 10))
     expect([numbers.length, storeOf(host).from]).toEqual([2, Math.min(...numbers) + 1])
   })
 

@@ -68,13 +68,13 @@ test('the other locks of a lease stay when one is freed', async () => {
 
 test('a waiter is told of its own grant only', async () => {
   const { island, ada, bob, soon } = await setUp()
-  const events = jest.spyOn(Following.prototype, 'event')
+  const events = jest.spyOn(Following.prototype, 'received')
   const first = await soon(bob.acquire('l'))
   const all = Promise.all(Array.from({ length: 20 }, () => ada.lock('l', () => {}, { ttlMs: HOUR })))
   await island.pass(500)
   await soon(first.release())
   await soon(all)
-  expect(events).toHaveBeenCalledTimes(20)
+  expect(events.mock.calls.filter(([{ type }]) => type === 'event')).toHaveLength(20)
 })
 
 test.each([

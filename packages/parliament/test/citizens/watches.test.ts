@@ -40,7 +40,7 @@ test('a watch of a key tells its state, then each change', async () => {
   const put = await settled(island, citizen.put('x', '2'))
   const deleted = await settled(island, citizen.delete('x'))
   const changes = [...(await readTo(island, events, isChange)), ...(await readTo(island, events, isChange))]
-  expect(changes.filter(isChange)).toEqual([
+  expect(changes.filter(isChange)).toMatchObject([
     { kind: 'change', decree: put.decree, changes: [{ key: 'x', value: '2', version: put.version }] },
     { kind: 'change', decree: deleted.decree, changes: [{ key: 'x', value: null, version: deleted.decree }] },
   ])
@@ -78,7 +78,7 @@ test('all changes of one decree come together', async () => {
   const body = transactBody({ if: [], then: [put('a/1'), put('b'), put('a/2'), { delete: 'a/1' }], else: [] })
   const { decree } = await settled(island, citizen.propose(body))
   const [change] = (await readTo(island, events, isChange)).slice(-1)
-  expect(change).toEqual({ kind: 'change', decree, changes: [{ key: 'a/2', value: '1', version: decree }] })
+  expect(change).toMatchObject({ kind: 'change', decree, changes: [{ key: 'a/2', value: '1', version: decree }] })
 })
 
 test('a watch of a lock tells who holds it, now and after each change', async () => {
@@ -225,10 +225,10 @@ test('what is watched equals what is listed as of the same decree, while priests
   await Promise.all(followed)
 })
 
-describe('a fresh state comes', () => {
+describe('each change comes', () => {
   const MIB = 1024 * 1024
 
-  test('when the network has not taken 4 MiB of changes', async () => {
+  test('when the network has not taken 10 MiB of changes', async () => {
     const island = await Island.founded('alpha')
     const writer = citizenOf(island, ['alpha'])
     const citizen = citizenOf(island, ['alpha'], { network: new MemoryNetwork(island.hub, 'far') })
@@ -240,16 +240,15 @@ describe('a fresh state comes', () => {
     for (let i = 0; i < 10; i++) await settled(island, writer.put(`b${i}`, `${i}`.repeat(MIB - 1_000)))
     await settled(island, writer.delete('a'))
     island.hub.mend('alpha', 'far')
-    await island.until(() => fold.map.size === 10)
-    expect(fold.states).toBe(2)
-    expect(fold.changes).toBeLessThan(8)
+    await island.until(() => fold.changes === 12)
+    expect(fold.states).toBe(1)
     const { version } = await settled(island, writer.put('c', '1'))
     await island.until(() => fold.map.get('c')?.version === version)
     citizen.close()
     await followed
   })
 
-  test('when the program does not read 4 MiB of changes', async () => {
+  test('when the program does not read 10 MiB of changes', async () => {
     const island = await Island.founded('alpha')
     const citizen = citizenOf(island, ['alpha'])
     const events = citizen.watch({ prefix: '' })
@@ -258,58 +257,15 @@ describe('a fresh state comes', () => {
     await read()
     for (let i = 0; i < 10; i++) await settled(island, citizen.put(`b${i}`, `${i}`.repeat(MIB - 1_000)))
     while (fold.map.size < 10) await read()
-    expect(fold.states).toBe(2)
-    expect(fold.changes).toBe(0)
-  })
-
-  test('when the changes after a decree are not kept any more; otherwise only those come', async () => {
-    const island = await Island.founded('alpha')
-    const citizen = citizenOf(island, ['alpha'])
-    // Changes are noted while somebody watches.
-    const other = citizen.watch({ key: 'z' })
-    await settled(island, other.next())
-    const { decree: after } = await settled(island, citizen.put('a', '1'))
-    await settled(island, citizen.put('b', '1'))
-    const { decree } = await settled(island, citizen.put('a', '2'))
-    const first = async () => {
-      const events = citizen.watch({ key: 'a' }, { after })
-      const { value } = await settled(island, events.next())
-      await events.return?.()
-      return value
-    }
-    expect(await first()).toEqual({ kind: 'change', decree, changes: [{ key: 'a', value: '2', version: decree }] })
-    for (let i = 0; i < 18; i++) await settled(island, citizen.put('c', `${i % 10}`.repeat(MIB - 1_000)))
-    expect(await first()).toMatchObject({ kind: 'state', entries: [{ value: '2' }] })
+    expect(fold).toMatchObject({ states: 1, changes: 10 })
   })
 })
 
-test('changes are noted only while somebody watches, and none is missing for who comes back later', async () => {
-  const law = new KeyValueLaw()
-  const island = await Island.foundedWith({ law }, 'alpha')
-  const citizen = citizenOf(island, ['alpha'])
-  const { decree: after } = await settled(island, citizen.put('a', '1'))
-  expect(law.onChanges).toBeNull()
-  const events = citizen.watch({ key: 'a' }, { after })
-  const first = settled(island, events.next())
-  await island.until(() => law.onChanges !== null)
-  await settled(island, citizen.put('a', '2'))
-  expect((await first).value).toMatchObject({ decree: expect.any(Number) })
-  await events.return?.()
-  await island.until(() => law.onChanges === null, 90_000)
-  await settled(island, citizen.put('a', '3'))
-  const again = citizen.watch({ key: 'a' }, { after: after + 1 })
-  expect((await settled(island, again.next())).value).toMatchObject({ kind: 'state', entries: [{ value: '3' }] })
-})
-
-test.each([
-  ['each change if another client watches', true, { states: 1, changes: 2 }],
-  ['the state if nobody watches', false, { states: 2, changes: 0 }],
-])('a watch that is late to leave a dead priest gets %s at the next one', async (_, isWatched, expected) => {
+test('a watch that is late to leave a dead priest gets each change at the next one', async () => {
   const island = await Island.founded(...ALL)
   const { follower, president } = island
   const [citizen, writer] = [citizenOf(island, [follower.name, president.name]), citizenOf(island, [president.name])]
   await settled(island, writer.put('b', '1'))
-  if (isWatched) await settled(island, writer.watch({ key: 'b' }).next())
   await island.until(() => follower.status.applied === president.status.applied)
   const fold = new Fold()
   const followed = fold.follow(citizen.watch({ key: 'a' }))
@@ -318,7 +274,7 @@ test.each([
   for (const value of ['1', '2']) await settled(island, writer.put('a', value))
   follower.kill()
   await island.until(() => fold.map.get('a')?.value === '2')
-  expect(fold).toMatchObject(expected)
+  expect(fold).toMatchObject({ states: 1, changes: 2 })
   for (const each of [citizen, writer]) each.close()
   await followed
 })
@@ -354,8 +310,7 @@ test('a priest that is cut off from the majority does not say that nothing has c
   expect(stayed.decree).toBe(told)
   staying.close()
   await followedThere
-  // Nobody has watched at the other priest, so the state comes first.
-  expect(fold).toMatchObject({ states: 2, changes: 0 })
+  expect(fold).toMatchObject({ states: 1, changes: 1 })
   expect(fold.map.get('a')?.value).toBe('1')
   citizen.close()
   await followed

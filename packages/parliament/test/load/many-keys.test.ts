@@ -98,11 +98,16 @@ describe('coalesced events', () => {
     const entry = (key: string, version: number) => ({ key, value: 'v', version })
     const many = keys('k', 100).map(([key]) => entry(key, 2))
     async function* arriving(): AsyncGenerator<WatchEvent, undefined> {
-      yield { kind: 'change', decree: 1, changes: [entry('forgotten', 1)] }
-      yield { kind: 'state', decree: 2, entries: [entry('gone', 2), ...many], first: true, more: true }
+      yield { cursor: '', kind: 'change', decree: 1, changes: [entry('forgotten', 1)] }
+      yield { cursor: '', kind: 'state', decree: 2, entries: [entry('gone', 2), ...many], first: true, more: true }
       for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate)
-      yield { kind: 'state', decree: 2, entries: [entry('😀', 2)], first: false, more: false }
-      yield { kind: 'change', decree: 3, changes: [{ key: 'gone', value: null, version: 3 }, entry('\uFF21', 3)] }
+      yield { cursor: '', kind: 'state', decree: 2, entries: [entry('😀', 2)], first: false, more: false }
+      yield {
+        cursor: '',
+        kind: 'change',
+        decree: 3,
+        changes: [{ key: 'gone', value: null, version: 3 }, entry('\uFF21', 3)],
+      }
       await new Promise(() => {})
     }
     const events = coalesced(arriving())

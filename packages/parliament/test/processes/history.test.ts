@@ -103,6 +103,13 @@ describe('with stored data', () => {
     expect((await run(`${command} level-5/alpha churn\r`)).stderr).toContain('"churn\\r"')
   })
 
+  test('history tells what the first change of a key replaced', async () => {
+    const [first, second] = await json('history level-5/alpha churn')
+    const [{ value, version } = {}] = await json(`export level-5/alpha churn --before ${first?.decree}`)
+    expect([first?.previous, second?.previous]).toEqual([{ value, version }, undefined])
+    expect((await run('history level-5/alpha churn')).stderr).toContain(`(version ${version})`)
+  })
+
   test('a compressed backup and a restored folder have the keys of the backup', async () => {
     writeFileSync(terminal.path('backup.gz'), gzipSync(readFileSync(terminal.path('level-5.backup'))))
     await json('restore level-5.backup --dir restored')
@@ -132,4 +139,19 @@ describe('with stored data', () => {
     truncateSync(join(folder, newer), 4_100)
     expect(await run('export level-5/alpha')).toMatchObject(refusal(1, /snapshot/))
   })
+})
+
+test('history tells a TTL, and export warns of a deletion that it splits', async () => {
+  await terminal.raiseOnePriest()
+  writeFileSync(terminal.path('keys.env'), Array.from({ length: 2_500 }, (_, i) => `K${i}=v\n`).join(''))
+  await json('import keys.env')
+  const last = Number((await json('delete K --prefix'))[0]?.decree)
+  await json('put session x --ttl 60s')
+  await recorded()
+  for (const before of [last, last - 1])
+    expect((await run(`export island/alpha K1 --before ${before}`)).stderr).toContain(`--before ${last - 2} `)
+  for (const words of [`K --before ${last - 2}`, `K --before ${last + 1}`, `other --before ${last}`])
+    expect((await run(`export island/alpha ${words}`)).stderr).not.toContain('warning')
+  expect(await json('history island/alpha session')).toMatchObject([{ ttlMs: 60_000 }])
+  expect((await run('history island/alpha session')).stderr).toContain('60000 ms')
 })

@@ -12,7 +12,7 @@ export class NoSnapshotError extends Error {
 }
 
 export interface RestoreOptions {
-  readonly ledger: Pick<Ledger, 'snapshots' | 'keptFrom'>
+  readonly ledger: Pick<Ledger, 'snapshots' | 'keptFrom' | 'notes'>
   readonly executor: LawExecutor
   /** A snapshot of the executor from before it applied any decree. */
   readonly firstState: Uint8Array
@@ -31,10 +31,15 @@ const READ_BYTES = 4 * 1024 * 1024
 export function restoreLaw(options: RestoreOptions, done: (error: Error | null) => void): void {
   const { ledger, executor, firstState, upTo, log } = options
   const { snapshots, keptFrom } = ledger
+  const restore = (state: Uint8Array) =>
+    errorOf(() => {
+      executor.restore(state)
+      ledger.notes.goOnFrom(executor)
+    })
   const newest = snapshots.all.filter(({ agreed, number }) => agreed && number <= upTo).at(-1)
   if (newest === undefined) {
     if (keptFrom > 1) return done(new NoSnapshotError())
-    return done(errorOf(() => executor.restore(firstState)))
+    return done(restore(firstState))
   }
   const { number } = newest
   readSnapshot(ledger, newest, (bytes, unreadable) => {
@@ -48,7 +53,7 @@ export function restoreLaw(options: RestoreOptions, done: (error: Error | null) 
       snapshots.remove(number)
       return restoreLaw(options, done)
     }
-    const error = errorOf(() => executor.restore(bytes))
+    const error = restore(bytes)
     // A majority has these bytes, so it is not the disk that has made them unreadable.
     done(error === null || error instanceof NewerLevelError ? error : cannotRestore(number, error))
   })

@@ -20,6 +20,7 @@ export class Counts {
     petition: 0,
     inquiry: 0,
     watch: 0,
+    more: 0,
     unwatch: 0,
     status: 0,
     save: 0,

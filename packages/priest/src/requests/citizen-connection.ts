@@ -154,7 +154,7 @@ export class CitizenConnection implements Requester, Watcher {
     }
     if (!this.hasSaidHello) throw new BadFrame('hello comes first')
     // A watch has no single reply.
-    if (request.type !== 'watch' && request.type !== 'unwatch') this.openRequests += 1
+    if (request.type !== 'watch' && request.type !== 'more' && request.type !== 'unwatch') this.openRequests += 1
     this.handlers.onRequest(this, request)
   }
 }

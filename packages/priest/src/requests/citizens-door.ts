@@ -331,6 +331,7 @@ export class CitizensDoor implements Door {
       return citizen.reply({ type: 'status', id: asked.id, status: shown, ...ledger })
     }
     if (asked.type === 'unwatch') return member?.store?.watches.unwatch(citizen, asked.id)
+    if (asked.type === 'more') return member?.store?.watches.more(citizen, asked)
     if (member === null) return refuse(citizen, asked, this.notReady(asked.id))
     const { requestTable: table, store } = member
     // The citizen may have connected before the founding. In this parliament the number of its session may belong to

@@ -59,6 +59,7 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
       return request.preside === undefined ? null : onlyShared('choose the president')
     case 'session':
     case 'status':
+    case 'more':
     case 'unwatch':
       return null
   }

@@ -1,5 +1,5 @@
 import { type DecreeOutcome, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
-import { isDiskFullError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
+import { DISK_RESERVE_BYTES, isDiskFullError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Agreed, Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
@@ -32,7 +32,7 @@ export interface MemberFacts {
   readonly alpha: number
   readonly lawKeeper: { readonly level: number }
   readonly core: Pick<LegislatorCore, 'roll' | 'heldTo' | 'missingAfter'>
-  /** Tells how much memory watches and their changes take. */
+  /** Tells how much memory watches take. */
   readonly store: { readonly watches: { readonly bytes: number } } | null
 }
 
@@ -57,6 +57,8 @@ export interface SnapshotsOptions {
   readonly intervals: SnapshotIntervals
   /** Null for a law of the user's own, of whose memory nothing is known. */
   readonly memory: CopiedStore | null
+  /** Only the history of keys can be read, so no other law needs older snapshots. */
+  readonly hasKeys: boolean
   /** How many bytes of the ledger are kept at least. */
   readonly history: number | 'all'
   /** Null until the priest takes part in a parliament. */
@@ -105,11 +107,16 @@ export class Snapshots {
   private readonly agreeing = new Set<number>()
   /** The digests of the snapshots that were there when the ledger was opened. */
   private readonly inherited: ReadonlySet<string>
+  /** The option `history`, or less while the disk is short of room. */
+  private historyBytes = 0
+  /** The first decree of the ledger when room became short, until the loss of history was logged. */
+  private shortage: { readonly keptFrom: number } | 'logged' | null = null
 
   constructor(options: SnapshotsOptions) {
     this.options = options
     const { birth, ledger, clock, log, messenger } = options
     const send = (to: Name, part: SnapshotPart) => this.send(to, part)
+    this.keepHistory(options.history === 'all' ? Number.POSITIVE_INFINITY : options.history)
     this.inherited = new Set(ledger.snapshots.all.map(({ digest }) => digest))
     this.agreement = new SnapshotAgreement(birth)
     this.saver = new SnapshotSaver({
@@ -266,6 +273,33 @@ export class Snapshots {
     if (keptFrom !== this.told.keptFrom || !areSame(snapshots.all, this.told.snapshots)) this.changed()
   }
 
+  /** Gives up as much history as leaves room for a snapshot and twice the reserve. With `all`, nothing is given up. */
+  fitHistory(freeBytes: number): void {
+    const { ledger, history, log } = this.options
+    if (history === 'all') return
+    const lacking = 2 * DISK_RESERVE_BYTES + (ledger.snapshots.all.at(-1)?.bytes ?? 0) - freeBytes
+    const { keptFrom, historyFrom } = ledger
+    if (typeof this.shortage === 'object' && keptFrom > (this.shortage?.keptFrom ?? keptFrom)) {
+      this.shortage = 'logged'
+      log.warn(
+        { event: 'history shortened', historyFrom, freeBytes },
+        `gives up history, since its disk is filling: it now begins at decree ${historyFrom}. Make room, or lower --history`,
+      )
+    }
+    const fitting = Math.max(0, ledger.bytesAfter(0) - lacking)
+    this.keepHistory(Math.min(history, fitting))
+    this.shortage = fitting < history ? (this.shortage ?? { keptFrom }) : null
+    // Pages go only when one is begun. No write would cause that on a full disk, and it needs some room itself.
+    if (lacking <= 0 || freeBytes < DISK_RESERVE_BYTES / 2) return
+    this.cut()
+    ledger.cutNow()
+  }
+
+  private keepHistory(bytes: number): void {
+    this.historyBytes = bytes
+    if (this.options.hasKeys) this.options.ledger.keepHistory(bytes)
+  }
+
   stop(): void {
     this.saver.abandon()
     this.sender.stop()
@@ -338,7 +372,7 @@ export class Snapshots {
     const [older, newer] = ledger.snapshots.all.filter(({ agreed }) => agreed).slice(-2)
     if (older === undefined || newer === undefined) return
     const before = Math.min(older.number, known.core.heldTo - 2 * known.alpha) + 1
-    if (before > ledger.keptFrom) ledger.cut(before, Math.max(history, newer.bytes))
+    if (before > ledger.keptFrom) ledger.cut(before, Math.max(this.historyBytes, newer.bytes))
   }
 
   private sendHeld(to: Name): void {

@@ -19,6 +19,7 @@ import { logExtendedStore, StoreLog } from '../logging/notices-and-stalls-log.js
 import type { PriestLoop } from '../loop.js'
 import type { Rights } from '../rights/rights.js'
 import type { BodyRule } from '../rights/rules.js'
+import type { ChangeHistory } from './change-history.js'
 import type { KeptCopies } from './kept-copies.js'
 import { Sweeper, type SweeperOptions } from './key-expiry-sweeper.js'
 import { LeaseKeeper, type LeaseKeeperOptions, type ReadEffect } from './lease-keeper.js'
@@ -31,6 +32,7 @@ export interface StoreOptions extends WatchesOptions, LeaseKeeperOptions, Sweepe
   readonly keeper: LawKeeper
   readonly loop: PriestLoop
   readonly log: Log
+  readonly history: ChangeHistory
 }
 
 /**
@@ -42,6 +44,7 @@ export interface StoreOptions extends WatchesOptions, LeaseKeeperOptions, Sweepe
  */
 export class Store {
   readonly law: KeyValueLaw
+  readonly history: ChangeHistory
   readonly watches: Watches
   readonly copies: KeptCopies
   /** What the log calls the operation in a body. */
@@ -55,11 +58,9 @@ export class Store {
   /** Whether citizens watch here, as the core was last told. */
   private isWatched = false
 
-  static of(law: Law, options: StoreOptions): Store | null {
-    return law instanceof KeyValueLaw ? new Store(law, options) : null
-  }
-
-  private constructor(law: KeyValueLaw, options: StoreOptions) {
+  constructor(options: StoreOptions) {
+    const { law } = options.history
+    this.history = options.history
     this.law = law
     this.options = options
     const facts = { ...options, law: options.keeper }
@@ -126,6 +127,8 @@ export class Store {
     if (this.options.keeper.state === 'good') this.log.tick()
   }
 }
+
+export const hasKeys = (law: Law): boolean => law instanceof KeyValueLaw
 
 /** What tells how much memory a law and its copies take; null for a law of the user's own. */
 export const memoryOfLaw = (law: Law): Pick<KeyValueLaw, 'use' | 'replacedBytes'> | null =>

@@ -10,6 +10,9 @@ export function questionFor(topic: Topic): Uint8Array {
 export const nameIn = (topic: Topic): string =>
   'key' in topic ? topic.key : 'prefix' in topic ? topic.prefix : topic.lock
 
+export const concerns = (topic: Topic): ((change: KeyChange) => boolean) =>
+  'key' in topic ? ({ key }) => key === topic.key : ({ key }) => 'prefix' in topic && key.startsWith(topic.prefix)
+
 /** The body of an event: `[key, value, version]` for each key, or the holders of the lock. */
 export function encodeChanges(changes: readonly Change[]): Uint8Array {
   const [first] = changes

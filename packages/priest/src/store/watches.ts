@@ -1,14 +1,22 @@
 import { type KeyValueLaw, memoryOf } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { LegislatorCore } from '@paxon/synod'
-import { type CitizenReply, type CitizenRequest, type LawState, ParliamentError } from '@paxon/wire'
+import {
+  CHANGES_VERSION,
+  type CitizenReply,
+  type CitizenRequest,
+  EVENT_ROOM_BYTES,
+  type LawState,
+  ParliamentError,
+} from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
 import { hasFailed } from '../law/law-state.js'
 import { roomBeside, shareOf } from '../memory-budget.js'
-import { TURN_BYTES_MAX, TurnBudget } from '../request-limits.js'
+import { TURN_BYTES_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
+import { CatchUp, type Reader } from './catch-up.js'
+import type { ChangeHistory } from './change-history.js'
 import { KeptCopies } from './kept-copies.js'
-import { CHANGES_BYTES_MAX, RecentChanges } from './recent-changes.js'
 import { nameIn, questionFor, TopicIndex } from './topics.js'
 
 /** The connection of a citizen that watches. */
@@ -17,6 +25,8 @@ export interface Watcher {
   push(reply: CitizenReply): void
   /** Bytes that were sent to the citizen and not taken by the network yet. */
   readonly unreadBytes: number
+  /** Of the messages that the citizen speaks. */
+  readonly version: number
 }
 
 export interface WatchesOptions {
@@ -25,17 +35,18 @@ export interface WatchesOptions {
   /** The last decree that the law has applied, and whether its answers may be given. */
   readonly keeper: Pick<LawKeeper, 'number' | 'state' | 'inquire'>
   readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind'>
+  readonly history: Pick<ChangeHistory, 'last' | 'bytesAfter' | 'read' | 'keepTail'>
 }
 
 type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
 
-interface Watch extends Readonly<Omit<WatchRequest, 'type'>> {
+/** `after` counts only until the watch is up to date. From then on it gets each change as the law makes it. */
+interface Watch extends Reader, Readonly<Pick<WatchRequest, 'id' | 'seen'>> {
   readonly watcher: Watcher
-  /**
-   * `waiting`: for the law to come as far as the citizen has seen. `lost`: some changes were not sent, and the state is
-   * sent once the citizen has read what it has, or once the law answers again.
-   */
-  phase: 'waiting' | 'live' | 'lost'
+  /** How many more bytes of events its reader takes. Null for one that is content with the state, such as a mirror. */
+  room: number | null
+  /** It waits for the state because this priest does not have its changes. */
+  lacks: boolean
 }
 
 /** The most watches of one citizen. */
@@ -47,18 +58,21 @@ const WATCH_BYTES = 280
 /** What it needs for an event until it is sent, and for a body beside its bytes. */
 const EVENT_BYTES = 64
 const BODY_BYTES = 200
-/** With more unread bytes a citizen gets no more changes, and a fresh state when it has read half of them. */
-export const LAG_BYTES_MAX = 4 * 1024 * 1024
+/** With more bytes that the network has not taken, the watches of a citizen wait. */
+export const UNREAD_BYTES_MAX = 1024 * 1024
+/** A watch is far behind if more bytes of the ledger follow its place. */
+export const FAR_BYTES = 4 * 1024 * 1024
+/** The most citizens that begin far behind and have not caught up. */
+export const FAR_CITIZENS_MAX = 2_048
+/** If the disk gives no changes for this time, ms, those who wait for them go on without it. */
+export const STUCK_MS = 2_000
 /** How often citizens are told how far they have seen everything, ms. */
 export const SEEN_MS = 5_000
-/** The same while so much changes that their place would soon not be known any more, ms. */
+/** The same while so much is written that their place would soon be far behind, ms. */
 const SEEN_MS_MIN = 1_000
-const SEEN_BYTES = 4 * 1024 * 1024
 /** With more watchers, their mirrors are asked to leave so many ms between their reads. */
 const CROWD = 1_024
 const PACE_MS = 3_000
-/** After the last watch has ended, changes are noted for so long, ms, since its citizen may come back. */
-const UNWATCHED_MS = 60_000
 
 const NO_BYTES: Uint8Array = new Uint8Array(0)
 
@@ -68,8 +82,8 @@ const bytesOf = ({ topic }: Pick<Watch, 'topic'>): number =>
 
 /**
  * What citizens follow at this priest. Changes come from its own law, so any priest can serve a watch, and each change
- * is sent once and in the order of the decrees. A citizen goes on at another priest from the last decree that it has
- * seen; where the changes since then are not known, it gets the state instead.
+ * is sent once and in the order of the decrees. A watch is a place in that order: one that has no room for a change, or
+ * that begins at an earlier decree, is behind until it has caught up from the history.
  */
 export class Watches {
   readonly copies: KeptCopies
@@ -77,32 +91,39 @@ export class Watches {
   /** Why the law does not know a question yet, because of the parliament's feature level. */
   private readonly refusalForLevel: (question: Uint8Array) => ParliamentError | null
   private readonly options: WatchesOptions
-  private readonly recent = new RecentChanges()
+  private readonly catchUp: CatchUp<Watch>
   private readonly index = new TopicIndex<Watch>()
   private readonly byWatcher = new Map<Watcher, Map<number, Watch>>()
   private count = 0
   private watchBytes = 0
   /** The memory of the events that this turn has made. Many events may share a body. */
   private readonly turn = { eventBytes: 0, lastBody: NO_BYTES }
-  private readonly states: TurnBudget
+  /** Those that wait for the law to come as far as their citizens have seen. */
   private readonly waiting = new Set<Watch>()
-  private readonly lost = new Set<Watch>()
+  private readonly far = new Set<Watcher>()
   private seenAt = 0
-  private addedWhenSeen = 0
   /** The decree of the last `seen`, and those of a crowd whose mirrors were answered since then. */
   private seenDecree = 0
   private readonly paced = new Set<object>()
-  /** When there was a watch last. */
-  private watchedAt = 0
 
   constructor(law: KeyValueLaw, options: WatchesOptions, refusalForLevel: Watches['refusalForLevel']) {
     this.law = law
     this.refusalForLevel = refusalForLevel
     this.options = options
-    const { clock } = options
-    this.states = new TurnBudget(clock)
+    const { clock, history, keeper } = options
+    this.catchUp = new CatchUp<Watch>({
+      history,
+      clock,
+      applied: () => (keeper.state === 'good' ? keeper.number : null),
+      hasRoom,
+      send,
+      sendState: (watch) => this.sendState(watch),
+      lacks: (watch) => {
+        watch.after = null
+        watch.lacks = true
+      },
+    })
     this.copies = new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
-    this.forgetChanges()
   }
 
   /** How many watches there are. */
@@ -110,9 +131,13 @@ export class Watches {
     return this.count
   }
 
-  /** The memory that watches and their changes take. */
+  get behindCount(): number {
+    return this.catchUp.readers.size
+  }
+
+  /** The memory that watches take. */
   get bytes(): number {
-    return this.watchBytes + this.recent.bytes
+    return this.watchBytes
   }
 
   /** How many citizens watch. */
@@ -120,12 +145,13 @@ export class Watches {
     return this.byWatcher.size
   }
 
-  /** `owed`: a watch of this citizen lacks changes that the law has applied, until it gets the state. */
+  /** `owed`: a watch of this citizen that may be a mirror lacks changes that the law has applied. */
   standingOf(citizen: object): 'no watcher' | 'served' | 'owed' {
     const byCitizen: ReadonlyMap<object, ReadonlyMap<number, Watch>> = this.byWatcher
     const own = byCitizen.get(citizen)
     if (own === undefined) return 'no watcher'
-    if (this.lost.size > 0) for (const { phase } of own.values()) if (phase === 'lost') return 'owed'
+    const { readers } = this.catchUp
+    if (readers.size > 0) for (const watch of own.values()) if (watch.room === null && readers.has(watch)) return 'owed'
     return 'served'
   }
 
@@ -138,7 +164,7 @@ export class Watches {
 
   watch(watcher: Watcher, request: WatchRequest): void {
     const { me } = this.options
-    const { id, topic, after, seen } = request
+    const { id, topic, after, seen, room = null } = request
     const refuse = (error: ParliamentError) => watcher.push(errorReply(id, error))
     let question: Uint8Array
     try {
@@ -156,16 +182,37 @@ export class Watches {
       )
     if (this.count >= WATCHES_MAX || this.watchBytes + bytesOf(request) > shareOf(this.law))
       return refuse(new ParliamentError('OVERLOADED', `${me} serves ${this.count} watches already: ask another priest`))
+    if (
+      room !== null &&
+      after !== null &&
+      !this.far.has(watcher) &&
+      this.options.history.bytesAfter(after) > FAR_BYTES
+    ) {
+      if (this.far.size >= FAR_CITIZENS_MAX)
+        return refuse(
+          new ParliamentError(
+            'OVERLOADED',
+            `${FAR_CITIZENS_MAX} clients catch up at ${me} already: ask another priest`,
+          ),
+        )
+      this.far.add(watcher)
+    }
     // An id that is used twice replaces the first watch.
     this.unwatch(watcher, id)
-    this.noteChanges()
-    const watch: Watch = { id, topic, after, seen, watcher, phase: 'waiting' }
+    this.law.tellsLocks = true
+    const watch: Watch = { id, topic, after, seen, watcher, room, lacks: false }
     this.byWatcher.set(watcher, own)
     own.set(id, watch)
     this.count += 1
     this.watchBytes += bytesOf(watch)
-    this.index.add(topic, watch)
     this.waiting.add(watch)
+  }
+
+  more(watcher: Watcher, { id, room }: Extract<CitizenRequest, { type: 'more' }>): void {
+    const watch = this.byWatcher.get(watcher)?.get(id)
+    if (watch === undefined || watch.room === null) return
+    watch.room += room
+    if (this.catchUp.readers.has(watch)) this.catchUp.wake()
   }
 
   unwatch(watcher: Watcher, id: number): void {
@@ -182,58 +229,37 @@ export class Watches {
     for (const watch of this.byWatcher.get(watcher)?.values() ?? []) this.forget(watch)
     this.byWatcher.delete(watcher)
     this.paced.delete(watcher)
+    this.far.delete(watcher)
   }
 
   /** The law has applied this decree, and its outcome may be told to citizens. */
   applied(number: number): void {
     this.copies.dropCostly()
     if (this.count === 0) return
-    const { last } = this.recent
-    if (last?.number === number)
-      this.index.distribute(last.changes, (watch, body) => this.send(watch, number, body), number)
+    const { last } = this.options.history
+    if (last.length > 0) this.index.distribute(last, (watch, body) => this.changed(watch, number, body), number)
   }
 
   /** Called at the end of each turn, before its replies leave. */
   turnEnds(): void {
-    this.beginWaiting()
-    const { turn } = this
-    // The next tick may be 200 ms away, and a thousand states would then take minutes.
-    if (this.states.isUsedUp) this.options.clock.after(0, () => this.resumeLost())
-    this.states.renew()
-    turn.eventBytes = 0
-    turn.lastBody = NO_BYTES
+    if (this.waiting.size > 0 && this.options.keeper.state === 'good') this.beginWaiting()
+    this.turn.eventBytes = 0
+    this.turn.lastBody = NO_BYTES
   }
 
-  /**
-   * Begins the watches whose decree the law has reached. Each gets the changes since then if they are known, and else
-   * the state. Thousands may come at once when a priest has failed, so they go through the changes together.
-   */
+  /** Begins the watches whose decree the law has reached. */
   private beginWaiting(): void {
-    if (this.waiting.size === 0 || this.options.keeper.state !== 'good') return
-    const index = new TopicIndex<Watch>()
-    let from = Number.POSITIVE_INFINITY
+    const { number } = this.options.keeper
+    const { size } = this.waiting
     for (const watch of this.waiting) {
-      if (!this.hasCaughtUpWith(watch)) continue
-      const { id, topic, after } = watch
+      const { id, topic, after, seen } = watch
+      if (number < Math.max(after ?? 0, seen)) continue
       this.waiting.delete(watch)
-      watch.phase = 'live'
-      if (after === null || !this.recent.hasAllAfter(after)) {
-        this.sendState(watch)
-        continue
-      }
-      watch.watcher.push({ type: 'watching', id, decree: after })
-      index.add(topic, watch)
-      from = Math.min(from, after)
+      this.index.add(topic, watch)
+      if (after !== number) this.fallBehind(watch, after)
+      if (watch.after !== null) watch.watcher.push({ type: 'watching', id, decree: watch.after })
     }
-    if (from === Number.POSITIVE_INFINITY) return
-    for (const { number, changes } of this.recent.after(from))
-      index.distribute(
-        changes,
-        (watch, body) => {
-          if (number > (watch.after ?? 0)) this.send(watch, number, body)
-        },
-        number,
-      )
+    if (this.waiting.size < size) this.catchUp.step()
   }
 
   /**
@@ -243,37 +269,34 @@ export class Watches {
   lawStateChanged(state: LawState): void {
     this.copies.clear()
     if (state === 'rebuilding') {
-      this.recent.clear()
-      for (const watch of this.all()) this.lose(watch)
+      this.catchUp.reset()
+      for (const watch of this.all()) if (!this.waiting.has(watch)) this.fallBehind(watch, null)
       return
     }
-    if (state === 'good') {
-      if (this.law.onChanges !== null) this.recent.startAt(this.options.keeper.number)
-      return this.resumeLost()
-    }
+    if (state === 'good') return this.catchUp.wake()
     this.endAll(this.refusalForState() ?? new ParliamentError('BEHIND', `the law of ${this.options.me} is ${state}`))
   }
 
   /** Called regularly. */
   tick(now: number): void {
     this.copies.dropOld()
-    if (this.count > 0) this.watchedAt = now
-    else if (now - this.watchedAt >= UNWATCHED_MS) this.forgetChanges()
     if (this.count === 0) return
-    this.resumeLost()
-    const { core, keeper } = this.options
-    this.recent.bytesMax = Math.min(CHANGES_BYTES_MAX, (roomBeside(this.law) - this.watchBytes) / 2)
-    const addedBytes = this.recent.added - this.addedWhenSeen
-    if (now - this.seenAt < (addedBytes > SEEN_BYTES ? SEEN_MS_MIN : SEEN_MS)) return
+    const { core, keeper, history } = this.options
+    const { stuckSince } = this.catchUp
+    if (stuckSince !== null && now - stuckSince > STUCK_MS) this.goOnWithoutDisk(now)
+    if (now - this.seenAt < SEEN_MS_MIN) return
+    if (now - this.seenAt < SEEN_MS && history.bytesAfter(this.seenDecree) <= FAR_BYTES) return
     // A president resigns without a majority. So a priest that hears one, and lacks no decree, has missed no change.
     if (keeper.state !== 'good' || core.presidentName === null || core.isBehind) return
     this.seenAt = now
-    this.addedWhenSeen = this.recent.added
-    const behind = new Set([...this.lost].map(({ watcher }) => watcher))
+    const behind = this.reviewBehind()
     // While no decree passes, it would tell those nothing that the answers to their mirrors have not.
     if (keeper.number !== this.seenDecree) this.paced.clear()
-    for (const watcher of this.byWatcher.keys())
-      if (!behind.has(watcher) && !this.paced.has(watcher)) watcher.push({ type: 'seen', decree: keeper.number })
+    for (const watcher of this.byWatcher.keys()) {
+      const ids = behind.get(watcher)
+      if (ids === undefined ? !this.paced.has(watcher) : watcher.version >= CHANGES_VERSION)
+        watcher.push({ type: 'seen', decree: keeper.number, ...(ids && { behind: ids }) })
+    }
     this.seenDecree = keeper.number
     this.paced.clear()
   }
@@ -283,24 +306,40 @@ export class Watches {
     this.endAll(new ParliamentError('NO_PRESIDENT', `${this.options.me} leaves`))
   }
 
-  private endAll(why: ParliamentError): void {
-    for (const { watcher, id } of this.all()) watcher.push(errorReply(id, why))
+  /** This priest has failed, and sends nothing more. */
+  halt(): void {
     for (const watcher of [...this.byWatcher.keys()]) this.watcherGone(watcher)
     this.copies.clear()
   }
 
-  /** Notes all changes from now on. This makes each write more expensive, so it is done only where somebody watches. */
-  private noteChanges(): void {
-    if (this.law.onChanges !== null) return
-    this.law.onChanges = (number, changes) => this.recent.add({ number, changes })
-    this.recent.startAt(this.options.keeper.number)
-    this.watchedAt = this.options.clock.now()
+  private endAll(why: ParliamentError): void {
+    for (const { watcher, id } of this.all()) watcher.push(errorReply(id, why))
+    this.halt()
   }
 
-  private forgetChanges(): void {
-    if (this.law.onChanges === null) return
-    this.law.onChanges = null
-    this.recent.clear()
+  /** Tells those that catch up how far they have got, since few changes may concern them. @returns their ids */
+  private reviewBehind(): Map<Watcher, number[]> {
+    const behind = new Map<Watcher, number[]>()
+    for (const watch of this.catchUp.readers) {
+      const { watcher, id } = watch
+      if (this.prefersState(watch)) watch.after = null
+      if (watch.after !== null && hasRoom(watch)) watcher.push({ type: 'watching', id, decree: watch.after })
+      if (behind.get(watcher)?.push(id) === undefined) behind.set(watcher, [id])
+    }
+    for (const watcher of this.far) if (!behind.has(watcher)) this.far.delete(watcher)
+    return behind
+  }
+
+  private goOnWithoutDisk(now: number): void {
+    const why = new ParliamentError('BEHIND', `the disk of ${this.options.me} is too slow to read old changes`, 'none')
+    this.catchUp.stuckSince = now
+    for (const watch of this.catchUp.readers) {
+      if (watch.room === null) watch.after = null
+      if (watch.after === null || !hasRoom(watch)) continue
+      watch.watcher.push(errorReply(watch.id, why))
+      this.unwatch(watch.watcher, watch.id)
+    }
+    this.catchUp.wake()
   }
 
   private refusalForState(): ParliamentError | null {
@@ -317,47 +356,51 @@ export class Watches {
   private forget(watch: Watch): void {
     this.count -= 1
     this.watchBytes -= bytesOf(watch)
+    this.law.tellsLocks = this.count > 0
     this.index.remove(watch.topic, watch)
     this.waiting.delete(watch)
-    this.lost.delete(watch)
+    this.catchUp.delete(watch)
   }
 
-  private hasCaughtUpWith({ after, seen }: Watch): boolean {
-    return this.options.keeper.number >= Math.max(after ?? 0, seen)
-  }
-
-  /** A citizen gets it later if it has too much to read, or if this turn has made too many states. */
-  private sendState(watch: Watch): void {
-    if (watch.watcher.unreadBytes > LAG_BYTES_MAX || this.states.isUsedUp) return this.lose(watch)
-    const { keeper } = this.options
-    const { id, topic } = watch
-    this.lost.delete(watch)
-    watch.phase = 'live'
-    const { number } = keeper
-    const answer = this.states.timed(() => keeper.inquire(questionFor(topic)))
-    if (answer.kind === 'unanswered') return
-    this.states.bytes += EVENT_BYTES + BODY_BYTES + answer.bytes.length
-    this.copies.keepFor(answer.bytes, number)
-    watch.watcher.push({ type: 'state', id, decree: number, body: answer.bytes })
-  }
-
-  private send(watch: Watch, decree: number, body: Uint8Array): void {
-    if (watch.phase !== 'live') return
+  private changed(watch: Watch, decree: number, body: Uint8Array): void {
+    if (this.catchUp.readers.has(watch)) return
     const { turn } = this
-    if (watch.watcher.unreadBytes > LAG_BYTES_MAX || turn.eventBytes > TURN_BYTES_MAX) return this.lose(watch)
+    if (!hasRoom(watch) || turn.eventBytes > TURN_BYTES_MAX) return this.fallBehind(watch, decree - 1)
     turn.eventBytes += EVENT_BYTES + (body === turn.lastBody ? 0 : BODY_BYTES + body.length)
     turn.lastBody = body
-    watch.watcher.push({ type: 'event', id: watch.id, decree, body })
+    send(watch, decree, body)
   }
 
-  private lose(watch: Watch): void {
-    if (watch.phase === 'waiting') return
-    watch.phase = 'lost'
-    this.lost.add(watch)
+  private fallBehind(watch: Watch, after: number | null): void {
+    watch.after = after
+    watch.lacks = false
+    if (this.prefersState(watch)) watch.after = null
+    this.catchUp.add(watch)
   }
 
-  private resumeLost(): void {
-    if (this.options.keeper.state !== 'good') return
-    for (const watch of this.lost) if (watch.watcher.unreadBytes <= LAG_BYTES_MAX / 2) this.sendState(watch)
+  /** Locks have no history. For a mirror, the state is cheaper once the ledger has grown by more than the store takes. */
+  private prefersState({ topic, room, after }: Watch): boolean {
+    if (after === null || 'lock' in topic) return true
+    if (room !== null) return false
+    return this.options.history.bytesAfter(after) > FAR_BYTES + ('key' in topic ? 0 : this.law.use.usedBytes)
   }
+
+  private sendState(watch: Watch): number {
+    const { keeper } = this.options
+    const { id, topic, lacks } = watch
+    watch.after = keeper.number
+    const answer = keeper.inquire(questionFor(topic))
+    if (answer.kind === 'unanswered') return 0
+    this.copies.keepFor(answer.bytes, keeper.number)
+    watch.watcher.push({ type: 'state', id, decree: keeper.number, ...(lacks && { lacks }), body: answer.bytes })
+    return answer.bytes.length
+  }
+}
+
+const hasRoom = ({ watcher, room }: Watch): boolean =>
+  (room === null || room > 0) && watcher.unreadBytes <= UNREAD_BYTES_MAX
+
+function send(watch: Watch, decree: number, body: Uint8Array): void {
+  if (watch.room !== null) watch.room -= EVENT_ROOM_BYTES + body.length
+  watch.watcher.push({ type: 'event', id: watch.id, decree, body })
 }

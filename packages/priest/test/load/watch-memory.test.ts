@@ -1,9 +1,10 @@
-import { KeyValueLaw, LATEST_LEVEL, listQuestion, putBody } from '@paxon/law'
+import { type Change, type KeyChange, KeyValueLaw, LATEST_LEVEL, listQuestion, putBody } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import type { CitizenReply, Topic } from '@paxon/wire'
 import { memoryInUse } from '../../../../testing/memory.js'
-import { Watches } from '../../src/store/watches.js'
+import type { Stretch } from '../../src/store/change-history.js'
+import { FAR_CITIZENS_MAX, Watches } from '../../src/store/watches.js'
 
 const MIB = 2 ** 20
 const LARGE = 'x'.repeat(1_000_000)
@@ -18,9 +19,21 @@ function setUp() {
     state: 'good' as const,
     inquire: (question: Uint8Array) => ({ kind: 'answered', number: 0, bytes: law.query(question) }) as const,
   }
+  const past: { number: number; changes: KeyChange[] }[] = []
+  const history = {
+    last: [] as readonly Change[],
+    reads: 0,
+    backlogBytes: 0,
+    bytesAfter: () => history.backlogBytes,
+    keepTail: () => {},
+    read: (after: number, done: (read: Stretch) => void) => {
+      history.reads += 1
+      done({ after, to: keeper.number, changed: past.slice(after) })
+    },
+  }
   const watches = new Watches(
     law,
-    { me: 'a', clock, keeper, core: { presidentName: nameOf('a'), isBehind: false } },
+    { me: 'a', clock, keeper, history, core: { presidentName: nameOf('a'), isBehind: false } },
     () => null,
   )
   const told = new Map<string, number>()
@@ -31,34 +44,37 @@ function setUp() {
   const put = (key: string, value: string) => {
     keeper.number += 1
     law.apply(putBody(key, value), keeper.number)
+    const changes = [{ key, value, version: keeper.number }]
+    past.push({ number: keeper.number, changes })
+    history.last = changes
     watches.applied(keeper.number)
   }
   /** @returns their citizen */
-  const watch = (count: number, topicOf: (id: number) => Topic) => {
-    const watcher = { push, unreadBytes: 0 }
+  const watch = (count: number, topicOf: (id: number) => Topic, more = {}) => {
+    const watcher = { push, unreadBytes: 0, version: 4 }
     for (let id = 0; id < count; id++)
-      watches.watch(watcher, { type: 'watch', id, topic: topicOf(id), after: null, seen: 0 })
+      watches.watch(watcher, { type: 'watch', id, topic: topicOf(id), after: null, seen: 0, ...more })
     return watcher
   }
-  /** @returns how many replies of each kind the turn has made */
-  const endTurn = () => {
+  /** @returns how many replies of each kind the turn has made, and with `isAlone` not the steps after it */
+  const endTurn = (isAlone = false) => {
     watches.tick(clock.now())
     watches.turnEnds()
+    if (!isAlone) clock.advance(0)
     const counts = Object.fromEntries(told)
     told.clear()
     return counts
   }
-  return { law, clock, told, keeper, watches, put, watch, endTurn }
+  return { law, clock, told, keeper, history, watches, put, watch, endTurn }
 }
 
-test('watches and their changes take no more of the heap than is counted', () => {
-  const { watches, put, watch, endTurn } = setUp()
+test('watches take no more of the heap than is counted', () => {
+  const { watches, watch, endTurn } = setUp()
   const before = memoryInUse().heapUsed
   for (const citizen of ['a', 'b']) watch(10_000, (id) => ({ key: [citizen, 'watched', id].join('/') }))
   endTurn()
-  for (let i = 0; i < 30; i++) put('k', LARGE)
   expect((memoryInUse().heapUsed - before) / watches.bytes).toBeLessThan(1.15)
-  expect(watches.bytes).toBeLessThan(24 * MIB)
+  expect(watches.bytes).toBeLessThan(8 * MIB)
 })
 
 test('watches are refused once they take 32 MiB, until some end', () => {
@@ -71,38 +87,43 @@ test('watches are refused once they take 32 MiB, until some end', () => {
   expect(endTurn()).toEqual({ state: 10_000 })
 })
 
-test('a turn makes 16 MiB of states, and the other watches get theirs later', () => {
+test('a step makes 2 MiB of states, and the other watches get theirs later', () => {
   const { put, watch, endTurn } = setUp()
   put('k', LARGE)
   watch(30, () => ({ key: 'k' }))
-  expect([endTurn(), endTurn(), endTurn()]).toEqual([{ state: 17 }, { state: 13 }, {}])
+  expect([endTurn(true), endTurn(), endTurn()]).toEqual([{ state: 3 }, { state: 27 }, {}])
 })
 
 test('a turn takes 10 ms for states, and the next ones do not wait for a tick', () => {
   const { clock, told, keeper, watch, endTurn } = setUp()
   const { inquire } = keeper
+  let spentMs = 0
+  const now = clock.now.bind(clock)
+  clock.now = () => now() + spentMs
   keeper.inquire = (question) => {
-    clock.advance(4)
+    spentMs += 4
     return inquire(question)
   }
   watch(7, () => ({ key: 'k' }))
-  expect(endTurn()).toEqual({ state: 3 })
+  expect(endTurn(true)).toEqual({ state: 3 })
   clock.advance(0)
-  expect(told.get('state')).toBe(3)
+  expect(told.get('state')).toBe(4)
 })
 
-test('a turn makes 16 MiB of events, and watches that miss one get the state', () => {
-  const { put, watch, endTurn } = setUp()
+test('a turn makes 16 MiB of events, and watches that miss one share a reading of the history', () => {
+  const { history, put, watch, endTurn } = setUp()
   watch(10_000, () => ({ key: 'k' }))
   endTurn()
   for (let i = 0; i < 30; i++) put('k', 'v')
-  const { event, state } = endTurn()
-  expect([Math.round((event ?? 0) / 10_000), state]).toEqual([26, 10_000])
+  const { event = 0 } = endTurn(true)
+  expect(Math.round(event / 10_000)).toBe(26)
+  expect(endTurn()).toEqual({ event: 300_000 - event })
+  expect(history.reads).toBeLessThanOrEqual(2)
   put('k', LARGE)
   expect(endTurn()).toEqual({ event: 10_000 })
 })
 
-test('beside a full store, watches and changes leave less for the states of lists', () => {
+test('beside a full store, watches leave less for the states of lists', () => {
   const { law, keeper, watches, put, watch, endTurn } = setUp()
   const page = listQuestion({ limit: 1, keys: true })
   for (let i = 0; i < 134; i++) put(`${i}`, LARGE)
@@ -116,5 +137,36 @@ test('beside a full store, watches and changes leave less for the states of list
   expect(overwritesUntilGone()).toBe(34)
   for (let i = 0; i < 4; i++) watch(10_000, () => ({ key: 'k'.repeat(1_000) }))
   endTurn()
-  expect(overwritesUntilGone()).toBe(9)
+  expect(overwritesUntilGone()).toBe(17)
+})
+
+test('a watch is sent nothing beyond its room, until it asks for more', () => {
+  const { watches, put, watch, endTurn } = setUp()
+  const watcher = watch(1, () => ({ key: 'k' }), { room: 1_500_000 })
+  endTurn()
+  for (let i = 0; i < 5; i++) put('k', LARGE)
+  expect(endTurn()).toEqual({ event: 2 })
+  expect(watches.standingOf(watcher)).toBe('served')
+  watches.more(watcher, { type: 'more', id: 0, room: 4_000_000 })
+  expect(endTurn()).toEqual({ event: 3 })
+  expect(watches.behindCount).toBe(0)
+})
+
+test('beyond the limit, clients that are far behind are sent to another priest, and a mirror takes the state', () => {
+  const { history, put, watch, endTurn } = setUp()
+  put('k', 'v')
+  history.backlogBytes = 5 * MIB
+  for (let i = 0; i <= FAR_CITIZENS_MAX; i++) watch(1, () => ({ key: 'k' }), { after: 0, room: 0 })
+  watch(1, () => ({ key: 'k' }), { after: 0 })
+  expect(endTurn()).toEqual({ watching: FAR_CITIZENS_MAX, OVERLOADED: 1, state: 1 })
+})
+
+test('if the disk gives no changes, a watch is sent to another priest, and a mirror takes the state', () => {
+  const { clock, history, put, watch, endTurn } = setUp()
+  put('k', 'v')
+  history.read = () => {}
+  for (const more of [{ after: 0, room: 1_000 }, { after: 0 }]) watch(1, () => ({ key: 'k' }), more)
+  expect(endTurn()).toEqual({ watching: 2 })
+  clock.advance(2_001)
+  expect(endTurn()).toEqual({ BEHIND: 1, state: 1 })
 })

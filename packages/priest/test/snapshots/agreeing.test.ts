@@ -42,6 +42,7 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     intervals: SNAPSHOT_INTERVALS,
     history: 'all',
     memory: null,
+    hasKeys: false,
     member: () => ({
       alpha: 16,
       lawKeeper: { level: 3 },

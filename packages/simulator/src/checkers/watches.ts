@@ -8,6 +8,8 @@ export interface Watched {
   readonly name: string
   readonly prefix: string
   readonly events: readonly WatchEvent[]
+  /** A priest's law may be rebuilt, and then corrects what it has told by a state. */
+  readonly mayBeCorrected: boolean
 }
 
 /** By key, its version and value; null for a key that was deleted. */
@@ -15,7 +17,8 @@ type Entries = ReadonlyMap<string, string | null>
 
 /**
  * Judges what watchers were told by what the decrees have changed: each state is complete and as of its decree, and
- * after it no change is missing, and none comes twice or too early.
+ * after it no change is missing, and none comes twice or too early. A history begins at a snapshot, so a later state
+ * must not skip anything unless it crosses one.
  */
 export function checkWatches(
   watched: readonly Watched[],
@@ -35,12 +38,13 @@ export function checkWatches(
   }
   const stateDecrees = new Set(watched.flatMap(({ events }) => events.map(({ decree }) => decree)))
   const states = new Map<number, Entries>([[0, new Map()]])
+  const saves: number[] = []
   for (const [index, decree] of decrees.entries()) {
-    executor.apply(index + 1, decree)
+    if (executor.apply(index + 1, decree).kind === 'save') saves.push(index + 1)
     if (stateDecrees.has(index + 1)) states.set(index + 1, new Map(now))
   }
   for (const of of watched) {
-    const why = complaintOf(of, changed, states)
+    const why = complaintOf(of, changed, states, saves)
     if (why !== null) verdict.wrong(`${of.name}, which watches "${of.prefix}", was told ${why}`)
   }
 }
@@ -50,9 +54,10 @@ const entryText = ({ value, version }: { readonly value: string | null; readonly
 
 /** @param changed by decree, what it has changed @param states by decree, all that there is after it */
 function complaintOf(
-  { events, prefix }: Watched,
+  { events, prefix, mayBeCorrected }: Watched,
   changed: ReadonlyMap<number, Entries>,
   states: ReadonlyMap<number, Entries>,
+  saves: readonly number[],
 ): string | null {
   const concerns = ([key]: readonly [string, unknown]) => key.startsWith(prefix)
   const own = new Map([...changed].filter(([, entries]) => [...entries].some(concerns)))
@@ -62,6 +67,9 @@ function complaintOf(
   for (const event of events) {
     const { decree } = event
     if (event.kind === 'state') {
+      const after = toldTo
+      if (after !== null && !mayBeCorrected && !saves.some((saved) => saved > after && saved <= decree))
+        return `the state as of decree ${decree}, although each history has the changes after decree ${after}`
       if (event.first) state = new Map()
       for (const { key, ...entry } of event.entries) state.set(key, entryText(entry))
       toldTo = event.more ? null : decree

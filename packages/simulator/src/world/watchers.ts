@@ -7,16 +7,18 @@ import { type ProgramPlan, SimulatedProgram } from './programs.js'
 
 /**
  * A program that follows all keys, and remembers what it was told. Now and then it is frozen, or begins to watch again
- * after the last decree that it knows, as after a restart.
+ * after its last cursor, as after a restart, which may take a while.
  */
 export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements Watched {
   readonly name: string
   readonly prefix = ''
   readonly events: WatchEvent[] = []
+  readonly mayBeCorrected: boolean
 
   constructor(world: World, plan: ProgramPlan, urls: readonly string[], chance: Chance) {
     super(world, plan, urls, chance)
     this.name = plan.name
+    this.mayBeCorrected = world.plan.lawError !== null
   }
 
   /** The last decree of which it was told. */
@@ -42,12 +44,14 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
 
   /** @returns whether it watches again */
   private async watchOn(): Promise<boolean> {
-    const last = this.events.at(-1)
-    const after = last === undefined || (last.kind === 'state' && last.more) ? undefined : last.decree
+    const after = this.events.at(-1)?.cursor
     const events = this.citizen.watch({ prefix: this.prefix }, { after, deadlineMs: WATCH_MS })
     for await (const event of events) {
       this.events.push(event)
-      if (this.chance.happens(RESTART_SHARE)) return true
+      if (!this.chance.happens(RESTART_SHARE)) continue
+      await events.return?.()
+      await new Promise<void>((done) => this.process.clock.after(this.chance.logBetween(1, RESTART_MS_MAX), done))
+      return true
     }
     return false
   }
@@ -56,4 +60,5 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
 /** A parliament may have no priest that serves a watch for as long as there are faults. */
 const WATCH_MS = 3_600_000
 const RESTART_SHARE = 0.01
+const RESTART_MS_MAX = 1_000
 const REFUSED_MS = 500

@@ -5,6 +5,7 @@ import { Leases } from '../../../law/src/key-value/leases.js'
 import { Locks } from '../../../law/src/key-value/locks.js'
 import { PrefixLimits } from '../../../law/src/key-value/prefix-limits.js'
 import { RequestTable } from '../../../priest/src/requests/request-table.js'
+import { ChangeHistory } from '../../../priest/src/store/change-history.js'
 import { Sweeper } from '../../../priest/src/store/key-expiry-sweeper.js'
 import { LeaseKeeper } from '../../../priest/src/store/lease-keeper.js'
 import type { HolderPlan } from '../../src/faults/plan.js'
@@ -68,6 +69,13 @@ describe('a planted bug is found:', () => {
     const { ending, why } = await firstFailure({ changePlan: only({ 'power loss': 400, 'power loss of all': 1_000 }) })
     expect(ending).toBe('wrong')
     expect(why).toMatch(/said that it (promised|tried|voted)/)
+  })
+
+  it('a priest sends the state although it has the changes', async () => {
+    jest.spyOn(ChangeHistory.prototype, 'read').mockImplementation((_, done) => done('lacking'))
+    expect((await firstFailure({ changePlan: only({ 'power loss': 600 }) })).why).toMatch(
+      /each history has the changes/,
+    )
   })
 
   it('a priest answers linearizable inquiries from its own state', async () => {

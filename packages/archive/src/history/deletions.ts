@@ -1,0 +1,35 @@
+import { type DecreeOutcome, decodeEnvelope, readOperation, startsWith } from '@paxon/law'
+import { textOf, utf8 } from '@paxon/wire'
+
+/** A `deletePrefix` that has taken several decrees, since each deletes only so many keys. */
+export interface Deletion {
+  readonly prefix: string
+  readonly first: number
+  /** Its latest decree so far. */
+  last: number
+}
+
+const ANSWER_BEGINS = utf8('{"ok":true,"results":[{"deleted":')
+
+/** Follows the deletions that have begun and have keys left. */
+export class Deletions {
+  private readonly bySessionAndPrefix = new Map<string, Deletion>()
+
+  get unfinished(): Deletion[] {
+    return [...this.bySessionAndPrefix.values()]
+  }
+
+  carriedOut(number: number, decree: Uint8Array, outcome: DecreeOutcome): void {
+    if (outcome.kind !== 'answered' || outcome.number !== number || !startsWith(outcome.bytes, ANSWER_BEGINS)) return
+    const envelope = decodeEnvelope(decree)
+    if (envelope?.kind !== 'decree') return
+    const operation = readOperation(envelope.body)
+    const [step] = typeof operation !== 'string' && 'then' in operation ? operation.then : []
+    if (step === undefined || !('deletePrefix' in step)) return
+    const name = `${envelope.session} ${step.deletePrefix}`
+    const deletion = this.bySessionAndPrefix.get(name) ?? { prefix: step.deletePrefix, first: number, last: number }
+    deletion.last = number
+    if (JSON.parse(textOf(outcome.bytes)).results[0].more) this.bySessionAndPrefix.set(name, deletion)
+    else this.bySessionAndPrefix.delete(name)
+  }
+}

@@ -1,0 +1,189 @@
+import type { Clock } from '@paxon/messenger'
+import {
+  CHANGES_VERSION,
+  type CitizenReply,
+  type CitizenRequest,
+  CLOSE,
+  type ParliamentError,
+  WATCH_VERSION,
+} from '@paxon/wire'
+import type { LastSeen } from '../connection/last-seen.js'
+import type { PriestConnection, PriestConnectionOwner, Welcome } from '../connection/priest-connection.js'
+import { isFinal } from '../errors.js'
+import { type Follower, isLacking } from './follower.js'
+
+export interface OtherPriestsOptions {
+  readonly clock: Clock
+  readonly lastSeen: LastSeen
+  /** A priest that says nothing for so long counts as unreachable. */
+  readonly silenceMs: number
+  readonly dial: (url: string, owner: PriestConnectionOwner) => PriestConnection
+  /** The follower goes on at its usual priest. */
+  readonly giveBack: (follower: Follower) => void
+}
+
+/** A priest that is starting may have the changes. It is asked so many times, with so many ms between. */
+export const ASKED_MAX = 30
+const ASK_AGAIN_MS = 1_000
+
+/** The search for the changes after one decree. */
+interface Search {
+  readonly follower: Follower
+  readonly after: number | null
+  readonly untried: string[]
+  readonly round: number
+  /** A priest could not tell yet whether it has them. */
+  isOpen: boolean
+  at: { readonly visit: Visit; readonly id: number; hasBegun: boolean } | null
+  cancelPause?: () => void
+}
+
+interface Visit {
+  readonly url: string
+  readonly connection: PriestConnection
+  readonly searches: Map<number, Search>
+  /** Of the priest; null before its welcome. */
+  name: string | null
+  cancelSilence?: () => void
+}
+
+/**
+ * Where a watch catches up if its priest lacks the changes, as one does that has got a snapshot. The others are asked in
+ * turn, over connections of their own. The watch takes the state only once none that can be reached has had them.
+ */
+export class OtherPriests {
+  readonly #options: OtherPriestsOptions
+  readonly #visits = new Map<string, Visit>()
+  readonly #searches = new Map<Follower, Search>()
+  readonly #ended = new WeakMap<Follower, Search>()
+  #lastId = 0
+
+  constructor(options: OtherPriestsOptions) {
+    this.#options = options
+  }
+
+  get followers(): Follower[] {
+    return [...this.#searches.keys()]
+  }
+
+  /** @returns false if nobody is left to ask, so that the follower must take the state */
+  take(follower: Follower, urls: readonly string[]): boolean {
+    const { after } = follower
+    const last = this.#ended.get(follower)
+    this.#ended.delete(follower)
+    const isAgain = last?.after === after
+    if (urls.length === 0 || (isAgain && !last.isOpen)) return false
+    const search = { follower, after, untried: [...urls], round: isAgain ? last.round + 1 : 1, isOpen: false, at: null }
+    this.#searches.set(follower, search)
+    this.#tryNext(search)
+    return true
+  }
+
+  more(follower: Follower, room: number): void {
+    const at = this.#searches.get(follower)?.at
+    if (at && at.visit.connection.version >= CHANGES_VERSION) send(at.visit, { type: 'more', id: at.id, room })
+  }
+
+  leave(follower: Follower): void {
+    const search = this.#searches.get(follower)
+    this.#searches.delete(follower)
+    search?.cancelPause?.()
+    if (search !== undefined) this.#depart(search)
+  }
+
+  #tryNext(search: Search, code?: ParliamentError['code']): void {
+    const { clock, giveBack } = this.#options
+    this.#depart(search)
+    if (code === 'OVERLOADED' || (code !== undefined && !isFinal(code) && search.round < ASKED_MAX))
+      search.isOpen = true
+    const url = search.untried.shift()
+    if (url === undefined) {
+      this.#ended.set(search.follower, search)
+      search.cancelPause = clock.after(search.isOpen ? ASK_AGAIN_MS : 0, () => giveBack(search.follower))
+      return
+    }
+    const [visit, id] = [this.#visits.get(url) ?? this.#visit(url), ++this.#lastId]
+    search.at = { visit, id, hasBegun: false }
+    visit.searches.set(id, search)
+    if (visit.name !== null) this.#ask(visit, id, search)
+  }
+
+  #ask(visit: Visit, id: number, { follower }: Search): void {
+    send(visit, follower.request(id, visit.connection.parliament))
+  }
+
+  #depart(search: Search): void {
+    if (search.at === null) return
+    const { visit, id } = search.at
+    search.at = null
+    visit.searches.delete(id)
+    if (visit.searches.size > 0) send(visit, { type: 'unwatch', id })
+    else this.#close(visit)
+  }
+
+  #close(visit: Visit): void {
+    if (this.#visits.get(visit.url) !== visit) return
+    this.#visits.delete(visit.url)
+    visit.name = null
+    visit.cancelSilence?.()
+    visit.connection.close(CLOSE.GOING, 'goes on at another priest')
+  }
+
+  #visit(url: string): Visit {
+    const { clock, dial, lastSeen, silenceMs } = this.#options
+    const end = (code?: ParliamentError['code']) => {
+      this.#close(visit)
+      for (const search of [...visit.searches.values()]) this.#tryNext(search, code)
+    }
+    const heard = () => {
+      visit.cancelSilence?.()
+      // It has answered, so it may only lack a president.
+      visit.cancelSilence = clock.after(silenceMs, () => end('NO_PRESIDENT'))
+    }
+    const nothing = () => {}
+    const connection = dial(url, {
+      welcomed: (_, { name, parliament, version }: Welcome) => {
+        if (parliament === null) return end('UNFOUNDED')
+        if (!connection.isOf(parliament) || !lastSeen.admits(parliament) || version < WATCH_VERSION) return end()
+        visit.name = name
+        heard()
+        for (const [id, search] of visit.searches) this.#ask(visit, id, search)
+      },
+      received: (_, replies) => {
+        heard()
+        for (const reply of replies) this.#receive(visit, reply)
+      },
+      ended: (_, { code }) => end(code === 'OVERLOADED' || visit.name !== null ? code : undefined),
+      welcomedAgain: nothing,
+      drained: nothing,
+      idle: nothing,
+    })
+    const visit: Visit = { url, connection, searches: new Map(), name: null }
+    this.#visits.set(url, visit)
+    return visit
+  }
+
+  #receive({ searches, connection: { parliament }, name }: Visit, reply: CitizenReply): void {
+    const { lastSeen, giveBack } = this.#options
+    if (parliament === null || name === null) return
+    if ('decree' in reply) lastSeen.update(parliament, reply.decree)
+    if (reply.type === 'seen') {
+      const behind = new Set(reply.behind)
+      for (const [id, { follower, at }] of [...searches]) {
+        if (!at?.hasBegun || behind.has(id)) continue
+        follower.seen(reply.decree)
+        giveBack(follower)
+      }
+    }
+    const search = 'id' in reply ? searches.get(reply.id) : undefined
+    if (!search?.at) return
+    if (reply.type === 'error') return this.#tryNext(search, reply.code)
+    if (isLacking(search.follower, reply, search.at.hasBegun)) return this.#tryNext(search)
+    search.at.hasBegun = true
+    search.follower.received(reply, name)
+  }
+}
+
+function send({ name, connection }: Visit, request: CitizenRequest): void {
+  if (name !== null) connection.send([request])
+}

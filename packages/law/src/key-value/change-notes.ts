@@ -1,0 +1,60 @@
+import { decodeUtf8 } from '../encoding.js'
+import { decodeEnvelope } from '../executor/envelope.js'
+import { type Operation, readOperation } from '../operations/operations.js'
+import { encodeJson } from '../plain-json.js'
+import type { Change, KeyChange } from './key-value-law.js'
+
+/**
+ * The note of a decree says which keys it has changed, as far as the decree's own text does not tell. It is empty if
+ * none has changed, and `=` for a put, cas or delete that did what it says. Any other note is a list in JSON, with an
+ * item for each change: `[key, value]`, or the index of the put among the steps of both branches of a transaction.
+ */
+const NO_CHANGE_NOTE: Uint8Array = new Uint8Array(0)
+const AS_WRITTEN = Uint8Array.of(0x3d)
+
+type Item = number | readonly [key: string, value: string | null]
+
+/** @param operation the one in the decree; null if there is none, or if a subclass may have carried out another */
+export function noteOf(changes: readonly Change[], operation: Operation | null): Uint8Array {
+  if (changes.length === 0) return NO_CHANGE_NOTE
+  if (operation !== null && 'key' in operation) return AS_WRITTEN
+  const steps = stepsOf(operation)
+  const items: Item[] = []
+  for (const change of changes) {
+    if (!('key' in change)) continue
+    const { key, value } = change
+    const at =
+      value === null ? -1 : steps.findIndex((step) => 'put' in step && step.put === key && step.value === value)
+    items.push(at < 0 ? [key, value] : at)
+  }
+  return items.length === 0 ? NO_CHANGE_NOTE : encodeJson(items)
+}
+
+/** What a decree has changed. @returns null if the note cannot be that of this decree */
+export function changesByNote(note: Uint8Array, decree: Uint8Array, version: number): KeyChange[] | null {
+  if (note.length === 0) return []
+  if (note.length === AS_WRITTEN.length) {
+    const operation = operationIn(decree)
+    if (operation === null || !('key' in operation)) return null
+    const value = operation.op === 'put' ? operation.value : operation.op === 'cas' ? operation.to : null
+    return [{ key: operation.key, value, version }]
+  }
+  const items = JSON.parse(decodeUtf8(note) ?? '') as readonly Item[]
+  const steps = items.some((item) => typeof item === 'number') ? stepsOf(operationIn(decree)) : []
+  const changes: KeyChange[] = []
+  for (const item of items) {
+    const step = typeof item === 'number' ? steps[item] : { put: item[0], value: item[1] }
+    if (step === undefined || !('put' in step)) return null
+    changes.push({ key: step.put, value: step.value, version })
+  }
+  return changes
+}
+
+const stepsOf = (operation: Operation | null) =>
+  operation !== null && 'then' in operation ? [...operation.then, ...operation.else] : []
+
+function operationIn(decree: Uint8Array): Operation | null {
+  const envelope = decodeEnvelope(decree)
+  const operation = envelope?.kind === 'decree' ? readOperation(envelope.body) : null
+  return typeof operation === 'string' ? null : operation
+}

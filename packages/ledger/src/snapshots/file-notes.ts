@@ -1,0 +1,211 @@
+import { asBuffer, asErrno, type Disk, removeIfThere, writeAll } from '../disk/disk.js'
+import { FrameBuffer, frameAt } from '../file/checksummed-frame.js'
+import type { FileOperationQueue } from '../file/next-page.js'
+
+/** The law as of a decree. Its digests tell whether notes are of the same past. */
+export interface NotedLaw {
+  readonly number: number
+  readonly digest: string
+  readonly decreesDigest: string
+}
+
+export interface FileNotesOptions {
+  readonly disk: Disk
+  /** That of the snapshots, so that the sync of a snapshot's name also makes the names of earlier notes durable. */
+  readonly folder: string
+  /** Shared with the snapshots, so that notes are synced before a snapshot that is begun after them. */
+  readonly fileOperations: FileOperationQueue
+}
+
+/** The notes of the decrees after `after`, up to `to`, a line for each. */
+interface Part {
+  readonly name: string
+  readonly after: number
+  readonly to: number
+  /** Null once they are in their file. */
+  lines: Buffer | null
+}
+
+/** Notes gather in memory until they have so many bytes, or until a snapshot is saved. */
+export const NOTES_FILE_BYTES = 256 * 1024
+const FIRST_BYTES = 1024
+const LINE_END = 0x0a
+
+const placeOf = ({ number, decreesDigest, digest }: NotedLaw): string =>
+  `${number}.${decreesDigest.slice(0, 8)}${digest.slice(0, 8)}`
+const NAME = /^notes-(\d+\.[0-9a-f]{16})-(\d+\.[0-9a-f]{16})$/
+
+/**
+ * A short note for each decree that the law has carried out. The name of a file has the law's digests before and after
+ * its decrees. Only an unbroken chain of names that ends at the present state counts, so a note that is missing or of
+ * another past shortens what is known, and never passes for "nothing has changed".
+ */
+export class FileNotes {
+  /** A file could not be written or read, so the notes now begin after this decree. */
+  onLost: (to: number, why: string) => void = () => {}
+  private readonly options: FileNotesOptions
+  private parts: Part[] = []
+  /** The notes that are in no part yet. */
+  private open = { after: 0, place: '', lines: Buffer.alloc(0), length: 0 }
+  private to = 0
+  private lastRead: { readonly part: Part; readonly lines: Buffer } | null = null
+  private isClosed = false
+
+  constructor(options: FileNotesOptions) {
+    this.options = options
+  }
+
+  /** Each decree from this one on has its note. */
+  get from(): number {
+    return (this.parts[0] ?? this.open).after + 1
+  }
+
+  /** The law was put back to this state. Later notes go, and are written again as it carries out its decrees. */
+  goOnFrom(law: NotedLaw): void {
+    const names = new Set([...this.namesOnDisk(), ...this.parts.map(({ name }) => name)])
+    const byEnd = new Map([...names].map((name) => [NAME.exec(name)?.[2], name]))
+    this.parts = []
+    for (let place = placeOf(law), name = byEnd.get(place); name && names.delete(name); name = byEnd.get(place)) {
+      const to = Number.parseInt(place, 10)
+      place = NAME.exec(name)?.[1] ?? ''
+      this.parts.push({ name, after: Number.parseInt(place, 10), to, lines: null })
+    }
+    this.parts.reverse()
+    for (const name of names) this.remove(name)
+    this.begin(law)
+  }
+
+  /**
+   * Adds the note of the decree that the law has just carried out. It must have no line end.
+   * @param isSaved a snapshot as of this decree is begun next
+   */
+  add(law: NotedLaw, note: Uint8Array, isSaved: boolean): void {
+    if (law.number !== this.to + 1) return this.goOnFrom(law)
+    const { open } = this
+    const end = open.length + note.length
+    if (end >= open.lines.length) open.lines = Buffer.concat([open.lines], 2 * end + FIRST_BYTES)
+    if (note.length === 1) open.lines[open.length] = note[0] ?? 0
+    else if (note.length > 0) open.lines.set(note, open.length)
+    open.lines[end] = LINE_END
+    open.length = end + 1
+    this.to += 1
+    if (!isSaved && open.length < NOTES_FILE_BYTES) return
+    const lines = open.lines.subarray(0, open.length)
+    const part = { name: `notes-${open.place}-${placeOf(law)}`, after: open.after, to: this.to, lines }
+    this.parts.push(part)
+    this.begin(law)
+    this.write(part, lines)
+  }
+
+  /**
+   * Reads the notes of up to `count` decrees after this one. It may give fewer, and gives none below {@link from}.
+   * It may call back in the same turn.
+   */
+  read(after: number, count: number, done: (notes: readonly Uint8Array[]) => void): void {
+    if (after + 1 < this.from) return done([])
+    const { open, lastRead } = this
+    const part = this.parts.find(({ to }) => to > after)
+    if (part === undefined) return done(linesIn(open.lines.subarray(0, open.length), after - open.after, count))
+    const lines = lastRead?.part === part ? lastRead.lines : part.lines
+    if (lines !== null) return done(linesIn(lines, after - part.after, count))
+    const { disk, folder } = this.options
+    this.run(
+      part,
+      (end) => {
+        const path = `${folder}/${part.name}`
+        disk.readLater(path, 0, disk.size(path), (error, bytes) => {
+          const frame = error === null ? frameAt(asBuffer(bytes), 0, bytes.length) : null
+          if (frame?.head !== headOf(part)) return end(error ?? new Error('its bytes are damaged'))
+          this.lastRead = { part, lines: asBuffer(frame.body) }
+          end(null)
+        })
+      },
+      () => this.read(after, count, done),
+    )
+  }
+
+  /** Removes the files that have no note from this decree on. */
+  cut(before: number): void {
+    for (const { name, to } of this.parts) if (to < before) this.remove(name)
+    this.parts = this.parts.filter(({ to }) => to >= before)
+  }
+
+  /** No further operation begins, since the folder may belong to another opening. */
+  close(): void {
+    this.isClosed = true
+  }
+
+  private begin(law: NotedLaw): void {
+    this.to = law.number
+    this.open = { after: law.number, place: placeOf(law), lines: Buffer.alloc(0), length: 0 }
+  }
+
+  private namesOnDisk(): string[] {
+    try {
+      return (this.options.disk.list(this.options.folder) ?? []).filter((name) => NAME.test(name))
+    } catch {
+      return []
+    }
+  }
+
+  private write(part: Part, lines: Buffer): void {
+    const { disk, folder } = this.options
+    this.run(part, (end) => {
+      if (disk.list(folder) === null) disk.makeFolder(folder)
+      const frames = new FrameBuffer()
+      frames.add(headOf(part), [lines])
+      const file = disk.create(`${folder}/${part.name}`)
+      const written = (error: unknown) => {
+        file.close()
+        part.lines = null
+        end(error)
+      }
+      try {
+        writeAll(file, frames.view(), 0)
+      } catch (error) {
+        return written(error)
+      }
+      file.sync(written)
+    })
+  }
+
+  /** If the operation fails, this part is lost, and all before it are of no use. */
+  private run(part: Part, operation: (end: (error: unknown) => void) => void, done?: () => void): void {
+    this.options.fileOperations.run((finished) => {
+      if (this.isClosed) return finished()
+      const end = (error: unknown) => {
+        if (error !== null && this.parts.includes(part)) {
+          this.cut(part.to + 1)
+          this.onLost(part.to, `${part.name}: ${asErrno(error).message}`)
+        }
+        finished()
+        if (!this.isClosed) done?.()
+      }
+      try {
+        operation(end)
+      } catch (error) {
+        end(error)
+      }
+    })
+  }
+
+  private remove(name: string): void {
+    const { disk, folder, fileOperations } = this.options
+    fileOperations.run((finished) => {
+      if (!this.isClosed) removeIfThere(disk, `${folder}/${name}`)
+      finished()
+    })
+  }
+}
+
+const headOf = ({ name }: Part): string => JSON.stringify({ name })
+
+function linesIn(bytes: Buffer, skipped: number, count: number): Uint8Array[] {
+  const lines: Uint8Array[] = []
+  for (let at = 0, from = 0, line = 0; at < bytes.length && lines.length < count; at++) {
+    if (bytes[at] !== LINE_END) continue
+    if (line++ >= skipped) lines.push(new Uint8Array(bytes.buffer, bytes.byteOffset + from, at - from))
+    from = at + 1
+  }
+  return lines
+}

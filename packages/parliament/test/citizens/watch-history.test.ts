@@ -1,0 +1,301 @@
+import type { Citizen, WatchEvent } from '@paxon/citizen'
+import { KeyValueLaw, putBody } from '@paxon/law'
+import { MemoryNetwork } from '@paxon/messenger'
+import { consume } from '../../../../examples/consumer/consume.js'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import type { Host, HostOptions } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+
+/** Watches that go on in the past, with real priests in memory. */
+
+const ALL = ['alpha', 'beta', 'gamma']
+const KIB = 1024
+const MIB = 1024 * KIB
+const OFTEN = { snapshotIntervals: { decrees: 10 } }
+const numbers = (count: number, from = 0) => Array.from({ length: count }, (_, i) => `${from + i}`)
+
+async function setUp(options: HostOptions = OFTEN, names = ['alpha']) {
+  const island = await Island.foundedWith(options, ...names)
+  const citizen = citizenOf(island, names)
+  const soon = <T>(call: Promise<T>) => settled(island, call, 60_000)
+  let written = 0
+  /** Puts the next numbers into the key `k`. @returns the last decree */
+  async function write(count: number, bytes = 0) {
+    let decree = 0
+    for (let i = 0; i < count; i++) ({ decree } = await soon(citizen.put('k', `${written++}`.padEnd(bytes))))
+    return decree
+  }
+  /** The numbers that a watch gives up to the last one, or "state". */
+  async function read(after: string | number, reader: Citizen = citizenOf(island, names)) {
+    const got: unknown[] = []
+    const reading = async () => {
+      for await (const event of reader.watch({ key: 'k' }, { after })) {
+        if (event.kind === 'state') return got.push('state')
+        if (event.kind === 'change') got.push(event.changes[0]?.value?.trim())
+        if (got.at(-1) === `${written - 1}`) break
+      }
+      return 0
+    }
+    await soon(reading())
+    reader.close()
+    return got
+  }
+  async function restart(host: Host, meanwhile = () => {}, changed = options) {
+    host.kill()
+    meanwhile()
+    void host.start(changed)
+    await island.until(() => host.status.president !== null && host.status.lag === 0)
+  }
+  const events = citizen.watch({ key: 'k' })
+  const { cursor } = (await soon(events.next())).value as WatchEvent
+  await events.return?.()
+  return { island, alpha: island.host('alpha'), citizen, soon, write, read, restart, cursor }
+}
+
+function filesOf({ disk, name }: Host, kind: string): string[] {
+  const folder = `island/${name}/snapshots`
+  const names = (disk.list(folder) ?? []).filter((file) => file.includes(kind))
+  return names.sort((a, b) => a.localeCompare(b, 'en', { numeric: true })).map((file) => `${folder}/${file}`)
+}
+
+test('each change comes after snapshots and losses of power, and a failed cas is none', async () => {
+  const { alpha, citizen, soon, write, read, restart, cursor } = await setUp()
+  for (let round = 0; round < 12; round++) {
+    await write(7)
+    await soon(citizen.cas('k', { if: 'never', to: 'wrong' }))
+    await restart(alpha, () => alpha.disk.crash())
+  }
+  expect(await read(cursor)).toEqual(numbers(84))
+  expect(alpha.status.historyFrom).toBe(1)
+})
+
+test('a decree that has only been voted for is not sent', async () => {
+  const { island, citizen, write, cursor } = await setUp(OFTEN, ALL)
+  await write(3)
+  const { president } = island
+  for (const name of ALL) if (name !== president.name) island.hub.cut(president.name, name)
+  const there = citizenOf(island, [president.name])
+  for (const each of [citizen, there]) each.put('k', 'unsure').catch(() => {})
+  await island.pass(100)
+  const got: unknown[] = []
+  void (async () => {
+    for await (const event of there.watch({ key: 'k' }, { after: cursor }))
+      if (event.kind === 'change') got.push(event.changes[0]?.value)
+  })()
+  await island.pass(300)
+  expect(got).toEqual(numbers(3))
+})
+
+describe('notes never pass for "nothing has changed" if they are', () => {
+  test.each<[string, (host: Host, files: string[]) => void]>([
+    ['missing', ({ disk }, [, second = '']) => disk.remove(second)],
+    ['all missing, as in a folder of 0.5.0', ({ disk }, files) => files.map((file) => disk.remove(file))],
+    ['damaged', ({ disk }, [, second = '']) => disk.flip(second, disk.size(second) - 3, 1)],
+    ['cut short', ({ disk }, [, second = '']) => disk.cut(second, 20)],
+    [
+      'those of other decrees',
+      ({ disk }, [, second = '', third = '']) => void disk.create(second).write(disk.read(third, 0, MIB), 0),
+    ],
+    ['of a law with other answers', ({ disk }, [, second = '']) => disk.rename(second, `${second.slice(0, -4)}0000`)],
+  ])('%s', async (_, harm) => {
+    const { island, alpha, write, read, restart, cursor } = await setUp()
+    await write(45)
+    await island.pass(500)
+    await restart(alpha, () => harm(alpha, filesOf(alpha, 'notes')))
+    const later = await write(1)
+    await write(2)
+    const got = await read(cursor)
+    expect(got).toEqual([...numbers(got.length - 1), 'state'])
+    expect(got.length).toBeLessThan(12)
+    expect(alpha.status.historyFrom).toBeGreaterThan(20)
+    expect(await read(later)).toEqual(['46', '47'])
+  })
+
+  test('from a law that was rebuilt', async () => {
+    const { island, write, read, restart, cursor } = await setUp(OFTEN, ALL)
+    const { follower } = island
+    const law = new KeyValueLaw()
+    await restart(follower, undefined, { ...OFTEN, law })
+    await write(15)
+    jest.spyOn(law, 'apply').mockReturnValueOnce(Uint8Array.of(1))
+    await write(15)
+    await island.until(() => follower.log.some((line) => line.startsWith('law is back')))
+    expect(await read(cursor, citizenOf(island, [follower.name]))).toEqual(numbers(30))
+  })
+})
+
+test('the changes of a subclass are those that it has made, and not those in the decree', async () => {
+  class Counting extends KeyValueLaw {
+    override apply(decree: Uint8Array, number: number): Uint8Array {
+      const answer = super.apply(putBody('k', Buffer.from(decree).includes('"0"') ? 'none' : '1'), number)
+      super.apply(putBody('other', ''), number)
+      return answer
+    }
+  }
+  const { write, read, cursor } = await setUp({ law: new Counting() })
+  await write(2)
+  expect(await read(cursor)).toEqual(['none', '1'])
+})
+
+test('at least half of the history can be read, with at most five snapshots, whatever backups and restarts come', async () => {
+  const { island, alpha, write, read, restart, cursor } = await setUp({
+    history: 1_600 * KIB,
+    snapshotIntervals: { decrees: 2 },
+  })
+  const decrees: number[] = []
+  for (let i = 0; i < 300; i++) {
+    decrees.push(await write(1, 10 * KIB))
+    if (i > 290) await restart(alpha)
+    await island.pass(100)
+    // A put takes up to 14 KiB, with the head of a page or the records around it, and twice that if a start repeats it.
+    expect(alpha.status.historyFrom).toBeLessThanOrEqual(decrees.at(i > 290 ? -48 : -57) ?? 1)
+    expect(filesOf(alpha, '.snapshot').length).toBeLessThanOrEqual(5)
+  }
+  const { historyFrom = 0 } = alpha.status
+  const kept = decrees.filter((decree) => decree >= historyFrom).length
+  expect(await read(historyFrom - 1)).toEqual(numbers(kept, 300 - kept))
+  expect([await read(historyFrom - 2), await read(cursor)]).toEqual([['state'], ['state']])
+  expect(Number(/-(\d+)\.\w+$/.exec(filesOf(alpha, 'notes')[0] ?? '')?.[1])).toBeGreaterThanOrEqual(
+    alpha.status.keptFrom ?? 0,
+  )
+})
+
+test.each([
+  [64 * MIB, true],
+  ['all' as const, false],
+])('with a history of %s and a disk that fills, it is %s that history is given up', async (history, isGivenUp) => {
+  const { island, alpha, write } = await setUp({ ...OFTEN, history })
+  await write(60, 40 * KIB)
+  await write(130)
+  alpha.disk.capacityBytes = alpha.disk.usedBytes + 63.5 * MIB
+  await island.pass(2_000)
+  expect(alpha.status.historyFrom !== 1).toBe(isGivenUp)
+  expect(alpha.lines.filter(({ event }) => event === 'history shortened')).toHaveLength(Number(isGivenUp))
+  expect(
+    await write(1).then(
+      () => 'written',
+      ({ code }) => code,
+    ),
+  ).toBe(isGivenUp ? 'written' : 'DISK_FULL')
+})
+
+test('a watch gets the changes from another priest if its own lacks them, and the state only if none has them', async () => {
+  const { island, write, read, restart, cursor } = await setUp({ ...OFTEN, history: 0 }, ALL)
+  const gamma = island.host('gamma')
+  await restart(gamma, undefined, OFTEN)
+  for (const name of ['alpha', 'beta']) {
+    await write(30, 20 * KIB)
+    const host = island.host(name)
+    await restart(host, () => filesOf(host, 'notes').map((file) => host.disk.remove(file)))
+  }
+  expect(await read(cursor, citizenOf(island, ['alpha', 'beta']))).toEqual(['state'])
+  expect(await read(cursor)).toEqual(numbers(60))
+
+  const kinds: string[] = []
+  void (async () => {
+    for await (const { kind } of citizenOf(island, ALL).watch({ key: 'k' }, { after: cursor })) kinds.push(kind)
+  })()
+  await island.pass(6_000)
+  expect(await gamma.priest.metrics()).toMatch(/^paxon_watches\S* 0$/m)
+  gamma.kill()
+  await write(1)
+  expect(await read(cursor)).toEqual(['state'])
+  expect(kinds.filter((kind) => kind !== 'seen')).toEqual(Array(61).fill('change'))
+})
+
+test('a cursor gives the state if it is of another parliament, and may come from a file', async () => {
+  const { citizen, write, read, cursor } = await setUp()
+  await write(2)
+  expect(Number.parseFloat(cursor)).toBeNaN()
+  for (const saved of [`${cursor}\r\n`, `\uFEFF${cursor} `, `"${cursor}"`, cursor.toUpperCase()])
+    expect(await read(saved)).toEqual(['0', '1'])
+  for (const decree of [1, 1_000_000]) expect(await read(`p${'f'.repeat(32)}.${decree}`)).toEqual(['state'])
+  for (const after of ['', '17', cursor.slice(1)])
+    expect(() => citizen.watch({ key: 'k' }, { after })).toThrow(/cursor/)
+})
+
+test('a watch that is not read is not told that it has seen all, and holds up no other', async () => {
+  const { island, citizen, soon, write, cursor } = await setUp({})
+  await write(1)
+  const [slow, quiet] = [citizen.watch({ key: 'k' }, { after: cursor }), citizen.watch({ key: 'other' })]
+  await soon(Promise.all([slow.next(), quiet.next()]))
+  const last = await write(20, 100 * KIB)
+  await island.pass(15_000)
+  expect((await soon(quiet.next())).value).toMatchObject({ kind: 'seen', decree: last })
+  const decrees: number[] = []
+  while (decrees.at(-1) !== last) decrees.push((await soon(slow.next())).value?.decree ?? 0)
+  expect(new Set(decrees.filter((decree) => decree > last - 20)).size).toBe(20)
+})
+
+describe('a slow reader of a long state', () => {
+  async function longState() {
+    const scene = await setUp({})
+    for (const key of ['a', 'b', 'c']) await scene.soon(scene.citizen.put(key, 'x'.repeat(600 * KIB)))
+    const events = scene.citizen.watch({ prefix: '' })
+    return { ...scene, next: async () => (await scene.soon(events.next())).value as WatchEvent }
+  }
+
+  test('gets to its end, and only the last cursor skips the state', async () => {
+    const { island, next, write, read } = await longState()
+    const first = await next()
+    await write(1)
+    await island.pass(70_000)
+    const rest = [await next(), await next()]
+    expect(rest).toMatchObject([{ first: false }, { first: false, more: false }])
+    expect([await read(first.cursor), await read(rest[1]?.cursor ?? '')]).toEqual([['state'], ['0']])
+  })
+
+  test('starts over only once, even if the priest loses the state each time', async () => {
+    const { island, alpha, next, restart } = await longState()
+    const pieces: WatchEvent[] = []
+    while (pieces.length < 4) {
+      pieces.push(await next())
+      await island.pass(1_000)
+      await restart(alpha)
+    }
+    expect(pieces).toMatchObject([{ first: true }, { first: true }, { first: false }, { more: false }])
+  })
+})
+
+describe('examples/consumer', () => {
+  const job = { name: 'cursor', prefix: 'k' }
+  const count = ([change]: { value: string }[]) => [{ increment: `handled/${change?.value}` }]
+
+  test('handles each change once, although a frozen holder wakes up', async () => {
+    const { island, citizen, soon, write } = await setUp()
+    const stop = new AbortController()
+    let wake = () => {}
+    const frozen = new Promise<void>((resolve) => (wake = resolve))
+    const onGap = jest.fn()
+    const start = (host: string, handle: unknown) => {
+      const own = citizenOf(island, ['alpha'], { network: new MemoryNetwork(island.hub, host) })
+      return consume(own, { ...job, handle, onGap, signal: stop.signal })
+    }
+    const ada = start('ada', (changes: { value: string }[]) => frozen.then(() => count(changes)))
+    await island.pass(500)
+    const bob = start('bob', count)
+    await write(5)
+    island.hub.cut('ada', 'alpha')
+    await island.pass(20_000)
+    island.hub.mend('ada', 'alpha')
+    wake()
+    await write(5)
+    await island.pass(12_000)
+    const { entries, decree } = await soon(citizen.page({ prefix: 'handled/' }))
+    expect(entries.map(({ value }) => value)).toEqual(Array(10).fill('1'))
+    await island.pass(11_000)
+    expect((await soon(citizen.get('k'))).decree).toBe(decree)
+    expect(onGap).not.toHaveBeenCalled()
+    stop.abort()
+    await soon(Promise.all([ada, bob]))
+  })
+
+  test('reports a gap', async () => {
+    const { citizen, soon } = await setUp()
+    await soon(citizen.put('cursor', `p${'f'.repeat(32)}.1`))
+    const onGap = () => Promise.reject(new Error('gap'))
+    await expect(
+      soon(consume(citizen, { ...job, handle: count, onGap, signal: new AbortController().signal })),
+    ).rejects.toThrow('gap')
+  })
+})

@@ -1,0 +1,179 @@
+import type { Clock } from '@paxon/messenger'
+import type { Topic } from '@paxon/wire'
+import { TURN_MS_MAX } from '../request-limits.js'
+import type { ChangeHistory, Stretch } from './change-history.js'
+import { concerns, encodeChanges } from './topics.js'
+
+/** A watch that is behind. */
+export interface Reader {
+  readonly topic: Topic
+  /** It has been sent all changes up to this decree. Null: it waits for the state. */
+  after: number | null
+}
+
+export interface CatchUpOptions<R> {
+  readonly history: Pick<ChangeHistory, 'read' | 'keepTail'>
+  readonly clock: Clock
+  /** The last decree that the law has applied; null while its answers must not be given. */
+  readonly applied: () => number | null
+  readonly hasRoom: (reader: R) => boolean
+  readonly send: (reader: R, decree: number, body: Uint8Array) => void
+  /** Sends the state, and moves the reader to its decree. @returns its bytes */
+  readonly sendState: (reader: R) => number
+  /** This priest does not have the changes that the reader needs next. */
+  readonly lacks: (reader: R) => void
+}
+
+/** The bytes that one step sends; the last reader may exceed it. */
+export const STEP_BYTES = 2 * 1024 * 1024
+/** What a reply takes beside its body, about. */
+const REPLY_BYTES = 64
+/** Nothing tells when the ledger or a network is ready again. So they are asked after 1 ms, and then ever more rarely. */
+const RETRY_MS_MAX = 100
+
+/**
+ * Brings watches up to date that are behind. One stretch of the history is in memory at a time, however many read and
+ * however far behind they are, and all who are within it share it. The priest does its other work between two steps.
+ */
+export class CatchUp<R extends Reader> {
+  /** Since when a stretch is wanted and the disk gives none; null otherwise. */
+  stuckSince: number | null = null
+  private readonly options: CatchUpOptions<R>
+  /** The one that has waited longest comes first. */
+  private readonly behind = new Set<R>()
+  /** The readers that are served next, from the last to the first. Without a stretch they get the state. */
+  private round: { readonly stretch: Stretch | null; readonly readers: R[]; readonly bodies: Uint8Array[] } | null =
+    null
+  private rounds = 0
+  private reading: object | null = null
+  private timer: { readonly ms: number; readonly cancel: () => void } | null = null
+  private retryMs = 1
+  private sentBytes = 0
+
+  constructor(options: CatchUpOptions<R>) {
+    this.options = options
+  }
+
+  get readers(): ReadonlySet<R> {
+    return this.behind
+  }
+
+  add(reader: R): void {
+    this.behind.add(reader)
+    if (reader.after !== null) this.options.history.keepTail(true)
+    this.wake()
+  }
+
+  delete(reader: R): void {
+    if (this.behind.delete(reader) && this.behind.size === 0) this.reset()
+  }
+
+  /** A reader has room again, or the law answers again. */
+  wake(): void {
+    this.retryMs = 1
+    this.stepAfter(0)
+  }
+
+  /** Drops what was read, and what is being read. */
+  reset(): void {
+    this.timer?.cancel()
+    this.round = this.reading = this.timer = this.stuckSince = null
+    this.options.history.keepTail(false)
+  }
+
+  step(): void {
+    const { clock, applied } = this.options
+    const [until, upTo] = [clock.now() + TURN_MS_MAX, applied()]
+    for (this.sentBytes = 0; upTo !== null && this.behind.size > 0; ) {
+      if (this.sentBytes > STEP_BYTES || clock.now() > until) return this.stepAfter(0)
+      const reader = this.round?.readers.pop()
+      if (reader !== undefined) this.serve(reader, upTo)
+      else if (!this.beginRound(upTo)) return
+    }
+  }
+
+  private stepAfter(ms: number): void {
+    if (this.behind.size === 0 || (this.timer !== null && this.timer.ms <= ms)) return
+    this.timer?.cancel()
+    const cancel = this.options.clock.after(ms, () => {
+      this.timer = null
+      this.step()
+    })
+    this.timer = { ms, cancel }
+  }
+
+  private retry(): void {
+    this.stepAfter(this.retryMs)
+    this.retryMs = Math.min(RETRY_MS_MAX, 2 * this.retryMs)
+  }
+
+  private ready(): R[] {
+    return [...this.behind].filter(this.options.hasRoom).reverse()
+  }
+
+  /** @returns whether somebody can be served at once */
+  private beginRound(upTo: number): boolean {
+    const ready = this.ready()
+    // A state needs no disk, so it does not wait for one.
+    const readers = ready.filter(({ after }) => after === null || after >= upTo)
+    this.round = readers.length > 0 ? { stretch: null, readers, bodies: [] } : null
+    if (this.round !== null || this.reading !== null) return this.round !== null
+    if (ready.length > 0) this.read(this.nextPlace(ready.map(({ after }) => after ?? 0)))
+    else {
+      this.stuckSince = null
+      this.retry()
+    }
+    return this.round !== null
+  }
+
+  /**
+   * Three readers take turns. The nearest is soon done, the furthest takes all others along on its way, and the one
+   * that has waited longest must not starve.
+   */
+  private nextPlace(places: readonly number[]): number {
+    const turn = this.rounds++ % 3
+    return places.reduce((a, b) => (turn === 0 ? Math.max(a, b) : turn === 1 ? Math.min(a, b) : b))
+  }
+
+  private read(after: number): void {
+    const { history, clock, lacks } = this.options
+    const reading = { isAwaited: false }
+    this.reading = reading
+    this.stuckSince ??= clock.now()
+    history.read(after, (read) => {
+      if (this.reading !== reading) return
+      this.reading = null
+      if (read === 'later') return this.retry()
+      this.stuckSince = null
+      this.retryMs = 1
+      if (read === 'lacking') for (const reader of this.behind) if (reader.after === after) lacks(reader)
+      this.round = { stretch: read === 'lacking' ? null : read, readers: this.ready(), bodies: [] }
+      if (reading.isAwaited) this.step()
+    })
+    reading.isAwaited = true
+  }
+
+  private serve(reader: R, upTo: number): void {
+    if (!this.behind.has(reader) || !this.options.hasRoom(reader)) return
+    if (reader.after === null) this.sentBytes += REPLY_BYTES + this.options.sendState(reader)
+    else this.sendStretch(reader, reader.after)
+    if (reader.after === upTo) this.delete(reader)
+  }
+
+  private sendStretch(reader: R, after: number): void {
+    const { stretch, bodies = [] } = this.round ?? {}
+    if (!stretch || after < stretch.after || after >= stretch.to) return
+    const isOwn = concerns(reader.topic)
+    stretch.changed.forEach(({ number, changes }, at) => {
+      if (number <= after || !changes.some(isOwn)) return
+      const isWhole = changes.every(isOwn)
+      const body = (isWhole ? bodies[at] : undefined) ?? encodeChanges(changes.filter(isOwn))
+      if (isWhole) bodies[at] = body
+      this.sentBytes += REPLY_BYTES + body.length
+      this.options.send(reader, number, body)
+    })
+    reader.after = stretch.to
+    this.behind.delete(reader)
+    this.behind.add(reader)
+  }
+}

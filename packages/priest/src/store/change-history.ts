@@ -1,0 +1,154 @@
+import {
+  type Change,
+  changesByNote,
+  type DecreeOutcome,
+  isBuiltInLaw,
+  type KeyChange,
+  KeyValueLaw,
+  type Law,
+  noteOf,
+  type Operation,
+} from '@paxon/law'
+import { isTemporaryError, type Ledger, type NotedLaw } from '@paxon/ledger'
+import type { Decree } from '@paxon/synod'
+import type { Log } from '../logging/log.js'
+
+/** What the decrees after `after`, up to `to`, have changed. Decrees that have changed no key are left out. */
+export interface Stretch {
+  readonly after: number
+  readonly to: number
+  readonly changed: readonly { readonly number: number; readonly changes: readonly KeyChange[] }[]
+}
+
+/** A stretch is made of about so many bytes of decrees and notes. */
+export const STRETCH_BYTES = 256 * 1024
+/** The most bytes of the latest decrees that are kept in memory, while a watch is behind. */
+export const LATEST_BYTES_MAX = 8 * 1024 * 1024
+/** What V8 needs for a decree beside its bytes, about. */
+const DECREE_BYTES = 100
+
+const NO_CHANGES: readonly Change[] = []
+
+/** Notes the outcome of each decree, and reads what earlier decrees have changed from the ledger and these notes. */
+export class ChangeHistory {
+  /** What the decree has changed that the law has carried out last. */
+  last = NO_CHANGES
+  readonly law: KeyValueLaw
+  private readonly ledger: Ledger
+  private changes = NO_CHANGES
+  private operation: Operation | null = null
+  /**
+   * The ledger gives a decree only once a synced record says that it has passed. Under steady writes, a watch would
+   * never get up to date from the ledger alone.
+   */
+  private tail: { after: number; bytes: number; readonly decrees: Decree[] } | null = null
+  private lastDecree: Decree | null = null
+  private to = 0
+
+  /** Null for a law that has no keys. */
+  static of(law: Law, ledger: Ledger, log: Log): ChangeHistory | null {
+    return law instanceof KeyValueLaw ? new ChangeHistory(law, ledger, log) : null
+  }
+
+  private constructor(law: KeyValueLaw, ledger: Ledger, log: Log) {
+    this.law = law
+    law.tellsLocks = false
+    this.ledger = ledger
+    const isBuiltIn = isBuiltInLaw(law)
+    law.onChanges = (_, changes, operation = null) => {
+      // A subclass may carry out several operations for one decree, and other ones than the decree has.
+      this.changes = this.changes.length === 0 ? changes : [...this.changes, ...changes]
+      this.operation = isBuiltIn ? operation : null
+    }
+    ledger.notes.onLost = (number, why) =>
+      log.warn(
+        { event: 'notes lost', number, why },
+        `cannot tell watches what changed up to decree ${number} any more, so they ask other priests: ${why}`,
+      )
+  }
+
+  /** The first decree whose changes can be read. */
+  get from(): number {
+    return Math.max(this.ledger.historyFrom, this.ledger.notes.from)
+  }
+
+  /** About how many bytes of the ledger follow this decree. */
+  bytesAfter(number: number): number {
+    return this.ledger.bytesAfter(number)
+  }
+
+  /** Call it before a snapshot as of this decree is begun. */
+  carriedOut(law: NotedLaw, decree: Decree, outcome: DecreeOutcome): void {
+    this.ledger.notes.add(law, noteOf(this.changes, this.operation), outcome.kind === 'save')
+    this.last = this.changes
+    this.changes = NO_CHANGES
+    this.lastDecree = decree
+    this.to = law.number
+    const { tail } = this
+    if (tail === null) return
+    tail.decrees.push(decree)
+    tail.after = this.to - tail.decrees.length
+    tail.bytes += bytesOf(decree)
+    if (tail.bytes <= LATEST_BYTES_MAX) return
+    for (const dropped of tail.decrees.splice(0, countWithin(tail.decrees, 0, LATEST_BYTES_MAX / 2))) {
+      tail.after += 1
+      tail.bytes -= bytesOf(dropped)
+    }
+  }
+
+  /** The law is about to be put back. It may have made changes for a decree that was never noted. */
+  rewind(): void {
+    this.changes = NO_CHANGES
+    this.tail = this.lastDecree = null
+  }
+
+  keepTail(isNeeded: boolean): void {
+    const decrees = this.lastDecree === null ? [] : [this.lastDecree]
+    if (!isNeeded) this.tail = null
+    else this.tail ??= { after: this.to - decrees.length, bytes: bytesOf(decrees[0]), decrees }
+  }
+
+  /**
+   * Reads what the next decrees after this one have changed. It may call back in the same turn.
+   * `later`: the ledger does not give them yet. `lacking`: it never will.
+   */
+  read(after: number, done: (read: Stretch | 'later' | 'lacking') => void): void {
+    const { tail, ledger } = this
+    const withNotes = (decrees: readonly Decree[]) =>
+      ledger.notes.read(after, decrees.length, (notes) => {
+        if (notes.length > 0) done(stretchOf(after, decrees, notes) ?? 'lacking')
+        else done(after + 1 < this.from ? 'lacking' : 'later')
+      })
+    if (after + 1 < this.from) return done('lacking')
+    if (tail !== null && tail.decrees.length > 0 && after >= tail.after) {
+      const first = after - tail.after
+      return withNotes(tail.decrees.slice(first, first + countWithin(tail.decrees, first, STRETCH_BYTES)))
+    }
+    ledger.read(after, STRETCH_BYTES, ({ decrees }, error) => {
+      if (error === null) withNotes(decrees)
+      else done(isTemporaryError(error.cause) ? 'later' : 'lacking')
+    })
+  }
+}
+
+const bytesOf = (decree: Decree | undefined): number => (decree === undefined ? 0 : decree.length + DECREE_BYTES)
+
+/** How many decrees from this index on reach that size together. */
+function countWithin(decrees: readonly Decree[], first: number, bytesMax: number): number {
+  let end = first
+  for (let bytes = 0; end < decrees.length && bytes < bytesMax; end++) bytes += bytesOf(decrees[end])
+  return end - first
+}
+
+/** @returns null if a note does not fit its decree */
+function stretchOf(after: number, decrees: readonly Decree[], notes: readonly Uint8Array[]): Stretch | null {
+  const changed: Stretch['changed'][number][] = []
+  let number = after
+  for (const note of notes) {
+    const decree = decrees[number++ - after]
+    const changes = decree && changesByNote(note, decree, number)
+    if (!changes) return null
+    if (changes.length > 0) changed.push({ number, changes })
+  }
+  return { after, to: number, changed }
+}
