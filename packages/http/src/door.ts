@@ -4,7 +4,7 @@ import type { HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
 import { ParliamentError, stretched } from '@paxon/wire'
 import { Callers } from './callers.js'
 import { ERROR_STATUSES, HttpError } from './error-statuses.js'
-import { HTTP_LIMITS, type HttpLimits } from './limits.js'
+import { HTTP_LIMITS, type HttpLimits, LASTING_SHARES } from './limits.js'
 import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
 import { OPENAPI_PATH, openApiText } from './openapi.js'
 import { bearerOf, refuseForeignPages } from './origins-and-tokens.js'
@@ -43,6 +43,8 @@ export class Door implements HttpDoor {
   private readonly citizens = new Map<string | null, Citizen>()
   /** Also those whose callers have gone, while their calls go on. */
   private readonly open = new Set<OpenRequest>()
+  /** Those of them that watch, or wait for a lock. */
+  private readonly lasting = new Set<OpenRequest>()
   private turn: Promise<void> | null = null
   /** Null until the priest leaves. */
   private onFinished: (() => void) | null = null
@@ -71,6 +73,7 @@ export class Door implements HttpDoor {
     const ended = () => {
       request.release()
       this.open.delete(request)
+      this.lasting.delete(request)
       if (this.open.size === 0) this.onFinished?.()
     }
     this.serve(request).then(ended, (error) => {
@@ -122,9 +125,18 @@ export class Door implements HttpDoor {
     const body = await request.body(bodyBytesMax(route))
     await this.endOfTurn()
     if (this.onFinished !== null) throw this.leavingError()
+    const share = LASTING_SHARES[route.path]
+    if (share !== undefined) this.admitLasting(request, share)
     const query = mark < 0 ? '' : target.slice(mark + 1)
     const citizen = this.citizenOf(bearer.entry)
     await route.serve({ citizen, request, streams: this.streams, condition, key, query, body })
+  }
+
+  private admitLasting(request: OpenRequest, share: number): void {
+    const { size } = this.lasting
+    if (size >= share * this.limits.connectionsMax)
+      throw new ParliamentError('OVERLOADED', `${size} watches and waits for locks are open: ask another priest.`)
+    this.lasting.add(request)
   }
 
   /** The requests that arrive together are called together, so that they share a frame, a batch and a sync. */

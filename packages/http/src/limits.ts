@@ -3,8 +3,8 @@
 const MIB = 1024 * 1024
 
 export const HTTP_LIMITS = {
-  /** Connections that have shown a token, or need none. */
-  connectionsMax: 1_024,
+  /** Connections that have shown a token, or need none. The heap and the limit of open files may allow fewer. */
+  connectionsMax: 8_192,
   /** The time for a body, from the end of its headers. */
   bodyMs: 10_000,
   /** The bodies of all requests that have no answer yet. */
@@ -17,6 +17,12 @@ export const HTTP_LIMITS = {
   finishMs: 500,
 }
 export type HttpLimits = typeof HTTP_LIMITS
+
+/**
+ * The routes whose requests stay open for long. One is let in only while all of these together have less than its
+ * share of the connections. So watches leave room for locks, and both for writes and renewals.
+ */
+export const LASTING_SHARES: Readonly<Record<string, number>> = { '/v1/watch': 3 / 4, '/v1/lock': 7 / 8 }
 
 /** A body of JSON. The largest value fits also if all that is not ASCII is written as `\uXXXX`, as Python does. */
 export const JSON_BYTES_MAX = 4 * MIB

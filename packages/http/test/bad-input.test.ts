@@ -166,6 +166,21 @@ describe('limits', () => {
     expect(await island.metric('paxon_http_streams')).toBe(2)
   })
 
+  test('watches leave room for locks, and both for writes and renewals', async () => {
+    island = await HttpIsland.start({ limits: { connectionsMax: 8 } })
+    const post = (path: string, body: object) =>
+      island.ask(path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })
+    const watch = async () => (await island.raw(head('GET /v1/watch?key=k'))).gets('\r\n\r\n')
+    for (let i = 0; i < 6; i++) expect(await watch()).toMatch(/^HTTP\/1.1 200/)
+    expect(await watch()).toMatch(/^HTTP\/1.1 503/)
+    const held = await island.citizen().acquire('job')
+    const waits = [post('/v1/lock', { name: 'job' }), post('/v1/lock', { name: 'job' })]
+    expect(await Promise.race(waits)).toMatchObject(refused(503, 'OVERLOADED'))
+    expect(await (await island.raw(head('DELETE /v1/keys/k'))).gets('\r\n\r\n')).toMatch(/^HTTP\/1.1 200/)
+    await held.release()
+    expect((await Promise.all(waits)).map(({ status }) => status).sort()).toEqual([200, 503])
+  })
+
   test('a caller that leaves too much unread is disconnected', async () => {
     island = await HttpIsland.start({ limits: { unreadBytesMax: 1_000 } })
     const citizen = island.citizen()

@@ -9,6 +9,9 @@ const DESCRIPTORS_KEPT = 4_096
 /** Of these, so many are kept from the port altogether, for files and for connections that the priest dials. */
 const DESCRIPTORS_FOR_FILES = 256
 
+/** HTTP grows into what citizens leave, except for so many descriptors for peers and unfinished handshakes. */
+const DESCRIPTORS_SPARE = 768
+
 /** How many connections a priest accepts. */
 export interface ConnectionLimits {
   readonly citizens: number
@@ -25,9 +28,8 @@ export function connectionLimitsOf({
 }: Pick<Environment, 'heapLimitBytes' | 'openFilesMax'>): ConnectionLimits {
   const byHeap = Math.max(CONNECTIONS_MIN, heapLimitBytes / HEAP_BYTES_OF_CONNECTION)
   const byFiles = Math.max(files - DESCRIPTORS_KEPT, Math.min(CONNECTIONS_MIN, files / 2))
-  return {
-    citizens: Math.floor(Math.min(byHeap, byFiles)),
-    http: Math.floor(files / 4),
-    sockets: files - Math.min(DESCRIPTORS_FOR_FILES, Math.ceil(files / 8)),
-  }
+  const citizens = Math.floor(Math.min(byHeap, byFiles))
+  const sockets = files - Math.min(DESCRIPTORS_FOR_FILES, Math.ceil(files / 8))
+  const left = Math.max(sockets - citizens - DESCRIPTORS_SPARE, Math.min(CONNECTIONS_MIN, files / 4))
+  return { citizens, http: Math.floor(Math.min(byHeap, left)), sockets }
 }
