@@ -103,6 +103,13 @@ groups:
         annotations:
           summary: "The certificate at {{ $labels.instance }} has {{ $value | humanizeDuration }} left."
           runbook: docs/RUNBOOK.md#a-certificate-expires
+      - alert: PaxonMemoryTooSmall
+        expr: paxon_memory_too_small == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The priest at {{ $labels.instance }} may run out of memory before the store is full."
+          runbook: docs/RUNBOOK.md#too-little-memory
       - alert: PaxonFilesUnusable
         expr: paxon_files_unusable == 1
         for: 2m

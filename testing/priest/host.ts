@@ -44,6 +44,7 @@ export class Host {
   /** What its calendar says, as Unix time in ms. While that is no number, its decrees have no dates. */
   date = () => Number.NaN
   heapLimitBytes = 2 ** 32
+  memoryBytes = 2 ** 34
   /** This leaves room for 1,024 connections of citizens. */
   openFilesMax = 4_096
   /** Until then the event loop is busy with one call. */
@@ -154,6 +155,7 @@ export class Host {
         endOfCall: counted('calls'),
         residentBytes: () => 1,
         heapLimitBytes: this.heapLimitBytes,
+        memoryBytes: this.memoryBytes,
         openFilesMax: this.openFilesMax,
         pid: 1,
       },

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { type Disk, NodeDisk } from '@paxon/ledger'
 import { type Clock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
@@ -25,6 +26,8 @@ export interface Environment {
   readonly residentBytes: () => number
   /** The size of the heap at which the process ends, if there is one. */
   readonly heapLimitBytes?: number
+  /** The memory of the process's container, or else of its machine. */
+  readonly memoryBytes?: number
   /** How many files and sockets the process may have open, if there is a limit. */
   readonly openFilesMax?: number
   readonly pid: number
@@ -71,6 +74,8 @@ export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Envi
   endOfCall: (call) => queueMicrotask(call),
   residentBytes: residentBytesReader(),
   heapLimitBytes: getHeapStatistics().heap_size_limit,
+  // Without a container, Node gives 0, undefined or 2^64, depending on its version.
+  memoryBytes: Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY),
   openFilesMax: openFilesMax(),
   pid: process.pid,
 })

@@ -43,6 +43,7 @@ import { LostLedgerLog, logHold, logNotice, PresidentLog, StallLog } from './log
 import { ProtocolLog } from './logging/protocol-log.js'
 import { logRoll } from './logging/roll-log.js'
 import { type LoopListener, PriestLoop } from './loop.js'
+import { MemoryCheck } from './memory-check.js'
 import type { Messagebook } from './messagebook/messagebook.js'
 import type { Counts } from './metrics/counts.js'
 import { OwnDecrees } from './own-decrees.js'
@@ -133,6 +134,7 @@ export class Member implements LoopListener, MemberFacts {
   private readonly lostLedgerLog: LostLedgerLog
   private readonly faultLog: FaultLog
   readonly diskSpace: DiskSpace
+  readonly memoryCheck: MemoryCheck
   private expiredAt = 0
   /** When this priest last had a live connection to the president, or presided. */
   private reachedPresidentAt = Number.NEGATIVE_INFINITY
@@ -325,6 +327,7 @@ export class Member implements LoopListener, MemberFacts {
       { log, core, attendance: this.attendance, store: this.store, times },
       clock.now(),
     )
+    this.memoryCheck = new MemoryCheck(executor.builtIn ?? executor.defined, environment, log)
     this.faultLog = new FaultLog(log, clock)
     this.lostLedgerLog = new LostLedgerLog(log, this.core)
     this.stallLog = new StallLog(log, ledger, clock.now(), timing.electionMs)
@@ -534,6 +537,7 @@ export class Member implements LoopListener, MemberFacts {
     if (now - this.expiredAt < EXPIRE_MS) return
     this.expiredAt = now
     this.requestTable.expire(now)
+    this.memoryCheck.tick()
     this.backups.tick(now)
     this.store?.tick(now)
     this.options.door.tick(now)

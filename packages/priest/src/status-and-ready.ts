@@ -56,6 +56,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     lag: Math.max(0, (core?.knownTo ?? 0) - applied),
     rss: environment.residentBytes(),
     ...(environment.heapLimitBytes === undefined ? {} : { heapLimitBytes: environment.heapLimitBytes }),
+    ...member?.memoryCheck.status,
     pid: environment.pid,
   }
 }

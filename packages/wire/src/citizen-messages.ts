@@ -288,6 +288,8 @@ const makeStatusSchema = () =>
     rss: numberSchema,
     /** The size of the heap at which its process ends. Older releases do not name it. */
     heapLimitBytes: numberSchema.optional(),
+    /** The largest store that its heap and container can hold. Named only while the store's limit is above that. */
+    safeLimitBytes: numberSchema.optional(),
     pid: z.number().int(),
   })
 

@@ -126,6 +126,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   ledgerBytes: null,
   rss: null,
   heapLimitBytes: null,
+  safeLimitBytes: null,
   pid: null,
 })
 

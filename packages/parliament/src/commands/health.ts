@@ -157,7 +157,7 @@ export type Trial =
   | { readonly passed: false; readonly code: ErrorCode; readonly why: string }
 
 interface Problem {
-  readonly problem: 'absent' | 'cut off' | 'no vote' | 'law' | 'lags' | 'disk' | 'store' | 'files'
+  readonly problem: 'absent' | 'cut off' | 'no vote' | 'law' | 'lags' | 'disk' | 'store' | 'files' | 'memory'
   /** Null for the store, which all priests have alike, and where only an address is known. */
   readonly priest: string | null
   readonly text: string
@@ -268,6 +268,14 @@ function troublesOf(line: Told, trial: Trial): Problem[] {
     troubles.push(problem('lags', name, `${name} lags, at decree ${progressOf(line)} of ${trial.decree}`))
   if (diskFreeBytes !== undefined && diskFreeBytes < DISK_WARN_BYTES + (snapshot?.bytes ?? 0))
     troubles.push(problem('disk', name, `the disk of ${name} has ${Math.floor(diskFreeBytes / 2 ** 20)} MiB left`))
+  if (line.safeLimitBytes !== undefined)
+    troubles.push(
+      problem(
+        'memory',
+        name,
+        `${name} has memory for a store of only ${line.safeLimitBytes / 2 ** 20} MiB: see "memory too small" in its log`,
+      ),
+    )
   if (line.unusableFiles)
     troubles.push(problem('files', name, `${name} could not start again: see "files unusable" in its log`))
   return troubles

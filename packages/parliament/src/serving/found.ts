@@ -94,8 +94,9 @@ export async function found(options: FoundOptions): Promise<Founded> {
     } else {
       const reached = answers.filter(({ welcome }) => welcome?.parliament === parliament).map(({ url }) => url)
       const addresses = { urls: reached, names: new Map(), guessed: false, folder: null, parliament }
-      const { health, text } = await examine(addresses, access, countdown(statusMs))
-      if (health === 'healthy') return { parliament, isNew, text }
+      const { code, problems, text } = await examine(addresses, access, countdown(statusMs))
+      // Waiting brings no memory, and the limit can be lowered only after the founding.
+      if (code === null && problems.every(({ problem }) => problem === 'memory')) return { parliament, isNew, text }
       const what = isNew ? 'was founded' : 'exists, so nothing was founded'
       obstacle = new ParliamentError('NO_MAJORITY', `parliament ${parliament} ${what}, but it is ${text}`)
     }

@@ -1,5 +1,6 @@
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { judgeHealth } from '../../src/commands/health.js'
 
 afterEach(() => jest.restoreAllMocks())
 
@@ -17,6 +18,25 @@ test('a memory limit above half of the smallest heap is set with a warning, also
   const warning = expect.stringMatching(/gamma, 512 MiB.*at most 256 MiB/)
   expect(await settled(island, citizen.limitMemory(2 ** 29))).toMatchObject({ limit: 2 ** 29, warning })
   expect(warn.mock.calls).toEqual([[warning, { code: 'PAXON_MEMORY_LIMIT' }]])
+})
+
+test.each([
+  [{ memoryBytes: 200 * 2 ** 20 }, 36, /container/],
+  [{ heapLimitBytes: 200 * 2 ** 20 }, 100, /heap/],
+])('a priest with %j warns until the limit is %d MiB', async (memory, safeMiB, remedy) => {
+  const island = await Island.founded('alpha')
+  const host = Object.assign(island.host('alpha'), memory)
+  host.kill()
+  void host.start()
+  await island.until(() => host.status.president !== null)
+  const problems = () =>
+    judgeHealth({ passed: true, decree: 0, parliament: '' }, [{ ...host.status, parliament: null, absent: false }])
+      .problems
+  expect(host.status.safeLimitBytes).toBe(safeMiB * 2 ** 20)
+  expect(problems()).toMatchObject([{ problem: 'memory', priest: 'alpha' }])
+  await settled(island, citizenOf(island, ['alpha']).limitMemory(safeMiB * 2 ** 20))
+  expect(problems()).toEqual([])
+  expect(host.log.filter((line) => line.includes(`${safeMiB} MiB`))).toEqual([expect.stringMatching(remedy)])
 })
 
 test('the version null, which get gives for a key that does not exist, is a condition', async () => {

@@ -68,6 +68,11 @@ const CAUSES: readonly Cause[] = [
   { what: 'writes pass', fires: [], options: certifiedFor(15), again: write },
   { what: 'certificates end in 13 days', fires: ['PaxonCertificateEnds'], options: certifiedFor(13) },
   {
+    what: 'the limit of the store is as large as the heap',
+    fires: ['PaxonMemoryTooSmall'],
+    once: ({ island, citizen }) => settled(island, citizen.limitMemory(2 ** 32)),
+  },
+  {
     what: 'a priest cannot use its files',
     fires: ['PaxonFilesUnusable'],
     once: ({ follower }) => {

@@ -66,6 +66,11 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
       status.unusableFiles === true,
       'Whether a file that its next start needs is unusable.',
     ),
+    gauge(
+      'paxon_memory_too_small',
+      status.safeLimitBytes !== undefined,
+      'Whether a full store would outgrow its heap or container.',
+    ),
     histogram('paxon_loop_stall_seconds', counts.stalls, 'Times in which it was paused or busy for over 150 ms.'),
   ]
 }
