@@ -1,7 +1,10 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import fc from 'fast-check'
 import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.js'
-import { entriesIn, type Format } from '../src/importing/read-entries.js'
+import { entriesIn, type Format, readEntries } from '../src/importing/read-entries.js'
 
 /** How `import` reads its files. */
 
@@ -239,4 +242,55 @@ test('an import has a limit on its keys', () => {
   const entries = new ImportEntries('', '')
   jest.spyOn(entries.all, 'size', 'get').mockReturnValue(IMPORT_KEYS_MAX)
   expect(() => entries.add('a', '', 0)).toThrow(`${IMPORT_KEYS_MAX}`)
+})
+
+describe('a .properties file', () => {
+  test.each(['\n', '\r\n', '\r'])('with the line break %j is read as Java reads it', (lineBreak) => {
+    const lines = String.raw`! a comment does not go on \
+      hosts = a\:1,\
+          #b:2
+      gr\u00FC\
+        n\ tea : "hot" # still the value
+      path C:\\temp\\
+      twice=1
+      twice==2\t
+      alone`
+    expect(Object.fromEntries(read(`\uFEFF${lines.replaceAll('\n', lineBreak)}`, 'properties'))).toEqual({
+      hosts: 'a:1,#b:2',
+      'grün tea': '"hot" # still the value',
+      path: 'C:\\temp\\',
+      twice: '=2\t',
+      alone: '',
+    })
+  })
+
+  test.each(['latin1', 'utf8'] as const)('in %s is known by its name, unless a format is given', async (encoding) => {
+    const folder = mkdtempSync(join(tmpdir(), 'import-'))
+    const file = join(folder, 'App.PROPERTIES')
+    try {
+      writeFileSync(file, 'a=grün\\:', encoding)
+      expect([...(await readEntries(file, { format: null, prefix: '' }))]).toEqual([['a', 'grün:']])
+      writeFileSync(file, 'a=\\:')
+      expect([...(await readEntries(file, { format: 'env', prefix: '' }))]).toEqual([['a', '\\:']])
+    } finally {
+      rmSync(folder, { recursive: true })
+    }
+  })
+
+  test('with a broken escape is refused, with its line', () => {
+    expect(() => read('a=1\nhome=C:\\users', 'properties')).toThrow(/\\u .*line 2/)
+  })
+})
+
+test.each(['# keys\r\nJSON', '// keys\n\nJSON\n# end', '```json\nJSON\n```\n'])(
+  'JSON lines are found in %j',
+  (form) => {
+    const lines = listed.map((entry) => JSON.stringify(entry)).join('\n')
+    expect(read(form.replace('JSON', lines))).toEqual(MEANT)
+  },
+)
+
+test('what only looks like a comment or like JSON stays as it is', () => {
+  expect(read('# env\n[a]="1\n# 2"')).toEqual([['[a]', '1\n# 2']])
+  expect(read('# json\n{"a":"\u2028# 2"}')).toEqual([['a', '\u2028# 2']])
 })

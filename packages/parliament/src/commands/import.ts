@@ -14,11 +14,15 @@ const settings = {
     default: null,
     isFlagOnly: true,
   }),
-  format: value<Format | null>('list (what list --json prints), object (JSON), env, consul or etcd', oneOf(FORMATS), {
-    default: null,
-    defaultText: 'told from the text',
-    isFlagOnly: true,
-  }),
+  format: value<Format | null>(
+    'list (what list --json prints), object (JSON), env, properties, consul or etcd',
+    oneOf(FORMATS),
+    {
+      default: null,
+      defaultText: 'told from the file',
+      isFlagOnly: true,
+    },
+  ),
   separator: value<string | null>('read a nested JSON object, and join its names with this text', (given) => given, {
     default: null,
     isFlagOnly: true,
@@ -33,7 +37,7 @@ export const importKeys = command({
   describe: 'write all keys of a file, after it has checked all of them. It can be repeated after an interruption',
   settings,
   args: {
-    file: 'what list --json prints, a JSON object, an env file or an export of Consul or etcd; by default stdin',
+    file: 'what list --json prints, a JSON object, an env or .properties file, or an export of Consul or etcd; by default stdin',
   },
   examples: [
     ['import .env --prefix app/', 'PORT=80 becomes the key app/PORT'],

@@ -30,7 +30,7 @@ export class ImportEntries {
     this.prefix = prefix
   }
 
-  add(name: string, value: string, offset: number): void {
+  add(name: string, value: string, offset: number, ifTwice: 'refuse' | 'replace' = 'refuse'): void {
     const key = this.prefix + name
     if (key === '') throw this.fault(offset, 'has an empty key', 'give it a name')
     if (Buffer.byteLength(key) > KEY_BYTES_MAX)
@@ -42,6 +42,7 @@ export class ImportEntries {
       throw this.fault(offset, `has too long a value for ${quoted(name)}`, limits)
     }
     if (this.all.has(key)) {
+      if (ifTwice === 'replace') return void this.all.set(key, value)
       const first = placeIn(this.text, this.offsets[[...this.all.keys()].indexOf(key)] ?? 0)
       throw this.fault(offset, `has the key ${quoted(name)} twice, in ${first} and`, 'remove one of them')
     }

@@ -30,7 +30,7 @@ function readEntry(entries: ImportEntries, at: number): number {
   const end = after(REST_OF_LINE, text, at)
   const [head, name] = NAME.exec(text.slice(at, end)) ?? []
   if (head === undefined || name === undefined) {
-    const orJson = entries.all.size === 0 ? '; JSON must begin with { or [, without a comment' : ''
+    const orJson = entries.all.size === 0 ? '; JSON must begin with { or [' : ''
     throw entries.fault(at, 'has no NAME=value', `leave spaces out of the name, and begin a comment with #${orJson}`)
   }
   const rest = text.slice(at + head.length, end)

@@ -4,12 +4,13 @@ import { statOf } from '../stat-of.js'
 import { IMPORT_BYTES_MAX, ImportEntries, tooManyBytes } from './entries.js'
 import { readEnv } from './env-format.js'
 import { readJson } from './json-formats.js'
+import { propertiesText, readProperties } from './properties-format.js'
 
-export const FORMATS = ['list', 'object', 'env', 'consul', 'etcd'] as const
+export const FORMATS = ['list', 'object', 'env', 'properties', 'consul', 'etcd'] as const
 export type Format = (typeof FORMATS)[number]
 
 interface Reading {
-  /** Null to tell it from the text. */
+  /** Null to tell it from the file's name and text. */
   readonly format: Format | null
   /** Is put before each key. */
   readonly prefix: string
@@ -25,8 +26,9 @@ interface Reading {
  * @throws ParliamentError USAGE
  */
 export async function readEntries(file: string | null, reading: Reading): Promise<ReadonlyMap<string, string>> {
+  const format = reading.format ?? (/\.properties$/i.test(file ?? '') ? 'properties' : null)
   try {
-    return entriesIn(await bytesOf(file), reading)
+    return entriesIn(await bytesOf(file), { ...reading, format })
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     throw new ParliamentError('USAGE', `nothing was written, since ${file ?? 'stdin'} ${error.message}`)
@@ -38,16 +40,28 @@ export function entriesIn(
   bytes: Uint8Array,
   { format, prefix, separator = null, onExpiring }: Reading,
 ): ReadonlyMap<string, string> {
-  const entries = new ImportEntries(fileText(bytes), prefix)
+  const text = format === 'properties' ? propertiesText(bytes) : fileText(bytes)
+  const entries = new ImportEntries(format === 'env' || format === 'properties' ? text : bareJson(text), prefix)
   const first = entries.text.trimStart().charAt(0)
   // In a pipe this mostly means that the command before has failed.
-  if (first === '' && format !== 'list' && format !== 'env')
+  if (first === '' && format !== 'list' && format !== 'env' && format !== 'properties')
     throw new RangeError('is empty: if it may have no keys, give --format list or --format env')
   if (separator !== null) readJson(entries, 'object', separator)
+  else if (format === 'properties') readProperties(entries)
   else if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
   else readJson(entries, format, null)
   if (entries.expiring > 0) onExpiring?.(entries.expiring)
   return entries.all
+}
+
+/** A comment or a fence of Markdown, on a line of its own. No line of JSON begins so. */
+const NOTE = /(?<![^\r\n])[ \t]*(?:#|\/\/|```|~~~)[^\r\n]*/g
+
+/** Empties the lines with notes if the rest is JSON. The other lines keep their numbers. */
+function bareJson(text: string): string {
+  if (!/^\s*[#/`~]/.test(text)) return text
+  const bare = text.replace(NOTE, ' ')
+  return /^\s*(?:\{\s*["}]|\[\s*[{\]])/.test(bare) ? bare : text
 }
 
 /** It stops at the limit, since a pipe may never end. @throws RangeError as {@link entriesIn} does */
