@@ -71,8 +71,12 @@ export const leaseLostError = (why: string): ParliamentError =>
   new ParliamentError('LEASE_ENDED', `The lease is lost, and all that was held by it: ${why}.`)
 
 /** Why the signal of a lock aborts while its lease goes on. */
-export const lockTakenError = (): ParliamentError =>
-  new ParliamentError('LEASE_ENDED', 'Somebody else has freed the lock, or stolen it.')
+/** Programs know it by the same code as a lease that has run out, but `runOnce` must tell the two apart. */
+export class LockTakenError extends ParliamentError {
+  constructor() {
+    super('LEASE_ENDED', 'Somebody else has freed the lock, or stolen it.')
+  }
+}
 
 export const ttlTooShortError = (ttlMs: number): ParliamentError =>
   new ParliamentError(

@@ -111,7 +111,7 @@ function isClear({ welcome, reply, isAbsent, secretError, tlsError, failure }: P
   if (isAbsent || secretError !== null || tlsError !== undefined || failure?.kind === 'refused') return true
   if (welcome !== null)
     return welcome.parliament !== null || (reply?.type === 'status' && reply.status.state !== 'catching up')
-  return isAtOnce && failure != null && failure.kind !== 'full' && !failure.message.includes(': 503 ')
+  return isAtOnce && failure != null && failure.kind !== 'full' && failure.status !== 503
 }
 
 function askAt(

@@ -130,7 +130,7 @@ function readHead(text: string): BackupHead {
   const format = asInteger(json.format, 1)
   const level = asInteger(json.level, 1)
   if (format > FORMAT)
-    throw new RangeError(
+    throw new NewerBackupError(
       `was written by a newer release (format ${format}; this program reads ${FORMAT}): use the command of that release`,
     )
   const law = asObject(json.law)
@@ -153,3 +153,6 @@ function nameFrom(json: unknown): Name {
 }
 
 const cutShort = (why: string) => new RangeError(`is cut short: ${why}, so copy it again, or take another backup`)
+
+/** The backup may be intact, but has a format that this release does not read. */
+export class NewerBackupError extends RangeError {}

@@ -75,6 +75,8 @@ export interface Connection {
 export interface DialFailure {
   readonly kind: 'refused' | 'unreachable' | 'rejected' | 'full' | 'unproved' | 'tls'
   readonly message: string
+  /** The HTTP status with which a server has refused. */
+  readonly status?: number
 }
 
 /** What a connection is for. Each kind has a door of its own, which is the path of the URL. */

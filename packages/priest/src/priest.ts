@@ -16,6 +16,7 @@ import {
   checkMs,
   checkOptions,
   definedOf,
+  OPENING_LEDGER,
   ParliamentError,
   type PeerFrame,
   type PeerHello,
@@ -138,7 +139,7 @@ export class Priest {
   private readonly openingText = (): string | null => {
     if (!this.isOpening() && (this.member !== null || this.parts?.godClient.isFounded !== true)) return null
     // The law, too, is still being read from the ledger.
-    return this.parts?.ledger.opened.lacksSnapshot === true ? LACKS_SNAPSHOT : 'is still opening its ledger'
+    return this.parts?.ledger.opened.lacksSnapshot === true ? LACKS_SNAPSHOT : OPENING_LEDGER
   }
 
   /**

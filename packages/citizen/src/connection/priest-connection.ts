@@ -349,7 +349,7 @@ const withOption = (message: string): string =>
 
 /** A port where there is no door for citizens is god's, as a rule, or that of a web server. */
 function textOf(failure: DialFailure | null): string | undefined {
-  const isOther = failure?.kind === 'rejected' && /: (?:200|404) /.test(failure.message)
+  const isOther = failure?.status === 200 || failure?.status === 404
   return isOther ? `${failure.message}: this is god's port or another server's, and no priest's` : failure?.message
 }
 

@@ -6,7 +6,7 @@ import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { onAbort } from '../calls/sending-and-retries.js'
 import { limitsIn, stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
-import { abortedError, lockedError, lockLostError, lockTakenError, ttlTooShortError } from '../errors.js'
+import { abortedError, LockTakenError, lockedError, lockLostError, ttlTooShortError } from '../errors.js'
 import { type CallOptions, checkCall } from '../options.js'
 import type { LockEvent, OpenWatches, PlaceEvent } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
@@ -447,7 +447,7 @@ class Place implements Claim {
   #taken(): void {
     if (this.isLeaving) return
     this.isTaken = true
-    this.lost(lockTakenError())
+    this.lost(new LockTakenError())
   }
 
   lost(why: ParliamentError): void {

@@ -3,7 +3,7 @@ import { warn } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames, ParliamentError, quoted, utf8 } from '@paxon/wire'
 import { keyTtlFrom, type LawCalls } from '../calls/law-calls.js'
 import { vital } from '../deadline.js'
-import { isFinal, lockedError, lockLostError, lockTakenError } from '../errors.js'
+import { isFinal, LockTakenError, lockedError, lockLostError } from '../errors.js'
 import { get } from '../keys/get-and-delete.js'
 import type { BudgetParts } from '../keys/time-budget.js'
 import { type TransactStep, transact } from '../keys/transactions.js'
@@ -144,7 +144,7 @@ async function writeNote(
   }
   // The lease may have run out while the work blocked the event loop. The release finds that out.
   await held.release()
-  const hasRunOut = held.signal.aborted && held.signal.reason.message !== lockTakenError().message
+  const hasRunOut = held.signal.aborted && !(held.signal.reason instanceof LockTakenError)
   const again = hasRunOut ? await locks.take({ ...wish, waitMs: 0, limits }) : null
   return again !== null && (await write(again, { key: step.put, version: reservedIn }).finally(() => again.release()))
 }

@@ -104,7 +104,8 @@ function dialInMemory(
     const listener = hub.listenerAt(address)
     const door = listener?.doorFor(options.door, from)
     if (listener === undefined || door === undefined) hub.carry(to, from, () => fail('refused', 'nobody listens there'))
-    else if (typeof door === 'string') hub.carry(to, from, () => fail(door === FULL ? 'full' : 'rejected', door))
+    else if (typeof door === 'string')
+      hub.carry(to, from, () => fail(door === FULL ? 'full' : 'rejected', door, Number.parseInt(door, 10)))
     else {
       const { highWaterBytes } = hub
       const { dialled, accepted } = hub.link(
@@ -136,9 +137,13 @@ function dialInMemory(
   function cancel(): void {
     if (settle()) end?.terminate()
   }
-  function fail(kind: DialFailure['kind'], message: string): void {
+  function fail(kind: DialFailure['kind'], message: string, status?: number): void {
     if (!settle()) return
     end?.terminate()
-    done(null, { kind, message: `${options.url}/${options.door}: ${message}` })
+    done(null, {
+      kind,
+      message: `${options.url}/${options.door}: ${message}`,
+      ...(status === undefined ? {} : { status }),
+    })
   }
 }

@@ -88,7 +88,7 @@ function dialWebSocket(
   webSocket.once('unexpected-response', (_request, response) => {
     const status = `${response.statusCode} ${response.statusMessage}`
     if (response.statusMessage === REQUIRES_TLS) fail('tls', REQUIRES_TLS)
-    else fail(status === FULL ? 'full' : 'rejected', status)
+    else fail(status === FULL ? 'full' : 'rejected', status, response.statusCode)
   })
   // terminate() causes an error too, and an error that nobody handles would end the process.
   webSocket.on('error', failWith)
@@ -128,10 +128,10 @@ function dialWebSocket(
   function giveUp(): void {
     if (settle()) webSocket.terminate()
   }
-  function fail(kind: DialFailure['kind'], message: string): void {
+  function fail(kind: DialFailure['kind'], message: string, status?: number): void {
     if (!settle()) return
     webSocket.terminate()
-    done(null, { kind, message: `${url}: ${message}` })
+    done(null, { kind, message: `${url}: ${message}`, ...(status === undefined ? {} : { status }) })
   }
 }
 

@@ -49,7 +49,11 @@ export class Scene {
   /** How a dial fails when the other side answers with this text, which a page does not get. */
   failure(kind: 'refused' | 'rejected' | 'full', part: string): object {
     if (this.setting.isPage) return { kind: 'unreachable', message: expect.stringContaining('--allow-origin') }
-    return { kind, message: expect.stringContaining(part) }
+    return {
+      kind,
+      message: expect.stringContaining(part),
+      status: kind === 'refused' ? undefined : Number.parseInt(part, 10),
+    }
   }
 
   /** The code that the other side gets when the dialler ends a connection with this code of the network's own. */

@@ -33,6 +33,7 @@ describe('a dial', () => {
     expect(await dial(network, await addressOf(server))).toEqual({
       kind: 'rejected',
       message: expect.stringContaining(text),
+      status,
     })
   })
 

@@ -1,5 +1,5 @@
 import type { Citizen } from '@paxon/citizen'
-import { BackupCheck, type BackupHead } from '@paxon/ledger'
+import { BackupCheck, type BackupHead, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { addBackup, makeBackupFolder } from '../output/backup-folder.js'
@@ -98,7 +98,7 @@ async function* checkedPieces(
     check.finish()
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    if (error.message.includes('newer release')) throw new ParliamentError('USAGE', `the backup ${error.message}`)
+    if (error instanceof NewerBackupError) throw new ParliamentError('USAGE', `the backup ${error.message}`)
     const why = `the backup did not arrive as it was sent, so run it again (it ${error.message.split(':')[0]})`
     throw new ParliamentError('LEDGER_FAILED', why, 'none')
   } finally {
