@@ -23,7 +23,7 @@ const OFFERED = `
   StepResults Stored Swapped TestParliament TestParliamentOptions TransactRequest TransactStep Transacted Updated
   WatchEvent WatchOptions Watched WebSocketNetwork WebSocketSettings addressesFrom commandGod endIsland getQuestion
   httpDoor nodeEnvironment
-  WriteCharterOptions writeCharter Founded FoundOptions found ServeOptions Serving serve
+  WriteCharterOptions writeCharter Founder Founded FoundOptions found ServeOptions Serving serve
   PrefixDeleted PrefixLimited PutAll PutAllOptions
   putBody readGetAnswer readIsland refound restore setPresence systemClock
   TlsCertificates TlsOptions TlsTrust

@@ -38,6 +38,7 @@ export {
   type Secrets,
 } from '@paxon/priest'
 export { TestParliament, type TestParliamentOptions } from '@paxon/simulator'
+export type { Founder } from './charter/hosts.js'
 export { type WriteCharterOptions, writeCharter } from './charter/write-charter.js'
 export * from './library-browser.js'
 export * from './library-deprecated.js'

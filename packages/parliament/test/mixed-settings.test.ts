@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { readUrl } from '@paxon/wire'
+import { Citizen } from '@paxon/citizen'
+import { ParliamentError, readUrl } from '@paxon/wire'
 import { parliament, workInTemporaryFolder } from './in-process.js'
 
 // Commands for staging, in a shell that has the variables of production. None gets as far as a connection.
@@ -75,6 +76,18 @@ describe('init', () => {
     expect(await parliament('init my_host.test --charter fifth')).toMatchObject(ended(0, /Java/))
   })
 
+  test.each([
+    ['**/*', true],
+    ['./ops/', true],
+    ['dist/**', false],
+  ])('with %s among the files of a package, warns: %s', async (pattern, warns) => {
+    const project = mkdtempSync('package-')
+    mkdirSync(`${project}/ops`)
+    writeFileSync(`${project}/package.json`, JSON.stringify({ files: [pattern] }))
+    const result = await parliament(`init 127.0.0.1:1 --charter ${project}/ops/charter`)
+    expect(result).toMatchObject(ended(0, warns ? /yarn/ : /^(?!.*yarn)/s))
+  })
+
   test('hides its own folder from git and npm, and never one with files of the user', async () => {
     mkdirSync('project')
     writeFileSync('project/package.json', '{ "name": "project", "version": "1.0.0" }')
@@ -86,4 +99,16 @@ describe('init', () => {
     expect(await parliament('init 127.0.0.1:1 --charter project')).toMatchObject(ended(0, /not hidden/))
     expect(existsSync('project/.gitignore')).toBe(false)
   })
+})
+
+test.each([
+  ['backup --to late.backup', 'backup'],
+  ['law pause', 'pauseLaw'],
+] as const)('%s limits the saving of the state only by a --deadline that is given', async (line, method) => {
+  const call = jest.spyOn(Citizen.prototype, method).mockImplementation(() => {
+    throw new ParliamentError('NO_MAJORITY', 'scripted')
+  })
+  for (const flag of [' --deadline 3s', '']) await parliament(`${line} --at ws://127.0.0.1:1${flag}`)
+  expect(call.mock.calls.map(([options]) => options?.deadlineMs)).toEqual([3_000, undefined])
+  call.mockRestore()
 })

@@ -1,7 +1,15 @@
 import type { Socket } from 'node:net'
 import { bytesOf } from '@paxon/wire'
 import WebSocket from 'ws'
-import { BROKEN, type CloseReason, type Connection, closeReason, type FrameParts, NETWORK_CLOSE } from '../network.js'
+import {
+  BROKEN,
+  type CloseReason,
+  type Connection,
+  closeReason,
+  type FrameParts,
+  isLoopback,
+  NETWORK_CLOSE,
+} from '../network.js'
 import { writeMessage } from './write-message.js'
 
 /** A connection to a machine that is gone still counts at its door. By this the kernel finds out that it is dead. */
@@ -28,6 +36,11 @@ export class WebSocketConnection implements Connection {
   private readonly webSocket: WebSocket
   private readonly socket: Socket
   private readonly side: 'dialled' | 'accepted'
+  /**
+   * Random masks keep a proxy from taking our bytes for a request of HTTP (RFC 6455, section 10.3). They cost more than
+   * all else that is done with a frame, so the mask is zero under TLS and on loopback.
+   */
+  private readonly needsMask: boolean
   private readonly highWaterBytes: number
   /** Why this side has ended the connection; null if it has not. */
   private ended: CloseReason | null = null
@@ -56,6 +69,7 @@ export class WebSocketConnection implements Connection {
     this.webSocket = webSocket
     this.socket = socket
     this.side = side
+    this.needsMask = side === 'dialled' && !('encrypted' in socket) && !isLoopback(socket.remoteAddress ?? '')
     this.highWaterBytes = highWaterBytes
     this.completeTo = socket.bytesRead
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
@@ -88,8 +102,10 @@ export class WebSocketConnection implements Connection {
     const length = bytesOf(parts)
     // The callback is only needed if this frame may fill the buffer.
     const mayFill = this.bufferedBytes + HEAD_BYTES_MAX + length > this.highWaterBytes / 2
+    const written = mayFill ? this.written : undefined
+    if (this.needsMask) this.webSocket.send(Buffer.concat(parts, length), written)
     // Frames go to the socket directly. Without compression nothing waits inside ws, so they overtake nothing.
-    writeMessage(this.socket, parts, length, this.side === 'dialled', mayFill ? this.written : undefined)
+    else writeMessage(this.socket, parts, length, this.side === 'dialled', written)
     if (this.bufferedBytes > this.highWaterBytes) this.isFull = true
     return !this.isFull
   }

@@ -145,11 +145,6 @@ function clientOptions({
     perMessageDeflate: false,
     maxPayload: maxFrameBytes,
     closeTimeout: CLOSE_TIMEOUT_MS,
-    // Masks protect old proxies from web pages, which does not concern priests. A mask of zeros changes nothing, so
-    // neither side spends time on masking, which would take longer than everything else that is done with a frame.
-    generateMask: (mask) => {
-      mask.fill(0)
-    },
   }
 }
 

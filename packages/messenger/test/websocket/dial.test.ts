@@ -1,4 +1,5 @@
 import dns from 'node:dns'
+import { once } from 'node:events'
 import { createServer } from 'node:http'
 import net, { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
@@ -196,7 +197,23 @@ describe('a dial', () => {
     await close()
   })
 
-  test('uses a mask of zeros, so that neither side spends time on masking', async () => {
+  test('draws a mask for each frame on a plain connection beyond loopback', async () => {
+    jest.spyOn(net.Socket.prototype, 'remoteAddress', 'get').mockReturnValue('192.0.2.1')
+    const server = createServer()
+    const accepted = once(new WebSocketServer({ server }), 'connection')
+    const near = await reach(network, await addressOf(server))
+    const [webSocket, { socket }] = await accepted
+    const masks = new Set([0])
+    socket.on('data', (frame: Buffer) => masks.add(frame.readUInt32BE(2)))
+    for (const text of ['one', 'two']) {
+      near.send(text)
+      expect(String((await once(webSocket, 'message'))[0])).toBe(text)
+    }
+    expect(masks.size).toBe(3)
+    near.connection.terminate()
+  })
+
+  test('uses a mask of zeros on loopback, so that neither side spends time on masking', async () => {
     const server = createServer()
     const webSockets = new WebSocketServer({ server })
     const bytes = new Promise<Buffer>((resolve) => {

@@ -1,11 +1,11 @@
-import type { Citizen } from '@paxon/citizen'
+import type { CallOptions, Citizen } from '@paxon/citizen'
 import { BackupCheck, type BackupHead, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { addBackup, makeBackupFolder } from '../output/backup-folder.js'
 import { writeBackupFile } from '../output/backup-target.js'
 import { EXIT, printNote, printPieces, progressLine } from '../output/print-and-exit-codes.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { asCitizen, savingDeadlineOf, savingSettings } from '../settings/priests.js'
 import { orNull, type Settings, value } from '../settings/settings.js'
 import { keyTtl, path, wholeNumber } from '../settings/value-parsers.js'
 
@@ -24,7 +24,7 @@ const settings = {
     keyTtl,
     'always back up',
   ),
-  ...citizenSettings,
+  ...savingSettings,
 } satisfies Settings
 
 export const backup = command({
@@ -37,7 +37,7 @@ export const backup = command({
     ['backup --to backups --keep 7 --if-older 1d', 'every few minutes: a backup each day, and after a restore'],
     ['backup --at ws://10.0.0.2:4701 | zstd > island.backup.zst', 'through another program'],
   ],
-  run: async ({ values, json }) => {
+  run: async ({ values, origins, json }) => {
     const file = values.to === '-' ? null : values.to
     const { keep, 'if-older': ageMs } = values
     if (ageMs !== null && keep === null)
@@ -59,7 +59,12 @@ export const backup = command({
     process.exitCode = EXIT.NOT_DONE
     const { parliament, decree, bytes, digest, added } = await asCitizen(values, async (citizen, signal) => {
       const check = new BackupCheck()
-      const pieces = checkedPieces(citizen, signal, check, progressLine(json))
+      const pieces = checkedPieces(
+        citizen,
+        { signal, deadlineMs: savingDeadlineOf({ values, origins }) },
+        check,
+        progressLine(json),
+      )
       let added: string | undefined
       if (file === null) await printPieces(pieces)
       else if (keep === null) await writeBackupFile(file, pieces)
@@ -85,12 +90,12 @@ async function* startingWith(first: Uint8Array | undefined, rest: AsyncIterable<
 /** @throws ParliamentError LEDGER_FAILED, at the latest after the last piece, if they are no intact backup */
 async function* checkedPieces(
   citizen: Citizen,
-  signal: AbortSignal,
+  options: CallOptions,
   check: BackupCheck,
   show: (progress: string) => void,
 ): AsyncGenerator<Uint8Array, undefined> {
   try {
-    for await (const piece of citizen.backup({ signal })) {
+    for await (const piece of citizen.backup(options)) {
       check.add(piece)
       show(progressText(check.length, check.head))
       yield piece

@@ -1,5 +1,6 @@
 import { isKeptOutOfGit } from '@paxon/ledger'
 import { shellWord } from '@paxon/wire'
+import { manifestThatPacks } from '../charter/packing.js'
 import { writeCharter } from '../charter/write-charter.js'
 import { command } from '../define-command.js'
 import { serveLines } from '../output/how-to-start.js'
@@ -36,6 +37,11 @@ export const init = command({
     if (!isKeptOutOfGit(charter))
       warn(
         `${charter} is not a folder for the charter alone, so Paxon has not hidden it from git and npm: keep secret and ca.key out of both yourself`,
+      )
+    const manifest = manifestThatPacks(charter)
+    if (manifest !== null)
+      warn(
+        `yarn and pnpm may publish the secrets in ${charter}, because of "files" in ${manifest}: move the charter out of that package`,
       )
     print(
       json,

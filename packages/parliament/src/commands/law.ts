@@ -1,14 +1,15 @@
 import { type Command, command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { asCitizen, citizenSettings, savingDeadlineOf, savingSettings } from '../settings/priests.js'
 
 const pause = command({
   usage: 'pause',
   describe: 'hold back all commands and save the state, so that the priests can be restarted with an edited law',
-  settings: citizenSettings,
+  settings: savingSettings,
   examples: [['law pause', 'before a deploy or a rollback that edits or removes a command']],
-  run: async ({ values, json }) => {
-    const { decree } = await asCitizen(values, (citizen, signal) => citizen.pauseLaw({ signal }))
+  run: async ({ values, origins, json }) => {
+    const deadlineMs = savingDeadlineOf({ values, origins })
+    const { decree } = await asCitizen(values, (citizen, signal) => citizen.pauseLaw({ signal, deadlineMs }))
     const next = 'Restart every priest with the new law, and then run "parliament law resume".'
     print(json, { decree, isPaused: true }, `The law is paused at decree ${decree}, and its state is saved.\n${next}`)
     return EXIT.DONE

@@ -2,8 +2,9 @@
 
 import { createHash } from 'node:crypto'
 import type { Citizen, ParliamentError, TransactStep } from '@paxon/citizen'
-import { KEY_BYTES_MAX } from '@paxon/law'
+import { KEY_BYTES_MAX, KEY_TTL_MS_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
+import { checkMs } from '@paxon/wire'
 import { checkAdapter } from '../adapter-checks.js'
 
 interface Counter {
@@ -52,6 +53,8 @@ export class PaxonStore {
   init({ windowMs, limit }: { readonly windowMs: number; readonly limit?: unknown }): void {
     this.#windowMs = windowMs
     this.#limit = typeof limit === 'number' ? limit : null
+    // This comes last: express-rate-limit may only log the error, and must not go on with the default window then.
+    checkMs('windowMs', windowMs, KEY_TTL_MS_MAX)
   }
 
   async get(client: string): Promise<Hits | undefined> {

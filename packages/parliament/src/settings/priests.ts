@@ -10,7 +10,7 @@ import { followSecret } from '../reloading/client-secret.js'
 import { type Times, timesOf } from '../scaled-timeouts.js'
 import { onSignals } from '../signals.js'
 import { charter } from './charter.js'
-import { flag, list, orNull, type Setting, type Settings, type Values, value } from './settings.js'
+import { flag, list, orNull, type Resolved, type Setting, type Settings, type Values, value } from './settings.js'
 import { deadline, roundTrip, secretFile, secretFrom } from './shared-flags.js'
 import { tlsCa } from './tls.js'
 import { parliamentUrl } from './url.js'
@@ -142,6 +142,16 @@ export const citizenSettings = {
   deadline,
   'round-trip': roundTrip,
 } satisfies Settings
+
+/** For the commands that wait until the state is saved, which may take much longer than a call. */
+export const savingSettings = {
+  ...citizenSettings,
+  deadline: { ...deadline, describe: 'how long to try each step', defaultText: '10s, and 10m for saving the state' },
+} satisfies Settings
+
+/** Only the flag limits the saving, since a config file's deadline is meant for ordinary calls. */
+export const savingDeadlineOf = ({ values, origins }: Resolved<typeof savingSettings>): number | undefined =>
+  origins.deadline === '--deadline' ? values.deadline : undefined
 
 /**
  * Connects as a citizen and calls `act`. SIGINT and SIGTERM abort the call; its error then says whether a decree may

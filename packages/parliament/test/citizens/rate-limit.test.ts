@@ -91,3 +91,11 @@ test(
         expect(await store.increment(client)).toMatchObject({ totalHits })
   }),
 )
+
+test(
+  'a window that no key can live for is refused at the start',
+  withStore(async (store) => {
+    store.init({ windowMs: 366 * 86_400_000 })
+    for (const windowMs of [367 * 86_400_000, 0, Number.NaN]) expect(() => store.init({ windowMs })).toThrow(/windowMs/)
+  }),
+)
