@@ -277,6 +277,10 @@ describe('a .properties file', () => {
     }
   })
 
+  test('may end with a backslash', () => {
+    for (const text of ['a=1\\', 'a=1\\\n']) expect(read(text, 'properties')).toEqual([['a', '1']])
+  })
+
   test('with a broken escape is refused, with its line', () => {
     expect(() => read('a=1\nhome=C:\\users', 'properties')).toThrow(/\\u .*line 2/)
   })

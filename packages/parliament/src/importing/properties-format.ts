@@ -42,7 +42,7 @@ function readEntry(entries: ImportEntries, at: number): number {
     if (line.length > ENTRY_CHARS_MAX)
       throw entries.fault(at, 'has too long an entry', `a value may have ${VALUE_BYTES_MAX} bytes`)
     if (line === '') return end
-    if (backslashes % 2 === 0) {
+    if (backslashes % 2 === 0 || end === text.length) {
       addLine(entries, line, at)
       return end
     }
