@@ -24,7 +24,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The oldest and the newest Node that are supported.
+        # The oldest supported Node, and that of the image. Each run also tries the newest release of every major.
         node: ["20.19.0", "24"]
     steps:
       - uses: actions/checkout@v7
@@ -33,6 +33,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: ${{ matrix.node }}
+          check-latest: true
           cache: npm
       # .ci/run installs them only as root. The tests start servers of their own, so the services are stopped.
       - name: Install Prometheus and nginx

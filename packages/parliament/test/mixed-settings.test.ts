@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { Citizen } from '@paxon/citizen'
 import { ParliamentError, readUrl } from '@paxon/wire'
 import { parliament, workInTemporaryFolder } from './in-process.js'
