@@ -75,7 +75,7 @@ export interface Connection {
 export interface DialFailure {
   readonly kind: 'refused' | 'unreachable' | 'rejected' | 'full' | 'unproved' | 'tls'
   readonly message: string
-  /** The HTTP status with which a server has refused. */
+  /** For `rejected`: the HTTP status, if the server has sent one. */
   readonly status?: number
 }
 

@@ -105,7 +105,9 @@ function dialInMemory(
     const door = listener?.doorFor(options.door, from)
     if (listener === undefined || door === undefined) hub.carry(to, from, () => fail('refused', 'nobody listens there'))
     else if (typeof door === 'string')
-      hub.carry(to, from, () => fail(door === FULL ? 'full' : 'rejected', door, Number.parseInt(door, 10)))
+      hub.carry(to, from, () =>
+        door === FULL ? fail('full', door) : fail('rejected', door, Number.parseInt(door, 10)),
+      )
     else {
       const { highWaterBytes } = hub
       const { dialled, accepted } = hub.link(

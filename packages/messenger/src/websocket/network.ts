@@ -88,7 +88,8 @@ function dialWebSocket(
   webSocket.once('unexpected-response', (_request, response) => {
     const status = `${response.statusCode} ${response.statusMessage}`
     if (response.statusMessage === REQUIRES_TLS) fail('tls', REQUIRES_TLS)
-    else fail(status === FULL ? 'full' : 'rejected', status, response.statusCode)
+    else if (status === FULL) fail('full', status)
+    else fail('rejected', status, response.statusCode)
   })
   // terminate() causes an error too, and an error that nobody handles would end the process.
   webSocket.on('error', failWith)

@@ -52,7 +52,7 @@ export class Scene {
     return {
       kind,
       message: expect.stringContaining(part),
-      status: kind === 'refused' ? undefined : Number.parseInt(part, 10),
+      status: kind === 'rejected' ? Number.parseInt(part, 10) : undefined,
     }
   }
 

@@ -210,7 +210,7 @@ test('listening at an invalid address fails with the code of the system', async 
   await expect(openPort(network, ['peer'], { host: '192.0.2.1' })).rejects.toMatchObject({ code: 'EADDRNOTAVAIL' })
   // No test asks a real name server.
   const error = Object.assign(new Error('getaddrinfo ENOTFOUND nobody.test'), { code: 'ENOTFOUND' })
-  const lookup = (_name: string, done: (error: Error) => void) => process.nextTick(done, error)
+  const lookup = (...args: unknown[]) => process.nextTick(args.at(-1) as () => void, error)
   const mock = jest.spyOn(dns, 'lookup').mockImplementation(lookup as unknown as typeof dns.lookup)
   await expect(openPort(network, ['peer'], { host: 'nobody.test' })).rejects.toMatchObject({ code: 'ENOTFOUND' })
   mock.mockRestore()

@@ -39,7 +39,7 @@ describe('a dial', () => {
   })
 
   test('answered by something other than HTTP is rejected', async () => {
-    const server = createTcpServer((socket) => socket.end('+PONG\r\n'))
+    const server = createTcpServer((socket) => socket.once('data', () => socket.end('+PONG\r\n')))
     expect(await dial(network, await addressOf(server))).toMatchObject({ kind: 'rejected' })
   })
 
@@ -198,7 +198,10 @@ describe('a dial', () => {
   })
 
   test('draws a mask for each frame on a plain connection beyond loopback', async () => {
-    jest.spyOn(net.Socket.prototype, 'remoteAddress', 'get').mockReturnValue('192.0.2.1')
+    const { connect } = net
+    jest
+      .spyOn(net, 'connect')
+      .mockImplementation((to) => Object.defineProperty(connect(to), 'remoteAddress', { value: '192.0.2.1' }))
     const server = createServer()
     const accepted = once(new WebSocketServer({ server }), 'connection')
     const near = await reach(network, await addressOf(server))

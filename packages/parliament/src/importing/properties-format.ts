@@ -4,8 +4,8 @@ import { fileText } from '@paxon/wire'
 import { after } from '../settings/json-input.js'
 import type { ImportEntries } from './entries.js'
 
-// Reads what `java.util.Properties.load` reads. The usual libraries accept a broken `\u`, as in `C:\users`, and differ
-// from Java in some continued lines.
+// Reads what `java.util.Properties.load` reads. The libraries properties-file and dot-properties differ from it in some
+// continued lines.
 
 const BLANKS = /[ \t\f\r\n]*/y
 const REST_OF_LINE = /[^\r\n]*/y
