@@ -43,6 +43,11 @@ const LOST_DISK =
 export async function adoptFolder(adoption: Adoption) {
   const { restored, dir, me, founders } = adoption
   const { beginning, names, hasSeat } = readCopy(restored, me)
+  // With a forgotten or mistyped folder this would succeed, and the priest would go on with its old data.
+  if (!fs.existsSync(dir))
+    throw usage(
+      `${dir} does not exist: give the same --dir as "serve" has, which is /data in a container. On a new machine, make that folder first, for the priest's user`,
+    )
   refuseOtherName(dir, me.name)
   disk.makeFolder(join(dir, me.name))
   // A link may lead to another disk, where the new ledger belongs too.

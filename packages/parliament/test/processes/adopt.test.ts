@@ -21,6 +21,7 @@ afterEach(stopAll)
 async function machines(count: number) {
   const folder = temporaryFolder()
   const at = (...path: string[]) => join(folder, ...path)
+  for (const disk of [...NAMES, 'other-disk']) fs.mkdirSync(at(disk))
   const ports = await freePorts(NAMES.length)
   const hostOf = (name: string) => `${name}=127.0.0.1:${ports[NAMES.indexOf(name)]}`
   const [charter, priests] = [at('charter'), NAMES.slice(0, count)]
@@ -57,6 +58,7 @@ test('it moves the old folder aside, uses up its copy, and takes none that has r
   await restoreTo('restored')
   copy('restored', 'spare')
   copy('restored', 'interrupted')
+  expect(await adopt('alpha', 'restored', 'mistyped')).toMatch(/^2.*does not exist/)
   expect(await adopt('alpha', 'interrupted')).toMatch(/^0/)
   expect(await adopt('alpha', 'restored')).toMatch(/^0/)
   expect(await adopt('alpha', 'restored')).toMatch(/^2.*used up.*lost disk/)
@@ -87,7 +89,7 @@ test('after a lost disk, another priest shows that the copy has run, even one th
   const { version } = await alpha.citizen.put('shape', 'round', WAIT)
   await eventually('the write at alpha', () => alpha.priest.status().passed >= version)
   await stopAll()
-  remove('beta')
+  remove('beta/beta')
   await start('alpha')
   expect(await adopt('beta', 'spare')).toMatch(/^2.*alpha shows.*lost disk/)
   expect(await adopt('delta', 'spare')).toMatch(/^0.*learner/)
