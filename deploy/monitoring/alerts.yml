@@ -85,6 +85,13 @@ groups:
         annotations:
           summary: "The law at {{ $labels.instance }} differs from the others, and answers no citizen."
           runbook: docs/RUNBOOK.md#a-law-differs
+      - alert: PaxonLawPaused
+        expr: min by (job) (paxon_law_paused) == 1
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The law of {{ $labels.job }} is paused, so no command passes."
+          runbook: docs/RUNBOOK.md#a-law-differs
       - alert: PaxonRefusingLoad
         # A minute may have only one scrape, and then the last two count. A longer `rate` would fire after one refusal.
         expr: >-

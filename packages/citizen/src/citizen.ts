@@ -623,8 +623,8 @@ export class Citizen {
 
   /**
    * Holds back all commands of a law of your own, and resolves once a majority has saved its state. Then restart the
-   * priests with an edited law, and call {@link resumeLaw} (docs/STATE-MACHINE.md). Questions are still answered. If it
-   * rejects, the law may be paused all the same: call it again, or resume.
+   * priests with an edited law, and call {@link resumeLaw} (docs/STATE-MACHINE.md). The old law still answers questions.
+   * If it rejects, the law may be paused all the same: call it again, or resume.
    * @throws ParliamentError `BAD_REQUEST` for the built-in store or below feature level 6, `FORBIDDEN` without the
    * parliament's own secret; others as {@link backup}
    * @example const { decree } = await citizen.pauseLaw()
@@ -635,7 +635,8 @@ export class Citizen {
 
   /**
    * Ends a pause, and puts the law that the priests have now into force. It changes nothing for a law that runs.
-   * @throws ParliamentError `BAD_REQUEST` if only some priests were restarted; others as {@link pauseLaw}
+   * @throws ParliamentError `BAD_REQUEST` if only some priests were restarted, their revisions differ or `migrate`
+   * fails, and then the law stays paused; others as {@link pauseLaw}
    * @example await citizen.resumeLaw()
    */
   resumeLaw(options?: CallOptions): Promise<{ readonly decree: number }> {

@@ -30,7 +30,13 @@ export type BodyJson =
   | { readonly op: 'want'; readonly after: number; readonly names: readonly string[] }
   | { readonly op: 'enrol'; readonly after: number; readonly newcomers: EnrolEnvelope['newcomers'] }
   | { readonly op: 'settle'; readonly after: number }
-  | { readonly op: 'amend'; readonly after: number; readonly mode: string; readonly commands: readonly string[] | null }
+  | {
+      readonly op: 'amend'
+      readonly after: number
+      readonly mode: string
+      readonly commands: readonly string[] | null
+      readonly revision?: number
+    }
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
   | { readonly op: 'farewell' }
@@ -102,7 +108,13 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
     case 'settle':
       return { op: 'settle', after: envelope.after }
     case 'amend':
-      return { op: 'amend', after: envelope.after, mode: envelope.mode, commands: envelope.commands }
+      return {
+        op: 'amend',
+        after: envelope.after,
+        mode: envelope.mode,
+        commands: envelope.commands,
+        ...(envelope.revision && { revision: envelope.revision }),
+      }
     case 'raise':
       return { op: 'raise', level: envelope.level }
     case 'save':

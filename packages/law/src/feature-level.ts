@@ -39,3 +39,5 @@ export const PREFIX_LIMITS_LEVEL = 5
 export const TERMS_LEVEL = 6
 /** From this level on a decree can drop old answers from the sessions. */
 export const FORGETTING_LEVEL = 7
+/** From this level on the terms have a revision, which a migration raises. */
+export const REVISIONS_LEVEL = 7

@@ -7,6 +7,7 @@ export {
   isDefinedLaw,
   type LawDefinition,
   type LawFunctions,
+  observeCalls,
   runningCall,
 } from './defined/define-law.js'
 export {
@@ -71,6 +72,7 @@ export {
   FIRST_LEVEL,
   LATEST_LEVEL,
   MEMBERSHIP_LEVEL,
+  REVISIONS_LEVEL,
   RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,

@@ -35,7 +35,7 @@ export const warn = (code: string, message: string): void => process.emitWarning
 if (isTimeFrozen())
   warn(
     'PAXON_FAKE_TIMERS',
-    'The timers were faked before this package was imported, so its calls can hang. Call useFakeTimers() after the ' +
+    'The timers were faked before this package was imported, so its calls can hang. Fake them after the ' +
       'import, for example in beforeEach. See docs/TESTING.md.',
   )
 

@@ -8,17 +8,21 @@ const fakeClock = () => (setTimeout as { clock?: { attachedInterval?: unknown } 
 /** Browsers refuse another `this`, and have no immediates. */
 const bound = <N extends Name>(name: N) => globalThis[name]?.bind(globalThis) as Time[N]
 
-const atLoad: Time | null = fakeClock()
-  ? null
-  : {
-      setTimeout: bound('setTimeout'),
-      clearTimeout: bound('clearTimeout'),
-      setImmediate: bound('setImmediate'),
-      clearImmediate: bound('clearImmediate'),
-      queueMicrotask: bound('queueMicrotask'),
-      performance,
-      Date,
-    }
+/** Those of `node:test` are bound methods of its class. */
+const isMockedByNode = () => setTimeout.name === 'bound #createTimer'
+
+const atLoad: Time | null =
+  fakeClock() || isMockedByNode()
+    ? null
+    : {
+        setTimeout: bound('setTimeout'),
+        clearTimeout: bound('clearTimeout'),
+        setImmediate: bound('setImmediate'),
+        clearImmediate: bound('clearImmediate'),
+        queueMicrotask: bound('queueMicrotask'),
+        performance,
+        Date,
+      }
 
 /** Whether the timers were faked so early that there are no real ones to fall back on, and stand still. */
 export const isTimeFrozen = (): boolean => atLoad === null && !fakeClock()?.attachedInterval

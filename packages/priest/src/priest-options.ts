@@ -195,7 +195,7 @@ const METHODS = ['apply', 'query', 'snapshot', 'restore'] as const
 
 /** Checks a law from a program that may not check types. @returns why it is no law; null when it is one */
 export function lawObjection(given: unknown): string | null {
-  const fields = Object(isDefinedLaw(given) ? given.makeLaw() : given) as Partial<Record<keyof Law, unknown>>
+  const fields = Object(isDefinedLaw(given) ? FunctionsLaw.of(given) : given) as Partial<Record<keyof Law, unknown>>
   const { name, version } = lawSchema.shape
   const missing = [
     ...(name.safeParse(fields.name).success ? [] : ['name (1 to 200 characters)']),

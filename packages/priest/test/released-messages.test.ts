@@ -12,7 +12,7 @@ test('the question for a confirmation and its answer keep the bytes of feature l
   const confirmations = new Confirmations({
     me: birthOf('a'.repeat(16)),
     executor,
-    keeper: { state: 'good' },
+    keeper: { state: 'good', level: 6, disputedAt: null },
     past: {
       boundTo: 0,
       digestAt: (number) => ({ number, decrees: 'd'.repeat(16) as DigestText, answers: 'e'.repeat(16) as DigestText }),

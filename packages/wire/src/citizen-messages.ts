@@ -230,6 +230,13 @@ const makeStatusSchema = () =>
       boundTo: numberSchema,
       /** It has missed the last change of the law, so its answers wait until a majority has confirmed them. */
       isUnproven: z.boolean().optional(),
+      /** Its answers differ from those of another priest, and wait until a majority has confirmed them. */
+      isDisputed: z.boolean().optional(),
+      /** The revision of this priest's law, and that of the state. Both are missing while both are 1. */
+      revision: numberSchema.optional(),
+      revisionInForce: numberSchema.optional(),
+      /** Why this priest, as president, would not migrate the state now. */
+      obstacle: z.string().optional(),
       /** The commands that this priest has. */
       commands: z.array(z.string()).optional(),
       inForce: z.array(z.string()).optional(),

@@ -35,6 +35,8 @@ export const peerHelloSchema = object({
     base: numberSchema,
     /** The last decree that its ledger held when the priest was given this law. */
     loadedAt: numberSchema,
+    /** Missing for revision 1. */
+    revision: numberSchema.optional(),
     /** A checksum of the name of each of its commands. */
     seals: z.array(digestSchema).max(SEALS_MAX).optional(),
   }).optional(),

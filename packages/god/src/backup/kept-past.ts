@@ -25,7 +25,7 @@ export function requireSamePast(executor: LawExecutor, known: readonly Agreed[])
     )
       throw new ParliamentError(
         'USAGE',
-        `this law answers the decrees up to ${digest.number} differently than the parliament did: give the old law here, and start the new parliament with the edited one. ${OR_ELSE}`,
+        `this law answers the decrees up to ${digest.number} differently than the parliament did: give the old law here, on the version of Node that ran it, and start the new parliament with the edited one. ${OR_ELSE}`,
       )
   }
 }

@@ -9,6 +9,7 @@ import {
   type Law,
   LawExecutor,
   NewerLevelError,
+  RevisionError,
   type RollInForce,
   SNAPSHOTS_LEVEL,
 } from '@paxon/law'
@@ -255,6 +256,8 @@ function carryOutAll(
     }
     requireNoneCut(Number.POSITIVE_INFINITY)
   } catch (error) {
+    if (error instanceof RevisionError)
+      throw usage(`${error.message}: give the law that ran then. The new parliament can start with a higher revision`)
     if (!(error instanceof BrokenLawError || error instanceof NewerLevelError)) throw error
     throw usage(`the decrees cannot be carried out again: ${error.message}`)
   }

@@ -1,5 +1,6 @@
 import { encodeUtf8 } from '../encoding.js'
-import { errorOf } from '../executor/users-code.js'
+import type { Digest } from '../executor/digest.js'
+import { errorOf, isPromise } from '../executor/users-code.js'
 import { linesOf, piecesOf } from '../key-value/snapshot-lines.js'
 import type { Law } from '../law.js'
 import { isWhole } from '../operations/fields.js'
@@ -36,8 +37,18 @@ export type LawFunctions = Readonly<Record<string, { call(state: State, ...args:
 export interface LawDefinition<Commands extends LawFunctions, Questions extends LawFunctions> {
   /** Up to 200 characters. A parliament keeps the name and version that it was founded with. */
   readonly name: string
-  /** A whole number. Default: 1. */
+  /** A whole number that can never change, so use {@link revision} to change a law. Default: 1. */
   readonly version?: number | undefined
+  /**
+   * A whole number that you raise with each edit of a command. A priest whose law has another revision than the state
+   * answers no call. It can never fall, and above 1 it needs feature level 7. Default: 1.
+   */
+  readonly revision?: number | undefined
+  /**
+   * Brings a state of the lower revision `from` into the shape of this one, before any call sees it. In a new parliament
+   * it gets an empty state of revision 1. The rules of a command apply, and if it throws, nothing changes.
+   */
+  migrate?(state: State, from: number): void
   /** Each changes the state completely or not at all. It must be synchronous and deterministic. */
   readonly commands: Commands
   /** They only read, and need no decree. */
@@ -52,6 +63,7 @@ export interface DefinedLaw<Commands extends LawFunctions = LawFunctions, Questi
   /**
    * Makes the {@link Law} of one priest.
    * @param onThrown gets each error that is not {@link Refused}, with the name of its command or question
+   * @throws TypeError above revision 1, since a law of bytes cannot migrate
    */
   makeLaw(onThrown?: (name: string, error: Error) => void): Law
 }
@@ -74,12 +86,38 @@ export interface DefinedLaw<Commands extends LawFunctions = LawFunctions, Questi
 export function defineLaw<Commands extends LawFunctions, Questions extends LawFunctions = Record<never, never>>(
   definition: LawDefinition<Commands, Questions> & { readonly questions?: LawFunctions | undefined },
 ): DefinedLaw<Commands, Questions> {
-  const { name, version = 1, commands, questions = {} as Questions, ...others } = definition
+  const rules = rulesOf(definition)
+  const { name, version, revision } = rules
+  const { commands, questions = {} as Questions, migrate } = definition
+  const makeLaw = (onThrown?: OnThrown) => {
+    if (revision === 1) return new FunctionsLaw(rules, onThrown)
+    const needs = 'so it must be given as it is to a priest of Paxon 0.6.0 or later'
+    throw new TypeError(`the law ${name} has revision ${revision}, ${needs}`)
+  }
+  const law = { name, version, commands, questions, makeLaw }
+  // Release 0.5.0 takes the fields that it knows from a frozen definition. Of any other it calls `makeLaw`.
+  return revision === 1 ? Object.freeze(law) : Object.seal({ ...law, revision, ...(migrate && { migrate }) })
+}
+
+/** A definition that was checked. */
+interface Rules {
+  readonly name: string
+  readonly version: number
+  readonly revision: number
+  readonly migrate: ((state: State, from: number) => unknown) | undefined
+  readonly functions: Readonly<Record<CallKind, Functions>>
+}
+
+function rulesOf(definition: LawDefinition<LawFunctions, LawFunctions>): Rules {
+  const { name, version = 1, revision = 1, migrate, commands, questions = {}, ...others } = definition
   const [other] = Object.keys(others).filter((field) => field !== 'makeLaw')
-  if (other !== undefined) throw new TypeError(`defineLaw takes name, version, commands and questions, not ${other}`)
+  if (other !== undefined)
+    throw new TypeError(`defineLaw takes name, version, revision, migrate, commands and questions, not ${other}`)
+  if (!isWhole(revision) || revision < 1) throw new TypeError('the revision of a law must be a whole number from 1')
+  if (migrate !== undefined && typeof migrate !== 'function') throw new TypeError('migrate must be a function')
+  if (migrate !== undefined && revision === 1) throw new TypeError('migrate would never run: add "revision: 2"')
   const functions = { command: functionsIn('commands', commands), question: functionsIn('questions', questions) }
-  const makeLaw = (onThrown: OnThrown = () => {}) => new FunctionsLaw(name, version, functions, onThrown)
-  return Object.freeze({ name, version, commands, questions, makeLaw })
+  return { name, version, revision, migrate: migrate?.bind(definition), functions }
 }
 
 /** It goes by the form, since the law may come from another copy of this package. */
@@ -114,29 +152,59 @@ let running: string | null = null
 /** @internal The name of the command or question that is running at this moment. */
 export const runningCall = (): string | null => running
 
+/** It is told when a call begins, and with null when it ends. */
+type CallObserver = (call: string | null, decree: number) => void
+let observer: CallObserver | null = null
+
+/** @internal A process has at most one observer. */
+export function observeCalls(given: CallObserver | null): void {
+  observer = given
+}
+
+function asRunning<T>(name: string, state: State, work: (state: State) => T): T {
+  running = name
+  observer?.(name, state.decree)
+  try {
+    return work(state)
+  } finally {
+    running = null
+    observer?.(null, 0)
+  }
+}
+
+/** What `migrate` has made of a copy of the state. `commit` returns the checksum of what it wrote. */
+type Migration = { readonly kind: 'ready'; commit(): Digest } | { readonly kind: 'failed'; readonly error: Error }
+
 /** @internal The {@link Law} of one priest. */
 export class FunctionsLaw implements Law {
   /** The definition may come from another copy of this package, whose own class knows no terms. */
   static of(given: DefinedLaw, onThrown?: OnThrown): Law {
-    // What `defineLaw` returns is frozen. Anything else may have a `makeLaw` of the user's own.
-    if (!Object.isFrozen(given)) return given.makeLaw(onThrown)
-    const { name, version, commands, questions } = given
-    return defineLaw({ name, version, commands, questions }).makeLaw(onThrown)
+    // What `defineLaw` returns is sealed. Anything else may have a `makeLaw` of the user's own.
+    if (!Object.isSealed(given)) return given.makeLaw(onThrown)
+    const { name, version, revision, migrate, commands, questions } = given
+    const definition = { name, version, revision, commands, questions, ...(migrate && { migrate }) }
+    return new FunctionsLaw(rulesOf(definition), onThrown)
   }
 
   readonly commands: readonly string[]
   readonly seals: readonly string[]
   readonly name: string
   readonly version: number
-  readonly #functions: Readonly<Record<CallKind, Functions>>
+  readonly revision: number
+  readonly #migrate: Rules['migrate']
+  readonly #functions: Rules['functions']
   readonly #onThrown: OnThrown
   #contents = emptyContents()
+  /** No command runs before the migration, so only `restore` can outdate it. */
+  #migration: Migration | null = null
   /** Null while the law has no terms. */
   #inForce: ReadonlySet<string> | null = null
 
-  constructor(name: string, version: number, functions: Record<CallKind, Functions>, onThrown: OnThrown) {
+  constructor({ name, version, revision, migrate, functions }: Rules, onThrown: OnThrown = () => {}) {
     this.name = name
     this.version = version
+    this.revision = revision
+    this.#migrate = migrate
     this.#functions = functions
     this.commands = [...functions.command.keys()]
     this.seals = this.commands.map(sealOf)
@@ -154,6 +222,30 @@ export class FunctionsLaw implements Law {
     return commands?.filter((name) => !this.#functions.command.has(name)) ?? []
   }
 
+  /** Runs `migrate`, unless it has run on this state before. Nothing changes until the result is committed. */
+  migration(from: number): Migration {
+    this.#migration ??= this.#tryMigration(from)
+    return this.#migration
+  }
+
+  #tryMigration(from: number): Migration {
+    const access = new StateAccess({ ...this.#contents }, true, (error) => this.#onThrown('migrate', error))
+    try {
+      const result = access.lend((state) => asRunning('migrate', state, () => this.#migrate?.(state, from)))
+      if (isPromise(result)) throw new CallFailure('failed', 'it returned a promise, and must be synchronous')
+    } catch (thrown) {
+      const error = errorOf(thrown)
+      this.#onThrown('migrate', error)
+      return { kind: 'failed', error }
+    }
+    const commit = () => {
+      this.#contents = access.commit()
+      this.#migration = null
+      return access.wrote
+    }
+    return { kind: 'ready', commit }
+  }
+
   apply(body: Uint8Array, decree: number, time: number): Uint8Array {
     const fields = fieldsIn(body)
     const limit = limitIn(fields)
@@ -167,10 +259,10 @@ export class FunctionsLaw implements Law {
     const work = this.#functions.command.get(name)
     // Another release of the law has this command, and has carried it out or will. So any answer could be false.
     if (work === undefined) throw new Error(`it has no command ${name}: start the priest with a law that has it`)
-    return this.#run(name, (state) => work(state, ...args), { decree, time })
+    return this.#run(name, (state) => work(state, ...args), { ...this.#contents, decree, time }, 'command')
   }
 
-  query(question: Uint8Array): Uint8Array {
+  query(question: Uint8Array, time = this.#contents.time): Uint8Array {
     const { question: name, args, names } = fieldsIn(question)
     const { command: commands, question: questions } = this.#functions
     if (names === true)
@@ -182,29 +274,24 @@ export class FunctionsLaw implements Law {
     if (typeof name !== 'string' || !isArguments(args)) return bytesOf(NO_CALL)
     const work = questions.get(name)
     if (work === undefined) return bytesOf({ error: 'bad call', why: 'the law has no such question' } satisfies Failure)
-    return this.#run(name, (state) => work(state, ...args), null)
+    return this.#run(name, (state) => work(state, ...args), { ...this.#contents, time }, 'question')
   }
 
-  /** @param at the decree of a command; null for a question */
-  #run(name: string, work: (state: State) => unknown, at: Pick<Contents, 'decree' | 'time'> | null): Uint8Array {
-    const access = new StateAccess({ ...this.#contents, ...at }, at !== null, (error) => this.#onThrown(name, error))
+  #run(name: string, work: (state: State) => unknown, contents: Contents, kind: CallKind): Uint8Array {
+    const access = new StateAccess(contents, kind === 'command', (error) => this.#onThrown(name, error))
+    const answer = (state: State) => {
+      const value = work(state)
+      return value === undefined ? '' : `,"result":${jsonOf(value, 'its result')}`
+    }
     let result: string
     try {
-      result = access.lend((state) => {
-        running = name
-        try {
-          const value = work(state)
-          return value === undefined ? '' : `,"result":${jsonOf(value, 'its result')}`
-        } finally {
-          running = null
-        }
-      })
+      result = access.lend((state) => asRunning(name, state, answer))
     } catch (thrown) {
       const failure = failureOf(thrown)
       if (failure.error !== 'refused') this.#onThrown(name, errorOf(thrown))
       return bytesOf(failure)
     }
-    this.#contents = access.commit()
+    if (kind === 'command') this.#contents = access.commit()
     return encodeUtf8(`{"wrote":"${access.wrote.text}"${result}}`)
   }
 
@@ -234,6 +321,7 @@ export class FunctionsLaw implements Law {
       contents.used += bytesOfEntry(key, json)
     }
     this.#contents = { ...contents, entries: entriesOf(keys, jsons) }
+    this.#migration = null
   }
 }
 

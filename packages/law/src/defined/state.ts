@@ -18,7 +18,8 @@ export interface State<Value = unknown> extends Iterable<[key: string, value: Va
   readonly decree: number
   /**
    * The parliament's own clock at that decree, in ms. It begins near 0, never falls, and stands still while nobody
-   * presides, so compare it only with itself.
+   * presides, so compare it only with itself. A question at the level `decree` gets the time of its own decree. At the
+   * other levels, and in `migrate`, it is the time of the last command that succeeded, however long ago that was.
    */
   readonly time: number
   /** How many keys there are. */

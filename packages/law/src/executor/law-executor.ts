@@ -8,6 +8,7 @@ import {
   LATEST_LEVEL,
   LEASES_LEVEL,
   MEMBERSHIP_LEVEL,
+  REVISIONS_LEVEL,
   RIGHTS_LEVEL,
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,
@@ -40,7 +41,7 @@ import {
   type RollSeat,
 } from './roll-history.js'
 import { type Answered, Sessions } from './sessions.js'
-import { type AmendEnvelope, amended, type Terms } from './terms.js'
+import { type AmendEnvelope, amended, NO_TERMS, type Terms } from './terms.js'
 import { errorOf, isPromise } from './users-code.js'
 
 /** The law threw at a question, or returned no bytes. Nothing has changed. */
@@ -87,7 +88,7 @@ export type DecreeOutcome =
   | { readonly kind: 'raised'; readonly level: number }
   /** The state as of this decree is to be saved as a snapshot. Nothing has changed. */
   | { readonly kind: 'save' }
-  /** The law runs with new terms. A decree that pauses it has the outcome `save`. */
+  /** The law runs with new terms. A decree that pauses or migrates it has the outcome `save`. */
   | { readonly kind: 'amended' }
   /** Not carried out, since the law is paused. Its session does not remember it. */
   | { readonly kind: 'paused' }
@@ -114,6 +115,17 @@ export class BrokenLawError extends Error {
   constructor(law: Law, what: string, number: number, cause?: unknown) {
     super(`the law ${law.name} (version ${law.version}) ${what} at decree ${number}`, { cause })
     this.number = number
+  }
+}
+
+/** @internal The law cannot carry out a decree that needs this revision. If `migrate` has failed, that is the cause. */
+export class RevisionError extends BrokenLawError {
+  readonly needed: number
+
+  constructor(law: FunctionsLaw, needed: number, number: number, cause?: Error) {
+    const what = cause ? 'fails to migrate' : `has revision ${law.revision}, but revision ${needed} is needed`
+    super(law, what, number, cause)
+    this.needed = needed
   }
 }
 
@@ -395,7 +407,9 @@ export class LawExecutor {
       throw new RangeError(`a parliament that begins at decree ${number} would repeat numbers up to ${this.lastNumber}`)
     this.lastNumber = number
     this.sessions = new Sessions()
+    const { revision } = this.terms
     this.rollHistory = new RollHistory({ ...this.first, seats })
+    this.rollHistory.terms = { ...NO_TERMS, revision }
     this.followTerms()
   }
 
@@ -431,11 +445,10 @@ export class LawExecutor {
         return this.openSession(number, envelope)
       case 'inquire':
         this.advanceTime(envelope.time)
-        if (this.featureLevel < TERMS_LEVEL || this.builtIn !== null) return this.ask(envelope.body, number)
-        this.undigested = this.ask(envelope.body, number)
-        return this.undigested
+        return this.askByDecree(number, envelope.body)
       case 'amend':
-        return this.featureLevel < TERMS_LEVEL ? UNREADABLE : this.amend(number, envelope)
+        if (this.featureLevel < (envelope.revision ? REVISIONS_LEVEL : TERMS_LEVEL)) return UNREADABLE
+        return this.amend(number, envelope)
       case 'readmit':
         return this.readmit(number, envelope)
       case 'raise':
@@ -461,9 +474,33 @@ export class LawExecutor {
   private amend(number: number, envelope: AmendEnvelope): DecreeOutcome {
     const terms = amended(this.terms, number, envelope)
     if (terms === null) return OUT_OF_TURN
+    const migrates = terms.revision > this.terms.revision
+    if (migrates) this.migrate(number, terms.revision)
     this.rollHistory.terms = terms
     this.followTerms()
-    return terms.mode === 'running' ? { kind: 'amended' } : SAVE
+    return terms.mode === 'running' && !migrates ? { kind: 'amended' } : SAVE
+  }
+
+  private migrate(number: number, to: number): void {
+    if (this.defined === null) return
+    this.requireRevision(number, to)
+    const migration = this.defined.migration(this.terms.revision)
+    if (migration.kind === 'failed') throw new RevisionError(this.defined, to, number, migration.error)
+    for (const word of migration.commit().words) this.outcomeDigest.addNumber(word)
+  }
+
+  private requireRevision(number: number, needed = this.terms.revision): void {
+    if (this.defined !== null && this.defined.revision !== needed) throw new RevisionError(this.defined, needed, number)
+  }
+
+  /** Below feature level 6 the answer is digested, so it must stay what older releases give. */
+  private askByDecree(number: number, question: Uint8Array): DecreeOutcome {
+    if (this.featureLevel < TERMS_LEVEL || this.builtIn !== null) {
+      this.requireRevision(number)
+      return this.ask(question, number)
+    }
+    this.undigested = this.ask(question, number, null, this.lastTime)
+    return this.undigested
   }
 
   private followTerms(): void {
@@ -552,6 +589,7 @@ export class LawExecutor {
   }
 
   private execute(body: Uint8Array, number: number, asker: string | null): Uint8Array {
+    this.requireRevision(number)
     let answer: Uint8Array
     try {
       answer =
@@ -567,9 +605,13 @@ export class LawExecutor {
   /**
    * If the law fails at a question, its priest goes on. Otherwise any citizen could stop all priests with one question.
    */
-  private ask(question: Uint8Array, number: number, asker: string | null = null): Answered | Unanswered {
+  private ask(question: Uint8Array, number: number, asker: string | null = null, time?: number): Answered | Unanswered {
     try {
-      const answer = this.builtIn?.query(question, this.lastTime, asker) ?? this.law.query(this.copied(question))
+      this.requireRevision(number)
+      const answer =
+        this.builtIn?.query(question, this.lastTime, asker) ??
+        this.defined?.query(question, time) ??
+        this.law.query(this.copied(question))
       if (!isBytes(answer)) throw new TypeError('what it gave is no Uint8Array')
       return { kind: 'answered', number, bytes: this.copied(answer) }
     } catch (thrown) {

@@ -5,13 +5,16 @@ import {
   type AmendEnvelope,
   callBody,
   decodeEnvelope,
+  defineLaw,
   type Envelope,
   encodeDated,
   encodeEnvelope,
+  FunctionsLaw,
   firstStateOf,
   KeyValueLaw,
   LawExecutor,
   putBody,
+  RevisionError,
 } from '../../src/index.js'
 
 const amend = (after: number, mode: AmendEnvelope['mode'], ...commands: string[]): Envelope => ({
@@ -30,8 +33,8 @@ const DEPOSIT = {
 } satisfies Envelope
 
 /** Decree 1 has opened a session. */
-function setUp(level = 6) {
-  const executor = new LawExecutor(Bank.makeLaw(), { seats: [], alpha: 1, level })
+function setUp(level = 6, law = Bank.makeLaw()) {
+  const executor = new LawExecutor(law, { seats: [], alpha: 1, level })
   const pass = (envelope: Envelope): string => {
     const outcome = executor.apply(executor.number + 1, encodeEnvelope(envelope))
     return outcome.kind === 'answered' ? textOf(outcome.bytes) : outcome.kind
@@ -112,7 +115,61 @@ test('a snapshot has the terms, and a parliament that is restored from it has no
   pass(amend(0, 'paused'))
   const other = setUp().executor
   other.restore(executor.snapshot())
-  expect(other.terms).toEqual({ amendedAt: 2, mode: 'paused', commands: [], pausedAt: 2 })
+  expect(other.terms).toEqual({ amendedAt: 2, mode: 'paused', commands: [], pausedAt: 2, revision: 1 })
   other.restore(firstStateOf(executor.snapshot(), { number: 100, seats: [] }).snapshot)
-  expect(other.terms).toEqual({ amendedAt: 0, mode: 'running', commands: null, pausedAt: 0 })
+  expect(other.terms).toEqual({ amendedAt: 0, mode: 'running', commands: null, pausedAt: 0, revision: 1 })
+})
+
+describe('revisions', () => {
+  const MIGRATION: Envelope = { kind: 'amend', after: 0, mode: 'running', commands: ['deposit'], revision: 2 }
+  const second = (gift = 1) => defineLaw({ ...Bank, revision: 2, migrate: (state) => state.set('ada', gift) })
+
+  test('have these bytes, which level 6 does not read, and stay in the first state of another parliament', () => {
+    expect(textOf(encodeEnvelope(MIGRATION))).toBe('\u0001\u000f[0,"running",["deposit"],null,2]')
+    expect(setUp(6).pass(MIGRATION)).toBe('unreadable')
+    const { executor, pass } = setUp(7, FunctionsLaw.of(second()))
+    expect([MIGRATION, MIGRATION].map(pass)).toEqual(['save', 'out of turn'])
+    const { snapshot } = firstStateOf(executor.snapshot(), { number: 10, seats: [] })
+    expect(Buffer.from(snapshot).includes('[0,"running",null,0,null,2]')).toBe(true)
+  })
+
+  test('what migrate writes is compared', () => {
+    const both = [1, 2].map((gift) => setUp(7, FunctionsLaw.of(second(gift))))
+    for (const { pass } of both) pass(MIGRATION)
+    expect(new Set(both.map(({ executor }) => executor.digest)).size).toBe(2)
+  })
+
+  test.each([5, 7])('at level %i no call sees a state of another revision', (level) => {
+    const { executor, pass } = setUp(level, FunctionsLaw.of(second()))
+    expect(executor.inquire(callBody('question', 'balance', ['ada'])).kind).toBe('unanswered')
+    expect(() => pass(DEPOSIT)).toThrow(RevisionError)
+  })
+
+  test.each([{ revision: 0 }, { revision: 1.5 }, { revision: '2' }, { migrate() {} }, { revision: 2, migrate: {} }])(
+    '%p is refused',
+    (fields) => expect(() => defineLaw({ ...Bank, ...(fields as object) })).toThrow(TypeError),
+  )
+
+  test('older releases find no new field in revision 1, and cannot make a law of a later one', () => {
+    expect(Object.keys(defineLaw({ ...Bank, revision: 1 }))).toEqual([
+      'name',
+      'version',
+      'commands',
+      'questions',
+      'makeLaw',
+    ])
+    expect(Object.isFrozen(second())).toBe(false)
+    expect(() => second().makeLaw()).toThrow(/revision 2/)
+  })
+})
+
+test.each([
+  [5, 0],
+  [6, 900],
+])('at level %i a question by decree sees the time %i, and leaves none behind', (level, time) => {
+  const { executor, pass } = setUp(level, defineLaw({ ...Bank, questions: { now: (state) => state.time } }).makeLaw())
+  const body = callBody('question', 'now', [])
+  expect(JSON.parse(pass({ kind: 'inquire', time: 900, uniqueId: 1, body })).result).toBe(time)
+  const later = executor.inquire(body)
+  expect(later.kind === 'answered' && JSON.parse(textOf(later.bytes)).result).toBe(0)
 })

@@ -201,14 +201,18 @@ export function judgeHealth(trial: Trial, all: readonly StatusLine[]): HealthRep
   const attendance = seats.map((seat) => absenceOf(seat, trial))
   const percent = told.map(({ store, ownLaw }) => store ?? ownLaw?.memory).find(Boolean)?.usedPercent ?? 0
   const isPaused = told.toSorted((a, b) => b.applied - a.applied)[0]?.ownLaw?.isPaused === true
+  const { obstacle, isDisputed } = told[0]?.ownLaw ?? {}
+  const lawCode = isPaused || obstacle ? 'OVERLOADED' : isDisputed ? 'NO_MAJORITY' : null
   const problems = [
     ...seats.flatMap(({ line }, at) => attendance[at] ?? (line?.pid == null ? [] : troublesOf(line, trial))),
+    ...told.flatMap(lawProblemsOf),
     ...(isPaused ? [problem('law', null, 'the law is paused until "parliament law resume"')] : []),
+    ...(obstacle ? [problem('law', null, obstacle)] : []),
     ...(percent < STORE_WARN_PERCENT ? [] : [problem('store', null, `the store is ${percent}% full`)]),
   ]
   const present = attendance.filter((absence) => absence === null).length
   const president = told[0]?.president ?? null
-  const code = trial.passed ? (percent >= 100 ? 'REFUSED_BY_LAW' : isPaused ? 'OVERLOADED' : null) : trial.code
+  const code = trial.passed ? (percent >= 100 ? 'REFUSED_BY_LAW' : lawCode) : trial.code
   const health = code !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy'
   const majority = Math.floor(seats.length / 2) + 1
   const count = `${present} of ${seats.length} seats present`
@@ -218,7 +222,7 @@ export function judgeHealth(trial: Trial, all: readonly StatusLine[]): HealthRep
     present < majority ? `so a majority works, but only ${present} of ${seats.length} seats are seen from here` : count
   const presiding = told.some(({ name }) => name === president) ? `, ${president} presides` : ''
   const head = trial.passed
-    ? `${code === null ? 'writes pass' : isPaused ? 'no command passes' : 'no new key fits'}, ${seen}${presiding}`
+    ? `${code === null ? 'writes pass' : lawCode ? 'no command passes' : 'no new key fits'}, ${seen}${presiding}`
     : `no write can pass: ${isFounded && present < majority ? `${count}, and a majority needs ${majority}` : trial.why}`
   const change = changeOf(rollOf(told))
   const notes = [head, ...problems.map(({ text }) => text), ...(change === null ? [] : [`a ${change.text}`])]
@@ -259,12 +263,18 @@ function absenceOf({ name, line, isHeard }: Seat, trial: Trial): Problem | null 
 /** The last decree that a priest has both synced and carried out. Its law goes on while its disk hangs. */
 const progressOf = ({ applied, held = applied }: PriestStatus): number => Math.min(applied, held)
 
+/** A halt is also told of a priest without a vote, since it is why that priest gets none. */
+function lawProblemsOf(line: Told): Problem[] {
+  const trouble = lawTrouble(line)
+  const counts = trouble === 'halted' || (trouble !== null && line.state === 'legislator')
+  const why = trouble === 'disputed' ? ', since its results differ from those of another priest' : ''
+  return counts ? [problem('law', line.name, `the law of ${line.name} is ${trouble}${why}`)] : []
+}
+
 function troublesOf(line: Told, trial: Trial): Problem[] {
   const { name, diskFreeBytes, snapshot } = line
   const troubles: Problem[] = []
-  const ofLaw = lawTrouble(line)
-  if (ofLaw !== null) troubles.push(problem('law', name, `the law of ${name} is ${ofLaw}`))
-  else if (trial.passed && progressOf(line) < trial.decree)
+  if (lawTrouble(line) === null && trial.passed && progressOf(line) < trial.decree)
     troubles.push(problem('lags', name, `${name} lags, at decree ${progressOf(line)} of ${trial.decree}`))
   if (diskFreeBytes !== undefined && diskFreeBytes < DISK_WARN_BYTES + (snapshot?.bytes ?? 0))
     troubles.push(problem('disk', name, `the disk of ${name} has ${Math.floor(diskFreeBytes / 2 ** 20)} MiB left`))

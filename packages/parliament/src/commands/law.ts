@@ -18,16 +18,16 @@ const pause = command({
 
 const resume = command({
   usage: 'resume',
-  describe: 'put the law that the priests have now into force, and carry out commands again',
+  describe: 'put the law that the priests have now into force, migrate the state, and carry out commands again',
   settings: citizenSettings,
   examples: [['law resume', 'after all priests were restarted, or to call the change off']],
   run: async ({ values, json }) => {
-    const { decree } = await asCitizen(values, (citizen, signal) => citizen.resumeLaw({ signal }))
-    print(
-      json,
-      { decree, isPaused: false },
-      `The law is not paused as of decree ${decree}. "parliament health" shows whether every priest runs it.`,
-    )
+    const { decree, wasPaused } = await asCitizen(values, async (citizen, signal) => {
+      const { ownLaw } = await citizen.status({ signal })
+      return { wasPaused: ownLaw?.isPaused, ...(await citizen.resumeLaw({ signal })) }
+    })
+    const what = wasPaused ? `The pause has ended at decree ${decree}` : `The law is not paused as of decree ${decree}`
+    print(json, { decree, isPaused: false }, `${what}. "parliament health" shows whether every priest runs the law.`)
     return EXIT.DONE
   },
 })

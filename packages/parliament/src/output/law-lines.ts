@@ -4,6 +4,7 @@ import type { StatusLine } from '../commands/ask-all-priests.js'
 /** Why the law of a priest gives no answers, in a word or two; null if it does. */
 export function lawTrouble({ law, ownLaw }: Pick<PriestStatus, 'law' | 'ownLaw'>): string | null {
   if (ownLaw?.halted) return 'halted'
+  if (ownLaw?.isDisputed) return 'disputed'
   return law === null || law.state === 'good' ? null : law.state
 }
 
@@ -12,7 +13,7 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
   const laws = lines.flatMap(({ name, applied, ownLaw }) => (ownLaw ? [{ ...ownLaw, name, at: applied ?? 0 }] : []))
   const [latest] = laws.toSorted((a, b) => b.at - a.at)
   if (latest === undefined) return []
-  const { isPaused, inForce, memory } = latest
+  const { isPaused, inForce, memory, revisionInForce = 1 } = latest
   const all = [...new Set([...(inForce ?? []), ...laws.flatMap(({ commands = [] }) => commands)])]
   const texts: string[] = []
   if (isPaused) texts.push('The law is paused, and carries out no command until "parliament law resume" is run.')
@@ -21,10 +22,16 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
     texts.push(`Commands in force: ${inForce.join(', ') || 'none'}.`)
     if (unused.length > 0) texts.push(`Not in force yet: ${unused.join(', ')}.`)
   }
-  for (const { name, commands, halted, isUnproven } of laws) {
+  if (laws.some(({ revision }) => revision !== undefined)) texts.push(`The state has revision ${revisionInForce}.`)
+  const obstacle = laws.find((law) => law.obstacle)?.obstacle
+  if (obstacle !== undefined) texts.push(`The law cannot run, since ${obstacle}.`)
+  for (const { name, commands, halted, isUnproven, isDisputed, revision = 1 } of laws) {
+    if (revision !== revisionInForce) texts.push(`${name} has revision ${revision}.`)
     const lacked = all.filter((command) => commands?.includes(command) === false)
     if (lacked.length > 0) texts.push(`${name} lacks ${lacked.join(', ')}.`)
     if (halted !== null) texts.push(`${name} has halted its law: ${halted}.`)
+    else if (isDisputed)
+      texts.push(`${name} holds its replies: another priest has other results, and no majority decides.`)
     else if (isUnproven) texts.push(`${name} has missed the last change of the law, so a majority checks its answers.`)
   }
   if (memory !== undefined) {

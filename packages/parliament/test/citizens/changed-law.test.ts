@@ -1,18 +1,15 @@
 import { Citizen } from '@paxon/citizen'
-import { restore } from '@paxon/god'
 import { callBody, type DefinedLaw, defineLaw, fieldsIn, type Law, putBody, type State } from '@paxon/law'
 import { Messenger } from '@paxon/messenger'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { Bank } from '../../../../testing/law/bank.js'
-import type { HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 import { lawTexts } from '../../src/output/law-lines.js'
+import { Gift, NAMES, setUp } from './deployed-bank.js'
 
 /** The rules of docs/internals/PROTOCOL.md, "Changing a law". */
 
-const NAMES = ['alpha', 'beta', 'gamma']
-const Gift = defineLaw({ ...Bank, commands: { ...Bank.commands, gift: Bank.commands.deposit } })
 const deposit = (accounts: State<number>, to: string, amount: number) => Bank.commands.deposit(accounts, to, amount - 1)
 const Fee = defineLaw({ ...Bank, commands: { ...Bank.commands, deposit } })
 
@@ -32,46 +29,6 @@ function ofBytes(defined: DefinedLaw, unknown?: string): Law {
   }
 }
 const wrapped = (law: DefinedLaw, unknown?: string): DefinedLaw => ({ ...Bank, makeLaw: () => ofBytes(law, unknown) })
-
-/** A bank in which ada has 100. */
-async function setUp(law: DefinedLaw = Bank, names = NAMES, options: HostOptions = {}) {
-  const island = await Island.foundedWith({ law, ...options }, ...names)
-  const citizen = citizenOf(island, names)
-  const { commands, questions } = citizen.law<typeof Gift>()
-  const done = <T>(call: Promise<T>) => settled(island, call)
-  const own = (name: string) => island.host(name).status.ownLaw
-  const until = (some: string[], isTrue: (name: string) => unknown) => island.until(() => some.every(isTrue))
-  await done(commands.deposit('ada', 100))
-  return {
-    ...{ island, citizen, commands, done, own, until },
-    balance: () => done(questions.balance('ada')),
-    ready: (some = names) => until(some, (name) => island.host(name).get('/ready')?.status === 200),
-    halted: (why: RegExp, some = names) => until(some, (name) => why.test(own(name)?.halted ?? '')),
-    bound: (some = names) => until(some, (name) => own(name)?.boundTo === island.president.status.passed),
-    restart(next: HostOptions['law'], some = names, more: HostOptions = {}) {
-      for (const name of some) island.host(name).kill()
-      for (const name of some) void island.host(name).start({ law: next, ...more })
-    },
-    snapshots: (name: string) => island.host(name).disk.list(`island/${name}/snapshots`) ?? [],
-    /** Kills each priest as soon as it has saved a snapshot, before it hears that others have the same. */
-    async killOnceSaved(some: string[]) {
-      island.delayMs = () => 20
-      const hosts = some.map((name) => island.host(name))
-      await island.until(() => {
-        for (const host of hosts) if (host.isUp && host.status.snapshot?.state === 'new') host.kill()
-        return hosts.every((host) => !host.isUp)
-      })
-      island.delayMs = () => 0
-    },
-    removeSnapshots(name: string) {
-      const { disk } = island.host(name)
-      const files = disk.list(`island/${name}/snapshots`) ?? []
-      expect(files).not.toEqual([])
-      for (const file of files) disk.remove(`island/${name}/snapshots/${file}`)
-      disk.settle()
-    },
-  }
-}
 
 test.each([
   ['beside the commands', wrapped(Fee)],
@@ -461,27 +418,9 @@ describe('an edit', () => {
   })
 
   test('pauses leave room for a backup, which restores to a law that runs', async () => {
-    const { citizen, done } = await setUp(Bank, ['alpha'])
+    const { citizen, done, restored } = await setUp(Bank, ['alpha'])
     for (let i = 0; i < 4; i++) await done(citizen.pauseLaw())
-    const pieces: Uint8Array[] = []
-    const read = async () => {
-      for await (const piece of citizen.backup()) pieces.push(piece)
-    }
-    await done(read())
-    const file = Buffer.concat(pieces)
-    const island = new Island('alpha')
-    const alpha = island.host('alpha')
-    await settled(
-      island,
-      restore({
-        file,
-        dir: '/restored',
-        disk: alpha.disk,
-        later: (call) => island.clock.after(0, call),
-        removeFolder: () => {},
-      }),
-    )
-    void alpha.start({ law: Fee, dir: '/restored' })
+    const island = await restored(Fee)
     const { commands, questions } = citizenOf(island, ['alpha']).law<typeof Fee>()
     await settled(island, commands.deposit('ada', 10))
     expect(await settled(island, questions.balance('ada'))).toBe(109)
@@ -619,4 +558,52 @@ describe('a priest that has missed a change', () => {
     await ready()
     expect(await roundTripsAt('gamma')).toBe(1)
   })
+})
+
+describe('two priests that differ while the third is away', () => {
+  test.each([
+    ['alpha', 7],
+    ['beta', 7],
+    ['beta', 5],
+  ])('hold their replies until it is back, if %s presides at level %i', async (president, holdLevel) => {
+    const { island, citizen, commands, done, restart, ready, until, own, balance, health } = await setUp(Bank, NAMES, {
+      holdLevel,
+    })
+    const both = ['alpha', 'beta']
+    restart(defineLaw({ ...Bank, commands: { ...Bank.commands, transfer: () => 0 } }), ['beta'], { holdLevel })
+    await ready()
+    await done(citizen.preside(president))
+    island.host('gamma').kill()
+    await done(commands.transfer('ada', 'bob', 30))
+    await until(both, (name) => own(name)?.isDisputed)
+    expect(await failure(island, commands.deposit('ada', 1))).toMatchObject({ outcome: 'unknown' })
+    await expect(balance()).rejects.toMatchObject({ code: 'NO_MAJORITY' })
+    expect(health(both)).toMatchObject({ health: 'unavailable', text: expect.stringMatching(/alpha is disputed/) })
+    for (const name of both) {
+      expect(island.host(name).get('/ready')?.status).toBe(503)
+      expect(island.host(name).lines.filter(({ event }) => event === 'law disputed')).toHaveLength(1)
+    }
+    const held = citizenOf(island, ['alpha']).law<typeof Bank>().commands.transfer('ada', 'bob', 1)
+    await island.pass(200)
+    restart(Bank, ['gamma'], { holdLevel })
+    expect(await done(held)).toBe(70)
+    await ready(['alpha', 'gamma'])
+  })
+})
+
+test('a priest that has lost its disk after an unnoticed edit is named by health, and a pause cures it', async () => {
+  const { island, citizen, done, restart, ready, halted, bound, balance, health, until } = await setUp()
+  await done(citizen.backup().next())
+  await until(NAMES, (name) => island.host(name).status.snapshot?.state === 'agreed')
+  await bound()
+  island.host('gamma').kill()
+  island.host('gamma').wipe()
+  restart(Fee)
+  await halted(/Node.*law pause.*Only if/, ['gamma'])
+  expect(health().problems).toContainEqual({ problem: 'law', priest: 'gamma', text: expect.stringMatching(/halted/) })
+  await done(citizen.pauseLaw())
+  restart(Fee)
+  await ready()
+  await done(citizen.resumeLaw())
+  expect(await balance()).toBe(100)
 })

@@ -1,3 +1,5 @@
+import { generateKeyPairSync, scrypt, scryptSync, sign, verify } from 'node:crypto'
+import { gunzipSync, gzip, gzipSync } from 'node:zlib'
 import type { Citizen } from '@paxon/citizen'
 import { callBody, type DefinedLaw, defineLaw, type LawFunctions, Refused, type State } from '@paxon/law'
 import { TestParliament } from '@paxon/simulator'
@@ -189,14 +191,27 @@ test('in a TestParliament a command that leaves work behind is refused with its 
   const each = (state: State) => {
     for (const key of ['a', 'b']) void (async () => state.set(key, 1))()
   }
-  const commands = { each, timer: () => void setTimeout(() => {}), size: (state: State) => state.size }
+  const [{ publicKey, privateKey }, bytes] = [generateKeyPairSync('ed25519'), Buffer.from('ticket')]
+  const commands = {
+    each,
+    timer: () => void setTimeout(() => {}),
+    size: (state: State) => state.size,
+    hash: () => scrypt('a', 'b', 8, { N: 2 }, () => {}),
+    zip: () => gzip(bytes, () => {}),
+    synchronous: () => [
+      verify(null, bytes, publicKey, sign(null, bytes, privateKey)),
+      scryptSync('a', 'b', 8, { N: 2 }).length,
+      String(gunzipSync(gzipSync(bytes))),
+    ],
+  }
   const law = defineLaw({ name: 'careless', commands })
   const parliament = await TestParliament.start({ law })
   try {
     const careless = (await parliament.connect()).law<typeof law>().commands
-    for (const call of [careless.each, careless.timer])
+    for (const call of [careless.each, careless.timer, careless.hash, careless.zip])
       await expect(call()).rejects.toThrow(/behind.*defined-law\.test/)
     expect(await careless.size()).toBe(0)
+    expect(await careless.synchronous()).toEqual([true, 8, 'ticket'])
   } finally {
     await parliament.stop()
   }

@@ -165,6 +165,13 @@ const CAUSES: readonly Cause[] = [
     once: ({ citizen }) => void citizen.put('key', 'value').catch(() => {}),
   },
   {
+    what: 'nobody resumes the law',
+    fires: ['PaxonLawPaused'],
+    options: () => ({ law: new TwistedLaw() }),
+    once: ({ island, citizen }) => settled(island, citizen.pauseLaw()),
+    staysFor: 30,
+  },
+  {
     what: 'more is asked than may wait',
     fires: ['PaxonRefusingLoad'],
     options: () => ({ requestLimits: { waitingMax: 2 } }),

@@ -1,4 +1,4 @@
-import { BrokenLawError, type DecreeOutcome, type LawExecutor, TERMS_LEVEL } from '@paxon/law'
+import { BrokenLawError, type DecreeOutcome, type LawExecutor, RevisionError, TERMS_LEVEL } from '@paxon/law'
 import type { Agreed, BindingDigest, Boundary, Decree } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
 import { type Digest, digestText } from './digest-comparison.js'
@@ -7,6 +7,8 @@ import type { Halt, LawGuard } from './law-state.js'
 /** The digests of so many decrees are kept. A priest that is killed has bound all but a few thousand. */
 const KEPT = 16_384
 const WORDS = 4
+const PAUSE = 'run "parliament law pause" (under "up", press Ctrl-C)'
+const CURE = `No data is lost. If no majority is ready, first go back to the old law and the old Node. Then ${PAUSE}, restart all priests with the same law and Node, and resume`
 const RECIPE = 'see docs/STATE-MACHINE.md, "Change a law"'
 
 /**
@@ -25,6 +27,8 @@ export class AgreedPast implements LawGuard {
   private readonly due = new Map<number, BindingDigest>()
   private missed: BindingDigest | null = null
   private thrown: Error | null = null
+  /** Why the law could not carry out the next decree. */
+  private unfit: RevisionError | null = null
 
   /** @param replayedTo the last decree that an earlier run of this priest may have carried out, with any law */
   constructor(executor: LawExecutor, agreed: Agreed, replayedTo: number) {
@@ -50,14 +54,17 @@ export class AgreedPast implements LawGuard {
     const { boundary, missed, thrown, executor } = this
     if (this.base > executor.number) return null
     const lacked = executor.lackedCommands[0]
-    const isStuck = missed !== null || thrown !== null || lacked !== undefined
+    const ofRevision = this.haltForRevision
+    const isStuck = ofRevision !== null || missed !== null || thrown !== null || lacked !== undefined
     // A law that has come to the pause in this run is the old one, and may answer questions until it is replaced.
     if (this.base < boundary && (isStuck || executor.number < boundary || boundary <= this.replayedTo)) {
       const why = `the law may have been changed at decree ${boundary}, so earlier decrees must not be carried out again: it waits for a snapshot from another priest; ${RECIPE}`
       return { kind: 'needs a snapshot', why }
     }
+    if (ofRevision !== null) return ofRevision
     if (missed !== null) {
-      const why = `it answers the decrees up to ${missed.number} differently than before, so it was edited or is not deterministic. If other priests are ready, use their law. Otherwise start once with the old law, and run "parliament law pause" (under "up", press Ctrl-C) before the edit. If that law halts too, restore a backup, or run "parliament refound --rewrite-past"; ${RECIPE}`
+      const what = `it answers the decrees up to ${missed.number} differently than before: the law or a package of it was edited, perhaps long ago, or Node was upgraded, or it is not deterministic`
+      const why = `${what}. ${CURE}. Only if the old law halts too, restore a backup, or run "parliament refound --rewrite-past"; ${RECIPE}`
       return { kind: 'differs', why, from: missed }
     }
     if (thrown !== null) {
@@ -65,11 +72,33 @@ export class AgreedPast implements LawGuard {
       return { kind: 'throws', why, error: thrown }
     }
     if (lacked === undefined) return null
-    const why = `it lacks the command ${quoted(lacked)}, which is in force. Start with a law that has it, and run "parliament law pause" (under "up", press Ctrl-C) before you remove it; ${RECIPE}`
+    const why = `it lacks the command ${quoted(lacked)}, which is in force. Start with a law that has it, and ${PAUSE} before you remove it; ${RECIPE}`
     return { kind: 'lacks a command', why }
   }
 
+  private get haltForRevision(): Halt | null {
+    const { unfit, executor } = this
+    const { revision, mode, amendedAt } = executor.terms
+    const own = executor.defined?.revision ?? 1
+    const mayMigrate = own > revision && (mode !== 'running' || amendedAt === 0)
+    if (unfit === null && (own === revision || mayMigrate)) return null
+    const needed = unfit?.needed ?? revision
+    if (unfit !== null && own === needed) {
+      const why = `its migrate fails at decree ${unfit.number}, where that of the president did not. Start it with the same law and the same Node as that priest; ${RECIPE}`
+      return { kind: 'throws', why, error: unfit }
+    }
+    const cure =
+      own < needed
+        ? `Start it with the law of revision ${needed}. To roll back, deploy the old code as revision ${needed + 1}, with a migrate that undoes the change`
+        : CURE
+    return {
+      kind: 'other revision',
+      why: `it has revision ${own}, and the state needs revision ${needed}. ${cure}; ${RECIPE}`,
+    }
+  }
+
   rewind(): void {
+    this.unfit = null
     this.base = Number.POSITIVE_INFINITY
     this.missed = null
     if (this.agreed.digest !== null) this.due.set(this.boundTo, this.agreed.digest)
@@ -87,8 +116,9 @@ export class AgreedPast implements LawGuard {
       this.applied()
       return this.halt === null ? outcome : null
     } catch (error) {
-      if (this.threw(error)) return null
-      throw error
+      if (error instanceof RevisionError) this.unfit = error
+      else if (!this.threw(error)) throw error
+      return null
     }
   }
 

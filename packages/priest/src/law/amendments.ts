@@ -4,6 +4,7 @@ import {
   isNotInForce,
   type LawExecutor,
   notInForce,
+  REVISIONS_LEVEL,
   sealOf,
   TERMS_LEVEL,
 } from '@paxon/law'
@@ -32,9 +33,14 @@ export type Waiting = Iterable<{ readonly message: { readonly type: string; read
 
 /** If its priests still run after this time, `up` was killed before it could end them, ms. */
 const BRIEF_MS = 30_000
+const THROWN_CHARS_MAX = 200
 
 /** Decides which terms a president proposes for a law of the user's own, from what the priests say of their laws. */
 export class Amendments {
+  /** That of this priest's law. */
+  readonly revision: number
+  /** What `migrate` has thrown in its trial. */
+  private failure: Error | null = null
   private readonly options: AmendmentsOptions
   private readonly commands: readonly string[] | null
   /** The number of the last decree that was proposed here. */
@@ -45,11 +51,65 @@ export class Amendments {
 
   constructor(options: AmendmentsOptions) {
     this.options = options
+    this.revision = options.executor.defined?.revision ?? 1
     this.commands = options.executor.defined?.commands ?? null
   }
 
   get isPaused(): boolean {
     return this.options.executor.terms.mode !== 'running'
+  }
+
+  /** Whether this law must not see the state yet. */
+  private get awaitsMigration(): boolean {
+    return this.revision > this.options.executor.terms.revision
+  }
+
+  get holdsCommands(): boolean {
+    const { terms, level } = this.options.executor
+    const lacksTerms = terms.amendedAt === 0 && this.commands !== null && level >= TERMS_LEVEL
+    return this.isPaused || lacksTerms || this.awaitsMigration
+  }
+
+  /** What keeps a law that is paused or has no terms from running, as far as is known without a trial. */
+  get obstacle(): string | null {
+    if (!this.holdsCommands) return null
+    const present = this.seats.flatMap(({ name, law }) => (law ? [{ name, revision: law.revision ?? 1 }] : []))
+    if (present.some(({ revision }) => revision !== this.revision)) {
+      const each = present.map(({ name, revision }) => `${name} has ${revision}`).join(', ')
+      return `the priests have different revisions of the law (${each}): restart them with the same one`
+    }
+    if (this.awaitsMigration && this.options.executor.level < REVISIONS_LEVEL)
+      return `revision ${this.revision} needs feature level ${REVISIONS_LEVEL}, which the parliament reaches once all priests are present, upgraded and without --hold-level`
+    if (this.failure === null) return null
+    return 'migrate has failed, and nothing was changed: restart the priests with a corrected law, or with the old one'
+  }
+
+  /** Tries the migration, if one is due and nothing else is in its way. One that fails must never become a decree. */
+  private mayRun(): boolean {
+    if (this.obstacle !== null) return false
+    const { defined, terms } = this.options.executor
+    const migration = this.awaitsMigration ? defined?.migration(terms.revision) : undefined
+    if (migration?.kind === 'failed') this.failure = migration.error
+    return this.failure === null
+  }
+
+  /**
+   * Why a call must not reach the law now; null if it may.
+   * @param owner an entry of the rights is not told what `migrate` has thrown, since that may quote the state
+   */
+  refusalOf(type: 'petition' | 'inquiry', owner: string | null): ParliamentError | null {
+    if (!(type === 'inquiry' ? this.awaitsMigration : this.holdsCommands)) return null
+    if (this.options.executor.terms.mode === 'paused') return lawPaused()
+    // Nobody is in the middle of a deploy here, so the caller should not wait for one.
+    if (!this.mayRun() && this.failure !== null) return this.refusalForObstacle(owner)
+    const why =
+      this.obstacle ?? (this.awaitsMigration ? `the state is not migrated to revision ${this.revision} yet` : null)
+    return why === null ? lawPaused() : new ParliamentError('OVERLOADED', why)
+  }
+
+  private refusalForObstacle(owner: string | null): ParliamentError {
+    const thrown = owner === null ? this.failure?.message.slice(0, THROWN_CHARS_MAX) : undefined
+    return new ParliamentError('BAD_REQUEST', `${this.obstacle}${thrown ? `. Its error: ${thrown}` : ''}`)
   }
 
   /** As president, proposes the terms that are due. @returns whether the waiting requests may be proposed */
@@ -75,9 +135,12 @@ export class Amendments {
   private dueFor(waiting: Waiting): AmendEnvelope | null {
     const { executor } = this.options
     const { mode, commands, amendedAt } = executor.terms
-    if (mode === 'paused briefly' && this.isBriefPauseOver(amendedAt)) return this.decreeFor('running')
-    if (mode !== 'running' || this.commands === null) return null
-    if (commands === null) return this.decreeFor('running')
+    const isDue =
+      mode === 'paused briefly'
+        ? this.isBriefPauseOver(amendedAt)
+        : mode === 'running' && this.commands !== null && commands === null
+    if (isDue) return this.mayRun() ? this.decreeFor('running') : null
+    if (mode !== 'running' || this.commands === null || commands === null) return null
     if (this.unused.amendedAt !== amendedAt) {
       const names = this.commands.filter((name) => !commands.includes(name))
       this.unused = { amendedAt, commands: names.map((name) => ({ name, isCall: isCallOf(name) })) }
@@ -102,9 +165,14 @@ export class Amendments {
     const { amendedAt: after, commands } = executor.terms
     if (mode !== 'running') return { kind: 'amend', after, mode, commands: this.commands && [] }
     const shared = this.commands?.filter((name) => this.lacking(name).length === 0) ?? null
-    if (executor.terms.mode === 'paused')
-      return { kind: 'amend', after, mode, commands: shared, witnesses: this.witnesses }
-    return { kind: 'amend', after, mode, commands: this.isPaused ? shared : (commands ?? shared) }
+    return {
+      kind: 'amend',
+      after,
+      mode,
+      commands: this.isPaused ? shared : (commands ?? shared),
+      ...(executor.terms.mode === 'paused' && { witnesses: this.witnesses }),
+      ...(this.awaitsMigration && { revision: this.revision }),
+    }
   }
 
   /**
@@ -123,7 +191,8 @@ export class Amendments {
   }
 
   /** Why a paused law must not be resumed yet; null if it may. */
-  get objectionToResuming(): ParliamentError | null {
+  objectionToResuming(): ParliamentError | null {
+    if (!this.mayRun()) return this.refusalForObstacle(null)
     const { pausedAt } = this.options.executor.terms
     const present = this.seats.filter(({ law }) => law !== undefined)
     const old = present.filter(({ law }) => (law?.base ?? 0) < pausedAt).map(({ name }) => name)
@@ -154,8 +223,12 @@ export class Amendments {
   private get seats() {
     const { me, executor, past, hellos } = this.options
     const names = new Map(executor.rolls.flatMap(({ seats }) => seats.map(({ birth, name }) => [birth, name] as const)))
-    const own = { base: past.base, seals: executor.defined?.seals }
+    const own = { base: past.base, revision: this.revision, seals: executor.defined?.seals }
     const told = new Map<string, PeerHello['ownLaw']>(hellos().map(({ birth, ownLaw }) => [birth, ownLaw]))
     return [...names].map(([birth, name]) => ({ name, law: birth === me ? own : told.get(birth) }))
   }
 }
+
+/** Citizens of all releases repeat a call after this code, at the same priest. */
+export const lawPaused = (): ParliamentError =>
+  new ParliamentError('OVERLOADED', 'the law is paused for a change, until "parliament law resume" is run')

@@ -1,4 +1,4 @@
-import type { LawExecutor } from '@paxon/law'
+import { type LawExecutor, TERMS_LEVEL } from '@paxon/law'
 import type { Messenger } from '@paxon/messenger'
 import type { Birth, Identity, LegislatorCore, Name } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
@@ -11,7 +11,7 @@ import type { LawKeeper } from './law-keeper.js'
 export interface ConfirmationsOptions {
   readonly me: Birth
   readonly executor: Pick<LawExecutor, 'terms' | 'number'>
-  readonly keeper: Pick<LawKeeper, 'state'>
+  readonly keeper: Pick<LawKeeper, 'state' | 'level' | 'disputedAt'>
   readonly past: Pick<AgreedPast, 'boundTo' | 'digestAt'>
   readonly core: Pick<LegislatorCore, 'roll'>
   readonly loop: Pick<PriestLoop, 'schedule'>
@@ -23,8 +23,9 @@ const ASKS = 0
 const TELLS = 1
 
 /**
- * A priest that has missed the last change of the law may still run the old one. It finds out here up to which decree
- * a majority has given the same answers, in one round trip. The usual comparison of digests takes up to a second.
+ * A priest that has missed the last change of the law may still run the old one, and one whose answers are disputed may
+ * be the one that is wrong. It finds out here up to which decree a majority has given the same answers, in one round
+ * trip. The usual comparison of digests takes up to a second.
  */
 export class Confirmations {
   private readonly options: ConfirmationsOptions
@@ -42,10 +43,21 @@ export class Confirmations {
     return this.options.executor.terms.witnesses?.includes(this.options.me) === false
   }
 
+  get isDisputed(): boolean {
+    return this.options.keeper.disputedAt !== null
+  }
+
+  /** Whether the replies of this law have to wait until {@link covers} says yes. */
+  get areNeeded(): boolean {
+    return this.isUnproven || this.isDisputed
+  }
+
   /** Whether a majority has given the answers of this law up to that decree. */
   covers(number: number): boolean {
     const { me, keeper, past, core } = this.options
     if (keeper.state !== 'good') return false
+    // Older releases cannot be asked.
+    if (keeper.level < TERMS_LEVEL) return !this.isDisputed
     let lead = 0
     for (const { birth, weight } of core.roll)
       lead += birth === me || (this.sameTo.get(birth) ?? 0) >= number ? weight : -weight
@@ -53,7 +65,7 @@ export class Confirmations {
   }
 
   ask(number: number): void {
-    if (number <= this.askedTo) return
+    if (number <= this.askedTo || this.options.keeper.level < TERMS_LEVEL) return
     this.askedTo = number
     for (const { name } of this.options.core.roll) this.send(name, ASKS, number)
   }

@@ -54,6 +54,10 @@ export class Digests {
   /** By birth; the peer that was silent for longest comes first. */
   private readonly received = new Map<Birth, readonly Digest[]>()
 
+  /** The last digest that a majority shares with this priest, and the last one to which a seat has other answers. */
+  private sharedAt = 0
+  private contestedAt = 0
+
   constructor(options: DigestsOptions) {
     this.options = options
   }
@@ -61,6 +65,12 @@ export class Digests {
   /** This priest's own digests, in the order of their numbers. */
   get own(): readonly Digest[] {
     return this.ownDigests
+  }
+
+  /** The decree up to which a seat has given other answers, as long as no majority shares ours; otherwise null. */
+  get disputedAt(): number | null {
+    const { contestedAt, sharedAt, options } = this
+    return contestedAt > sharedAt && contestedAt > (options.guard?.()?.boundTo ?? 0) ? contestedAt : null
   }
 
   /** Adds a digest of this priest; its number is higher than those before. */
@@ -75,6 +85,7 @@ export class Digests {
   forgetOwn(): void {
     this.ownDigests = []
     this.settled.clear()
+    this.sharedAt = this.contestedAt = 0
   }
 
   /** A peer sends all its digests at once; they replace those that it sent before. */
@@ -101,12 +112,16 @@ export class Digests {
     const isMajority = (weight: number) => 2 * weight > all
     const known = seats.flatMap(({ birth, weight }) => {
       const digest = this.digestOf(birth, own)
-      return digest === undefined ? [] : [{ digest, weight }]
+      return digest === undefined ? [] : [{ birth, digest, weight }]
     })
+    const sameDecrees = known.filter(({ digest }) => digest.decrees === own.decrees)
+    const isContested = sameDecrees.some(
+      ({ birth, digest }) => digest.answers !== own.answers && !this.isOutvoted(birth),
+    )
+    if (isContested) this.contestedAt = Math.max(this.contestedAt, own.number)
     const decrees = heaviest(known, ({ digest }) => digest.decrees)
     if (decrees === null || !isMajority(decrees.weight)) return NOTHING
     if (decrees.digest.decrees !== own.decrees) return { kind: 'other decrees' }
-    const sameDecrees = known.filter(({ digest }) => digest.decrees === own.decrees)
     const answers = heaviest(sameDecrees, ({ digest }) => digest.answers)
     if (answers === null) return NOTHING
     if (answers.weight === all && answers.digest.answers === own.answers) this.settled.add(own.number)
@@ -114,11 +129,19 @@ export class Digests {
     if (guard && own.number <= guard.boundTo) return NOTHING
     if (isMajority(answers.weight)) {
       const theirs = answers.digest
-      if (theirs.answers === own.answers) guard?.bind(own)
-      return theirs.answers === own.answers ? NOTHING : { kind: 'other answers', theirs }
+      if (theirs.answers !== own.answers) return { kind: 'other answers', theirs }
+      this.sharedAt = Math.max(this.sharedAt, own.number)
+      guard?.bind(own)
+      return NOTHING
     }
     const unknown = known.reduce((left, { weight }) => left - weight, all)
     return isMajority(answers.weight + unknown) ? NOTHING : { kind: 'no agreement' }
+  }
+
+  /** A law that is known to be wrong differs in each later digest too, which says nothing against ours. */
+  private isOutvoted(birth: Birth): boolean {
+    const differs = (own: Digest) => (this.digestOf(birth, own) ?? own).answers !== own.answers
+    return this.ownDigests.some((own) => own.number <= this.sharedAt && differs(own))
   }
 
   private digestOf(birth: Birth, own: Digest): Digest | undefined {

@@ -175,6 +175,11 @@ export class LawKeeper {
     return this.guard.isChecked ? this.digests.own : []
   }
 
+  /** See {@link Digests.disputedAt}. */
+  get disputedAt(): number | null {
+    return this.lawState === 'good' ? this.digests.disputedAt : null
+  }
+
   /** Parliament time of the law, ms; never falls. */
   get time(): number {
     return Math.max(this.timeBeforeRebuild, this.options.executor.time)

@@ -19,11 +19,14 @@ export const hasFailed = (state: KeeperState): boolean => state === 'halted' || 
 export const releasedState = (state: KeeperState): LawState =>
   state === 'halted' ? 'not deterministic' : state === 'waiting for a snapshot' ? 'rebuilding' : state
 
+export const DISPUTED =
+  'disputed: its results differ from those of another priest, and no majority agrees on either. Start the priests that are absent, and check that all run the same deterministic law on the same Node'
+
 /** Why a law must not go on. The text says what to do. */
 export type Halt =
   | { readonly kind: 'differs'; readonly why: string; readonly from: BindingDigest }
   | { readonly kind: 'throws'; readonly why: string; readonly error: Error }
-  | { readonly kind: 'lacks a command' | 'needs a snapshot'; readonly why: string }
+  | { readonly kind: 'lacks a command' | 'other revision' | 'needs a snapshot'; readonly why: string }
 
 /** Each decree reaches the law through this: at a start, in a rebuild, and when it has just passed. */
 export interface LawGuard {

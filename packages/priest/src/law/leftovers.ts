@@ -18,10 +18,14 @@ export class Leftovers {
   private hasFound = false
   /** Set while a microtask of a call runs, since Node does not tell which one has thrown. */
   private lastMicrotask: Leftover | undefined
+  /** Jobs of `crypto` begin alike. One that runs in the background gets its callback only afterwards. */
+  private readonly jobs: [job: { ondone?: unknown }, origin: Leftover][] = []
+  private readonly onFound: (leftover: Leftover) => void
   private readonly hook
 
-  /** @param onFound is called within the call, and must not throw */
+  /** @param onFound is called within the call or soon after, at the latest by {@link stop}, and must not throw */
   constructor(onFound: (leftover: Leftover) => void = () => {}) {
+    this.onFound = onFound
     let isReporting = false
     this.hook = createHook({
       init: (_id, type, _trigger, resource: object) => {
@@ -33,7 +37,7 @@ export class Leftovers {
         this.origins.set(resource, origin)
         isReporting = true
         if (type === 'Microtask') this.expectMicrotask(origin)
-        if (call !== null && !OF_OTHERS.test(origin.where)) onFound(origin)
+        if (call !== null && !OF_OTHERS.test(origin.where)) this.report(resource, origin)
         isReporting = false
       },
     }).enable()
@@ -50,6 +54,16 @@ export class Leftovers {
 
   stop(): void {
     this.hook.disable()
+    this.reportJobs()
+  }
+
+  private report(resource: object, origin: Leftover): void {
+    if (!resource.constructor?.name.endsWith('Job')) this.onFound(origin)
+    else if (this.jobs.push([resource, origin]) === 1) queueMicrotask(() => this.reportJobs())
+  }
+
+  private reportJobs(): void {
+    for (const [job, origin] of this.jobs.splice(0)) if (job.ondone !== undefined) this.onFound(origin)
   }
 
   private expectMicrotask(origin: Leftover): void {
@@ -63,14 +77,16 @@ export class Leftovers {
   }
 }
 
-/** The console and loggers write later, which is no mistake of the law. Nor is it that we handle its promises. */
-const OF_OTHERS = /node:internal\/console|node_modules|^at isPromise |^$/
+/** The console writes later, and functions such as `gunzipSync` only use the means of asynchronous work. */
+const OF_NODE = /node:internal\/console|Sync \(node:|\bsyncBufferWrapper /
+/** It is no mistake of the law that loggers write later, or that we handle its promises. */
+const OF_OTHERS = new RegExp(`${OF_NODE.source}|node_modules|^at isPromise |^$`)
 
-/** The first line of the stack below the hook that is not Node's own, or else that of the console. */
+/** The first line of the stack below the hook that is not Node's own, or that shows the work to be harmless. */
 function placeOfCaller(): string {
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 24
   const frames = String(new Error().stack).split('\n').slice(3)
   Error.stackTraceLimit = stackTraceLimit
-  return frames.find((frame) => !/[( ]node:(?!internal\/console)|\(<anonymous>\)/.test(frame))?.trim() ?? ''
+  return frames.find((frame) => OF_NODE.test(frame) || !/[( ]node:|\(<anonymous>\)/.test(frame))?.trim() ?? ''
 }

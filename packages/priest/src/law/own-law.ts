@@ -11,7 +11,7 @@ import { AgreedPast } from './agreed-past.js'
 import { Amendments, type AmendmentsOptions, type Waiting } from './amendments.js'
 import { Confirmations } from './confirmations.js'
 import type { LawKeeper } from './law-keeper.js'
-import { isHalted, type LawGuard } from './law-state.js'
+import { DISPUTED, isHalted, type LawGuard } from './law-state.js'
 
 export interface OwnLawOptions extends Pick<AmendmentsOptions, 'me' | 'executor' | 'loadedAt' | 'clock'> {
   readonly ledger: Ledger
@@ -39,6 +39,7 @@ export class OwnLaw {
   private readonly memoryLog: StoreLog | null
   private written: Agreed
   private loggedAt = 0
+  private wasDisputed = false
   private leaving: { readonly until: number; readonly leave: () => void } | null = null
 
   /** @param written what the ledger has, which holds the decrees up to `heldTo` */
@@ -106,11 +107,15 @@ export class OwnLaw {
   get status(): NonNullable<PriestStatus['ownLaw']> {
     const { executor, keeper } = this.parts
     const { defined, terms } = executor
+    const { revision, obstacle } = this.amendments
     return {
       isPaused: this.amendments.isPaused,
       halted: keeper.halt?.why ?? null,
       boundTo: this.past.boundTo,
       ...(this.confirmations.isUnproven && { isUnproven: true }),
+      ...(this.confirmations.isDisputed && { isDisputed: true }),
+      ...(Math.max(revision, terms.revision) > 1 && { revision, revisionInForce: terms.revision }),
+      ...(obstacle !== null && keeper.state === 'good' && { obstacle }),
       ...(defined && { commands: [...defined.commands], memory: defined.use }),
       ...(terms.commands && { inForce: [...terms.commands] }),
     }
@@ -133,18 +138,31 @@ export class OwnLaw {
 
   tick(): void {
     const { executor, ledger, keeper, log } = this.parts
-    const { pausedAt, amendedAt, mode, commands } = executor.terms
+    const { pausedAt, amendedAt, mode, commands, revision } = executor.terms
     const snapshot = ledger.snapshots.all.find(({ number, agreed }) => agreed && number >= pausedAt)
     if (snapshot !== undefined) this.past.raiseBoundary({ number: pausedAt, snapshot: snapshot.digest })
     this.confirmations.tick()
     keeper.review()
+    this.logDispute()
     if (keeper.state !== 'good') return
     if (this.isLeaving) keeper.compareNow()
     this.memoryLog?.tick()
     if (amendedAt <= this.loggedAt) return
     this.loggedAt = amendedAt
     const inForce = commands?.length ? `, with the commands ${commands.join(', ')}` : ''
-    log.info({ event: 'law amended', decree: amendedAt, mode, commands }, `finds the law ${mode}${inForce}`)
+    log.info(
+      { event: 'law amended', decree: amendedAt, mode, commands, revision },
+      `finds the law ${mode} at revision ${revision}${inForce}`,
+    )
+  }
+
+  private logDispute(): void {
+    const { keeper, log } = this.parts
+    const decree = keeper.disputedAt
+    if (this.wasDisputed === (decree !== null)) return
+    this.wasDisputed = decree !== null
+    if (decree !== null) log.warn({ event: 'law disputed', decree }, `holds its replies, since its law is ${DISPUTED}`)
+    else if (keeper.state === 'good') log.info({ event: 'law confirmed' }, 'finds that a majority shares its results')
   }
 
   turnEnds(): void {
@@ -182,5 +200,6 @@ export function ownLawHello(
   if (isBuiltInLaw(law)) return {}
   const known = own?.known ?? { ...ledger.durableState.agreed, base: 0 }
   const hasSeals = law instanceof FunctionsLaw && law.seals.length <= SEALS_MAX
-  return { ownLaw: { ...known, loadedAt, ...(hasSeals && { seals: [...law.seals] }) } }
+  const revision = law instanceof FunctionsLaw && law.revision > 1 && { revision: law.revision }
+  return { ownLaw: { ...known, loadedAt, ...revision, ...(hasSeals && { seals: [...law.seals] }) } }
 }

@@ -57,7 +57,16 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
     gauge('paxon_ready', health.notReady === null, 'Whether GET /ready answers 200.'),
     gauge('paxon_applied_decree', status.applied, 'The number of the last decree that its law has carried out.'),
     gauge('paxon_lag_decrees', status.lag, 'Decrees known to have passed that its law has not carried out.'),
-    gauge('paxon_law_answers', law && law.state === 'good', 'Whether its law may answer citizens.'),
+    gauge(
+      'paxon_law_answers',
+      law && law.state === 'good' && !status.ownLaw?.isDisputed,
+      'Whether its law may answer citizens.',
+    ),
+    gauge(
+      'paxon_law_paused',
+      law?.state === 'good' ? member?.ownLaw?.amendments.holdsCommands === true : null,
+      'Whether a law of your own is paused, or waits for a migration.',
+    ),
     gauge('paxon_feature_level', status.level, 'The feature level of the parliament.'),
     gauge('paxon_feature_level_supported', status.latestLevel, 'The highest feature level of its release.'),
     gauge('paxon_certificate_end_seconds', end && end / 1_000, 'When its certificate or an authority ends, Unix time.'),

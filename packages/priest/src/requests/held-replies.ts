@@ -1,5 +1,6 @@
 import type { DecreeOutcome } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
+import { DISPUTED } from '../law/law-state.js'
 import { tooManyWaiting } from '../request-limits.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import { becomesDecree, outcomeUnknown, type PendingRequest } from './request.js'
@@ -13,7 +14,7 @@ interface Held {
 }
 
 /**
- * The replies of a priest that may have an old law, until a majority has confirmed the state that they come from. Their
+ * The replies of a priest that may have a wrong law, until a majority has confirmed the state that they come from. Their
  * requests count as under way.
  */
 export class HeldReplies {
@@ -30,7 +31,7 @@ export class HeldReplies {
   /** Whether a reply that the law makes now has to wait. */
   get isNeeded(): boolean {
     const { ownLaw, law } = this.options
-    return ownLaw?.confirmations.isUnproven === true && !ownLaw.confirmations.covers(law.number)
+    return ownLaw?.confirmations.areNeeded === true && !ownLaw.confirmations.covers(law.number)
   }
 
   add(request: PendingRequest, outcome: DecreeOutcome, send: () => void): void {
@@ -71,7 +72,10 @@ export class HeldReplies {
   }
 
   private unconfirmed({ message: asked }: PendingRequest): ParliamentError {
-    const why = `${this.options.me} has missed a change of the law, and no majority has confirmed its answer: check that it runs the current law`
+    const { me, ownLaw } = this.options
+    const why = ownLaw?.confirmations.isDisputed
+      ? `the law of ${me} is ${DISPUTED}`
+      : `${me} has missed a change of the law, and no majority has confirmed its answer: check that it runs the current law`
     return becomesDecree(asked) ? outcomeUnknown(why) : new ParliamentError('NO_MAJORITY', why)
   }
 }

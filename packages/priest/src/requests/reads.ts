@@ -164,6 +164,8 @@ export class Reads {
       const paceMs = options.watches?.pace(request.requester) ?? null
       if (paceMs !== null) return open.answer(request, law.number, encodeMirrorPace(paceMs))
     }
+    const refusal = options.ownLaw?.amendments.refusalOf('inquiry', request.owner)
+    if (refusal) return open.fail(request, refusal)
     if (this.postpones(request)) return
     const answer = open.turn.timed(() => law.inquire(asked.body, request.owner))
     if (asked.keep === true && answer.kind === 'answered') store?.copies.keepFor(answer.bytes, law.number, law.time)

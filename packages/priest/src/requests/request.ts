@@ -8,6 +8,7 @@ import {
 } from '@paxon/law'
 import type { Name, Tag } from '@paxon/synod'
 import { type CitizenReply, type CitizenRequest, DECREE_BYTES_MAX, type Outcome, ParliamentError } from '@paxon/wire'
+import { lawPaused } from '../law/amendments.js'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { Requester } from '../requester.js'
 import type { ReadEffect } from '../store/lease-keeper.js'
@@ -255,10 +256,6 @@ export function lawNotDeterministic(
     : `the law ${lawName} is not deterministic: ${me} answers nothing from it any more`
   return new ParliamentError('LAW_NOT_DETERMINISTIC', what, outcome)
 }
-
-/** Citizens of all releases repeat a call after this code, at the same priest. */
-export const lawPaused = (): ParliamentError =>
-  new ParliamentError('OVERLOADED', 'the law is paused for a change, until "parliament law resume" is run')
 
 /** The decree has passed, and the law did not execute it as this request. @param number of that decree */
 export function notExecuted(

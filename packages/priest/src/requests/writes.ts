@@ -13,7 +13,6 @@ import {
   becomesDecree,
   envelopeOf,
   lawNotDeterministic,
-  lawPaused,
   notExecuted,
   outcomeUnknown,
   type PendingRequest,
@@ -97,7 +96,7 @@ export class Writes {
     while (left > 0) {
       const next = queue.take(left, Math.min(core.petitionRoomBytes, STEP_BYTES_MAX))
       const taken = next.filter(
-        (request) => !request.done && !this.refusedAsLate(request, now) && !this.refusedInPause(request),
+        (request) => !request.done && !this.refusedAsLate(request, now) && !this.refusedByTerms(request),
       )
       const envelopes = taken.map(
         (request) => this.amendmentFor(request) ?? envelopeOf(request, parliamentTime, law.level, this.nextUnique),
@@ -113,12 +112,17 @@ export class Writes {
     return asked.type === 'save' && asked.law ? this.options.ownLaw?.amendments.decreeFor(asked.law) : undefined
   }
 
-  private refusedInPause(request: PendingRequest): boolean {
+  private refusedByTerms(request: PendingRequest): boolean {
     const amendments = this.options.ownLaw?.amendments
-    if (amendments?.isPaused !== true) return false
+    if (amendments === undefined) return false
     const { message: asked } = request
     const resumes = asked.type === 'save' && asked.law === 'running'
-    const refusal = resumes ? amendments.objectionToResuming : asked.type === 'petition' ? lawPaused() : null
+    const isCall = asked.type === 'petition' || asked.type === 'inquiry'
+    const refusal = resumes
+      ? amendments.objectionToResuming()
+      : isCall
+        ? amendments.refusalOf(asked.type, request.owner)
+        : null
     if (refusal !== null) this.open.fail(request, refusal)
     return refusal !== null
   }

@@ -1,4 +1,13 @@
-import { type DefinedLaw, defineLaw, hasPromises, isDefinedLaw, type Law, type LawFunctions, Refused } from '@paxon/law'
+import {
+  type DefinedLaw,
+  defineLaw,
+  hasPromises,
+  isDefinedLaw,
+  type Law,
+  type LawFunctions,
+  Refused,
+  type State,
+} from '@paxon/law'
 import { Leftovers } from '@paxon/priest'
 
 /**
@@ -12,7 +21,8 @@ export function guardedLaw(law: Law | DefinedLaw): Law | DefinedLaw {
     name,
     (...args) => guarded(name, () => work.apply(law.commands, args)),
   ])
-  return defineLaw({ ...law, commands: Object.fromEntries(commands) })
+  const migrate = (state: State, from: number) => guarded('migrate', () => law.migrate?.(state, from))
+  return defineLaw({ ...law, commands: Object.fromEntries(commands), ...(law.migrate && { migrate }) })
 }
 
 function guarded(command: string, work: () => unknown): unknown {
@@ -31,6 +41,7 @@ function guarded(command: string, work: () => unknown): unknown {
   const leftovers = new Leftovers(({ where }) => places.push(where))
   try {
     const result = work()
+    leftovers.stop()
     // The law itself refuses a result with promises, and handles their rejections.
     if (places.length === 0 || hasPromises(result)) return result
     throw new Refused(`The command ${command} leaves asynchronous work behind ${places[0]}: make it synchronous.`)

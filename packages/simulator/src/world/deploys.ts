@@ -27,20 +27,38 @@ export const planOfDeploys = (plan: Plan): Plan => ({
 interface Release {
   readonly fee: number
   readonly commands: number
+  /** Each revision keeps its keys under another prefix. */
+  readonly revision: number
+  readonly flaw?: 'migrate throws' | 'differs'
 }
 
+/** The token of the call to which a law that `differs` gives another result. */
+const ODD = 'odd'
+
 /** Each call notes its result, which depends on the fee of its own time and on all calls before it. */
-function lawOf({ fee, commands }: Release): DefinedLaw {
+function lawOf({ fee, commands, revision, flaw }: Release): DefinedLaw {
+  const keyOf = (name: string) => `${revision}/${name}`
+  const entriesOf = (state: State, of: number) =>
+    [...state.entries(`${of}/`)].map(([key, value]) => [key.slice(`${of}/`.length), value] as const)
   const pay = (state: State<number>, token: string): number => {
-    const sum = (state.get('sum') ?? 0) + fee
-    state.set('sum', sum)
-    state.set(token, state.has(token) ? -1 : sum)
+    if (token === ODD) return Number(flaw === 'differs')
+    const sum = (state.get(keyOf('sum')) ?? 0) + fee
+    state.set(keyOf('sum'), sum)
+    state.set(keyOf(token), state.has(keyOf(token)) ? -1 : sum)
     return sum
+  }
+  const migrate = (state: State, from: number) => {
+    for (const [name, value] of entriesOf(state, from)) {
+      state.delete(`${from}/${name}`)
+      if (flaw !== 'migrate throws') state.set(keyOf(name), value)
+    }
+    if (flaw === 'migrate throws') throw new Error('a planned failure')
   }
   return defineLaw({
     name: 'fees',
+    ...(revision > 1 && { revision, migrate }),
     commands: Object.fromEntries(Array.from({ length: commands }, (_, i) => [`pay${i}`, pay])),
-    questions: { all: (state) => Object.fromEntries(state) },
+    questions: { all: (state) => Object.fromEntries(entriesOf(state, revision)) },
   })
 }
 
@@ -48,10 +66,12 @@ const FAULTS_MS = 12_000
 const CALL_MS = 2_000
 const END_MS = 90_000
 
-/** A team that deploys, edits and rolls back its law while its program calls it, and checks each answer at the end. */
+/** A team that deploys, edits, migrates and rolls back its law while its program calls it, and checks each answer. */
 export class Deploys extends SimulatedProgram<ProgramPlan> {
   private readonly hosts: readonly PriestHost[]
-  private release: Release = { fee: 1, commands: 1 }
+  private release: Release = { fee: 1, commands: 1, revision: 1 }
+  /** These stay down, also after the faults have ended. */
+  private away: readonly PriestHost[] = []
   /** By token: the result of a call, or undefined if it was said to have no effect. */
   private readonly told = new Map<string, unknown>()
   private calls = 0
@@ -75,6 +95,7 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     let isDone = false
     void Promise.all([this.callOn(), this.callOn(), this.deployOn()]).then(async () => {
       await this.check()
+      if (this.hosts.length >= 3 && this.chance.happens(1 / 2)) await this.differ()
       isDone = true
     })
     await scheduler.runUntil(() => false, FAULTS_MS)
@@ -90,17 +111,20 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     const { chance } = this
     while (!this.isFinished) {
       await this.wait(chance.waitMs(800))
-      const step = chance.pick(['add', 'roll back', 'edit', 'call off'] as const)
-      const { fee, commands } = this.release
+      const step = chance.pick(['add', 'roll back', 'edit', 'call off', 'migrate', 'migrate'] as const)
+      const { release } = this
+      const { commands } = release
       this.world.trace.log(this.world.scheduler.now, 'team', `deploy: ${step}`)
-      if (step === 'add') await this.deploy({ fee, commands: commands + 1 })
+      if (step === 'add') await this.deploy({ ...release, commands: commands + 1 })
       else if (step === 'roll back') {
         // If the last command is in force, the priests halt, and only the way forward helps.
-        await this.deploy({ fee, commands: Math.max(1, commands - 1) })
-        await this.deploy({ fee, commands })
+        await this.deploy({ ...release, commands: Math.max(1, commands - 1) })
+        await this.deploy(release)
       } else {
         await this.insist(() => this.citizen.pauseLaw({ deadlineMs: 4 * CALL_MS }))
-        if (step === 'edit') await this.deploy({ fee: chance.integer(1, 3), commands: chance.integer(1, 3) })
+        if (step === 'edit')
+          await this.deploy({ ...release, fee: chance.integer(1, 3), commands: chance.integer(1, 3) })
+        if (step === 'migrate') await this.migrate({ ...release, revision: release.revision + chance.integer(1, 2) })
         await this.insist(
           () => this.citizen.resumeLaw(),
           // A fault has restarted some priests, so the others have to follow.
@@ -110,10 +134,55 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     }
   }
 
+  /** The first `migrate` may fail, and one priest may come back with the old law while the others resume. */
+  private async migrate(release: Release): Promise<void> {
+    const { chance, citizen, hosts, world } = this
+    if (chance.happens(1 / 3)) {
+      await this.deploy({ ...release, flaw: 'migrate throws' })
+      await citizen
+        .resumeLaw()
+        .then(() => world.verdict.wrong('a law was resumed although its migrate throws'), ignoreRefusal)
+    }
+    if (chance.happens(1 / 2)) return this.deploy(release)
+    const late = chance.pick(hosts)
+    await this.deploy(
+      release,
+      hosts.filter((host) => host !== late),
+    )
+    if (hosts.length >= 3) {
+      if (late.status !== null) late.kill()
+      await citizen.resumeLaw({ deadlineMs: CALL_MS }).catch(ignoreRefusal)
+      late.start()
+      await this.wait(chance.waitMs(CALL_MS))
+    }
+    await this.deploy(release, [late])
+  }
+
+  /** A bare majority runs, of which one law differs. No faults happen by now, so all of them must find that out. */
+  private async differ(): Promise<void> {
+    const { chance, hosts, release, world } = this
+    world.trace.log(world.scheduler.now, 'team', 'deploy: a law that differs')
+    const present = hosts.slice(0, Math.floor(hosts.length / 2) + 1)
+    const odd = [chance.pick(present)]
+    await this.deploy({ ...release, flaw: 'differs' }, odd)
+    while (!hosts.every(({ status }) => status?.state === 'legislator')) await this.wait(100)
+    this.away = hosts.slice(present.length)
+    for (const host of this.away) host.kill()
+    while (!present.every(({ status }) => status?.ownLaw?.isDisputed)) {
+      await this.citizen.propose(callBody('command', 'pay0', [ODD]), { deadlineMs: CALL_MS }).catch(ignoreRefusal)
+      await this.wait(CALL_MS / 4)
+    }
+    await this.call(0, CALL_MS).then(() => world.verdict.wrong('a call was answered in a dispute'), ignoreRefusal)
+    this.away = []
+    await this.insist(() => this.call(0))
+    await this.deploy(release, odd)
+    await this.check()
+  }
+
   /** A priest that is down gets the law at its next start. */
-  private async deploy(release: Release): Promise<void> {
+  private async deploy(release: Release, hosts = this.hosts): Promise<void> {
     this.release = release
-    for (const host of this.hosts) {
+    for (const host of hosts) {
       host.deployed = lawOf(release)
       if (host.status === null) continue
       host.kill()
@@ -131,13 +200,11 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     }
   }
 
-  private async call(command: number): Promise<unknown> {
+  private async call(command: number, deadlineMs = this.isFinished ? 5 * CALL_MS : CALL_MS): Promise<unknown> {
     const token = `call ${++this.calls}`
     try {
       const body = callBody('command', `pay${command}`, [token])
-      const { result } = fieldsIn(
-        (await this.citizen.propose(body, { deadlineMs: this.isFinished ? 5 * CALL_MS : CALL_MS })).answer,
-      )
+      const { result } = fieldsIn((await this.citizen.propose(body, { deadlineMs })).answer)
       this.world.trace.log(this.world.scheduler.now, 'team', `${token} of pay${command} → ${result ?? 'not in force'}`)
       this.told.set(token, result)
       return result
@@ -156,6 +223,8 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     for (const [token, result] of this.told)
       if (state[token] !== result) world.verdict.wrong(`${token} was told ${result}, and the state has ${state[token]}`)
     if (Object.values(state).includes(-1)) world.verdict.wrong('a call of the deployed law was carried out twice')
+    const sums = [...this.told.values()].filter((sum) => sum !== undefined)
+    if (new Set(sums).size < sums.length) world.verdict.wrong('two calls of the deployed law were told the same sum')
     const isAlike = ({ status }: PriestHost) =>
       status?.law?.state === 'good' && status.law.answers === hosts[0]?.status?.law?.answers
     while (!hosts.every(isAlike)) await this.wait(100)
@@ -175,7 +244,7 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
   }
 
   private wait(ms: number): Promise<void> {
-    if (this.isFinished) for (const host of this.hosts) host.start()
+    if (this.isFinished) for (const host of this.hosts) if (!this.away.includes(host)) host.start()
     return new Promise((resolve) => this.process.clock.after(ms, resolve))
   }
 }

@@ -1,4 +1,5 @@
 import { AgreedPast } from '../../../priest/src/law/agreed-past.js'
+import { Confirmations } from '../../../priest/src/law/confirmations.js'
 import { simulateDeploys } from '../../src/run.js'
 
 /** Several seeds have to run until one shows the bug. */
@@ -10,8 +11,11 @@ test.each([2, 9, 13])('seed %i keeps every answer through deploys, edits and rol
   expect(await simulateDeploys({ seed })).toMatchObject({ ending: 'clean', why: null })
 })
 
-test('priests that never halt their laws are found', async () => {
-  jest.spyOn(AgreedPast.prototype, 'halt', 'get').mockReturnValue(null)
+test.each([
+  ['never halt their laws', () => jest.spyOn(AgreedPast.prototype, 'halt', 'get').mockReturnValue(null)],
+  ['answer in a dispute', () => jest.spyOn(Confirmations.prototype, 'areNeeded', 'get').mockReturnValue(false)],
+])('priests that %s are found', async (_, plant) => {
+  plant()
   let ending = 'clean'
   for (let seed = 1; seed <= 30 && ending === 'clean'; seed++) ({ ending } = await simulateDeploys({ seed }))
   expect(ending).not.toBe('clean')
