@@ -52,6 +52,7 @@ const PROGRAMS = {
   parliament: 'parliament/dist/parliament.js',
   'guard-process': 'parliament/dist/running/guard-process.js',
   'try-law': 'parliament/dist/try-law.js',
+  'law-watchdog': 'parliament/dist/law-watchdog.js',
   worker: 'simulator/dist/worker.js',
 }
 

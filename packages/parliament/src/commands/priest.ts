@@ -5,6 +5,7 @@ import { isTemporaryError } from '@paxon/ledger'
 import { EXIT_INVARIANT, EXIT_LEDGER, Leftovers, type Log, Priest, type StoppedNote, stoppedFile } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
+import { afterPausing } from '../ending-note.js'
 import { forCommandLine } from '../output/advice.js'
 import { openLog } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
@@ -18,6 +19,7 @@ import { type Setting, type Settings, textsFor, type Values } from '../settings/
 import { refuseExposure } from '../settings/shared-flags.js'
 import { isWildcard, shownPath } from '../settings/value-parsers.js'
 import { onSignals } from '../signals.js'
+import { logStuckCalls } from '../stuck-calls.js'
 
 export const priest = command({
   usage: 'priest',
@@ -87,12 +89,20 @@ export async function runPriest(
   const { law, priest, enter, done } = await prepare({ log, stoppedNote })
   // The hook finds nothing in a law of bytes, and slows each promise.
   if (!isDefinedLaw(law)) leftovers?.stop()
+  const toLog = { priest: name, file: values['log-file'], isPretty: values['log-format'] === 'pretty' }
+  const logsErrors = isDefinedLaw(law) && log.isLevelEnabled('error')
+  // A priest runs without it where threads are not allowed.
+  const stopWatchdog = logsErrors ? await logStuckCalls(law, toLog).catch(() => null) : null
+  const obey = (act: (isEnding: boolean) => void) =>
+    values.law === null ? act(false) : void afterPausing(values.dir, act)
   const ignoreSignals = onSignals((count) => {
     if (count > 1) stop(EXIT.DONE)
-    setTimeout(stop, timesOf(values).exitAfterMs, EXIT.DONE)
-    void priest.leave() // `priest.done` settles then.
+    obey(() => {
+      setTimeout(stop, timesOf(values).exitAfterMs, EXIT.DONE)
+      void priest.leave() // `priest.done` settles then.
+    })
   })
-  const togglePresence = () => priest.setPresent(!priest.status().present)
+  const togglePresence = () => obey((isEnding) => isEnding || priest.setPresent(!priest.status().present))
   process.on('SIGUSR2', togglePresence)
   try {
     await enter()
@@ -107,6 +117,7 @@ export async function runPriest(
     return code
   } finally {
     flush()
+    stopWatchdog?.()
     ignoreSignals()
     process.off('SIGUSR2', togglePresence)
   }

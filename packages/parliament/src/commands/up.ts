@@ -4,6 +4,7 @@ import { ISLAND_NAMES, ISLAND_PORT, ISLAND_SIZE, Island } from '@paxon/god'
 import { type ErrorCode, ParliamentError, shellWord } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../define-command.js'
+import { afterEnding, noteEnding, type Step } from '../ending-note.js'
 import { openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
 import { programPath } from '../programs.js'
@@ -50,6 +51,7 @@ export const up = command({
     outliveReaders()
     const log = await openStderrLog(values)
     const tries = values.law === null ? TRIES.store : TRIES[(await checkLaw(values.law, log)) ? 'defined' : 'bytes']
+    await afterEnding(values.dir)
     const island = new PausingIsland({
       ...godEnvironment(),
       ...secrets?.value.secrets,
@@ -67,6 +69,9 @@ export const up = command({
       if (count === 1) void leave()
       else island.kill()
     })
+    // nodemon asks for a restart with this signal, and repeats it.
+    process.on('SIGUSR2', leave)
+    if (values.law !== null) island.note = (step) => noteEnding(values.dir, step)
     let secret = secrets?.value.secrets.secret
     const stopReadingSecrets = secrets?.follow(log, (files) => {
       island.setSecrets(files.secrets)
@@ -97,7 +102,9 @@ export const up = command({
       await island.done
       return EXIT.DONE
     } finally {
+      island.note?.(null)
       ignoreSignals()
+      process.off('SIGUSR2', leave)
       stopReadingSecrets?.()
     }
   },
@@ -106,12 +113,22 @@ export const up = command({
 /** Pauses a law of the user's own before the priests leave, so that the next start may have an edited one. */
 class PausingIsland extends Island {
   pause: ((signal: AbortSignal) => Promise<void>) | null = null
-  private paused: Promise<void> | undefined
+  note: ((step: Step | null) => void) | null = null
+  private left: Promise<void> | undefined
   private readonly killed = new AbortController()
 
   override leave(): Promise<void> {
-    this.paused ??= this.pause?.(this.killed.signal)
-    return this.paused?.then(() => super.leave()) ?? super.leave()
+    this.left ??= this.pauseAndLeave()
+    return this.left
+  }
+
+  private async pauseAndLeave(): Promise<void> {
+    if (this.pause !== null) {
+      this.note?.('pausing')
+      await this.pause(this.killed.signal)
+    }
+    this.note?.('leaving')
+    await super.leave()
   }
 
   override kill(): void {
@@ -184,7 +201,8 @@ async function answered(
         if (ANSWERED.includes(error.code)) return true
         if (!NOT_YET.includes(error.code)) throw error
         // Each try takes some seconds. If a majority has lost its ledgers, none ever succeeds.
-        if (tries === 1) log.warn({ event: 'no answer yet' }, `${error.message} ${WHAT_IT_LACKS}`)
+        const advice = error.code === 'OVERLOADED' ? '' : ` ${WHAT_IT_LACKS}`
+        if (tries === 1) log.warn({ event: 'no answer yet' }, `${error.message}${advice}`)
       }
     }
   }

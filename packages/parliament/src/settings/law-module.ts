@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
@@ -9,6 +9,7 @@ import { lawObjection } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { programPath } from '../programs.js'
+import { lendPackageTo } from './own-package.js'
 
 /**
  * Loads the law that `--law` names: the default export of a module. That is the result of `defineLaw`, or a class
@@ -19,6 +20,7 @@ export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
   const path = resolve(file)
   let law: unknown
   try {
+    lendPackageTo(realpathSync(path))
     const { default: UserLaw } = (await import(pathToFileURL(path).href)) as { readonly default: new () => unknown }
     law = isDefinedLaw(UserLaw) ? UserLaw : new UserLaw()
   } catch (error) {
@@ -65,8 +67,11 @@ export async function checkLaw(file: string, log: Pick<Logger, 'warn'>): Promise
 const SLOW_MS = 3_000
 
 function notLoaded(path: string, why: string, cause?: unknown): ParliamentError {
-  const advice = /UNKNOWN_FILE_EXTENSION|UNSUPPORTED_TYPESCRIPT|TYPE_STRIPPING/.test(String(Object(cause).code))
+  const code = String(Object(cause).code)
+  const advice = /UNKNOWN_FILE_EXTENSION|UNSUPPORTED_TYPESCRIPT|TYPE_STRIPPING/.test(code)
     ? 'compile it to JavaScript, and give that file as --law'
-    : 'export a class as default, or the result of defineLaw'
+    : /MODULE_NOT_FOUND/.test(code)
+      ? 'install or copy what it imports beside it, or bundle it into one file'
+      : 'export a class as default, or the result of defineLaw'
   return new ParliamentError('USAGE', `the law in ${path} cannot be loaded (${why}): ${advice}`, 'none', { cause })
 }

@@ -1,4 +1,4 @@
-import { renameSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
@@ -146,4 +146,117 @@ test('under load a bank gains a command, is edited and rolled back, and takes in
     expect(balance).toBe(credits.map(Number).reduce((sum, each) => sum + each))
   }
   expect(await run('audit', island.dir)).toMatchObject({ code: 0, said: [{ ok: true }] })
+})
+
+/** Each revision keeps its seats under another prefix. No `paxon` is installed where the file lies. */
+function booking(revision: number, check = ''): string[] {
+  const file = join(dirname(island.dir), `booking-${revision}.mjs`)
+  const migrate = `migrate(state, from) {
+    for (const [key, who] of state.entries(from + '/')) state.delete(key), state.set('${revision}' + key.slice(1), who)
+  },`
+  const law = `import { defineLaw, Refused } from 'paxon'
+    export default defineLaw({
+      name: 'seats', revision: ${revision}, ${revision > 1 ? migrate : ''}
+      commands: {
+        sell(state, seat, who) {
+          if (!state.has('${revision}/' + seat)) state.set('${revision}/' + seat, who)
+          return state.get('${revision}/' + seat)
+        },
+        block(state, step) { ${check}; for (let row = 0; row < 9; row += step) state.set('row', row) },
+      },
+      questions: { owners: (state) => Object.fromEntries([...state.entries('${revision}/')].map(([key, who]) => [key.slice(2), who])) },
+    })`
+  writeFileSync(file, law)
+  return ['--law', file]
+}
+
+test('under load a booking changes its shape, beside a priest that is away and one with the old law', async () => {
+  await island.raise('--no-restart', ...booking(1))
+  const kill = async (name: string) => haveEnded([await island.signal(name, 'SIGKILL')])
+  const start = (name: string, revision: number, state = 'good') => {
+    island.startPriest(name, ...booking(revision))
+    return island.becomes(name, `is ${state}`, ({ law, president }) => law?.state === state && president !== null)
+  }
+  const citizen = island.citizen()
+  const { commands, questions } = citizen.law({ deadlineMs: TEST_MS })
+  const told: [seat: number, owner: unknown][] = []
+  let [buyers, isOver] = [0, false]
+  const load = Array.from({ length: 4 }, async () => {
+    while (!isOver) {
+      // Every other buyer asks for a seat that was sold long ago.
+      const seat = ++buyers % 2 === 0 ? buyers : buyers % 20
+      told.push([seat, await commands.sell?.(seat, buyers)])
+    }
+  })
+  const moreSales = (least = told.length + 50) => eventually('more sales', () => told.length > least || null)
+  const backup = `${island.dir}.backup`
+  let saved = 0
+  try {
+    await moreSales()
+    saved = told.length
+    expect(await call('backup', '--to', backup)).toMatchObject({ code: 0 })
+    await kill('gamma')
+    await citizen.pauseLaw()
+    await kill('alpha').then(() => start('alpha', 2))
+    await kill('beta').then(() => start('beta', 1))
+    await expect(citizen.resumeLaw()).rejects.toThrow(/beta has 1/)
+    await kill('beta').then(() => start('beta', 2))
+    await citizen.resumeLaw()
+    await moreSales()
+    await kill('beta').then(() => start('beta', 1, 'not deterministic'))
+    await moreSales()
+    await start('gamma', 2)
+    await citizen.preside('gamma')
+    await moreSales()
+    isOver = true
+    await Promise.all(load)
+    const owners = Object(await questions.owners?.())
+    expect(told.filter(([seat, owner]) => owners[seat] !== owner)).toEqual([])
+  } finally {
+    isOver = true
+    await Promise.all(load).finally(() => citizen.close())
+  }
+  await call('down')
+  const old = `${island.dir}.old`
+  renameSync(island.dir, old)
+  for (const [count, ...wayBack] of [
+    [saved, 'restore', backup],
+    [told.length, 'refound', join(old, 'alpha'), join(old, 'gamma'), ...booking(2)],
+  ] as const) {
+    rmSync(island.dir, { recursive: true, force: true })
+    expect(await call(...wayBack, '--priests', 'alpha')).toMatchObject({ code: 0 })
+    await island.raise(...booking(3))
+    const owners = Object((await call('ask', 'owners')).said[0]?.result)
+    expect(told.slice(0, count).filter(([seat, owner]) => owners[seat] !== owner)).toEqual([])
+    await call('down')
+  }
+})
+
+test('a watcher may signal up together with its priests, and start the next revision at once', async () => {
+  await island.raise('--priests', '1', ...booking(1))
+  await call('call', 'sell', 'A1', 'ada')
+  for (const [at, signal] of (['SIGUSR2', 'SIGTERM'] as const).entries()) {
+    await island.signal('alpha', signal)
+    island.up.kill(signal)
+    await island.raise(...booking(at + 2))
+    expect((await call('call', 'sell', 'A1', 'bob')).said).toEqual([{ result: 'ada' }])
+  }
+})
+
+test('a command that never ends is named in the log, and a law that refuses the call goes on', async () => {
+  const { priests } = await island.raise('--priests', '1', '--no-restart', ...booking(1))
+  await call('call', 'block', '3')
+  await call('call', 'sell', 'A1', 'ada')
+  const { passed } = await island.becomes('alpha', 'answers', () => true)
+  const caller = island.start('call', 'block', '0', '--dir', island.dir)
+  const log = () => readFileSync(join(island.dir, 'alpha/log.jsonl'), 'utf8').split('\n')
+  const line = await eventually('the line', () => log().find((each) => each.includes('"call stuck"')) ?? null)
+  // The decree between them has opened the session.
+  expect(JSON.parse(line)).toMatchObject({ level: 50, priest: 'alpha', call: 'block', decree: passed + 2 })
+  caller.kill('SIGKILL')
+  for (const { pid } of priests) process.kill(pid, 'SIGKILL')
+  await haveEnded(priests.map(({ pid }) => pid))
+  island.startPriest('alpha', ...booking(1, "if (step === 0) throw new Refused('no step')"))
+  await island.becomes('alpha', 'has passed the call', ({ applied }) => applied >= passed + 2)
+  expect((await call('call', 'sell', 'A1', 'bob')).said).toEqual([{ result: 'ada' }])
 })
