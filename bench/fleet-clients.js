@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
+import { joinEtcd } from './peers/etcd.js'
 
 const { Citizen } = await import(pathToFileURL(process.argv[2]).href)
 
@@ -20,12 +21,13 @@ async function forEach(act) {
   await Promise.all(Array.from({ length: JOINING_AT_ONCE }, inTurn))
 }
 
-async function beginMirror(client) {
-  const mirror = client.citizen.mirror({ prefix: 'config/' })
+async function joinPaxon(client, options, { key, value, ttlMs, prefix, onChange }) {
+  const citizen = new Citizen(options)
+  client.lease = await citizen.lease({ ttlMs })
+  await citizen.put(key, value, { lease: client.lease })
+  const mirror = citizen.mirror({ prefix })
   client.mirror = mirror
-  mirror.onChange(() => {
-    client.changedAt = Date.now()
-  })
+  mirror.onChange(onChange)
   mirror.onTouch((inTouch) => {
     if (!inTouch) outOfTouch += 1
   })
@@ -40,16 +42,18 @@ async function untilAll(holds) {
 }
 
 const ORDERS = {
-  async lease({ at, access, count, ttlMs }) {
-    while (clients.length < count)
-      clients.push({ citizen: new Citizen({ at, ...access }), lease: null, mirror: null, changedAt: 0 })
-    await forEach(async (client) => {
-      client.lease = await client.citizen.lease({ ttlMs })
+  async join({ at, access, ca, count, ...service }) {
+    while (clients.length < count) clients.push({ n: clients.length, lease: null, mirror: null, changedAt: 0 })
+    await forEach((client) => {
+      const onChange = () => {
+        client.changedAt = Date.now()
+      }
+      const own = { ...service, key: `nodes/${process.pid}/${client.n}`, prefix: 'config/', onChange }
+      return access ? joinPaxon(client, { at, ...access }, own) : joinEtcd(at[client.n % at.length], ca, own)
     })
   },
-  mirror: () => forEach(beginMirror),
-  async reach(decree) {
-    const reachedAt = await untilAll(({ mirror }) => mirror.decree >= decree)
+  async reach(writtenAt) {
+    const reachedAt = await untilAll(({ changedAt }) => changedAt >= writtenAt)
     if (!Number.isFinite(reachedAt)) return reachedAt
     return clients.reduce((last, { changedAt }) => Math.max(last, changedAt), 0)
   },

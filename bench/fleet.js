@@ -1,29 +1,33 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { signal } from '../testing/processes/machine.js'
 import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
+import { startEtcd } from './peers/etcd.js'
+import { isInstalled } from './peers/servers.js'
 import { citizenIn, startServed } from './product.js'
 import { machine, markdown, median, whole } from './report.js'
 
 /**
- * Measures three priests of `serve` with a fleet of clients, each of which has a lease and a mirror.
- * Each kill has a parliament of its own, and takes one to three minutes on two cores.
+ * Measures three priests of `serve` with a fleet of clients, each of which has a leased key and a mirror.
+ * Each kill has a parliament of its own, and takes under a minute on two cores with 3,000 clients.
  */
-const USAGE = `node bench/fleet.js [--clients 3000,...] [--processes 3] [--kill follower,president] [--against DIR]
+const USAGE = `node bench/fleet.js [--clients 3000,...] [--processes 3] [--kill follower,president] [--against DIR] [--etcd]
 
 --clients    how many there are; several sizes are measured one after the other
 --processes  among how many processes they are shared out
 --kill       which priest is killed; "nobody" measures only the idle fleet
---against    measures another built clone too`
+--against    measures another built clone too
+--etcd       measures etcd too, with TLS; its clients know one member each, so none is killed`
 
 const REPOSITORY = fileURLToPath(new URL('..', import.meta.url))
-const KEYS = 100
+const KEYS = 20
 const TTL_MS = 30_000
-const IDLE_MS = 8_000
+const IDLE_MS = 10_000
 const CHANGES = 5
 
 const { values } = parseArgs({
@@ -32,6 +36,7 @@ const { values } = parseArgs({
     processes: { type: 'string', default: '3' },
     kill: { type: 'string', default: 'follower,president' },
     against: { type: 'string' },
+    etcd: { type: 'boolean' },
     help: { type: 'boolean' },
   },
 })
@@ -45,6 +50,10 @@ if (values.help || !(processes >= 1 && Math.min(...sizes) >= processes) || !vict
 }
 
 const sum = (numbers) => numbers.reduce((all, each) => all + each, 0)
+
+/** All that has crossed loopback, with its headers. Only Linux tells. */
+const loopbackBytes = () =>
+  existsSync('/proc/net/dev') ? Number(/lo:\s*(\d+)/.exec(readFileSync('/proc/net/dev', 'utf8'))?.[1]) : Number.NaN
 
 /** Starts the processes of the clients. `ask` gives each an order of fleet-clients.js, and gathers their answers. */
 function startClients(clone) {
@@ -74,29 +83,31 @@ async function measure({ product, fleet, writer }, { clients, victim }, row) {
   for (let key = 0; key < KEYS; key++) await writer.put(`config/${key}`, VALUE)
   /** Writes a key. @returns when the last mirror had it, by the time of day */
   async function change() {
-    const { decree } = await writer.put('config/0', `${Date.now()}`)
-    return Math.max(...(await fleet.ask('reach', () => decree)))
+    const writtenAt = Date.now()
+    await writer.put('config/0', `${writtenAt}`)
+    return Math.max(...(await fleet.ask('reach', () => writtenAt)))
   }
 
-  // With the president first, each client saves a connection while it joins.
-  const begun = await writer.status()
-  const first = product.urls.get(begun.president)
-  const at = [...new Set([first, ...product.urls.values()])]
-  const { access } = product
-  const electionsAtFirst = product.elections()
-  const begunAt = Date.now()
-  await fleet.ask('lease', (n) => ({ at, access, count: Math.floor((clients + n) / processes), ttlMs: TTL_MS }))
-  row('all have their leases, ms', Date.now() - begunAt)
-  await fleet.ask('mirror')
-  row('all have their mirrors too, ms', Date.now() - begunAt)
+  const where = product.secure ?? { at: [...product.urls.values()], access: product.access }
+  const used = () => [product.pids, fleet.pids].map((pids) => cpuTimeOf(pids) ?? Number.NaN)
+  const electionsAtFirst = product.elections?.()
+  const [[usedAtFirst], begunAt] = [used(), Date.now()]
+  await fleet.ask('join', (n) => ({
+    ...where,
+    count: Math.floor((clients + n) / processes),
+    value: VALUE,
+    ttlMs: TTL_MS,
+  }))
+  row('all have joined, ms', Date.now() - begunAt)
+  row('processor time of the servers until then, ms', (used()[0] - usedAtFirst) / 1_000)
 
   await sleep(IDLE_MS / 2)
-  const used = () => [product.pids, fleet.pids].map((pids) => cpuTimeOf(pids) ?? Number.NaN)
-  const [before, idleAt] = [used(), Date.now()]
+  const [before, bytesBefore, idleAt] = [used(), loopbackBytes(), Date.now()]
   await sleep(IDLE_MS)
   const [ofPriests, ofClients] = used().map((us, n) => (us - before[n]) / (10 * (Date.now() - idleAt)))
-  row('idle: all priests, % of a core', ofPriests)
+  row('idle: all servers, % of a core', ofPriests)
   row('idle: all clients, % of a core', ofClients)
+  row('idle: traffic on loopback, kB/s', (loopbackBytes() - bytesBefore) / (Date.now() - idleAt))
 
   const changesMs = []
   for (let round = 0; round < CHANGES; round++) {
@@ -106,6 +117,7 @@ async function measure({ product, fleet, writer }, { clients, victim }, row) {
   }
   row(`a change reaches all, median of ${CHANGES}, ms`, median(changesMs))
   row('the slowest of these, ms', Math.max(...changesMs))
+  if (product.secure) return
   row('mirrors that were out of touch', sum(await fleet.ask('outOfTouch')))
   const lostBefore = sum(await fleet.ask('lostLeases'))
   row('leases that were lost', lostBefore)
@@ -123,8 +135,6 @@ async function measure({ product, fleet, writer }, { clients, victim }, row) {
   row('killed: all mirrors are in touch, ms', confirmedAt - killedAt)
   const renewedAt = Math.max(...(await fleet.ask('renewed', () => killedAt)))
   row('killed: all leases are renewed, ms', renewedAt - killedAt)
-  // A lease that is renewed no more would end by now.
-  await sleep(Math.max(0, killedAt + TTL_MS + 2_000 - Date.now()))
   row('killed: leases that were lost', sum(await fleet.ask('lostLeases')) - lostBefore)
   row('killed: mirrors that were out of touch', sum(await fleet.ask('outOfTouch')))
   row('killed: elections', product.elections() - electionsBefore)
@@ -136,15 +146,21 @@ const printRow = (what, figure) =>
 await runBenchmark(async (folder, started) => {
   console.log(`The clients run in ${processes} processes; ${machine()}`)
   const clones = [REPOSITORY, values.against ?? []].flat()
-  const trials = sizes.flatMap((clients) =>
-    victims.flatMap((victim) => clones.map((clone) => ({ clients, victim, clone }))),
-  )
+  const withEtcd = values.etcd && isInstalled('etcd')
+  const trials = sizes.flatMap((clients) => [
+    ...victims.flatMap((victim) => clones.map((clone) => ({ clients, victim, clone }))),
+    ...(withEtcd ? [{ clients, victim: 'nobody', clone: null }] : []),
+  ])
   for (const [n, trial] of trials.entries()) {
     const { clients, victim, clone } = trial
-    const product = await started(startServed(join(folder, `${n}`), [], clone))
-    const fleet = await started(Promise.resolve(startClients(clone)))
+    const dir = join(folder, `${n}`)
+    const product = await started(clone === null ? startEtcd('etcd', dir, 'etcd3', true) : startServed(dir, [], clone))
+    const fleet = await started(Promise.resolve(startClients(clone ?? REPOSITORY)))
     const writer = await product.connect({ deadlineMs: TTL_MS })
-    const head = [`${whole(clients)} clients, ${victim} is killed`, clone === REPOSITORY ? 'Paxon' : clone]
+    const head = [
+      `${whole(clients)} clients, ${victim} is killed`,
+      clone === REPOSITORY ? 'Paxon' : (clone ?? product.about),
+    ]
     console.log(`\n${markdown(head, [])}`)
     await measure({ product, fleet, writer }, trial, printRow)
     writer.close()

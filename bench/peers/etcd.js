@@ -1,11 +1,14 @@
-import { mkdirSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../testing/processes/machine.js'
 import { BareEtcdClient } from './bare-etcd-client.js'
 import { libraryVersion, programVersion, startServers } from './servers.js'
 
 const MEMBERS = ['one', 'two', 'three']
+const MAKE_CERTIFICATES = fileURLToPath(new URL('../../testing/make-certificates.sh', import.meta.url))
 const START_MS = 20_000
 
 /**
@@ -15,13 +18,17 @@ const START_MS = 20_000
  * @param {string} program path of `etcd`
  * @param {string} folder for the three data folders, which must not exist yet
  * @param {'etcd3' | 'bare'} library that of the clients; the bare one can only put
+ * @param {boolean} withTls between the members, and at a second port of each, which `secure` names
  * @returns {Promise<import('../measure.js').Side & { url: string, urls: string[], leader: () => Promise<string> }>}
  *   `url`: that of the first leader; `urls`: in the order of `pids`
  */
-export async function startEtcd(program, folder, library = 'bare') {
+export async function startEtcd(program, folder, library = 'bare', withTls = false) {
   mkdirSync(folder)
-  const urls = (await freePorts(2 * MEMBERS.length)).map((port) => `http://127.0.0.1:${port}`)
-  const clientUrls = urls.slice(MEMBERS.length)
+  const ports = await freePorts(3 * MEMBERS.length)
+  const take = (scheme) => ports.splice(0, MEMBERS.length).map((port) => `${scheme}://127.0.0.1:${port}`)
+  const [urls, clientUrls, secureUrls] = [take(withTls ? 'https' : 'http'), take('http'), take('https')]
+  if (withTls) execFileSync('sh', [MAKE_CERTIFICATES, folder, 'tls'])
+  const tlsFlags = ['--peer-auto-tls', `--cert-file=${folder}/tls/tls.crt`, `--key-file=${folder}/tls/tls.key`]
   const cluster = MEMBERS.map((name, i) => `${name}=${urls[i]}`).join()
   const argsOf = (name, i) =>
     [
@@ -29,7 +36,8 @@ export async function startEtcd(program, folder, library = 'bare') {
       ['--data-dir', join(folder, name)],
       ['--listen-peer-urls', urls[i]],
       ['--initial-advertise-peer-urls', urls[i]],
-      ['--listen-client-urls', clientUrls[i]],
+      ['--listen-client-urls', withTls ? `${clientUrls[i]},${secureUrls[i]}` : clientUrls[i]],
+      withTls ? tlsFlags : [],
       ['--advertise-client-urls', clientUrls[i]],
       ['--initial-cluster', cluster],
       ['--logger', 'zap'],
@@ -42,6 +50,7 @@ export async function startEtcd(program, folder, library = 'bare') {
     about: `etcd ${programVersion(program)} with ${client}`,
     url,
     urls: clientUrls,
+    secure: withTls && { at: secureUrls, ca: readFileSync(join(folder, 'ca.crt'), 'utf8') },
     leader,
     pids,
     stop,
@@ -65,6 +74,23 @@ async function connectEtcd3(hosts) {
     },
     close: () => etcd.close(),
   }
+}
+
+/** A client with a leased key and a watched prefix, over one connection with TLS. */
+export async function joinEtcd(url, ca, { key, value, ttlMs, prefix, onChange }) {
+  const { Etcd3 } = await import('etcd3')
+  const etcd = new Etcd3({
+    hosts: url,
+    credentials: { rootCertificate: Buffer.from(ca) },
+    grpcOptions: { 'grpc.use_local_subchannel_pool': 1, 'grpc.ssl_target_name_override': 'localhost' },
+  })
+  await etcd
+    .lease(ttlMs / 1_000)
+    .put(key)
+    .value(value)
+  await etcd.getAll().prefix(prefix).strings()
+  const watcher = await etcd.watch().prefix(prefix).create()
+  watcher.on('put', onChange)
 }
 
 async function post(url, path, body = {}) {

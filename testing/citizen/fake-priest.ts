@@ -1,6 +1,7 @@
 import { encodeEnvelope, isRenewal, KeyValueLaw, LawExecutor, readQuestion } from '@paxon/law'
 import { type Connection, type Listener, MemoryNetwork, WebSocketNetwork } from '@paxon/messenger'
 import {
+  CITIZEN_VERSIONS,
   type CitizenReply,
   type CitizenRequest,
   decodeFrame,
@@ -133,13 +134,28 @@ export const withoutPresident =
     return null
   }
 
+/** Makes a priest forward its calls to the president: answers come from that one's law. */
+export function forwardsTo(priest: FakePriest, president: FakePriest): void {
+  priest.president = president.name
+  priest.script = (request, ...rest) => {
+    const reply = serving(request, ...rest)
+    return reply?.type === 'answer' ? { ...reply, by: president.name } : reply
+  }
+}
+
 /** Serves watches as a priest does that keeps no changes: with the state. */
 export const serving: Script = (request, priest) => {
-  if (request.type === 'hello') return { ...priest.answer(request), version: 2 } as ReturnType<Script>
+  if (request.type === 'hello') return { ...priest.answer(request), version: CITIZEN_VERSIONS[1] } as ReturnType<Script>
   if (request.type !== 'watch') return priest.answer(request)
   const lock = Buffer.from('{"time":0,"permits":null,"holders":[],"waiting":[]}')
   const body = 'lock' in request.topic ? lock : Buffer.from('{"value":null,"version":null}')
   return { type: 'state', id: request.id, decree: 1, body }
+}
+
+/** The same for a priest of an earlier release. */
+export const servingAsVersion2: Script = (...asked) => {
+  const reply = serving(...asked)
+  return reply?.type === 'welcome' ? { ...reply, version: 2 } : reply
 }
 
 export interface FakePriestOptions {
@@ -175,7 +191,7 @@ export class FakePriest {
     this.name = nameSchema.parse(name)
     this.url = `ws://${name}:4701`
     this.parliament = parliament
-    this.president = options.president === undefined ? null : nameSchema.parse(options.president)
+    this.president = nameSchema.parse(options.president ?? name)
     this.priests = options.priests ?? {}
     this.script = options.script ?? ((request) => this.answer(request))
     this.#places = options.places ?? 100

@@ -67,6 +67,12 @@ export class World extends ManualClock {
     }
   }
 
+  /** Makes as many reads as let a citizen move to the president, and gives it the time for that. */
+  async keepBusy(citizen: Citizen): Promise<void> {
+    await this.until(Promise.all(Array.from({ length: 16 }, () => citizen.get('a'))))
+    await this.pass(100)
+  }
+
   /** Lets `ms` go by. */
   async pass(ms: number): Promise<void> {
     const end = this.now() + ms

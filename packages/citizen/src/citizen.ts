@@ -2,7 +2,7 @@
 import type { DefinedLaw } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
 import type { ParliamentError, PriestStatus } from '@paxon/wire'
-import type { Caller, Glance } from './calls/caller.js'
+import { Caller, type Glance } from './calls/caller.js'
 import type { LawClient } from './calls/law-client.js'
 import { closedError } from './errors.js'
 import type { StandardSchema } from './json/json-codec.js'
@@ -94,7 +94,8 @@ import type { WatchEvent } from './watches/watch-event.js'
  */
 export class Citizen {
   readonly #parts: Parts
-  readonly #calls: Caller
+  /** For new calls of the program. It is replaced by a closed one when an orderly end begins. */
+  #calls: Caller
   #webLocks: WebLocks | null = null
   #disposed: Promise<void> | null = null
 
@@ -196,7 +197,7 @@ export class Citizen {
    * @example const { written } = await citizen.putAll(Object.entries({ 'flags/dark': 'on', 'flags/beta': 'off' }))
    */
   putAll(entries: Iterable<readonly [key: string, value: string]>, options?: PutAllOptions): Promise<PutAll> {
-    return putAll((...call) => this.put(...call), entries, options)
+    return this.#parts.end.admit(() => putAll((...call) => put(this.#parts.calls, ...call), entries, options))
   }
 
   /**
@@ -207,7 +208,7 @@ export class Citizen {
    * @example const { deleted } = await citizen.deletePrefix('flags/')
    */
   deletePrefix(prefix: string, options?: CallOptions): Promise<PrefixDeleted> {
-    return deletePrefix(this.#calls, prefix, options)
+    return this.#parts.end.admit(() => deletePrefix(this.#calls, prefix, options))
   }
 
   /**
@@ -256,7 +257,7 @@ export class Citizen {
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
    */
   update(key: string, change: Change, options?: PutOptions): Promise<Updated> {
-    return update(this.#parts, key, change, options)
+    return this.#parts.end.admit(() => update(this.#parts, key, change, options))
   }
 
   /**
@@ -273,7 +274,7 @@ export class Citizen {
    * })
    */
   atomically<T>(work: (tx: Tx) => T | Promise<T>, options?: AtomicallyOptions): Promise<T> {
-    return atomically(this.#parts, work, options)
+    return this.#parts.end.admit(() => atomically(this.#parts, work, options))
   }
 
   /**
@@ -349,7 +350,7 @@ export class Citizen {
    * @example const { ran, result } = await citizen.runOnce('invoices/monday', () => 17, { rememberMs: 86_400_000 })
    */
   runOnce<T>(name: string, work: OnceWork<T>, options?: RunOnceOptions): Promise<RanOnce<T>> {
-    return runOnce(this.#parts, name, work, options)
+    return this.#parts.end.admit(() => runOnce(this.#parts, name, work, options))
   }
 
   /**
@@ -417,7 +418,7 @@ export class Citizen {
    * if (holder !== undefined) await citizen.freeLock('jobs/nightly', { token: holder.token, lease: holder.lease })
    */
   freeLock(name: string, whose: WhoseLock, options?: CallOptions): Promise<Freed> {
-    return freeLock(this.#calls, name, whose, options)
+    return this.#parts.end.admit(() => freeLock(this.#calls, name, whose, options))
   }
 
   /**
@@ -497,7 +498,7 @@ export class Citizen {
    * @example await citizen.limitMemory(512 * 1024 * 1024)
    */
   limitMemory(bytes: number, options?: CallOptions): Promise<MemoryLimited> {
-    return limitMemory(this.#calls, this.#parts.search, bytes, options)
+    return this.#parts.end.admit(() => limitMemory(this.#calls, this.#parts.search, bytes, options))
   }
 
   /**
@@ -585,7 +586,9 @@ export class Citizen {
    */
   async changeRoll(wish: RollWish, options?: ChangeRollOptions): Promise<RollStatus> {
     checkCall('changeRoll', options, OF_ROLL_CHANGE)
-    return await this.#calls.aboutRoll(options, ROLL_CHANGE_MS).change(wish, this.#calls.deadlineMs(), options?.onWait)
+    return await this.#parts.end.admit(() =>
+      this.#calls.aboutRoll(options, ROLL_CHANGE_MS).change(wish, this.#calls.deadlineMs(), options?.onWait),
+    )
   }
 
   /**
@@ -595,7 +598,7 @@ export class Citizen {
    */
   async cancelRollChange(options?: CallOptions): Promise<RollStatus & { readonly cancelled: boolean }> {
     checkCall('cancelRollChange', options)
-    return await this.#calls.aboutRoll(options).cancel()
+    return await this.#parts.end.admit(() => this.#calls.aboutRoll(options).cancel())
   }
 
   /**
@@ -605,7 +608,7 @@ export class Citizen {
    */
   async preside(name: string, options?: CallOptions): Promise<RollStatus> {
     checkCall('preside', options)
-    return await this.#calls.aboutRoll(options).preside(name)
+    return await this.#parts.end.admit(() => this.#calls.aboutRoll(options).preside(name))
   }
 
   /**
@@ -630,7 +633,7 @@ export class Citizen {
    * @example const { decree } = await citizen.pauseLaw()
    */
   pauseLaw(options?: CallOptions): Promise<{ readonly decree: number }> {
-    return this.#calls.setLawMode('paused', options)
+    return this.#parts.end.admit(() => this.#calls.setLawMode('paused', options))
   }
 
   /**
@@ -640,7 +643,7 @@ export class Citizen {
    * @example await citizen.resumeLaw()
    */
   resumeLaw(options?: CallOptions): Promise<{ readonly decree: number }> {
-    return this.#calls.setLawMode('running', options)
+    return this.#parts.end.admit(() => this.#calls.setLawMode('running', options))
   }
 
   /** @internal For `up`: a pause that the next start ends. */
@@ -660,20 +663,26 @@ export class Citizen {
   close(): void {
     this.#parts.leases.close(closedError('none'))
     this.#parts.watches.close()
-    this.#calls.close()
+    this.#parts.calls.close()
+    this.#parts.end.hurry()
   }
 
   /**
-   * Gives all locks back, ends all leases, and closes, at the end of a block with `await using`. The signals of locks
-   * and leases abort first. It never rejects, and waits no longer than `deadlineMs` or 10 s.
+   * Ends the citizen in order, at the end of a block with `await using`. The signals of locks and leases abort first,
+   * and new calls then reject with `CLOSED`. Calls that have begun are finished, before it gives all locks back, ends
+   * all leases, and closes. It never rejects, and waits no longer than `deadlineMs` or 10 s.
    * @example await using client = await Citizen.connect(process.env.PARLIAMENT_URL)
    * await client.acquire('jobs/nightly')
    */
   [Symbol.asyncDispose](): Promise<void> {
-    const deadlineMs = Math.min(this.#calls.deadlineMs(), this.#calls.times().deadlineMs)
-    this.#disposed ??= this.#calls
-      .giveUpAnswersAfter(this.#parts.leases.endAll(closedError('none'), deadlineMs), deadlineMs)
-      .then(() => this.close())
+    const { calls, leases, watches, search, clock, end } = this.#parts
+    const deadlineMs = Math.min(calls.deadlineMs(), calls.times().deadlineMs)
+    leases.abortAll(closedError('none'))
+    if (this.#disposed !== null) return this.#disposed
+    watches.close()
+    this.#calls = new Caller(search, deadlineMs)
+    this.#calls.close()
+    this.#disposed = end.run(calls.pending, leases, clock, deadlineMs).then(() => this.close())
     return this.#disposed
   }
 }

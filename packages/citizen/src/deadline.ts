@@ -6,8 +6,10 @@ import type { CallOptions } from './options.js'
 /** A symbol, since it is no option for programs. */
 const WHOLE_MS = Symbol('the deadline of the whole call')
 const IS_VITAL = Symbol('the call keeps or frees what the program holds')
+const SPARE_MS = Symbol('how much longer than others the call can wait for a busy priest')
 
 export interface StepOptions extends CallOptions {
+  readonly [SPARE_MS]?: number
   readonly [IS_VITAL]?: true
   readonly [WHOLE_MS]?: number | undefined
 }
@@ -27,11 +29,14 @@ export const stepOf = (whole: StepOptions & { readonly deadlineMs: number }, lef
 export const wholeMsOf = (options: StepOptions): number | undefined => options[WHOLE_MS]
 
 /** For renewals, releases and the note of `runOnce`, which are not refused for an outage or for other calls. */
-export const vital = (options?: CallOptions): StepOptions => ({
+export const vital = (options?: CallOptions, spareMs = 0): StepOptions => ({
   ...limitsIn(options),
   failFast: false,
   [IS_VITAL]: true,
+  [SPARE_MS]: spareMs,
 })
+
+export const spareMsOf = (options: StepOptions): number | undefined => options[SPARE_MS]
 
 export const isVital = (options: StepOptions): boolean => options[IS_VITAL] === true
 

@@ -45,6 +45,8 @@ export const REFUSED_MS = 5_000
 export const SWITCH_EVERY_MS = 500
 /** A citizen that cannot reach the president uses a priest that forwards, and tries again after this time. */
 export const PRESIDENT_RETRY_MS = 10_000
+/** A citizen moves to the president after so many forwarded calls within that time, and back after CALM_MS. */
+export const BUSY_CALLS = 16
 /**
  * The time for the first attempt, which is short so that a priest without a majority cannot use up the deadline. It
  * doubles after each attempt that was too slow, so that a slow parliament does not get ever more repeats.
@@ -56,11 +58,7 @@ export const DECREE_TIMEOUTS = 3
 export const GRACE_MS = 500
 /** After this much silence a waiting citizen probes its priest, and after as much again it goes to another. */
 export const PROBE_MS = 200
-/** The same for the connection of watches, on which silence is usual. */
-export const WATCH_PROBE_MS = 1_000
-/** The regular read of a mirror gets this time for its answer before a probe is sent. */
-export const WATCH_ANSWER_MS = 500
-/** Both double after each false alarm, up to this many times their length, and halve after each calm time. */
+/** That time doubles after each false alarm, up to this many times its length, and halves after each calm time. */
 export const PATIENCE_FACTOR_MAX = 8
 export const CALM_MS = 60_000
 /** While a frame of more than this size may be on its way to a priest, the priest cannot answer. */
@@ -72,10 +70,6 @@ export const SILENCE_MS_MAX = 8_000
 /** Priests are to answer this long before the deadline (a tenth of it at most), so that the answer is in time. */
 export const MARGIN_MS = 100
 
-/** A priest that hears a president tells its watchers so every 5 s. After this silence they ask another one. */
-export const WATCH_SILENCE_MS = 12_000
-/** The connection for watches is kept for this time after the last of them has ended, ms. */
-export const WATCH_IDLE_MS = 10_000
 /** A watch asks for more changes as long as the program has fewer unread bytes of them. */
 export const WATCH_ROOM_BYTES = 512 * 1024
 /** Older priests send without being asked, and so do all for mirrors. With more unread bytes they are told to stop. */
@@ -83,9 +77,3 @@ export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 
 /** A mirror is in touch while a majority has confirmed that it has everything that had passed this long ago, ms. */
 export const IN_TOUCH_MS = 5_000
-/** How often a citizen with mirrors asks for that, ms. */
-export const CONFIRM_EVERY_MS = 1_000
-/** A priest with a crowd of watchers may ask for up to this time. The answer then has the rest of IN_TOUCH_MS. */
-export const CONFIRM_EVERY_MS_MAX = 3_000
-/** The first timeout of a confirmation. It outlasts an election, and leaves time to ask another priest. */
-export const CONFIRM_TIMEOUT_MS = 1_500

@@ -50,6 +50,11 @@ export interface CitizenOptions {
    */
   readonly learn?: boolean | undefined
   /**
+   * Whether to begin at a random address of `at`, so that clients spread over the priests. Default true. Set it to
+   * false to try them in their order, as when the first is the nearest.
+   */
+  readonly spread?: boolean | undefined
+  /**
    * The id of the parliament, as `parliament status --json` shows it. Priests of any other parliament are not asked; if
    * only such priests answer, calls fail at once with `WRONG_PARLIAMENT`. Unless given, the citizen belongs to the
    * parliament that answers first.
@@ -75,7 +80,7 @@ export interface CitizenOptions {
   readonly network?: Network | undefined
   /** The clock for deadlines and pauses. Default: the system's. Another clock is for tests. */
   readonly clock?: Clock | undefined
-  /** Gives random numbers from [0, 1), for the length of pauses. Default: `Math.random`. */
+  /** Gives random numbers from [0, 1), for the first address and the length of pauses. Default: `Math.random`. */
   readonly chance?: (() => number) | undefined
   /** Gives that many random bytes as hex digits, to prove the secret. Default: the platform's `crypto`. */
   readonly randomHex?: ((bytes: number) => string) | undefined
@@ -124,6 +129,7 @@ export const OF_CITIZEN: OptionNames<CitizenOptions> = {
   deadlineMs: true,
   roundTripMs: 'rare',
   learn: true,
+  spread: 'rare',
   parliament: true,
   followRestore: true,
   secret: true,
@@ -139,7 +145,7 @@ export function checkCitizenOptions(options: CitizenOptions): void {
   checkOptionsOf('a Citizen', options, OF_CITIZEN)
   checkFailFast(options)
   // The text "false", as from an environment variable, would count as true.
-  for (const name of ['learn', 'followRestore'] as const) {
+  for (const name of ['learn', 'spread', 'followRestore'] as const) {
     const given: unknown = options[name]
     if (typeof given === 'string' && given !== 'true')
       throw badRequest(`${name} is ${nameValue(given)}: write true or false, without quotation marks.`)

@@ -11,7 +11,6 @@ import {
 } from '@paxon/messenger'
 import { ParliamentError, roundTripFrom } from '@paxon/wire'
 import { Caller } from './calls/caller.js'
-import type { LawCalls } from './calls/law-calls.js'
 import { NamedCalls } from './calls/law-client.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
@@ -22,6 +21,7 @@ import { LeaseRenewer } from './locks/lease-renewer.js'
 import { LockTaker } from './locks/locks.js'
 import { WebLockManager, type WebLocks } from './locks/web-locks.js'
 import { type CitizenOptions, checkCitizenOptions, deadlineFrom, parliamentFrom, withPriestHere } from './options.js'
+import { OrderlyEnd } from './orderly-end.js'
 import { timesFor } from './scaled-timeouts.js'
 import { withSharedTimers } from './shared-timers.js'
 import { OpenWatches } from './watches/watch.js'
@@ -30,6 +30,7 @@ import { WatchFeed } from './watches/watch-feed.js'
 /** What a citizen is made of. */
 export interface Parts {
   readonly calls: Caller
+  readonly end: OrderlyEnd
   readonly search: SearchOptions
   readonly clock: Clock
   readonly tls: ReturnType<typeof trusting>
@@ -47,7 +48,7 @@ export function partsFor(given: CitizenOptions): Parts {
   checkCitizenOptions(given)
   const options = withPriestHere(given)
   const clock = options.clock ? withTimersInBackground(options.clock) : usualClock
-  const { at, chance = Math.random, learn = true, followRestore = false } = options
+  const { at, chance = Math.random, learn = true, spread = true, followRestore = false } = options
   const times = timesFor(roundTripFrom(options.roundTripMs))
   const { deadlineMs: givenMs = times.deadlineMs } = options
   const defaultMs = deadlineFrom(givenMs)
@@ -58,28 +59,17 @@ export function partsFor(given: CitizenOptions): Parts {
   if (lack !== null) throw new ParliamentError('USAGE', lack)
   const tls = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
   const network = new AuthenticatedNetwork(tls, { secret, clock, randomHex, mac: platformMac })
-  const search = { network, clock, times, chance, learn, followRestore, book, lastSeen }
+  const search = { network, clock, times, chance, first: spread ? chance() : 0, learn, followRestore, book, lastSeen }
   const calls = new Caller(search, defaultMs, options.failFast)
   const { deadlineMs, inquiry, list } = calls
-  const feed = new WatchFeed(search)
+  const feed = new WatchFeed(search, calls.pending)
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen })
-  const unhurried = besideWatches(calls, feed)
-  const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock), unhurried)
+  const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
   const locks = new LockTaker(calls, clock, leases, watches)
-  const named = new NamedCalls(calls, search)
-  return { calls, named, search, clock, tls, leases, locks, turns: new Turns(), chance, watches, randomHex }
+  const end = new OrderlyEnd()
+  const named = new NamedCalls(calls, search, end)
+  return { calls, end, named, search, clock, tls, leases, locks, turns: new Turns(), chance, watches, randomHex }
 }
-
-/**
- * These inquiries try the connection of the watches first, unless only the calls have one. Otherwise each client with a
- * lease would dial within seconds when the president changes or is late, and a fleet would keep the priests busy.
- */
-const besideWatches = (calls: Caller, feed: WatchFeed): Pick<LawCalls, 'inquiry'> => ({
-  async inquiry(build, options, read) {
-    const answer = calls.isConnected && !feed.isConnected ? null : await feed.inquire(build())
-    return answer === null ? await calls.inquiry(build, options, read) : read(answer)
-  },
-})
 
 export const webLocksOf = (
   { locks, clock, calls, randomHex }: Parts,

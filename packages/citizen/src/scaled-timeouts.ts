@@ -14,12 +14,9 @@ const USUAL = {
   firstTimeoutMs: limits.FIRST_TIMEOUT_MS,
   graceMs: limits.GRACE_MS,
   probeMs: limits.PROBE_MS,
-  watchProbeMs: limits.WATCH_PROBE_MS,
   silenceMsMax: limits.SILENCE_MS_MAX,
   marginMs: limits.MARGIN_MS,
-  watchSilenceMs: limits.WATCH_SILENCE_MS,
   inTouchMs: limits.IN_TOUCH_MS,
-  confirmTimeoutMs: limits.CONFIRM_TIMEOUT_MS,
 }
 
 /** A dial takes one round trip for TCP, and one for the WebSocket. With TLS it gets twice the time. */

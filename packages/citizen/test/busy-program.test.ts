@@ -1,5 +1,5 @@
 import { type Clock, type Listener, systemClock } from '@paxon/messenger'
-import { FakeParliament, FakePriest, openPort } from '../../../testing/citizen/fake-priest.js'
+import { FakeParliament, FakePriest, openPort, serving } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
 import { type CallOptions, Citizen } from '../src/index.js'
 
@@ -67,4 +67,11 @@ test('a program that works in pieces of two seconds connects once, and gets its 
     clearImmediate(piece)
     citizen.close()
   }
+})
+
+test('a mirror gets ready although the clock moves between any two readings', async () => {
+  alpha.script = serving
+  alpha.parliament.pass()
+  const citizen = new Citizen({ at })
+  await expect(citizen.mirror({ key: 'a' }).ready.finally(() => citizen.close())).resolves.toBeUndefined()
 })

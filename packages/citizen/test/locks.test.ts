@@ -405,6 +405,41 @@ describe('await using a citizen', () => {
     expect(await failure(world, ada.get('k'))).toEqual({ code: 'CLOSED', outcome: 'none' })
   })
 
+  test('finishes the calls that have begun while it still renews, and refuses new ones', async () => {
+    const { world, ada, bob } = setUp()
+    const later = () => new Promise<string>((resolve) => world.after(3_000, () => resolve('late')))
+    const begun: Promise<unknown>[] = [ada.runOnce('job', later, { ttlMs: 1_000 }), ada.update('u', later)]
+    const { signal } = await world.until(ada.acquire('l', { ttlMs: 1_000 }))
+    await world.pass(100)
+    const json = ada.json('j/')
+    begun.push(
+      ada.put('k', 'v'),
+      json.update('u', later),
+      ada.putAll(Array.from({ length: 600 }, (_, n) => [`${n}`, 'v'])),
+    )
+    const ended = Promise.all([...begun, ada[Symbol.asyncDispose]()])
+    expect(signal.aborted).toBe(true)
+    for (const call of [
+      () => ada.put('k', 'w'),
+      () => ada.update('k', later),
+      () => json.put('k', 1),
+      () => ada.acquire('m'),
+    ])
+      expect(await failure(world, call())).toEqual({ code: 'CLOSED', outcome: 'none' })
+    await world.pass(2_500)
+    expect(await world.until(bob.lockStatus('l'))).toMatchObject({ holders: [{}] })
+    await world.until(ended, 1_000)
+    expect(await world.until(bob.runOnce('job', later))).toEqual({ ran: false, result: 'late' })
+  })
+
+  test('keeps time to give its locks back when a call never ends', async () => {
+    const { world, ada, bob } = setUp()
+    void ada.runOnce('job', () => new Promise(() => {}))
+    await world.pass(100)
+    await world.until(ada[Symbol.asyncDispose](), 10_000)
+    expect(await world.until(bob.lockStatus('job'))).toMatchObject({ holders: [] })
+  })
+
   test('does not cut short the end of a lease that is under way', async () => {
     const { world, ada, bob } = setUp()
     const lease = await world.until(ada.lease())

@@ -38,11 +38,11 @@ test('it is out of touch at once after its machine has slept', async () => {
   expect(mirror.inTouch).toBe(true)
 })
 
-test('a thousand mirrors share one read a second, and leave no timer', async () => {
+test('a thousand mirrors share one read each 2.5 s, and leave no timer', async () => {
   const { world, alpha, citizen } = setUp()
   const mirrors = Array.from({ length: 1_000 }, () => citizen.mirror(key))
   await world.until(Promise.all(mirrors.map(({ ready }) => ready)))
-  await world.pass(3_000)
+  await world.pass(7_500)
   expect(alpha.asked('inquiry')).toHaveLength(4)
   for (const mirror of mirrors) mirror.close()
   await world.pass(11_000)

@@ -1,5 +1,5 @@
 import type { CitizenReply, CitizenRequest } from '@paxon/wire'
-import { errorReply, FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { errorReply, FakeParliament, FakePriest, forwardsTo } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import { Citizen } from '../src/index.js'
 
@@ -27,7 +27,7 @@ describe('no inquiry shows an earlier state than one before it (section 3.3.4 of
     expect((await world.until(citizen.get('a', { level: 'local' }))).decree).toBe(9)
     alpha.script = asOf(8)
     expect(await world.until(citizen.get('a', { level: 'local' }))).toMatchObject({ decree: 9, by: 'beta' })
-    expect(beta.asked('hello')).toEqual([{ type: 'hello', versions: [1, 3], parliament: alpha.parliament.id, seen: 9 }])
+    expect(beta.asked('hello')).toEqual([{ type: 'hello', versions: [1, 4], parliament: alpha.parliament.id, seen: 9 }])
     expect(beta.asked('inquiry')).toMatchObject([{ seen: 9 }])
   })
 
@@ -164,8 +164,9 @@ describe('a citizen never mixes up two parliaments', () => {
 
     test("the president's address does not lead to a priest of another parliament", async () => {
       const { world, alpha, beta, connected } = overForwardedPort('beta')
+      forwardsTo(alpha, beta)
       const citizen = await connected()
-      await world.pass(100)
+      await world.keepBusy(citizen)
       await world.until(citizen.put('a', '1'))
       expect([alpha.parliament.executed.length, beta.parliament.executed.length]).toEqual([1, 0])
       expect(beta.asked('hello')).toMatchObject([{ parliament: alpha.parliament.id }])

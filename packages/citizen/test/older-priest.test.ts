@@ -1,4 +1,4 @@
-import { FakeParliament, FakePriest, serving } from '../../../testing/citizen/fake-priest.js'
+import { FakeParliament, FakePriest, servingAsVersion2 } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import type { Citizen } from '../src/index.js'
 
@@ -10,7 +10,7 @@ test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
   ['preside', (citizen) => citizen.preside('alpha')],
 ])('%s is not sent to a priest of version 2, and other calls go on', async (_name, call) => {
   const world = new World()
-  const priest = new FakePriest(world, 'alpha', new FakeParliament(), { script: serving })
+  const priest = new FakePriest(world, 'alpha', new FakeParliament(), { script: servingAsVersion2 })
   const citizen = world.citizen({ at: priest.url })
   for (const value of ['before it is connected', 'while it is connected']) {
     const [refused, put] = [call(citizen), citizen.put('asked', value)]
@@ -25,7 +25,7 @@ test.each([
   [3, [{ type: 'inquiries' }]],
 ])('reads share a head only if the priest knows that: version %i', async (version, head) => {
   const world = new World()
-  const script: typeof serving = (request, priest) => {
+  const script: typeof servingAsVersion2 = (request, priest) => {
     const reply = priest.answer(request)
     return reply?.type === 'welcome' ? { ...reply, version } : reply
   }
@@ -33,4 +33,17 @@ test.each([
   const citizen = world.citizen({ at: priest.url })
   await world.until(Promise.all([citizen.get('a'), citizen.get('b')]))
   expect(priest.lastHead).toMatchObject(head)
+})
+
+test('its changes have a connection of their own while something is watched', async () => {
+  const world = new World()
+  const priest = new FakePriest(world, 'alpha', new FakeParliament(), { script: servingAsVersion2 })
+  const citizen = world.citizen({ at: priest.url })
+  await world.until(citizen.put('a', '1'))
+  const mirror = citizen.mirror({ key: 'a' })
+  await world.pass(20_000)
+  expect([mirror.inTouch, priest.met, priest.connections.size]).toEqual([true, 2, 2])
+  mirror.close()
+  await world.pass(11_000)
+  expect([priest.connections.size, world.pending]).toEqual([1, 0])
 })

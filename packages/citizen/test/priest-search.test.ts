@@ -61,7 +61,6 @@ describe('after a restore', () => {
 
   test('with followRestore, a call that finds it takes the watches along, which forget their decrees', async () => {
     const { world, priests, citizen, events } = await setUp({ followRestore: true })
-    // The connection of the watch stays, and is silent.
     const [alpha] = priests
     const [forCalls] = alpha.connections
     const other = new FakePriest(world, 'delta', new FakeParliament(OTHER), { script: serving })
@@ -69,7 +68,7 @@ describe('after a restore', () => {
     forCalls?.terminate()
     await world.until(citizen.get('a'))
     expect((await world.until(events.next(), 1_000)).value).toMatchObject({ kind: 'state', first: true })
-    expect(priests[1].asked('watch').at(-1)).toMatchObject({ after: null, seen: 0 })
+    expect(alpha.asked('watch')[1]).toMatchObject({ after: null, seen: 0 })
   })
 
   test('followRestore does not lead to a parliament that is only at a learnt address', async () => {
@@ -148,9 +147,7 @@ describe('a citizen that was given one address outlives all priests that it firs
     await call(world, citizen)
     alpha.welcomeAgain({ alpha: alpha.url, delta: delta.url })
     alpha.script = (request) => delta.answer(request)
-    await world.pass(1_000)
-    await call(world, citizen)
-    await world.pass(10)
+    await world.keepBusy(citizen)
     await call(world, citizen)
     expect(delta.asked('inquiry')).toHaveLength(1)
   })

@@ -1,10 +1,11 @@
 import { ROUND_TRIP_MS } from '@paxon/wire'
 import fc from 'fast-check'
-import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { errorReply, FakeParliament, FakePriest, forwardsTo, onePriest } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
 import { Call, OwnSession } from '../src/calls/call.js'
 import { SendQueue } from '../src/calls/send-queue.js'
 import { type Hello, PriestConnection } from '../src/connection/priest-connection.js'
+import type { Citizen } from '../src/index.js'
 import { timesFor } from '../src/scaled-timeouts.js'
 
 describe('OwnSession', () => {
@@ -59,19 +60,20 @@ test('the next petition is found at once, however many inquiries there were sinc
   const environment = { network: world.network(), clock: world }
   const connection = new PriestConnection(
     'ws://alpha:4701',
-    { connectMs: 400, welcomeMs: 400 },
+    { connectMs: 400, welcomeMs: 400, record: 0 },
     environment,
     hello,
     owner,
   )
-  const queue = new SendQueue(timesFor(ROUND_TRIP_MS), () => {})
+  const link = { isSwitching: false, isHandingOver: false, touch: { slackMs: 0 } }
+  const queue = new SendQueue(timesFor(ROUND_TRIP_MS), link, () => {})
   queue.session = new OwnSession(1)
   const begin = performance.now()
   // Ids are given to all calls. To look at each id between the two would take seconds.
   for (const id of [1, 1_000_000_000]) {
     const operation = { kind: 'petition', body: new Uint8Array(0), done() {} } as const
-    queue.add(new Call(id, operation, { startedAt: 0, deadlineAt: 10_000 }, () => {}))
-    expect(queue.takeFrame(connection, 0, false)).toMatchObject([{ id }])
+    queue.add(new Call(id, operation, { now: 0, wall: 0 }, 10_000, () => {}))
+    expect(queue.takeFrame(connection, 0)).toMatchObject([{ id }])
   }
   expect(performance.now() - begin).toBeLessThan(500)
 })
@@ -120,5 +122,33 @@ describe('large petitions', () => {
     expect(refused.length).toBeLessThan(20)
     for (const error of refused) expect(error).toMatchObject({ code: 'OVERLOADED', outcome: 'none' })
     expect(new Set(alpha.asked('petition').map(({ seq }) => seq)).size).toBe(60 - refused.length)
+  })
+})
+
+describe('writes pass in the order of their calls', () => {
+  async function expectInOrder(world: World, citizen: Citizen) {
+    const puts = []
+    for (let n = 0; n < 50; n++) {
+      puts.push(citizen.put('a', `${n}`))
+      await world.pass(20)
+    }
+    const decrees = (await world.until(Promise.all(puts))).map(({ decree }) => decree)
+    expect(decrees).toEqual(decrees.toSorted((a, b) => a - b))
+  }
+
+  test.each([500, 2_000])('after they were refused for %i ms', async (ms) => {
+    const { world, alpha, citizen } = onePriest({}, 30)
+    alpha.script = (request) =>
+      request.type === 'petition' && world.now() < ms ? errorReply(request.id, 'OVERLOADED') : alpha.answer(request)
+    await expectInOrder(world, citizen)
+  })
+
+  test('while the citizen moves to a president that is nearer', async () => {
+    const { world, parliament, alpha, citizen } = onePriest({ priests: { beta: 'ws://beta:4701' } })
+    const beta = new FakePriest(world, 'beta', parliament)
+    forwardsTo(alpha, beta)
+    world.delayMs = (_from, to) => (to === 'alpha' ? 90 : 0)
+    await expectInOrder(world, citizen)
+    expect(beta.asked('petition')).not.toEqual([])
   })
 })

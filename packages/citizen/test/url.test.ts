@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import type { Network } from '@paxon/messenger'
 import { readUrl, writeUrl } from '@paxon/wire'
 import fc from 'fast-check'
-import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { FakeParliament, FakePriest, forwardsTo } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
 import { Authority } from '../../../testing/messenger/authority.js'
 import { Citizen, type UrlOptions } from '../src/index.js'
@@ -93,11 +93,12 @@ test('neither a citizen nor its errors show the secret', async () => {
   expect(inspect([citizen, citizen.locks, error], { depth: null, showHidden: true })).not.toContain('Sesame')
 })
 
-/** Alpha names beta as the president, at a plain address. @returns what a citizen dials for a write */
+/** Alpha names beta as the president, at a plain address. @returns what a busy citizen dials */
 async function dialled(url: string, options?: UrlOptions) {
   const [world, parliament] = [new World(), new FakeParliament()]
   const priests = { alpha: 'ws://alpha:4701', beta: 'ws://beta:4701' }
-  for (const name of ['alpha', 'beta']) new FakePriest(world, name, parliament, { president: 'beta', priests })
+  const priest = (name: string) => new FakePriest(world, name, parliament, { priests })
+  forwardsTo(priest('alpha'), priest('beta'))
   const inner = world.network()
   const dials = new Set<string>()
   const network: Network = {
@@ -108,7 +109,7 @@ async function dialled(url: string, options?: UrlOptions) {
     },
   }
   const citizen = await world.until(Citizen.connect(url, { network, clock: world, ...options }))
-  await world.until(citizen.put('a', '1'))
+  await world.keepBusy(citizen)
   await world.pass(5_000)
   citizen.close()
   return [...dials]

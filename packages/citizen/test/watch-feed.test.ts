@@ -1,5 +1,12 @@
 import { CLOSE } from '@paxon/wire'
-import { FakeParliament, FakePriest, type Script, serving } from '../../../testing/citizen/fake-priest.js'
+import {
+  FakeParliament,
+  FakePriest,
+  forwardsTo,
+  type Script,
+  serving,
+  servingAsVersion2,
+} from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import type { Citizen } from '../src/index.js'
 
@@ -8,6 +15,7 @@ const key = { key: 'a' }
 function setUp(names: readonly string[], script: Script) {
   const world = new World()
   const parliament = new FakeParliament()
+  parliament.pass()
   const priests = names.map((name) => new FakePriest(world, name, parliament, { script }))
   return { world, priests, citizen: world.citizen({ at: priests.map(({ url }) => url), chance: () => 0 }) }
 }
@@ -50,24 +58,28 @@ test('UNREACHABLE if no priest serves the watch before the deadline; after that 
   expect(alpha?.asked('watch').at(-1)).toMatchObject({ after: 1 })
 })
 
-test('a priest that tells nothing but its status for 12 s is left for another', async () => {
+test('a priest that tells nothing but its status is left for another', async () => {
   const { world, priests, citizen } = setUp(['alpha', 'beta'], serving)
   const events = citizen.watch(key)
   await world.until(events.next())
   const later = events.next()
-  await world.pass(11_900)
+  const [alpha] = priests as [FakePriest]
+  alpha.script = (request) => (request.type === 'status' ? alpha.answer(request) : null)
+  await world.pass(3_400)
   expect(priests[1]?.asked('watch')).toEqual([])
   await world.pass(200)
   expect(priests[1]?.asked('watch')[0]).toMatchObject({ after: 1 })
   await world.until(later)
 })
 
-test('locks are watched at the president, if it can be reached', async () => {
+test('a busy citizen takes its watches along to the president', async () => {
   const { world, priests, citizen } = setUp(['alpha', 'beta'], serving)
   const [alpha, beta] = priests as [FakePriest, FakePriest]
   Object.assign(alpha, { president: 'beta', priests: { alpha: alpha.url, beta: beta.url } })
   await world.until(citizen.watchLock('jobs').next())
-  expect([alpha, beta].map((priest) => priest.asked('watch').length)).toEqual([0, 1])
+  forwardsTo(alpha, beta)
+  await world.keepBusy(citizen)
+  expect([alpha.connections.size, beta.asked('watch').length]).toEqual([0, 1])
   citizen.close()
   beta.kill()
   const other = world.citizen({ at: alpha.url })
@@ -93,7 +105,7 @@ test('a watch is refused at once by a citizen that was closed, and leaves no tim
 })
 
 test('an older priest that sends more than the program reads is stopped, and later asked for the rest', async () => {
-  const { world, priests, citizen } = setUp(['alpha'], serving)
+  const { world, priests, citizen } = setUp(['alpha'], servingAsVersion2)
   const [alpha] = priests as [FakePriest]
   const events = citizen.watch(key)
   await world.until(events.next())

@@ -89,6 +89,8 @@ export interface DialOptions {
   readonly timeoutMs: number
   /** A larger incoming frame closes the connection (1009). */
   readonly maxFrameBytes: number
+  /** If the host's name has several records, the one to try first, counted round and round. Default 0. */
+  readonly record?: number
   /** Letters and digits that the request names, see {@link Connection.nonce}. */
   readonly nonce?: string
   /** The certificates of the authorities to trust for `wss://`, as PEM, in place of those that Node knows. */

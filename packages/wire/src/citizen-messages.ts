@@ -141,7 +141,10 @@ const requestSchema = () =>
        */
       room: numberSchema.optional(),
     }),
-    /** From version 4 on. The reader of a watch has room for so many more bytes. There is no reply. */
+    /**
+     * From version 4 on. The reader of a watch has room for so many more bytes. There is no reply. From the first one
+     * with the id `ALL_WATCHES` on, the events and states of the whole connection need such room too.
+     */
     object({ type: z.literal('more'), id: numberSchema, room: numberSchema }),
     /** Ends a watch. There is no reply, and events that were on their way still arrive. */
     object({ type: z.literal('unwatch'), id: numberSchema }),

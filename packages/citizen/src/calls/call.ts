@@ -9,6 +9,7 @@ import {
   type PriestStatus,
 } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
+import type { Moment } from '../moment.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { CallEvent } from './call-events.js'
 
@@ -49,7 +50,7 @@ export type Operation =
       readonly hasSeen: boolean
       /** For lists: the state is kept for their next pages, or was kept for this one. */
       readonly pages?: { readonly keep: true } | { readonly copy: StateCopy } | undefined
-      readonly done: (answer: Answer) => unknown
+      readonly done: (answer: Answer, from: PriestConnection) => unknown
     }
   /** Has the state saved. The answer names the decree as of which it is. */
   | { readonly kind: 'save'; readonly law?: AmendEnvelope['mode']; readonly done: (answer: Answer) => void }
@@ -64,6 +65,8 @@ export type Operation =
   | {
       readonly kind: 'status'
       readonly decrees?: true
+      /** The priest gets a moment to apply this decree. */
+      readonly seen?: number
       readonly done: (status: PriestStatus, decrees?: [number: number, text: string][]) => void
     }
 
@@ -100,6 +103,7 @@ const ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
 export class Call {
   readonly id: number
   operation: Operation
+  readonly started: Moment
   readonly startedAt: number
   readonly deadlineAt: number
   readonly fail: (error: ParliamentError) => void
@@ -120,6 +124,8 @@ export class Call {
   isFarewell = false
   /** It is refused during an outage, unless it was sent already. */
   failsFast = false
+  /** Above 0 for checks and renewals, which no program waits for: so much longer they can wait for a busy priest. */
+  spareMs = 0
   /** Why the last attempt failed. */
   lastError: ParliamentError | null = null
   /** What was published of its start; null if nobody listened. */
@@ -132,13 +138,15 @@ export class Call {
   constructor(
     id: number,
     operation: Operation,
-    times: { readonly startedAt: number; readonly deadlineAt: number },
+    started: Moment,
+    deadlineMs: number,
     fail: (error: ParliamentError) => void,
   ) {
     this.id = id
     this.operation = operation
-    this.startedAt = times.startedAt
-    this.deadlineAt = times.deadlineAt
+    this.startedAt = started.now
+    this.started = started
+    this.deadlineAt = started.now + deadlineMs
     this.fail = fail
   }
 

@@ -1,6 +1,7 @@
 import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { type BackupCalls, readBackup } from '../backup.js'
-import { isVital, wholeMsOf } from '../deadline.js'
+import type { Touch } from '../connection/touch.js'
+import { isVital, spareMsOf, wholeMsOf } from '../deadline.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { Inquired, Proposed } from '../keys/results.js'
@@ -11,7 +12,6 @@ import type { Times } from '../scaled-timeouts.js'
 import type { Answer, Operation, RollReply, RollRequest } from './call.js'
 import type { LawCalls } from './law-calls.js'
 import { type CallLimits, PendingCalls } from './sending-and-retries.js'
-import type { Touch } from './touch.js'
 
 type Environment = ConstructorParameters<typeof PendingCalls>[0]
 
@@ -27,24 +27,21 @@ export interface Glance {
  */
 export class Caller implements LawCalls {
   readonly #environment: Environment
-  readonly #pending: PendingCalls
+  readonly pending: PendingCalls
   readonly #defaultLimits: CallLimits
+  readonly #backups = new Set<PendingCalls>()
 
   constructor(environment: Environment, deadlineMs: number, failFast = false) {
     this.#environment = environment
-    this.#pending = new PendingCalls(environment)
+    this.pending = new PendingCalls(environment)
     this.#defaultLimits = { deadlineMs, failFast }
   }
 
   readonly deadlineMs = (given?: number): number =>
     given === undefined ? this.#defaultLimits.deadlineMs : deadlineFrom(given)
 
-  get isConnected(): boolean {
-    return this.#pending.isConnected
-  }
-
   get touch(): Touch {
-    return this.#pending.touch
+    return this.pending.link.touch
   }
 
   /** Applies `failFast` to a call whose first step does not. @throws ParliamentError during an outage */
@@ -64,7 +61,7 @@ export class Caller implements LawCalls {
     new Promise((resolve, fail) => {
       const body = checkedBytes(build())
       const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
-      this.#pending.add({ kind: 'petition', body, done }, this.#limits(options), fail)
+      this.pending.add({ kind: 'petition', body, done }, this.#limits(options), fail)
     })
 
   readonly inquiry = <T>(
@@ -83,7 +80,7 @@ export class Caller implements LawCalls {
       // Only one priest keeps the state of a later page, and that state may be older than what the citizen has seen.
       if (pages !== undefined && 'copy' in pages) [level, seen] = ['local', 0]
       const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
-      this.#pending.add({ kind: 'inquiry', question, level, seen, hasSeen, pages, done }, limits, fail)
+      this.pending.add({ kind: 'inquiry', question, level, seen, hasSeen, pages, done }, limits, fail)
     })
 
   readonly list: ListInquiry = (build, options, copy, read) =>
@@ -109,16 +106,17 @@ export class Caller implements LawCalls {
   }
 
   connect(options: CallOptions): Promise<void> {
-    return new Promise((done, fail) => this.#pending.add({ kind: 'connect', done }, this.#limits(options), fail))
+    return new Promise((done, fail) => this.pending.add({ kind: 'connect', done }, this.#limits(options), fail))
   }
 
   status(options?: CallOptions): Promise<PriestStatus> {
-    return new Promise((done, fail) => this.#pending.add({ kind: 'status', done }, this.#limits(options), fail))
+    const seen = this.#environment.lastSeen.decree
+    return new Promise((done, fail) => this.pending.add({ kind: 'status', seen, done }, this.#limits(options), fail))
   }
 
   glance(options: CallOptions): Promise<Glance> {
     return new Promise((resolve, fail) =>
-      this.#pending.add(
+      this.pending.add(
         { kind: 'status', decrees: true, done: (status, decrees) => resolve({ status, decrees }) },
         this.#limits(options),
         fail,
@@ -131,20 +129,28 @@ export class Caller implements LawCalls {
     this.checkTouch(options)
     const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
       new Promise<RollReply>((done, fail) => {
-        this.#pending.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
+        this.pending.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
       })
     return new RollCall(ask, this.#environment.clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)
   }
 
-  backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
-    return readBackup(this.#savingCalls('backup', options))
+  /** Its pieces have a link of their own, so that no renewal waits behind them. */
+  async *backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
+    const bulk = new PendingCalls(this.#environment)
+    this.#backups.add(bulk)
+    try {
+      yield* readBackup(this.#savingCalls('backup', options, bulk))
+    } finally {
+      this.#backups.delete(bulk)
+      bulk.close()
+    }
   }
 
   setLawMode(mode: LawMode, options?: CallOptions): Promise<{ readonly decree: number }> {
     return setLawMode(this.#savingCalls(mode === 'running' ? 'resumeLaw' : 'pauseLaw', options), mode)
   }
 
-  #savingCalls(method: string, options?: CallOptions): BackupCalls {
+  #savingCalls(method: string, options?: CallOptions, pending = this.pending): BackupCalls {
     return {
       status: () => {
         checkCall(method, options)
@@ -154,21 +160,14 @@ export class Caller implements LawCalls {
       call: (build, leastMs = 0) =>
         new Promise((done, fail) => {
           const deadlineMs = options?.deadlineMs ?? Math.max(leastMs, this.#defaultLimits.deadlineMs)
-          this.#pending.add(build(done), this.#limits({ ...options, deadlineMs }), fail)
+          pending.add(build(done), this.#limits({ ...options, deadlineMs }), fail)
         }),
     }
   }
 
-  /** Waits for the last work of a citizen, and gives up its answers in the time that is left. */
-  async giveUpAnswersAfter(work: Promise<unknown>, deadlineMs: number): Promise<void> {
-    const { clock } = this.#environment
-    const deadlineAt = clock.now() + deadlineMs
-    await work
-    await this.#pending.giveUpAnswers(deadlineAt - clock.now())
-  }
-
   close(): void {
-    this.#pending.close()
+    this.pending.close()
+    for (const bulk of this.#backups) bulk.close()
   }
 
   #limits(options?: CallOptions): CallLimits {
@@ -178,6 +177,7 @@ export class Caller implements LawCalls {
       deadlineMs: this.deadlineMs(options.deadlineMs),
       wholeMs: wholeMsOf(options),
       isVital: isVital(options),
+      spareMs: spareMsOf(options),
       failFast: options.failFast ?? this.#defaultLimits.failFast,
     }
   }

@@ -16,6 +16,7 @@ import { AddressBook } from '../connection/addresses.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { limitsIn, stepOf } from '../deadline.js'
 import { type CallOptions, checkCall, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
+import type { OrderlyEnd } from '../orderly-end.js'
 import type { Answer } from './call.js'
 import { Caller } from './caller.js'
 
@@ -37,6 +38,7 @@ export interface LawClient<Law extends { readonly commands: object; readonly que
 /** Calls the commands and questions of a law of `defineLaw` by name. */
 export class NamedCalls {
   readonly #calls: Caller
+  readonly #end: OrderlyEnd
   readonly #search: SearchOptions
   /** The names that have passed their check. A law may gain names, so those that have failed are checked again. */
   readonly #checked = { command: new Set<string>(), question: new Set<string>() }
@@ -44,7 +46,8 @@ export class NamedCalls {
   #line: Promise<void> | null = null
   #askingAll: Promise<readonly (NamesAt | null)[]> | null = null
 
-  constructor(calls: Caller, search: SearchOptions) {
+  constructor(calls: Caller, search: SearchOptions, end: OrderlyEnd) {
+    this.#end = end
     this.#calls = calls
     this.#search = search
   }
@@ -60,7 +63,7 @@ export class NamedCalls {
           get: (target, name) =>
             typeof name === 'symbol' || RESERVED_NAMES.includes(name)
               ? Reflect.get(target, name)
-              : (...args: unknown[]) => this.#call(kind, name, args, options),
+              : (...args: unknown[]) => this.#end.admit(() => this.#call(kind, name, args, options)),
         },
       )
     return { commands: functions('command'), questions: functions('question') }

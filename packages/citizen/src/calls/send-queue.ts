@@ -1,5 +1,6 @@
 import { NumberMap } from '@paxon/synod'
-import { type CitizenRequest, MESSAGES_MAX } from '@paxon/wire'
+import { type CitizenRequest, MESSAGES_MAX, type ParliamentError } from '@paxon/wire'
+import type { Link } from '../connection/link.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import {
   DECREE_TIMEOUTS,
@@ -35,6 +36,8 @@ class Line {
   }
 }
 
+type LinkState = Pick<Link, 'isSwitching' | 'isHandingOver'> & { readonly touch: { readonly slackMs: number } }
+
 /** Calls that need no session. */
 interface Queue {
   readonly unsent: Line
@@ -63,11 +66,17 @@ export class SendQueue {
   #waitedForRoom = 0
   /** How long the last decree took from its last attempt to its answer, ms. */
   #lastDecreeMs = 0
+  /** The oldest petition that was refused. Later ones wait until it is settled, or they would overtake it. */
+  #refused: Call | null = null
+  /** Why petitions have had to wait for an earlier one since the last decree. */
+  lastRefusal: ParliamentError | null = null
+  readonly #link: LinkState
   readonly #times: Times
   readonly #wakeBy: (time: number) => void
 
   /** @param wakeBy gets each time (ms of the clock) at which a call that was sent will need attention */
-  constructor(times: Times, wakeBy: (time: number) => void) {
+  constructor(times: Times, link: LinkState, wakeBy: (time: number) => void) {
+    this.#link = link
     this.#times = times
     this.#wakeBy = wakeBy
   }
@@ -106,15 +115,22 @@ export class SendQueue {
     this.#leaveState(call)
     call.state = { at: 'pause', until }
     this.#retries.add(call)
+    if (call.operation.kind === 'petition') this.lastRefusal = call.lastError ?? this.lastRefusal
+  }
+
+  refused(call: Call): void {
+    if (call.operation.kind === 'petition' && call.id <= (this.#refused ?? call).id) this.#refused = call
   }
 
   /** A call that needed a decree has its answer. */
   decreed({ state }: Call, now: number): void {
+    this.lastRefusal = null
     if (state.at === 'priest') this.#lastDecreeMs = now - state.sentAt
   }
 
   /** The call is settled and is never sent again. */
   remove(call: Call): void {
+    if (call === this.#refused) this.#refused = null
     if (call.operation.kind === 'roll') this.rollCalls.delete(call)
     this.#leaveState(call)
     if (call.petitionId !== null) call.petitionId.session.settle(call.petitionId.seq)
@@ -124,10 +140,10 @@ export class SendQueue {
 
   /**
    * Takes the requests of one frame from the queue; none when there is nothing to send, or no room for it.
-   * @param isSwitching calls to be sent again wait for the connection to the next priest: this one could not help, and
-   * would now keep them for twice as long
+   * While the link switches, retries wait: this priest could not help, and would now keep them for twice as long.
    */
-  takeFrame(connection: PriestConnection, now: number, isSwitching: boolean): CitizenRequest[] {
+  takeFrame(connection: PriestConnection, now: number): CitizenRequest[] {
+    const { isSwitching, isHandingOver } = this.#link
     const requests: CitizenRequest[] = []
     let bytes = 0
     const isFull = () => bytes >= FRAME_FILL_BYTES || requests.length >= MESSAGES_MAX
@@ -137,11 +153,16 @@ export class SendQueue {
       requests.push(request)
       bytes += REQUEST_HEAD_BYTES + ('body' in request ? request.body.length : 0)
     }
-    for (const call of this.#retries) {
+    if (this.#refused?.state.at === 'pause' && this.#isTooLate(this.#refused, now)) this.#refused = null
+    // Petitions leave in the order of their calls, so none after one that has to wait.
+    let lastId = isHandingOver ? 0 : (this.#refused?.id ?? Number.POSITIVE_INFINITY)
+    for (const call of this.#retries.size > 1 ? [...this.#retries].sort((a, b) => a.id - b.id) : this.#retries) {
       if (isFull()) return requests
-      if (isSwitching || call.state.at !== 'pause' || call.state.until > now) continue
-      if (call.operation.kind === 'petition' && (this.#isFullOfPetitions || this.#isTooLate(call, now))) continue
-      take(call)
+      if (call.state.at !== 'pause') continue
+      const isPetition = call.operation.kind === 'petition'
+      if (isPetition && (call.id > lastId || this.#isTooLate(call, now))) continue
+      if (!isSwitching && call.state.until <= now && !(isPetition && this.#isFullOfPetitions)) take(call)
+      else if (isPetition) lastId = call.id
     }
     for (const queue of [this.#forPriest, this.#forMajority]) {
       while (queue.sent < INQUIRIES_MAX && !isFull()) {
@@ -157,6 +178,7 @@ export class SendQueue {
         this.#waitedForRoom = this.#lastId
         break
       }
+      if (call.id > lastId) break
       if (this.#isTooLate(call, now)) {
         this.retry(call, call.deadlineAt)
         continue
@@ -192,7 +214,9 @@ export class SendQueue {
   /** The call's request, as sent from now on; null when it is too late for another attempt. */
   #send(call: Call, connection: PriestConnection, now: number): CitizenRequest | null {
     const expectedMs = Math.max(DECREE_TIMEOUTS * this.#lastDecreeMs, petitionBytes(call) / SLOWEST_BYTES_PER_MS)
-    const left = call.priestTimeoutMs(now, this.#times, call.isWrite ? expectedMs : 0)
+    const slackMs = Math.min(call.spareMs, this.#link.touch.slackMs)
+    const { isWrite } = call
+    const left = call.priestTimeoutMs(now, this.#times, isWrite ? expectedMs : this.#times.firstTimeoutMs + slackMs)
     if (left === null) return null
     this.#leaveState(call)
     const queue = this.#queueOf(call)
@@ -211,7 +235,7 @@ export class SendQueue {
     // Only a call that needs a majority is worth waiting for here when the citizen changes its priest.
     if (call.needsMajority) connection.majorityCallSent(now + left + this.#times.graceMs)
     // At least the first timeout: calls with short deadlines are no reason to leave a priest that hangs for a moment.
-    connection.callSent(now + Math.max(left, this.#times.firstTimeoutMs) + this.#times.graceMs)
+    connection.callSent(now, now + Math.max(left, this.#times.firstTimeoutMs) + this.#times.graceMs, slackMs, isWrite)
     this.#wakeBy(call.nextCheckAt(now))
     return call.request(left)
   }
@@ -227,7 +251,7 @@ export class SendQueue {
         break
       case 'priest':
         this.#petitionBytes -= petitionBytes(call)
-        call.state.connection.callEnded(call.state.extendsTimeouts)
+        call.state.connection.callEnded(call.state.extendsTimeouts, call.isWrite)
         // Without the extension other calls may be overdue already.
         if (call.state.extendsTimeouts) this.#wakeBy(Number.NEGATIVE_INFINITY)
         break

@@ -1,10 +1,18 @@
 import { EMPTY_QUESTION } from '@paxon/law'
 import { inBackground, realTime, SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
-import { type CitizenReply, decodeSessionId, ParliamentError, ROLL_VERSION } from '@paxon/wire'
-import { ConnectionManager, type ConnectionManagerOwner } from '../connection/connection-manager.js'
+import {
+  type CitizenReply,
+  decodeMirrorPace,
+  decodeSessionId,
+  type Level,
+  ParliamentError,
+  ROLL_VERSION,
+} from '@paxon/wire'
+import { Link, type LinkOwner } from '../connection/link.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
+import type { Confirmation } from '../connection/touch.js'
 import { CALLS_MAX } from '../defaults-and-limits.js'
 import {
   abortedError,
@@ -19,11 +27,11 @@ import {
   overloadedError,
   wrongParliamentError,
 } from '../errors.js'
+import { momentOf } from '../moment.js'
 import { retryPauseMs } from '../retry-backoff.js'
-import { Call, type Operation, OwnSession } from './call.js'
+import { type Answer, Call, type Operation, OwnSession } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
 import { SendQueue } from './send-queue.js'
-import { Touch } from './touch.js'
 
 type Reply<T extends CitizenReply['type']> = Extract<CitizenReply, { type: T }>
 
@@ -35,17 +43,34 @@ export interface CallLimits {
   readonly wholeMs?: number | undefined
   /** It is taken however many calls wait. The leases and locks of a citizen bound the number of these. */
   readonly isVital?: boolean
+  readonly spareMs?: number | undefined
   readonly failFast?: boolean | undefined
+}
+
+/** The watches that share the link with the calls. */
+export interface Watching {
+  readonly isWanted: boolean
+  connected(connection: PriestConnection): void
+  /** @returns whether the reply was for one watch */
+  received(connection: PriestConnection, reply: CitizenReply): boolean
+  rejected(why: ParliamentError): void
+  /** Confirms those that have reached the decree of this answer. @returns when a check is needed, ms of the clock */
+  dueAt(latest: Confirmation | null, everyMs: number): number
+  /**
+   * @param isOwn the priest's own law has answered the check, after all changes up to its decree
+   * @returns false if such an answer is still needed
+   */
+  checked(connection: PriestConnection, check: Confirmation, isOwn: boolean): boolean
 }
 
 /**
  * All calls that are not settled. It sends each one, sends it again when an attempt came to nothing, and settles it
  * with its answer or at its deadline. Calls that are made in one turn of the event loop share a frame.
  */
-export class PendingCalls implements ConnectionManagerOwner {
-  readonly touch: Touch
+export class PendingCalls implements LinkOwner {
+  readonly link: Link
+  watching: Watching | null = null
   readonly #options: SearchOptions
-  readonly #connections: ConnectionManager
   readonly #alarm: SharedTimer
   /**
    * `#alarm` sets this second timer to the present time, and the sockets are read before it fires. Deadlines are judged
@@ -58,28 +83,37 @@ export class PendingCalls implements ConnectionManagerOwner {
   #connectCall: Call | null = null
   /** The call that opens the next session. */
   #sessionCall: Call | null = null
+  #onSettled: (() => void) | null = null
   #lastId = 0
   #isSendingDue = false
   #isClosed = false
 
   constructor(options: SearchOptions) {
     this.#options = options
-    this.touch = new Touch(options, {
-      isConnected: () => this.isConnected,
-      hasCalls: () => this.#byId.size > 0,
-      probe: (deadlineMs, ended) => this.#probe(deadlineMs, ended),
-      outageBegan: () => {
-        for (const call of this.#byId.values()) this.#failFast(call)
-      },
-    })
-    this.#queue = new SendQueue(options.times, (time) => this.#alarm.setBy(time))
-    this.#connections = new ConnectionManager(options, this)
+    this.link = new Link(options, this)
+    this.#queue = new SendQueue(options.times, this.link, (time) => this.#alarm.setBy(time))
     this.#alarm = new SharedTimer(options.clock, () => this.#checkAlarm.setBy(options.clock.now()))
     this.#checkAlarm = new SharedTimer(options.clock, (readTo) => this.#check(readTo))
   }
 
-  get isConnected(): boolean {
-    return this.#connections.current !== null
+  hasCalls(): boolean {
+    return this.#byId.size > 0
+  }
+
+  outageBegan(): void {
+    for (const call of this.#byId.values()) this.#failFast(call)
+  }
+
+  nextId(): number {
+    return ++this.#lastId
+  }
+
+  watchesDueAt(latest: Confirmation | null, everyMs: number): number {
+    return this.watching?.dueAt(latest, everyMs) ?? Number.POSITIVE_INFINITY
+  }
+
+  isConnected(): boolean {
+    return this.link.current !== null
   }
 
   /** Adds a call. Either its operation's `done` or `fail` is called, once. */
@@ -94,6 +128,7 @@ export class PendingCalls implements ConnectionManagerOwner {
     const call = this.#register(operation, deadlineMs, fail)
     call.event = event
     call.wholeMs = wholeMs
+    call.spareMs = limits.spareMs ?? 0
     if (signal !== undefined) call.stopListening = onAbort(signal, () => this.#aborted(call, signal))
     if (operation.kind === 'connect') this.#connectCall = call
     else this.#queue.add(call)
@@ -104,28 +139,43 @@ export class PendingCalls implements ConnectionManagerOwner {
 
   /** A call that was sent goes on until its deadline, since it may still get a certain outcome. */
   #failFast(call: Call): void {
-    const refusal = call.failsFast && call.lastConnection === null ? this.touch.refusal() : null
+    const refusal = call.failsFast && call.lastConnection === null ? this.link.touch.refusal() : null
     if (refusal !== null) this.#fail(call, refusal)
   }
 
   /** It is no call of the program, so it is neither published nor counted against a limit. */
-  #probe(deadlineMs: number, ended: (error: ParliamentError | null) => void): void {
-    const inquiry = {
-      kind: 'inquiry',
-      question: EMPTY_QUESTION,
-      level: 'linearizable',
-      seen: 0,
-      hasSeen: false,
-    } as const
-    this.#queue.add(this.#register({ ...inquiry, done: () => ended(null) }, deadlineMs, ended))
-    this.#sendSoon()
+  check(ended: (error: ParliamentError | null) => void): () => ParliamentError {
+    const { clock, times, lastSeen } = this.#options
+    const ask = (level: Level, seen: number, done: (answer: Answer, from: PriestConnection) => void) => {
+      const inquiry = { kind: 'inquiry', question: EMPTY_QUESTION, level, seen, hasSeen: seen > 0, done } as const
+      const asked = this.#register(inquiry, times.deadlineMs, (error) => {
+        const isRefused = clock.now() < asked.deadlineAt
+        if (isRefused && error.code === 'WRONG_PARLIAMENT') this.watching?.rejected(error)
+        ended(isRefused ? error : null)
+      })
+      asked.spareMs = asked.wholeMs = times.inTouchMs
+      this.#queue.add(asked)
+      this.#sendSoon()
+      return asked
+    }
+    const call = ask('linearizable', this.watching?.isWanted ? lastSeen.decree : 0, ({ decree, by, body }, from) => {
+      if (call.state.at === 'priest') this.link.touch.paced(clock.now() - call.state.sentAt, decodeMirrorPace(body))
+      const check = { id: call.id, asOf: call.started, decree }
+      if (this.watching?.checked(from, check, by === from.name) !== false) return ended(null)
+      // A priest before 0.4 passes the president's answer on, although it may itself be far behind.
+      ask('at-least', decree, (_answer, own) => {
+        this.watching?.checked(own, check, own === from)
+        ended(null)
+      })
+    })
+    return () => call.deadlineError(this.link.lastError)
   }
 
   /** Lets the law drop the answers of the session. They also expire, so this is tried only briefly, and never fails. */
   giveUpAnswers(leftMs: number): Promise<void> {
     return new Promise((resolve) => {
       const done = () => resolve()
-      if (this.#isClosed || this.#queue.session === null || !this.isConnected || leftMs <= 0) return done()
+      if (this.#isClosed || this.#queue.session === null || !this.isConnected() || leftMs <= 0) return done()
       const deadlineMs = Math.min(leftMs, this.#options.times.firstTimeoutMs)
       const call = this.#register({ kind: 'petition', body: new Uint8Array(0), done }, deadlineMs, done)
       call.isFarewell = true
@@ -140,14 +190,24 @@ export class PendingCalls implements ConnectionManagerOwner {
     return this.#byId.size >= CALLS_MAX && !isVital ? overloadedError() : null
   }
 
+  /** Calls back once no call is pending but checks and renewals. */
+  whenSettled(callback: () => void): void {
+    this.#onSettled = callback
+    this.#sendSoon()
+  }
+
+  failAll(): void {
+    this.link.touch.close()
+    for (const call of this.#byId.values()) this.#fail(call, closedError(call.outcome))
+  }
+
   close(): void {
     if (this.#isClosed) return
     this.#isClosed = true
-    this.touch.close()
-    for (const call of this.#byId.values()) this.#fail(call, closedError(call.outcome))
+    this.failAll()
     this.#alarm.stop()
     this.#checkAlarm.stop()
-    this.#connections.close()
+    this.link.close()
   }
 
   ready(): void {
@@ -159,7 +219,11 @@ export class PendingCalls implements ConnectionManagerOwner {
       if (call.state.at === 'priest' && call.state.connection === connection) this.#retryUnanswered(call, why)
   }
 
-  rejected({ code, message }: ParliamentError): void {
+  /** Once a priest has let the citizen in, calls only give up at their deadlines. */
+  rejected(why: ParliamentError, wasWelcome: boolean): void {
+    const { code, message } = why
+    this.watching?.rejected(why)
+    if (wasWelcome) return
     for (const call of this.#byId.values()) this.#fail(call, new ParliamentError(code, message, call.outcome))
   }
 
@@ -187,19 +251,22 @@ export class PendingCalls implements ConnectionManagerOwner {
           this.#answered(connection, reply)
           break
         case 'error':
-          this.#refused(connection, reply)
+          if (!this.watching?.received(connection, reply)) this.#refused(connection, reply)
           break
         case 'status':
           this.#gotStatus(reply)
           break
+        default:
+          // The first answer over a second link may have come from another parliament since the welcome.
+          if (!lastSeen.admits(connection.parliament))
+            return this.#dropWrongParliament(connection, { id: 0, parliament: connection.parliament })
+          this.watching?.received(connection, reply)
       }
     }
   }
 
   #register(operation: Operation, deadlineMs: number, fail: (error: ParliamentError) => void): Call {
-    const startedAt = this.#options.clock.now()
-    this.#lastId += 1
-    const call = new Call(this.#lastId, operation, { startedAt, deadlineAt: startedAt + deadlineMs }, fail)
+    const call = new Call(this.nextId(), operation, momentOf(this.#options.clock), deadlineMs, fail)
     this.#byId.set(call.id, call)
     this.#alarm.setBy(call.deadlineAt)
     return call
@@ -218,9 +285,11 @@ export class PendingCalls implements ConnectionManagerOwner {
   }
 
   #send(): void {
-    if (this.#isClosed || this.#byId.size === 0) return
-    const connection = this.#connections.current
-    if (connection === null) return this.#connections.connect()
+    if (this.#onSettled !== null && this.#byId.values().every(({ spareMs }) => spareMs > 0)) this.#onSettled()
+    if (this.#isClosed || (this.#byId.size === 0 && !this.watching?.isWanted)) return
+    const connection = this.link.current
+    if (connection === null) return this.link.connect()
+    this.watching?.connected(connection)
     const connectCall = this.#connectCall
     if (connectCall?.operation.kind === 'connect') {
       this.#settle(connectCall)
@@ -235,7 +304,7 @@ export class PendingCalls implements ConnectionManagerOwner {
       this.#openSession(now)
     if (connection.version < ROLL_VERSION) this.#refuseRollCalls(connection)
     while (connection.isWritable) {
-      const requests = this.#queue.takeFrame(connection, now, this.#connections.isSwitching)
+      const requests = this.#queue.takeFrame(connection, now)
       if (requests.length === 0) return
       connection.send(requests)
     }
@@ -268,14 +337,17 @@ export class PendingCalls implements ConnectionManagerOwner {
   }
 
   #answered(connection: PriestConnection, answer: Reply<'answer'>): void {
-    this.#connections.answered(connection, answer)
+    this.link.answered(connection, answer.decree)
     const { id, decree, by, body } = answer
     const call = this.#byId.get(id)
     if (call === undefined) return
-    if (call.needsMajority) this.touch.answered(id)
     const { operation } = call
-    if (operation.kind === 'session' || operation.kind === 'petition')
-      this.#queue.decreed(call, this.#options.clock.now())
+    if (call.needsMajority) {
+      const now = this.#options.clock.now()
+      this.link.touch.answered({ id, asOf: call.started, decree }, now)
+      this.link.served(connection, call.spareMs > 0 ? null : by, now)
+      if (operation.kind === 'session' || operation.kind === 'petition') this.#queue.decreed(call, now)
+    }
     switch (operation.kind) {
       case 'session':
       case 'petition':
@@ -290,10 +362,10 @@ export class PendingCalls implements ConnectionManagerOwner {
         // `seen` is from when the call was made, since concurrent calls may be answered in any order.
         if (decree >= operation.seen) {
           this.#settle(call)
-          return callEnded(call, answer, operation.done(answer))
+          return callEnded(call, answer, operation.done(answer, connection))
         }
         this.#retryLater(call, behindError(by, decree, operation.seen))
-        this.#connections.switchFrom(connection, 'BEHIND')
+        this.link.switchFrom(connection, 'BEHIND')
         return
       case 'connect':
       case 'status':
@@ -304,29 +376,44 @@ export class PendingCalls implements ConnectionManagerOwner {
   #gotStatus({ id, status, decrees }: Reply<'status'>): void {
     const call = this.#byId.get(id)
     if (call?.operation.kind !== 'status') return
-    const { done } = call.operation
+    const { done, seen = 0 } = call.operation
+    if (status.applied < seen && this.#awaitsDecree(call))
+      return this.#retryLater(call, behindError(status.name, status.applied, seen))
     this.#settle(call)
     done(status, decrees)
     callEnded(call, { by: status.name })
   }
 
+  /** A follower passes an answer on a moment before it has that decree itself. That is no reason to leave it. */
+  #awaitsDecree({ startedAt, deadlineAt }: Call): boolean {
+    const waitedMs = this.#options.clock.now() - startedAt
+    return waitedMs < Math.min(this.#options.times.marginMs, (deadlineAt - startedAt) / 10)
+  }
+
   #refused(connection: PriestConnection, { id, code, message, outcome }: Reply<'error'>): void {
-    const isLeaving = isLocal(code) && this.#connections.switchFrom(connection, code)
-    if (isLeaving && code === 'NO_PRESIDENT') this.#takeAlong(connection, id)
     const call = this.#byId.get(id)
+    const state = call?.state.at === 'priest' && call.state.connection === connection ? call.state : null
+    // A president to which the call was forwarded gives up a little before the time is over. That is not early.
+    const { clock, times } = this.#options
+    const isEarly =
+      state !== null &&
+      outcome === 'unknown' &&
+      clock.now() - state.sentAt < 0.8 * (state.overdueAt - times.graceMs - state.sentAt)
+    // The priest has lost its president, and will probably hear of the next one as soon as any other.
+    const isElection = isEarly && code === 'OUTCOME_UNKNOWN' && call?.attempts === 1 && !connection.presides
+    const isBrief = isElection || (code === 'BEHIND' && call !== undefined && this.#awaitsDecree(call))
+    const isLeaving = isLocal(code) && !isBrief && this.link.switchFrom(connection, code, call?.needsMajority ?? true)
+    if (isLeaving && code === 'NO_PRESIDENT') this.#takeAlong(connection, id)
     // The call has ended, or the error is about an earlier attempt. That attempt has made the call doubtful already.
-    if (call === undefined || call.state.at !== 'priest' || call.state.connection !== connection) return
+    if (call === undefined || call.state !== state) return
     const error = new ParliamentError(code, message, outcome)
     // A priest before 0.6.0 replies with an error even though it has dropped the answers.
     if (call.isFarewell) return this.#fail(call, error)
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
     if (isFinal(code)) return this.#failFinally(call, error)
-    // A president to which the call was forwarded gives up a little before the time is over. That is not early.
-    const { sentAt, overdueAt } = call.state
-    const givenMs = overdueAt - this.#options.times.graceMs - sentAt
-    const isEarly = outcome === 'unknown' && this.#options.clock.now() - sentAt < 0.8 * givenMs
-    if (isEarly || code === 'NO_PRESIDENT' || isSameEverywhere(code)) call.attemptsNotSlow += 1
+    if (outcome === 'none') this.#queue.refused(call)
+    if (isEarly || isBrief || code === 'NO_PRESIDENT' || isSameEverywhere(code)) call.attemptsNotSlow += 1
     this.#retryLater(call, error)
   }
 
@@ -369,12 +456,15 @@ export class PendingCalls implements ConnectionManagerOwner {
   }
 
   /** The answer is from another parliament than earlier ones, so nothing on this connection can be trusted. */
-  #dropWrongParliament(connection: PriestConnection, { id, parliament }: Reply<'answer'>): void {
+  #dropWrongParliament(
+    connection: PriestConnection,
+    { id, parliament }: { id: number; parliament: string | null },
+  ): void {
     const ours = this.#options.lastSeen.parliament ?? connection.parliament
     const why = wrongParliamentError(connection.url, parliament, ours)
     const call = this.#byId.get(id)
     if (call !== undefined) this.#fail(call, new ParliamentError(why.code, why.message, call.outcome))
-    this.#connections.drop(connection, why)
+    this.link.drop(connection, why)
   }
 
   /** Sends a call again at once. The priest will not answer it, and may have handed it on. */
@@ -422,12 +512,13 @@ export class PendingCalls implements ConnectionManagerOwner {
    * @param now everything that had arrived by this time (ms of the clock) has been read
    */
   #check(now: number): void {
+    this.link.current?.hasProgress()
     for (const call of this.#byId.values()) {
       if (call.deadlineAt <= now) this.#expire(call)
       else if (call.state.at === 'priest' && call.overdueAt <= now) this.#overdue(call, call.state.connection, now)
     }
-    const { current } = this.#connections
-    if (current !== null && current.replyDueAt <= now) this.#connections.drop(current, lateError(current.url))
+    const { current } = this.link
+    if (current !== null && current.replyDueAt <= now) this.link.drop(current, lateError(current.url))
     for (const call of this.#byId.values()) this.#alarm.setBy(call.nextCheckAt(now))
     this.#sendSoon()
   }
@@ -435,23 +526,22 @@ export class PendingCalls implements ConnectionManagerOwner {
   #expire(call: Call): void {
     const error = call.deadlineError(this.#obstacleFor(call))
     // An unknown outcome may only mean a slow write, unless there is no connection or no president.
-    const why = error.outcome === 'none' ? error : (this.#connections.lastError ?? call.lastError)
-    if (call.needsMajority && why !== null) this.touch.missed(call.id, call.deadlineAt - call.startedAt, why)
+    const why = error.outcome === 'none' ? error : (this.link.lastError ?? call.lastError)
+    if (call.needsMajority && why !== null) this.link.touch.missed(call.id, call.deadlineAt - call.startedAt, why)
     this.#fail(call, error)
   }
 
   /** What keeps a call from being sent, if something does. */
   #obstacleFor({ operation, attempts }: Call): ParliamentError | null {
-    const obstacle = this.#connections.lastError
+    const obstacle = this.link.lastError
     if (operation.kind !== 'petition') return obstacle
     const hasWaited = attempts === 0 && this.#queue.session !== null
-    return this.#sessionCall?.lastError ?? obstacle ?? (hasWaited ? noRoomError() : null)
+    return this.#sessionCall?.lastError ?? obstacle ?? this.#queue.lastRefusal ?? (hasWaited ? noRoomError() : null)
   }
 
   #overdue(call: Call, connection: PriestConnection, now: number): void {
     // If nothing at all arrived lately, the priest will not answer other calls either. Else only this answer was lost.
-    if (now - connection.heardAt > this.#options.times.graceMs)
-      this.#connections.drop(connection, lateError(connection.url))
+    if (now - connection.heardAt > this.#options.times.graceMs) this.link.drop(connection, lateError(connection.url))
     else this.#retryUnanswered(call, lateError(connection.url))
   }
 }

@@ -1,5 +1,4 @@
 import { type Clock, SharedTimer } from '@paxon/messenger'
-import type { PriestStatus } from '@paxon/wire'
 import { CALM_MS, PATIENCE_FACTOR_MAX } from '../defaults-and-limits.js'
 
 /** What a probe needs of its connection. */
@@ -8,8 +7,8 @@ export interface Probed {
   readonly silentSince: number | null
   /** How long the connection and its welcome took, ms. An answer needs no longer. */
   readonly welcomeMs: number
-  /** When the next regular question is sent, ms of the clock. Nothing needs to be checked before. */
-  readonly asksAt: number
+  /** How much longer than usual the calls that wait can bear a silence, ms. */
+  readonly slackMs: number
   /** Whether a part of a large frame has arrived since the last call. */
   hasProgress(): boolean
   askForStatus(): void
@@ -19,8 +18,7 @@ export interface ProbeOwner {
   /** The priest has not answered. It is said again at intervals, until something arrives. */
   silent(): void
   /** It has answered, or sent something else, after it was said to be silent. */
-  spoke?(): void
-  told?(status: PriestStatus): void
+  spoke(): void
 }
 
 /**
@@ -55,15 +53,14 @@ export class Probe {
     this.#alarm.setBy(now + this.#patience.msAt(now))
   }
 
-  /** A frame has arrived. @param status the answer to this probe, if the frame has it */
-  heard(now: number, status: PriestStatus | null): void {
+  /** A frame has arrived. */
+  heard(now: number): void {
     this.#aliveAt = now
     this.#askedAt = null
     if (this.isSilent) {
       this.isSilent = false
-      this.#owner.spoke?.()
+      this.#owner.spoke()
     }
-    if (status !== null) this.#owner.told?.(status)
   }
 
   stop(): void {
@@ -81,9 +78,11 @@ export class Probe {
     const ms = this.#patience.msAt(now)
     const quietSince = Math.max(silentSince, this.#aliveAt)
     const dueAt =
-      this.#askedAt === null ? quietSince + ms : Math.max(quietSince, this.#askedAt) + ms + connection.welcomeMs
+      this.#askedAt === null
+        ? quietSince + ms + connection.slackMs
+        : Math.max(quietSince, this.#askedAt) + ms + connection.welcomeMs
     if (!isSecond && dueAt <= now) return this.#checkAlarm.setBy(now)
-    this.#alarm.setBy(readTo < dueAt ? Math.min(dueAt, Math.max(now, connection.asksAt) + ms) : now + ms)
+    this.#alarm.setBy(readTo < dueAt ? Math.min(dueAt, now + ms) : now + ms)
     if (readTo < dueAt) return
     if (this.#askedAt === null) {
       this.#askedAt = now
@@ -115,9 +114,5 @@ export class Patience {
   double(now: number): void {
     this.#factor = Math.min(PATIENCE_FACTOR_MAX, (2 * this.msAt(now)) / this.#usualMs)
     this.#changedAt = now
-  }
-
-  reset(): void {
-    this.#factor = 1
   }
 }

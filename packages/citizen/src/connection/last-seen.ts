@@ -7,7 +7,7 @@ import type { ParliamentError } from '@paxon/wire'
 export class LastSeen {
   #parliament: string | null
   #decree = 0
-  readonly #listeners: ((why: ParliamentError) => void)[] = []
+  readonly #listeners = new Set<(why: ParliamentError) => void>()
 
   /** @param parliament the only one whose priests may be asked; null: that of the priest that answers first */
   constructor(parliament: string | null) {
@@ -43,7 +43,8 @@ export class LastSeen {
   }
 
   /** Calls and watches both have to give up what they know of the old parliament, whichever has found the new one. */
-  onForgotten(listener: (why: ParliamentError) => void): void {
-    this.#listeners.push(listener)
+  onForgotten(listener: (why: ParliamentError) => void): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
   }
 }

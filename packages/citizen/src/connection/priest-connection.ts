@@ -17,7 +17,7 @@ import {
   ParliamentError,
   PEER_FRAME_BYTES_MAX,
 } from '@paxon/wire'
-import { LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS, WATCH_ANSWER_MS, WATCH_PROBE_MS } from '../defaults-and-limits.js'
+import { FIRST_TIMEOUT_MS, LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from '../defaults-and-limits.js'
 import { type Patience, Probe, type Probed, type ProbeOwner } from './frozen-priest-probe.js'
 
 export type Hello = Extract<CitizenRequest, { type: 'hello' }>
@@ -59,10 +59,11 @@ export class PriestConnection implements Probed {
   version = 0
   /** How long it took from dialling to the welcome. */
   welcomeMs = 0
-  /** A question is sent at this time anyway. Its answer shows that the priest runs, so the probe waits for it. */
-  asksAt = Number.NEGATIVE_INFINITY
-  /** The other side has closed the connection, or the network has broken it. */
-  wasCut = false
+  /** The priest has answered something since the citizen last tried to leave it. */
+  hasHelped = false
+  /** The priest's name, and whether it presided when that was last heard. */
+  name = ''
+  presides = false
   readonly #dialledAt: number
   readonly #clock: Clock
   readonly #hello: () => Hello
@@ -71,6 +72,10 @@ export class PriestConnection implements Probed {
   #parliament: string | null = null
   /** Calls that wait for an answer here. */
   #callCount = 0
+  #writeCount = 0
+  /** How much later the priest is probed: the least slack of the calls here, until the reply to that call is due. */
+  #slackMs = 0
+  #slackUntil = Number.NEGATIVE_INFINITY
   #heardAt = Number.NEGATIVE_INFINITY
   #replyDueAt = Number.POSITIVE_INFINITY
   /** How many of the calls here extend the timeouts of the others, and until when they do. */
@@ -79,8 +84,6 @@ export class PriestConnection implements Probed {
   #extendedUntil = Number.NEGATIVE_INFINITY
   #majorityCallsUntil = Number.NEGATIVE_INFINITY
   #probe: Probe | null = null
-  /** Whether something may arrive at any time, as for watches. Otherwise only replies are awaited. */
-  #isAlwaysAwaited = false
   /** When the first frame was sent that nothing has arrived after; null for none. */
   #sentAt: number | null = null
   /** Until then a large frame may be on its way to the priest. */
@@ -95,7 +98,7 @@ export class PriestConnection implements Probed {
   /** @param limits how long it may take to connect, and then to be welcomed */
   constructor(
     url: string,
-    { connectMs, welcomeMs }: { readonly connectMs: number; readonly welcomeMs: number },
+    { connectMs, welcomeMs, record }: Readonly<Record<'connectMs' | 'welcomeMs' | 'record', number>>,
     { network, clock }: Environment,
     hello: () => Hello,
     owner: PriestConnectionOwner,
@@ -107,7 +110,7 @@ export class PriestConnection implements Probed {
     this.#owner = owner
     // Each connection looks the host name up again.
     this.#stopConnecting = network.dial(
-      { url, door: 'citizen', timeoutMs: connectMs, maxFrameBytes: PEER_FRAME_BYTES_MAX },
+      { url, record, door: 'citizen', timeoutMs: connectMs, maxFrameBytes: PEER_FRAME_BYTES_MAX },
       (connection, failure) => {
         if (connection !== null) this.#greet(connection, welcomeMs)
         else this.#end(codeOf(failure), textOf(failure) ?? `${url}: could not be reached`, failure)
@@ -131,14 +134,31 @@ export class PriestConnection implements Probed {
     return this.#callCount === 0
   }
 
+  get hasWrites(): boolean {
+    return this.#writeCount > 0
+  }
+
+  /** The priest is probed if it stays silent. @param replyDueAt until then no greater slack replaces this one */
+  expectReply(slackMs: number, now = this.#clock.now(), replyDueAt = now): void {
+    if (slackMs <= this.#slackMs || now > this.#slackUntil || (this.#callCount === 0 && this.#sentAt === null)) {
+      this.#slackMs = slackMs
+      this.#slackUntil = replyDueAt
+    }
+    this.#sentAt ??= now
+    this.#probe?.expect(now + slackMs)
+  }
+
   /** @param replyDueAt when the priest must have sent something, even if this is the only call */
-  callSent(replyDueAt: number): void {
+  callSent(now: number, replyDueAt: number, slackMs: number, isWrite: boolean): void {
+    this.expectReply(slackMs, now, replyDueAt)
+    if (isWrite) this.#writeCount += 1
     this.#callCount += 1
     this.#replyDueAt = Math.min(this.#replyDueAt, replyDueAt)
   }
 
   /** @param extendsTimeouts whether it was announced with {@link extendTimeoutsForCall} */
-  callEnded(extendsTimeouts: boolean): void {
+  callEnded(extendsTimeouts: boolean, isWrite: boolean): void {
+    if (isWrite) this.#writeCount -= 1
     if (extendsTimeouts) this.#extendingCalls -= 1
     if (this.#extendingCalls === 0) this.#extendedByCallsUntil = Number.NEGATIVE_INFINITY
     this.#callCount -= 1
@@ -191,6 +211,10 @@ export class PriestConnection implements Probed {
     return Math.max(this.#replyDueAt, this.timeoutsExtendedUntil)
   }
 
+  get slackMs(): number {
+    return this.#slackMs
+  }
+
   get isWritable(): boolean {
     return this.#isWritable
   }
@@ -201,18 +225,12 @@ export class PriestConnection implements Probed {
     const bytes = frame.reduce((sum, { length }) => sum + length, 0)
     if (bytes > LARGE_FRAME_BYTES)
       this.#sendingUntil = Math.max(this.#sendingUntil, this.#clock.now()) + bytes / SLOW_BYTES_PER_MS
-    if (this.#sentAt === null) {
-      this.#sentAt = this.#clock.now()
-      this.#probe?.expect(this.#sentAt)
-    }
     if (this.#connection?.send(frame) === false) this.#isWritable = false
   }
 
   /** From now on the priest is asked for its status when it is silent. Only after the welcome. */
-  probe(patience: Patience, awaited: 'replies' | 'anything', owner: ProbeOwner): void {
-    this.#isAlwaysAwaited = awaited === 'anything'
+  probe(patience: Patience, owner: ProbeOwner): void {
     this.#probe = new Probe(this, this.#clock, patience, owner)
-    if (this.#isAlwaysAwaited) this.#probe.expect(this.#clock.now())
   }
 
   /** Whether the priest has not answered a probe, and nothing has arrived since. */
@@ -221,15 +239,17 @@ export class PriestConnection implements Probed {
   }
 
   get silentSince(): number | null {
-    if (this.#isAlwaysAwaited) return Math.max(this.#heardAt, this.asksAt + WATCH_ANSWER_MS - WATCH_PROBE_MS)
     if (this.#sentAt === null && this.#callCount === 0 && !this.isSilent) return null
     return Math.max(this.#sentAt ?? this.#heardAt, this.#sendingUntil, this.timeoutsExtendedUntil)
   }
 
+  /** While a large frame arrives, the answers behind it are not overdue. */
   hasProgress(): boolean {
     const before = this.#receivedBytes
     this.#receivedBytes = this.#connection?.receivedBytes ?? 0
-    return this.#receivedBytes > before
+    if (this.#receivedBytes <= before) return false
+    this.extendTimeouts(this.#clock.now() + FIRST_TIMEOUT_MS)
+    return true
   }
 
   askForStatus(): void {
@@ -273,13 +293,13 @@ export class PriestConnection implements Probed {
     const replies = this.#decode(frame)
     if (replies === null) return
     this.#sentAt = null
-    this.hasProgress()
+    this.#receivedBytes = this.#connection?.receivedBytes ?? 0
     const told = replies.find((reply) => reply.type === 'status' && reply.id === PROBE_ID)
     if (told === undefined || replies.length > 1) {
       this.#heardAt = now
       this.#replyDueAt = Number.POSITIVE_INFINITY
     }
-    this.#probe?.heard(now, told?.type === 'status' ? told.status : null)
+    this.#probe?.heard(now)
     if (this.#isWelcome) this.#readReplies(replies)
     else this.#readWelcome(replies)
   }
@@ -308,6 +328,8 @@ export class PriestConnection implements Probed {
       )
     this.#isWelcome = true
     this.version = welcome.version
+    this.name = welcome.name
+    this.presides = welcome.president === welcome.name
     this.welcomeMs = this.#clock.now() - this.#dialledAt
     this.#stopConnecting()
     this.#owner.welcomed(this, welcome)
@@ -320,7 +342,6 @@ export class PriestConnection implements Probed {
   }
 
   #closed({ code, reason }: CloseReason): void {
-    this.wasCut = true
     if (code === CLOSE.UNPROVED) return this.#end('WRONG_SECRET', `${this.url}: ${reason}`)
     this.#end(
       code === CLOSE.WRONG_PARLIAMENT ? 'WRONG_PARLIAMENT' : 'UNREACHABLE',

@@ -19,22 +19,27 @@ export interface SearchOptions extends Environment {
   readonly times: Times
   /** A random number from [0, 1). */
   readonly chance: () => number
+  /** From [0, 1): at which of the given addresses each round begins, and at which record of a name the first one. */
+  readonly first: number
   readonly book: AddressBook
   /** Whether addresses that priests name are used besides the given ones. */
   readonly learn: boolean
   readonly lastSeen: LastSeen
   /** Whether to go on with another parliament where only that one answers. */
   readonly followRestore: boolean
+  /** Why a priest is of no use for this link. */
+  readonly objectionTo?: (welcome: Welcome) => ParliamentError | null
 }
 
 /**
- * The search for a priest of the citizen's parliament; calls have one, and watches another. It goes in rounds, in which
- * every address has one turn. After each round there is a pause, and its errors say whether going on is useless.
+ * The search for a priest of the citizen's parliament. It goes in rounds, in which every address has one turn.
+ * After each round there is a pause, and its errors say whether going on is useless.
  */
 export class PriestSearch {
   readonly #options: SearchOptions
   readonly #owner: PriestConnectionOwner
-  readonly #first: number
+  /** How often each given address was dialled. The next dial begins with the next record of its name. */
+  readonly #dials = new Map<string, number>()
   readonly #tried = new Set<string>()
   /** Why the addresses of this round have failed. Null once a priest has let the citizen in during this round. */
   #errors: Map<string, ParliamentError> | null = new Map()
@@ -51,19 +56,16 @@ export class PriestSearch {
   #tlsFailure: { readonly url: string; readonly why: ParliamentError } | null = null
   /**
    * The given address that has worked last, if no priest has it as its own, as with a load balancer. The learnt ones
-   * are then often out of reach, and each costs a timeout. So this one gets a turn before each of them, once its
-   * connection was cut or one of them has failed. It gets no two in a row unless it has helped, or they would get none.
+   * are then often out of reach, and each costs a timeout. So this one gets a turn before each of them, once a
+   * connection through it is left after it had helped, or one of them has failed.
    */
   #front: string | null = null
   #isFrontDue = false
-  #hadFrontTurn = false
   #stopPause: (() => void) | null = null
 
-  /** @param first from [0, 1): at which of the given addresses each round begins */
-  constructor(options: SearchOptions, owner: PriestConnectionOwner, first = 0) {
+  constructor(options: SearchOptions, owner: PriestConnectionOwner) {
     this.#options = options
     this.#owner = owner
-    this.#first = first
     this.#connectMs = options.times.connectMsMin
   }
 
@@ -83,11 +85,10 @@ export class PriestSearch {
 
   /** Takes the next address of this round; null when all have had their turn. */
   next(): string | null {
-    const url = this.#options.book.all(this.#first).find((each) => !this.#tried.has(each))
+    const url = this.#options.book.all(this.#options.first).find((each) => !this.#tried.has(each))
     if (url === undefined) return null
-    const isLearnt = !this.#options.book.isGiven(url)
-    const front = isLearnt && this.#isFrontDue && !this.#hadFrontTurn ? this.#front : null
-    if (isLearnt || url === this.#front) this.#hadFrontTurn = (front ?? url) === this.#front
+    const front = this.#isFrontDue && !this.#options.book.isGiven(url) ? this.#front : null
+    if ((front ?? url) === this.#front) this.#isFrontDue = false
     if (front !== null) return front
     this.#tried.add(url)
     return url
@@ -98,8 +99,10 @@ export class PriestSearch {
   }
 
   /** The address has had its turn in this round. */
-  markTried(url: string): void {
-    this.#tried.add(url)
+  leave(connection: PriestConnection): void {
+    this.#tried.add(connection.url)
+    this.#isFrontDue ||= connection.url === this.#front && connection.hasHelped
+    connection.hasHelped = false
   }
 
   /** Gives each address another turn, except these. */
@@ -108,8 +111,8 @@ export class PriestSearch {
     for (const url of except) this.#tried.add(url)
   }
 
-  dial(url: string): PriestConnection {
-    return this.#dial(url, this.#options.book.parliamentOf(url), this.#connectMs)
+  dial(url: string, slackMs = 0): PriestConnection {
+    return this.#dial(url, this.#options.book.parliamentOf(url), this.#connectMs + Math.floor(slackMs / 2))
   }
 
   /** The address of the president, unless this connection leads there or may lead there. */
@@ -159,12 +162,11 @@ export class PriestSearch {
   /** A priest has done what it was asked for, so the next pause is short again. */
   helped(): void {
     this.#failedRounds = 0
-    this.#hadFrontTurn = false
   }
 
   /** A connection could not be made, or has ended. */
-  failed({ url, wasCut }: PriestConnection, why: ParliamentError): void {
-    this.#isFrontDue ||= url === this.#front ? wasCut : !this.#options.book.isGiven(url)
+  failed({ url }: PriestConnection, why: ParliamentError): void {
+    this.#isFrontDue ||= !this.#options.book.isGiven(url)
     this.#lastError = why
     if (isOfTls(why)) this.#tlsFailure = { url, why }
     else if (this.#tlsFailure?.url === url) this.#tlsFailure = null
@@ -188,11 +190,8 @@ export class PriestSearch {
     return this.#followsRestore(errors) ? null : this.#reasonToGiveUp([...errors.values()])
   }
 
-  /** Nobody waits for a priest any more. A later search begins anew. */
   stop(): void {
     this.#stopPause?.()
-    this.#refusal = null
-    this.#beginRound()
   }
 
   #beginRound(): void {
@@ -247,6 +246,8 @@ export class PriestSearch {
     this.#dialledAt = clock.now()
     // A priest that has answered the dial is there, and may only be busy.
     const welcomeMs = Math.max(connectMs, Math.min(times.welcomeMsMax, times.connectMsMin * 2 ** this.#failedRounds))
-    return new PriestConnection(url, { connectMs, welcomeMs }, this.#options, hello, this.#owner)
+    const record = this.#dials.get(url) ?? Math.floor(this.#options.first * 2 ** 16)
+    if (this.#options.book.isGiven(url)) this.#dials.set(url, record + 1)
+    return new PriestConnection(url, { connectMs, welcomeMs, record }, this.#options, hello, this.#owner)
   }
 }

@@ -9,6 +9,7 @@ import {
   type Entry,
   type KeyEntry,
   type KeyRange,
+  type ListInquiry,
   type ListOptions,
   list,
   type Page,
@@ -36,6 +37,7 @@ import type { Deleted, Got, Put } from '../keys/results.js'
 import { isThenable, TimeBudget } from '../keys/time-budget.js'
 import { checkChange, type Updated, type UpdateParts, update } from '../keys/updates.js'
 import { type CallOptions, checkSignal, type InquiryOptions } from '../options.js'
+import type { OrderlyEnd } from '../orderly-end.js'
 import type { Mirror } from '../watches/mirror.js'
 import { converted, type OpenWatches, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
@@ -60,7 +62,7 @@ export interface JsonOptions {
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }
 
-type JsonParts = UpdateParts & { readonly calls: Caller; readonly watches: OpenWatches }
+type JsonParts = UpdateParts & { readonly calls: Caller; readonly end: OrderlyEnd; readonly watches: OpenWatches }
 
 /**
  * The keys of one prefix with typed values, from {@link Citizen.json}. The calls are those of a citizen, and their keys
@@ -96,7 +98,7 @@ export class JsonKeys<Input, Output = Input> {
   async get(key: string, options?: InquiryOptions): Promise<Got<Output>> {
     const whole = this.#whole(key)
     const budget = new TimeBudget(this.#parts, { deadlineMs: options?.deadlineMs, signal: options?.signal })
-    return await this.#typed(whole, await get(this.#parts.calls, whole, options), budget)
+    return await this.#typed(whole, await this.#parts.end.admit(() => get(this.#parts.calls, whole, options)), budget)
   }
 
   /**
@@ -196,7 +198,9 @@ export class JsonKeys<Input, Output = Input> {
 
   /** {@link Citizen.atomically} with these keys alone. */
   atomically<T>(work: (tx: Tx<Input, Output>) => T | Promise<T>, options?: AtomicallyOptions): Promise<T> {
-    return atomically(this.#parts, typeof work === 'function' ? (tx) => work(this.in(tx)) : work, options)
+    return this.#parts.end.admit(() =>
+      atomically(this.#parts, typeof work === 'function' ? (tx) => work(this.in(tx)) : work, options),
+    )
   }
 
   /** These keys within a transaction of {@link Citizen.atomically}, which may have others too. */
@@ -218,14 +222,14 @@ export class JsonKeys<Input, Output = Input> {
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined> {
-    return this.#entries(list(this.#parts.calls.list, this.#range(what), options))
+    return this.#entries(list(this.#list, this.#range(what), options))
   }
 
   /** Reads one page of that list. */
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>>
   async page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>> {
-    const read = await page(this.#parts.calls.list, this.#range(what), options)
+    const read = await page(this.#list, this.#range(what), options)
     return { ...read, entries: await this.#reader.entries(read.entries) }
   }
 
@@ -241,6 +245,8 @@ export class JsonKeys<Input, Output = Input> {
   mirror(what?: Watched, options?: CallOptions): Mirror<Output> {
     return this.#parts.watches.mirror(this.#topic(what), options, this.#reader.forMirror())
   }
+
+  readonly #list: ListInquiry = (...call) => this.#parts.end.admit(() => this.#parts.calls.list(...call))
 
   #whole(key: string, name = 'key'): string {
     checkText(name, key, true)
@@ -276,17 +282,19 @@ export class JsonKeys<Input, Output = Input> {
     send: (checked: Checked, rest: Options | undefined) => Promise<Result>,
   ): Promise<Result> {
     try {
-      const checked = check()
-      const before = this.#sending
-      if (before === null && !isThenable(checked)) return send(checked, options)
-      const sent = this.#after(Promise.all([checked, before]), options).then(({ ready: [value], rest }) => ({
-        result: send(value, rest),
-      }))
-      const sending = Promise.allSettled([before, sent]).then(() => {
-        if (this.#sending === sending) this.#sending = null
+      return this.#parts.end.admit(() => {
+        const checked = check()
+        const before = this.#sending
+        if (before === null && !isThenable(checked)) return send(checked, options)
+        const sent = this.#after(Promise.all([checked, before]), options).then(({ ready: [value], rest }) => ({
+          result: send(value, rest),
+        }))
+        const sending = Promise.allSettled([before, sent]).then(() => {
+          if (this.#sending === sending) this.#sending = null
+        })
+        this.#sending = sending
+        return sent.then(({ result }) => result)
       })
-      this.#sending = sending
-      return sent.then(({ result }) => result)
     } catch (error) {
       return Promise.reject(error)
     }

@@ -91,8 +91,6 @@ const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
  */
 export class LeaseRenewer {
   readonly #calls: LawCalls
-  /** For renewals that have time to spare. */
-  readonly #unhurried: Pick<LawCalls, 'inquiry'>
   readonly #clock: Clock
   readonly #alarm: SharedTimer
   readonly #kept = new Set<KeptLease>()
@@ -104,13 +102,7 @@ export class LeaseRenewer {
   /** A renewal has shown that a lease holds a lock without a claim to it. */
   readonly #onUnclaimed: (lease: KeptLease, lock: string) => void
 
-  constructor(
-    calls: LawCalls,
-    clock: Clock,
-    onUnclaimed: (lease: KeptLease, lock: string) => void,
-    unhurried: Pick<LawCalls, 'inquiry'> = calls,
-  ) {
-    this.#unhurried = unhurried
+  constructor(calls: LawCalls, clock: Clock, onUnclaimed: (lease: KeptLease, lock: string) => void) {
     this.#calls = calls
     this.#clock = clock
     this.#alarm = new SharedTimer(clock, () => this.#checkAll())
@@ -214,6 +206,12 @@ export class LeaseRenewer {
     return isAnyDue
   }
 
+  /** Aborts the signals of all leases and locks, and begins no more. Those that there are are still renewed. */
+  abortAll(why: ParliamentError): void {
+    this.#isClosed = true
+    for (const lease of this.#kept) lease.lose(why)
+  }
+
   /** No lease can be renewed any more. */
   close(why: ParliamentError): void {
     this.#isClosed = true
@@ -221,7 +219,7 @@ export class LeaseRenewer {
     for (const lease of this.#kept) this.#lose(lease, why)
   }
 
-  /** Closes, and ends the leases so that nobody waits for their TTL. The signals abort first. It never rejects. */
+  /** Closes, and ends the leases so that nobody waits for their TTL. It never rejects. */
   async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
     const inUse = [...this.#kept, ...this.#ending].filter(({ isIdle, isInDoubt }) => !isIdle || isInDoubt)
     this.close(why)
@@ -246,12 +244,12 @@ export class LeaseRenewer {
   async #renewFirst(leases: readonly KeptLease[], sentAt: Moment): Promise<number> {
     const eachLeftMs = leases.map((lease) => LOST_AFTER * lease.ttlMs - this.#ageOf(lease))
     const leftMs = Math.max(...eachLeftMs)
-    const calls = Math.min(...eachLeftMs) > this.#calls.times().deadlineMs ? this.#unhurried : this.#calls
+    const spareMs = Math.max(1, Math.min(...eachLeftMs) / 4)
     const ids = leases.map(({ id }) => id)
     try {
-      return await calls.inquiry(
+      return await this.#calls.inquiry(
         () => encode(() => renewQuestion(ids, true), {}),
-        vital({ deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) }),
+        vital({ deadlineMs: Math.min(Math.max(leftMs, 1), DEADLINE_MS_MAX) }, spareMs),
         ({ decree, body }) => {
           const answers = decode(readRenewAnswer, body, 'none').leases
           for (const [at, answer] of answers.entries()) {

@@ -1,6 +1,6 @@
 import { EMPTY_QUESTION, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { badRequest, cursorOf, nameValue, placeOf, type Topic, textOf } from '@paxon/wire'
+import { badRequest, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import type { LastSeen } from '../connection/last-seen.js'
 import { type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
@@ -160,7 +160,7 @@ export class OpenWatches {
   #readerOfKeys(topic: ReturnType<typeof topicFrom>): EventReader<WatchEvent> {
     return {
       state: (decree, body, by) =>
-        this.#piece(topic, 'key' in topic ? pageOfKey(topic.key, decree, body) : pageOf(decree, by, body), true),
+        this.#piece(topic, 'key' in topic ? pageOfKey(topic.key, decree, body) : pageOf(decree, by, body), null),
       change: (decree, body) => ({ kind: 'change', decree, cursor: this.#cursor(decree), changes: changesIn(body) }),
       seen: (decree) => ({ kind: 'seen', decree, cursor: this.#cursor(decree) }),
     }
@@ -170,14 +170,20 @@ export class OpenWatches {
     return cursorOf(this.#options.lastSeen.parliament, decree)
   }
 
-  #piece(topic: Watched, { decree, entries, next }: Page, first: boolean): Piece<WatchEvent> {
-    const more = next !== null
+  /** Renewals wait behind a page, so the next one has what the link carries in the time of one attempt. */
+  #piece(topic: Watched, { decree, entries, next }: Page, tookMs: number | null): Piece<WatchEvent> {
+    const { clock, list, times } = this.#options
+    const [first, more] = [tookMs === null, next !== null]
+    const size = entries.reduce((size, { key, value }) => size + key.length + value.length, 0)
+    const growth = Math.max(WINDOW_BYTES / size, tookMs === null ? 1 : times.firstTimeoutMs / Math.max(1, tookMs))
+    const rest = async (limit = Math.ceil(growth * entries.length)) => {
+      const askedAt = clock.now()
+      return this.#piece(topic, await readPage(list, topic, { after: next ?? undefined, limit }), clock.now() - askedAt)
+    }
     return {
       event: { kind: 'state', decree, cursor: this.#cursor(more ? null : decree), entries, first, more },
-      size: entries.reduce((size, { key, value }) => size + key.length + value.length, 0),
-      more: more
-        ? async (limit) => this.#piece(topic, await readPage(this.#options.list, topic, { after: next, limit }), false)
-        : null,
+      size,
+      more: more ? rest : null,
     }
   }
 }

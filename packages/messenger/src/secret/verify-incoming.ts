@@ -10,6 +10,8 @@ import type { AcceptedSecret, Keyring } from './keyring.js'
 export const UNPROVED_BYTES_MAX = 1_024
 /** How many there may be at each door. One more ends the oldest, so that those who know the secret always get in. */
 export const UNPROVED_MAX = 64
+/** A larger door allows one for each eight of its places, up to this, or a fleet would end its own proofs. */
+export const UNPROVED_OF_FLEET_MAX = 1_024
 /** How long the proof may take at the usual round trip. */
 export const UNPROVED_MS = 3_000
 /**
@@ -54,6 +56,7 @@ const FULL: CloseReason = { code: CLOSE.OVERLOADED, reason: 'all places are take
 export class VerifyingDoor implements Door {
   readonly maxFrameBytes: number
   readonly maxConnections: number
+  private readonly unprovedMax: number
   private readonly options: VerifyingDoorOptions
   /**
    * The oldest first, each with a function that cancels its time limit. Refused connections remain here until they
@@ -66,8 +69,12 @@ export class VerifyingDoor implements Door {
   constructor(options: VerifyingDoorOptions) {
     this.options = options
     this.maxFrameBytes = options.door.maxFrameBytes
+    this.unprovedMax = Math.min(
+      UNPROVED_OF_FLEET_MAX,
+      Math.max(UNPROVED_MAX, Math.floor(options.door.maxConnections / 8)),
+    )
     // Twice as many, because a connection that was ended for another may still count for a moment.
-    this.maxConnections = options.door.maxConnections + 2 * UNPROVED_MAX
+    this.maxConnections = options.door.maxConnections + 2 * this.unprovedMax
   }
 
   admits(address: string): boolean {
@@ -151,7 +158,7 @@ export class VerifyingDoor implements Door {
   }
 
   private endOldestIfFull(): void {
-    if (this.unproved.size < UNPROVED_MAX) return
+    if (this.unproved.size < this.unprovedMax) return
     const [oldest] = this.unproved.keys()
     if (oldest === undefined) return
     this.forget(oldest)

@@ -19,9 +19,10 @@ type Connected = (error: DialError | null, socket: Socket | null) => void
 /**
  * Connects to the first address of a host that answers. Earlier attempts go on while later addresses are tried: Node
  * itself ends each after 250 ms, so that it never reaches a host which is further away than that.
+ * @param record which address to begin with. A frozen process still accepts connections, so a caller must vary it.
  * @returns gives up; `done` is not called then. To be called after a failure too.
  */
-export function connectToHost(host: string, port: number, done: Connected): () => void {
+export function connectToHost(host: string, port: number, record: number, done: Connected): () => void {
   const attempts = new Set<Socket>()
   const errors: DialError[] = []
   let untried: readonly LookupAddress[] = []
@@ -61,7 +62,7 @@ export function connectToHost(host: string, port: number, done: Connected): () =
   }
   const found = (error: Error | null, addresses: readonly LookupAddress[]) => {
     if (error !== null) return done(error, null)
-    untried = byTurns(addresses)
+    untried = byTurns(addresses, record)
     tryNext()
   }
   const family = isIP(host)
@@ -73,10 +74,11 @@ export function connectToHost(host: string, port: number, done: Connected): () =
 /**
  * IPv6 and IPv4 in turn, beginning with the kind of the first, since all addresses of one kind may be unreachable.
  */
-function byTurns(addresses: readonly LookupAddress[]): LookupAddress[] {
+function byTurns(addresses: readonly LookupAddress[], record: number): LookupAddress[] {
   const preferred = addresses.filter(({ family }) => family === addresses[0]?.family)
   const others = addresses.filter((address) => !preferred.includes(address))
-  return addresses.flatMap((_, turn) => [preferred[turn] ?? [], others[turn] ?? []].flat())
+  const at = (kind: LookupAddress[], turn: number) => (turn < kind.length && kind[(turn + record) % kind.length]) || []
+  return addresses.flatMap((_, turn) => [at(preferred, turn), at(others, turn)].flat())
 }
 
 function joined(errors: readonly DialError[]): DialError {

@@ -98,7 +98,7 @@ function dialWebSocket(
   /** Node's HTTP client calls this, and waits for the socket. */
   function connect(to: ClientRequestArgs, connected: (error: Error | null, socket?: Socket) => void): void {
     const host = String(to.host)
-    stopConnecting = connectToHost(host, Number(to.port), (error, socket) => {
+    stopConnecting = connectToHost(host, Number(to.port), options.record ?? 0, (error, socket) => {
       if (socket === null) return connected(error)
       if (url.startsWith('wss:')) secure(socket, host, connected)
       else connected(null, socket)

@@ -177,6 +177,8 @@ export async function asCitizen<T>(
     ...(parliament === null ? {} : { parliament }),
     tls: tlsFiles.tls,
     at: urls,
+    // The default ports may belong to several parliaments, and each command must find the same one.
+    spread: false,
     deadlineMs: values.deadline,
     roundTripMs: values['round-trip'],
   }

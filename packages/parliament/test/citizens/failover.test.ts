@@ -48,3 +48,12 @@ test('after a rolling restart of three of five priests, with one down and one cu
   await settled(island, citizen.put('x', '2'))
   expect(island.clock.now() - began).toBeLessThan(1_500)
 })
+
+test('a citizen at a follower finds its own write in a local read and in the status, and stays there', async () => {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const { name } = island.follower
+  const citizen = citizenOf(island, [name, island.president.name], { spread: false, chance: () => 0.9 })
+  const read = citizen.put('x', '1').then(() => Promise.all([citizen.get('x', { level: 'local' }), citizen.status()]))
+  const [got, status] = await settled(island, read)
+  expect([got.value, got.by, status.name, status.applied]).toEqual(['1', name, name, got.decree])
+})

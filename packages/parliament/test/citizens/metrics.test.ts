@@ -70,7 +70,7 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
   await settled(island, citizen.limitMemory(2 ** 20))
   await island.pass(100)
   const text = await follower.priest.metrics()
-  expect(samplesOf(text)).toMatchObject({ paxon_citizens: 2, paxon_watches: 1, paxon_memory_limit_bytes: 2 ** 20 })
+  expect(samplesOf(text)).toMatchObject({ paxon_citizens: 1, paxon_watches: 1, paxon_memory_limit_bytes: 2 ** 20 })
   expect(text).not.toContain('private')
   expect(new Set(Object.keys(samplesOf(text)))).toEqual(new Set([...series, 'paxon_memory_limit_bytes']))
 

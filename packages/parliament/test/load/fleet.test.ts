@@ -29,7 +29,7 @@ async function fleetAtFollower() {
   return { island, follower, president, writer, mirrors: await mirrorsOf(island, citizens) }
 }
 
-test('a mirror costs one request a second, also while decrees pass, and the president hears of them in batches', async () => {
+test('a mirror costs one request in 2.5 s, also while decrees pass, and the president hears of them in batches', async () => {
   const { island, follower, president, writer, mirrors } = await fleetAtFollower()
   const frames = { ofClients: 0, toPresident: 0 }
   let sent = 0
@@ -40,12 +40,12 @@ test('a mirror costs one request a second, also while decrees pass, and the pres
     // Answers take different times, as on any real network.
     return from === 'citizen' ? ++sent % 7 : 0
   }
-  for (let second = 0; second < 3; second++) {
+  for (let second = 0; second < 5; second++) {
     void writer.put('other', 'x')
     await island.pass(1_000)
   }
   expect(mirrors.every(({ inTouch }) => inTouch)).toBe(true)
-  expect(frames.ofClients).toBeLessThanOrEqual(3 * CLIENTS)
+  expect(frames.ofClients).toBeLessThanOrEqual(2 * CLIENTS)
   expect(frames.toPresident).toBeLessThan(3 * 60)
 })
 
@@ -188,8 +188,8 @@ test('clients that find a priest full go to the next, and a learner makes room f
   }
   for (const name of NAMES) await start(name)
   await island.until(() => NAMES.every((name) => island.host(name).status.president !== null))
-  for (let count = 0; count < 6; count++) await join(NAMES)
+  for (let count = 0; count < 12; count++) await join(NAMES)
   await expect(join(NAMES)).rejects.toMatchObject({ code: 'OVERLOADED', outcome: 'none' })
   await start('delta', true)
-  for (let count = 0; count < 2; count++) await join([...NAMES, 'delta'])
+  for (let count = 0; count < 4; count++) await join([...NAMES, 'delta'])
 })

@@ -1,5 +1,6 @@
 import type { CloseReason, Connection } from '@paxon/messenger'
 import {
+  ALL_WATCHES,
   BadFrame,
   type CitizenReply,
   type CitizenRequest,
@@ -39,6 +40,7 @@ export class CitizenConnection implements Requester, Watcher {
   parliament: string | null = null
   /** The version of the messages that both sides speak; 0 until it is welcome. */
   version = 0
+  window?: number
   /** Cancels the time limit for the hello. */
   cancelHelloTimeout: () => void = () => {}
   private readonly connection: Connection
@@ -153,6 +155,8 @@ export class CitizenConnection implements Requester, Watcher {
       return
     }
     if (!this.hasSaidHello) throw new BadFrame('hello comes first')
+    // This is counted here, since it must not get lost while the priest opens its ledger.
+    if (request.type === 'more' && request.id === ALL_WATCHES) this.window = (this.window ?? 0) + request.room
     // A watch has no single reply.
     if (request.type !== 'watch' && request.type !== 'more' && request.type !== 'unwatch') this.openRequests += 1
     this.handlers.onRequest(this, request)

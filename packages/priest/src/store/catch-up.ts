@@ -17,6 +17,8 @@ export interface CatchUpOptions<R> {
   /** The last decree that the law has applied; null while its answers must not be given. */
   readonly applied: () => number | null
   readonly hasRoom: (reader: R) => boolean
+  /** Its connection takes no more, so it does not get the rest of a stretch, which is read again later. */
+  readonly isCongested: (reader: R) => boolean
   readonly send: (reader: R, decree: number, body: Uint8Array) => void
   /** Sends the state, and moves the reader to its decree. @returns its bytes */
   readonly sendState: (reader: R) => number
@@ -164,15 +166,17 @@ export class CatchUp<R extends Reader> {
     const { stretch, bodies = [] } = this.round ?? {}
     if (!stretch || after < stretch.after || after >= stretch.to) return
     const isOwn = concerns(reader.topic)
-    stretch.changed.forEach(({ number, changes }, at) => {
-      if (number <= after || !changes.some(isOwn)) return
+    const unsent = stretch.changed.find(({ number, changes }, at) => {
+      if (number <= after || !changes.some(isOwn)) return false
+      if (this.options.isCongested(reader)) return true
       const isWhole = changes.every(isOwn)
       const body = (isWhole ? bodies[at] : undefined) ?? encodeChanges(changes.filter(isOwn))
       if (isWhole) bodies[at] = body
       this.sentBytes += REPLY_BYTES + body.length
       this.options.send(reader, number, body)
+      return false
     })
-    reader.after = stretch.to
+    reader.after = unsent === undefined ? stretch.to : unsent.number - 1
     this.behind.delete(reader)
     this.behind.add(reader)
   }

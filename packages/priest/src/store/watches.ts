@@ -1,13 +1,15 @@
-import { type KeyValueLaw, memoryOf } from '@paxon/law'
+import { type KeyValueLaw, listQuestion, memoryOf, readListAnswer } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { LegislatorCore } from '@paxon/synod'
 import {
+  ALL_WATCHES,
   CHANGES_VERSION,
   type CitizenReply,
   type CitizenRequest,
   EVENT_ROOM_BYTES,
   type LawState,
   ParliamentError,
+  WINDOW_BYTES,
 } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
 import { hasFailed } from '../law/law-state.js'
@@ -27,6 +29,8 @@ export interface Watcher {
   readonly unreadBytes: number
   /** Of the messages that the citizen speaks. */
   readonly version: number
+  /** How many more bytes of events and states may be on their way, if the citizen limits that. */
+  window?: number
 }
 
 export interface WatchesOptions {
@@ -116,6 +120,7 @@ export class Watches {
       clock,
       applied: () => (keeper.state === 'good' ? keeper.number : null),
       hasRoom,
+      isCongested: ({ watcher }) => (watcher.window ?? 1) <= 0,
       send,
       sendState: (watch) => this.sendState(watch),
       lacks: (watch) => {
@@ -209,6 +214,7 @@ export class Watches {
   }
 
   more(watcher: Watcher, { id, room }: Extract<CitizenRequest, { type: 'more' }>): void {
+    if (id === ALL_WATCHES) this.catchUp.wake()
     const watch = this.byWatcher.get(watcher)?.get(id)
     if (watch === undefined || watch.room === null) return
     watch.room += room
@@ -389,18 +395,34 @@ export class Watches {
     const { keeper } = this.options
     const { id, topic, lacks } = watch
     watch.after = keeper.number
-    const answer = keeper.inquire(questionFor(topic))
+    let answer = keeper.inquire(questionFor(topic))
+    // The renewals of a mirror's citizen wait behind its first page. It chooses the size of later ones itself.
+    const mostBytes = watch.room === null ? 2 * Math.max(WINDOW_BYTES, watch.watcher.window ?? Infinity) : Infinity
+    if (answer.kind === 'answered' && 'prefix' in topic && answer.bytes.length > mostBytes) {
+      const page = readListAnswer(answer.bytes)
+      const limit = 'entries' in page ? Math.ceil((page.entries.length * mostBytes) / answer.bytes.length) : 1
+      answer = keeper.inquire(listQuestion({ prefix: topic.prefix, limit }))
+    }
     if (answer.kind === 'unanswered') return 0
+    useWindow(watch, answer.bytes)
     this.copies.keepFor(answer.bytes, keeper.number)
     watch.watcher.push({ type: 'state', id, decree: keeper.number, ...(lacks && { lacks }), body: answer.bytes })
     return answer.bytes.length
   }
 }
 
-const hasRoom = ({ watcher, room }: Watch): boolean =>
-  (room === null || room > 0) && watcher.unreadBytes <= UNREAD_BYTES_MAX
+/** What is told of a lock is short, and does not wait for the window. */
+const hasRoom = ({ watcher, room, topic }: Watch): boolean =>
+  (room === null || room > 0) &&
+  watcher.unreadBytes <= UNREAD_BYTES_MAX &&
+  ((watcher.window ?? 1) > 0 || 'lock' in topic)
+
+function useWindow({ watcher }: Watch, body: Uint8Array): void {
+  if (watcher.window !== undefined) watcher.window -= EVENT_ROOM_BYTES + body.length
+}
 
 function send(watch: Watch, decree: number, body: Uint8Array): void {
   if (watch.room !== null) watch.room -= EVENT_ROOM_BYTES + body.length
+  useWindow(watch, body)
   watch.watcher.push({ type: 'event', id: watch.id, decree, body })
 }

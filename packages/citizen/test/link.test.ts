@@ -4,7 +4,9 @@ import {
   FakeParliament,
   FakePriest,
   type FakePriestOptions,
+  forwardsTo,
   type Script,
+  serving,
   withoutPresident,
 } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
@@ -18,14 +20,6 @@ function setUp(options: FakePriestOptions = {}) {
 
 const urls = (...priests: FakePriest[]) => priests.map(({ url }) => url)
 const everyone = { alpha: 'ws://alpha:4701', beta: 'ws://beta:4701', gamma: 'ws://gamma:4701' }
-
-/** Makes a priest forward its calls to the president: answers come from that one's law. */
-function forwardsTo(priest: FakePriest, president: FakePriest): void {
-  priest.script = (request) => {
-    const reply = priest.answer(request)
-    return reply?.type === 'answer' ? { ...reply, by: president.name } : reply
-  }
-}
 
 describe('a citizen connects', () => {
   test('only when there is something to ask', async () => {
@@ -125,14 +119,16 @@ describe('a citizen connects', () => {
     expect(beta.met).toBe(0)
   })
 
-  test('to the president, if it can be reached', async () => {
-    const { world, alpha, beta } = setUp({ priests: everyone, president: 'beta' })
-    const citizen = world.citizen({ at: alpha.url })
-    await world.until(citizen.put('a', '1'))
-    await world.pass(100)
-    expect(await world.until(citizen.get('a'))).toMatchObject({ by: 'beta' })
-    expect([alpha.connections.size, beta.connections.size]).toEqual([0, 1])
-    expect(alpha.parliament.executed).toHaveLength(1)
+  test('to one of the priests by chance, and stays there with its lease, its mirror and a few writes', async () => {
+    const { world, alpha, beta, gamma } = setUp({ priests: everyone })
+    for (const priest of [alpha, beta, gamma]) forwardsTo(priest, gamma)
+    for (const chance of [0.1, 0.5, 0.9]) {
+      const citizen = world.citizen({ at: urls(alpha, beta, gamma), chance: () => chance })
+      const lease = await world.until(citizen.lease({ ttlMs: 1_000 }))
+      await world.until(Promise.all([citizen.put('a', '1', { lease }), citizen.mirror({ key: 'a' }).ready]))
+    }
+    await world.pass(12_000)
+    expect([alpha.met, beta.met, gamma.met]).toEqual([1, 1, 1])
   })
 
   test('to one priest if that is the only one in reach, whoever presides', async () => {
@@ -145,13 +141,16 @@ describe('a citizen connects', () => {
     expect(alpha.met).toBe(1)
   })
 
-  test('to the president, after an answer shows that the priest only forwards the calls', async () => {
+  test('to the president while it is busy, and to its first priest again when it is calm', async () => {
     const { world, alpha, beta } = setUp({ priests: everyone })
     forwardsTo(alpha, beta)
     const citizen = world.citizen({ at: alpha.url })
+    await world.keepBusy(citizen)
+    expect([alpha.connections.size, beta.connections.size]).toEqual([0, 1])
+    await world.pass(61_000)
     await world.until(citizen.put('a', '1'))
     await world.pass(100)
-    expect([alpha.connections.size, beta.connections.size]).toEqual([0, 1])
+    expect([alpha.connections.size, beta.connections.size]).toEqual([1, 0])
   })
 
   test('to the president only if it can be reached, which it tries every 10 s', async () => {
@@ -167,8 +166,7 @@ describe('a citizen connects', () => {
     beta.restart()
     await world.until(citizen.put('a', 'x'))
     await world.pass(10_000)
-    await world.until(citizen.put('a', 'y'))
-    await world.pass(100)
+    await world.keepBusy(citizen)
     expect(beta.connections.size).toBe(1)
   })
 
@@ -196,7 +194,7 @@ describe('a citizen connects', () => {
     expect(beta.asked('hello')).toMatchObject([{ parliament: alpha.parliament.id }])
   })
 
-  test('only once to each of two priests that name each other as president', async () => {
+  test('to only one of two priests that name each other as president', async () => {
     const { world, alpha, beta } = setUp({ priests: everyone })
     alpha.president = beta.name
     beta.president = alpha.name
@@ -205,7 +203,7 @@ describe('a citizen connects', () => {
       await world.until(citizen.get('a'))
       await world.pass(1_000)
     }
-    expect([alpha.met, beta.met]).toEqual([1, 1])
+    expect([alpha.met, beta.met]).toEqual([1, 0])
   })
 })
 
@@ -314,14 +312,13 @@ describe('when a priest cannot help', () => {
     expect(met.reduce((a, b) => a + b)).toBeLessThanOrEqual(21)
   })
 
-  test('and several share its address, another connection may lead to another one of them', async () => {
-    const { world, alpha } = setUp()
-    alpha.priests = { alpha: alpha.url, beta: alpha.url, gamma: alpha.url }
+  test('its address is dialled again, since a balancer may lead to another one', async () => {
+    const { world, alpha, beta } = setUp()
     const citizen = world.citizen({ at: alpha.url })
     await world.until(citizen.put('a', '1'))
     const [cutOff] = alpha.connections
     alpha.script = (request, _, connection) =>
-      connection === cutOff && request.type !== 'hello' ? errorReply(request.id, 'NO_PRESIDENT') : alpha.answer(request)
+      connection === cutOff && request.type !== 'hello' ? errorReply(request.id, 'NO_PRESIDENT') : beta.answer(request)
     expect(await world.until(citizen.get('a'))).toMatchObject({ value: '1' })
   })
 
@@ -329,8 +326,9 @@ describe('when a priest cannot help', () => {
     const { world, alpha } = setUp()
     alpha.script = (request) =>
       request.type === 'inquiry' && world.now() < 2_000 ? errorReply(request.id, 'NO_PRESIDENT') : alpha.answer(request)
+    const meet = jest.spyOn(alpha, 'meet')
     await world.until(world.citizen({ at: alpha.url }).get('a'))
-    expect(alpha.met).toBe(1)
+    expect([...alpha.connections].map((each) => each === meet.mock.calls[0]?.[0])).toEqual([true])
   })
 
   test('and the others cannot be reached, the citizen stays', async () => {
@@ -338,8 +336,9 @@ describe('when a priest cannot help', () => {
     for (const priest of [beta, gamma]) priest.kill()
     alpha.script = (request) =>
       request.type === 'inquiry' && world.now() < 2_000 ? errorReply(request.id, 'BEHIND') : alpha.answer(request)
+    const meet = jest.spyOn(alpha, 'meet')
     await world.until(world.citizen({ at: urls(alpha, beta, gamma) }).get('a'))
-    expect(alpha.met).toBe(1)
+    expect([...alpha.connections].map((each) => each === meet.mock.calls[0]?.[0])).toEqual([true])
   })
 
   test('for OVERLOADED, the citizen stays: the president is overloaded, whoever forwards', async () => {
@@ -373,7 +372,9 @@ test('a president that cannot help is not left for itself', async () => {
   const beta = new FakePriest(world, 'beta', parliament)
   const alpha = new FakePriest(world, 'alpha', parliament, { president: 'gamma', priests: { gamma: gamma.url } })
   const citizen = world.citizen({ at: [alpha.url, gamma.url, beta.url] })
+  forwardsTo(alpha, gamma)
   await world.until(citizen.put('a', '1'))
+  await world.keepBusy(citizen)
   expect(gamma.connections.size).toBe(1)
   const from = world.now()
   expect(await world.until(citizen.put('a', '2'))).toMatchObject({ decree: 3 })
@@ -580,4 +581,60 @@ test('a citizen with failFast sends nothing of its own while its calls are answe
   alpha.script = jest.fn()
   await world.pass(20_000)
   expect(alpha.script).not.toHaveBeenCalled()
+})
+
+test('an outage refuses no call of a program that was frozen since it was last found', async () => {
+  const { world, alpha } = setUp()
+  const citizen = world.citizen({ at: alpha.url, failFast: true })
+  alpha.kill()
+  await failure(world, citizen.get('a'))
+  await world.pass(30_000)
+  await expect(world.until(citizen.get('a'), 0)).rejects.toThrow('failFast')
+  alpha.restart()
+  world.sleep(5_000)
+  expect(await world.until(citizen.get('a'), 1_000)).toMatchObject({ by: 'alpha' })
+})
+
+test('answers to its calls keep a citizen and its mirror in touch, and 5 s without one end that', async () => {
+  const { world, parliament, alpha } = setUp({ script: serving })
+  parliament.pass()
+  const citizen = world.citizen({ at: alpha.url })
+  const mirror = citizen.mirror({ key: 'a' })
+  await world.until(mirror.ready)
+  for (let n = 0; n < 10; n++) {
+    await world.pass(2_000)
+    expect([citizen.inTouch, mirror.inTouch]).toEqual([true, true])
+    await world.until(citizen.get('a'))
+  }
+  expect(alpha.asked('inquiry')).toHaveLength(11)
+  alpha.script = () => null
+  await world.pass(5_000)
+  expect([citizen.inTouch, mirror.inTouch]).toEqual([false, false])
+})
+
+test('an election makes nobody move, however long it takes', async () => {
+  const { world, alpha, beta, gamma } = setUp()
+  forwardsTo(alpha, gamma)
+  const citizen = world.citizen({ at: urls(alpha, beta) })
+  await world.until(citizen.put('a', '1'))
+  alpha.president = beta.president = null
+  alpha.script = (request) => {
+    alpha.script = withoutPresident(world)
+    return request.type === 'petition' ? errorReply(request.id, 'OUTCOME_UNKNOWN') : null
+  }
+  const put = citizen.put('a', '2')
+  await world.pass(900)
+  expect(beta.met).toBe(0)
+  await world.pass(3_000)
+  forwardsTo(alpha, gamma)
+  await world.until(put)
+  expect([beta.asked('petition'), beta.connections.size]).toEqual([[], 0])
+})
+
+test('each dial of a name begins with its next record', async () => {
+  const { world, alpha } = setUp({ script: () => null })
+  const network = world.network()
+  const dial = jest.spyOn(network, 'dial')
+  await failure(world, world.citizen({ at: alpha.url, network }).get('a'))
+  expect(dial.mock.calls.slice(0, 3).map(([{ record }]) => record)).toEqual([0, 1, 2])
 })

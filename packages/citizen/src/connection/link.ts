@@ -1,42 +1,47 @@
 import { type CitizenReply, CLOSE, type ErrorCode, type ParliamentError } from '@paxon/wire'
+import { BUSY_CALLS, CALM_MS } from '../defaults-and-limits.js'
 import { isSlowness, lateError, wrongParliamentError } from '../errors.js'
 import { Patience } from './frozen-priest-probe.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from './priest-connection.js'
 import { PriestSearch, type SearchOptions } from './priest-search.js'
+import { Touch, type TouchOwner } from './touch.js'
 
-export interface ConnectionManagerOwner {
+export interface LinkOwner extends TouchOwner {
   /** There may be a connection now, or one that takes frames again, or it is time to look for one again. */
   ready(): void
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void
   /** The connection has ended, or its priest is silent. The priest may have handed on what was sent to it. */
   lost(connection: PriestConnection, why: ParliamentError): void
-  /** No priest has ever let this citizen in, and what they have said will not change soon. */
-  rejected(why: ParliamentError): void
+  /** What the priests have said will not change soon. @param wasWelcome whether one has ever let this citizen in */
+  rejected(why: ParliamentError, wasWelcome: boolean): void
   /** Another parliament has taken the place of this citizen's, and is to be followed. */
   replaced(why: ParliamentError): void
 }
 
 const SWITCHED = 'moved to another priest'
 
-type Answered = Pick<Extract<CitizenReply, { type: 'answer' }>, 'parliament' | 'decree' | 'by'>
+/**
+ * Why another priest is dialled. `nearer` and `needless` are no trouble: if the dial fails, no other one follows.
+ * `needless`: the trouble has ended meanwhile. The dial goes on, since a priest logs a handshake that is broken off.
+ */
+type Reason = 'unable' | 'silent' | 'no president' | 'nearer' | 'needless'
 
 /**
- * Chooses the priest that the citizen talks to. It keeps one connection while calls wait, preferably to the president,
- * and switches to another priest when this one cannot help. It first connects to the new priest and only then stops
- * using the old one, and calls that were sent to the old one are still answered there. Only if that takes long, and the
- * new priest cannot help either, or if the old one is silent, are they sent again. At most one connection is being
- * made, and one is being left.
+ * Keeps the one connection of a citizen, and alone decides when to leave its priest. ARCHITECTURE has the table of its
+ * states. It first connects to the new priest and only then stops using the old one, where calls that were sent are
+ * still answered. At most one connection is being made, and one is being left.
  */
-export class ConnectionManager implements PriestConnectionOwner {
+export class Link implements PriestConnectionOwner {
+  readonly touch: Touch
   readonly #options: SearchOptions
-  readonly #owner: ConnectionManagerOwner
+  readonly #owner: LinkOwner
   readonly #search: PriestSearch
   readonly #patience: Patience
+  readonly #stopListening: () => void
   #current: PriestConnection | null = null
   /** The connection that is being made. */
   #next: PriestConnection | null = null
-  /** `#next` leads to the president, only to save the forwarding: if it fails, the citizen stays where it is. */
-  #isToPresident = false
+  #reason: Reason = 'unable'
   /** The addresses that had their turn in this switch, first that of the priest that could not help. */
   #triedInSwitch: string[] = []
   /** The connection that is being left, until its calls are answered. */
@@ -46,7 +51,11 @@ export class ConnectionManager implements PriestConnectionOwner {
   /** A silent priest was left since the last answer. If the next one is silent too, all are probably overloaded. */
   #hasLeftSilent = false
   #nextSwitchAt = Number.NEGATIVE_INFINITY
-  #tryPresidentAt = Number.NEGATIVE_INFINITY
+  #tryNearerAt = Number.NEGATIVE_INFINITY
+  /** How many calls the president has answered since when, and when they were last enough to be worth a handshake. */
+  readonly #busy = { calls: 0, since: 0, at: 0 }
+  /** The address that the citizen has left for the president, and returns to when it is no longer busy. */
+  #home: string | null = null
   /** What the current priest has said of itself and the others. */
   #welcome: Welcome | null = null
   /** The priest that was last known to preside, until a switch has passed it over. */
@@ -54,12 +63,13 @@ export class ConnectionManager implements PriestConnectionOwner {
   /** The parliament of the last answer. */
   #keptTo: string | null = null
 
-  constructor(options: SearchOptions, owner: ConnectionManagerOwner) {
+  constructor(options: SearchOptions, owner: LinkOwner) {
     this.#options = options
     this.#owner = owner
     this.#patience = new Patience(options.times.probeMs)
     this.#search = new PriestSearch(options, this)
-    options.lastSeen.onForgotten((why) => this.#replaced(why))
+    this.touch = new Touch(options, owner)
+    this.#stopListening = options.lastSeen.onForgotten((why) => this.#replaced(why))
   }
 
   /** Where to send, or null. After the first answer it leads to the parliament that gave that answer. */
@@ -74,7 +84,24 @@ export class ConnectionManager implements PriestConnectionOwner {
 
   /** Whether the current priest could not help and another one is being looked for. */
   get isSwitching(): boolean {
-    return this.#current !== null && this.#next !== null && !this.#isToPresident
+    return this.#current !== null && this.#next !== null && this.#isInTrouble
+  }
+
+  /** Whether writes wait, since they would overtake those at a priest that is being left in good order. */
+  get isHandingOver(): boolean {
+    return this.#reason === 'nearer' && this.#previous?.hasWrites === true
+  }
+
+  /** Where the other priests may be. An address that is not this priest's alone gets two turns for each of them. */
+  get elsewhere(): string[] {
+    const { book } = this.#options
+    const [url = '', named] = [this.#current?.url, Object.values(this.#welcome?.priests ?? {})]
+    const isOwn = named.filter((each) => book.dialledAs(each) === url).length === 1
+    return [...book.all().filter((each) => each !== url), ...(isOwn ? [] : named.slice(1).flatMap(() => [url, url]))]
+  }
+
+  get #isInTrouble(): boolean {
+    return this.#reason !== 'nearer' && this.#reason !== 'needless'
   }
 
   /** Looks for a priest, unless there is one or the search has begun. */
@@ -87,9 +114,10 @@ export class ConnectionManager implements PriestConnectionOwner {
    * some time ago.
    * @param why if the parliament was too slow, it may be as slow at the next priest: then calls that have waited for
    * long on the previous connection are not given up for this
-   * @returns whether it switches
+   * @param needsMajority whether only a priest with a president could do better
+   * @returns whether it dials
    */
-  switchFrom(connection: PriestConnection, why: ErrorCode): boolean {
+  switchFrom(connection: PriestConnection, why: ErrorCode, needsMajority = false): boolean {
     const now = this.#options.clock.now()
     const isSlow = isSlowness(why)
     if (connection !== this.#current || this.#next !== null || now < this.#nextSwitchAt) return false
@@ -97,29 +125,29 @@ export class ConnectionManager implements PriestConnectionOwner {
       const { majorityCallsUntil } = this.#previous
       if (now < (isSlow ? Math.max(this.#keepPreviousUntil, majorityCallsUntil) : this.#keepPreviousUntil)) return false
     }
-    this.#search.markTried(connection.url)
-    this.#triedInSwitch = [connection.url]
-    let url = this.#nextInSwitch()
-    if (url !== null && (isSlow || why === 'NO_PRESIDENT')) url = this.#passOverPresident(connection, url)
-    // Where several priests share an address, another connection to it may lead to another one of them.
-    if (url === null && this.#isShared(connection.url)) url = connection.url
-    if (url === null) return false
+    this.#search.leave(connection)
+    this.#triedInSwitch = []
+    const lacksPresident = needsMajority && (isSlow || why === 'NO_PRESIDENT')
+    let url = this.#nextInSwitch(connection) ?? connection.url
+    if (lacksPresident) url = this.#passOverPresident(connection, url)
     if (this.#previous !== null) {
       const previous = this.#previous
       previous.close(CLOSE.GOING, SWITCHED)
       this.ended(previous, lateError(previous.url))
     }
     this.#nextSwitchAt = now + this.#options.times.switchEveryMs
-    this.#dial(url)
+    // A president without a majority is probably the one that is cut off, while the others may still be electing.
+    this.#reason = connection.isSilent ? 'silent' : lacksPresident && !connection.presides ? 'no president' : 'unable'
+    this.#next = this.#search.dial(url, this.touch.slackMs)
     return true
   }
 
-  /** In a switch each other address has one turn, even if it had one earlier in this round. */
-  #nextInSwitch(): string | null {
+  /** Each other address has one turn, and then the present one, which may be a balancer or have several records. */
+  #nextInSwitch(from: PriestConnection): string | null {
     let url = this.#search.next()
     if (url === null) {
-      this.#search.tryAgain(this.#triedInSwitch)
-      url = this.#search.next()
+      this.#search.tryAgain([from.url, ...this.#triedInSwitch])
+      url = this.#search.next() ?? (this.#triedInSwitch.includes(from.url) ? null : from.url)
     }
     if (url !== null) this.#triedInSwitch.push(url)
     return url
@@ -132,33 +160,49 @@ export class ConnectionManager implements PriestConnectionOwner {
   #passOverPresident(from: PriestConnection, next: string): string {
     if (this.#welcome === null || next !== this.#search.presidentUrl(from, this.#welcome, this.#president)) return next
     this.#president = null
-    const other = this.#nextInSwitch()
-    if (other !== null) this.#triedInSwitch = [from.url, other]
-    return other ?? next
+    const other = this.#nextInSwitch(from)
+    const url = other === null || other === from.url ? next : other
+    this.#triedInSwitch = [url]
+    return url
   }
 
-  #isShared(url: string): boolean {
-    return Object.values(this.#welcome?.priests ?? {}).filter((named) => named === url).length > 1
-  }
-
-  /**
-   * An answer came from the parliament of this connection, so the connection works. The first answer decides which
-   * parliament this citizen belongs to. If another priest gave it, the president, the next calls go there directly.
-   */
-  answered(connection: PriestConnection, { parliament, decree, by }: Answered): void {
-    const { lastSeen, clock } = this.#options
-    lastSeen.update(parliament, decree)
+  /** The connection works. The first answer decides which parliament this citizen belongs to. */
+  answered(connection: PriestConnection, decree: number): void {
+    const { parliament } = connection
+    if (parliament === null) return
+    this.#options.lastSeen.update(parliament, decree)
     if (this.#keptTo !== parliament) {
       this.#keptTo = parliament
       this.#keepToParliament()
     }
     this.#search.helped()
     this.#hasLeftSilent = false
-    this.#president = by
-    const now = clock.now()
-    if (connection !== this.#current || this.#next !== null || now < this.#tryPresidentAt) return
-    this.#tryPresidentAt = now + this.#options.times.switchEveryMs
-    this.#goToPresident(by)
+    connection.hasHelped = true
+  }
+
+  /**
+   * A majority has answered through this priest. A busy citizen moves to the president, and returns when it is calm.
+   * @param president null for what the library asks by itself, which does not make a citizen busy
+   */
+  served(connection: PriestConnection, president: string | null, now: number): void {
+    if (connection !== this.#current || this.#welcome === null) return
+    if (this.#reason === 'no president') this.#reason = 'needless'
+    const busy = this.#busy
+    if (president !== null) {
+      this.#president = president
+      connection.presides = president === connection.name
+      if (now - busy.since > this.#options.times.presidentRetryMs) Object.assign(busy, { calls: 0, since: now })
+      if (++busy.calls >= BUSY_CALLS) busy.at = now
+    }
+    if (!this.#options.learn || this.#next !== null || this.#previous !== null || now < this.#tryNearerAt) return
+    const isCalm = now - busy.at > CALM_MS
+    if (!isCalm && busy.calls < BUSY_CALLS) return
+    const url = isCalm ? this.#home : this.#search.presidentUrl(connection, this.#welcome, president)
+    if (url === null || url === connection.url) return
+    this.#home = isCalm ? null : (this.#home ?? connection.url)
+    this.#tryNearerAt = now + this.#options.times.switchEveryMs
+    this.#reason = 'nearer'
+    this.#next = this.#search.dialPresident(url, connection.parliament)
   }
 
   /** Gives up a connection whose priest does not answer, or answers wrongly. */
@@ -168,6 +212,8 @@ export class ConnectionManager implements PriestConnectionOwner {
   }
 
   close(): void {
+    this.#stopListening()
+    this.touch.close()
     this.#search.stop()
     for (const connection of [this.#next, this.#current, this.#previous])
       connection?.close(CLOSE.GOING, 'the citizen leaves')
@@ -176,10 +222,16 @@ export class ConnectionManager implements PriestConnectionOwner {
   welcomed(connection: PriestConnection, welcome: Welcome): void {
     const mismatch = this.#search.mismatch(connection, welcome)
     if (mismatch !== null) return this.#leaveWrongParliament(connection, mismatch)
+    const objection = this.#options.objectionTo?.(welcome)
+    if (objection) return this.drop(connection, objection)
     this.#search.found()
-    const wasToPresident = this.#isToPresident
     const previous = this.#current
     this.#next = null
+    if (previous !== null && !this.#isBetter(welcome, previous)) {
+      connection.close(CLOSE.GOING, 'stays with its priest')
+      if (welcome.name === previous.name && this.#isInTrouble) this.#connectNext()
+      return this.#owner.ready()
+    }
     this.#current = connection
     this.#welcome = welcome
     if (previous === null) this.#president = welcome.president
@@ -190,13 +242,18 @@ export class ConnectionManager implements PriestConnectionOwner {
       if (previous.isSilent) this.#silent(previous)
       else if (previous.isIdle) this.idle(previous)
     }
-    connection.probe(this.#patience, 'replies', {
+    connection.probe(this.#patience, {
       silent: () => this.#silent(connection),
       spoke: () => this.#spoke(connection),
     })
     this.#search.learnFrom(connection, welcome)
-    if (!wasToPresident) this.#goToPresident(welcome.president)
     this.#owner.ready()
+  }
+
+  #isBetter({ name, president }: Welcome, current: PriestConnection): boolean {
+    if (current.isSilent) return true
+    if (name === current.name || this.#reason === 'needless') return false
+    return this.#reason === 'unable' || president !== null
   }
 
   welcomedAgain(connection: PriestConnection, welcome: Welcome): void {
@@ -235,6 +292,7 @@ export class ConnectionManager implements PriestConnectionOwner {
   #spoke(connection: PriestConnection): void {
     const now = this.#options.clock.now()
     if (connection === this.#current || now < this.#keepPreviousUntil) this.#patience.double(now)
+    if (connection === this.#current && this.#reason === 'silent') this.#reason = 'needless'
     if (connection.isIdle) this.idle(connection)
   }
 
@@ -242,17 +300,17 @@ export class ConnectionManager implements PriestConnectionOwner {
     if (connection === this.#next) {
       this.#next = null
       this.#search.failed(connection, why)
-      if (this.#isToPresident) this.#tryPresidentAt = this.#options.clock.now() + this.#options.times.presidentRetryMs
-      else this.#connectNext()
+      if (this.#isInTrouble) this.#connectNext()
+      else this.#tryNearerAt = this.#options.clock.now() + this.#options.times.presidentRetryMs
     } else if (connection === this.#current) {
       this.#current = null
       // Behind a balancer the dial to the president may never be answered, and the calls would wait for it.
-      if (this.#isToPresident && this.#search.isFront(connection.url)) {
+      if (!this.#isInTrouble && this.#search.isFront(connection.url)) {
         this.#next?.terminate()
         this.#next = null
       }
       // It may have been dialled out of turn as the president. That counts as its turn, so others come first.
-      this.#search.markTried(connection.url)
+      this.#search.leave(connection)
       this.#search.failed(connection, why)
     } else if (connection === this.#previous) {
       this.#previous = null
@@ -273,9 +331,10 @@ export class ConnectionManager implements PriestConnectionOwner {
     if (this.#current !== null && this.#welcome !== null) this.#search.learnFrom(this.#current, this.#welcome)
   }
 
-  /** The watches may have found the other parliament, while a priest of the old one hangs on a connection here. */
+  /** A second link may have found the other parliament, while a priest of the old one hangs on a connection here. */
   #replaced(why: ParliamentError): void {
-    this.#keptTo = null
+    this.#keptTo = this.#home = null
+    this.touch.forget()
     this.#owner.replaced(why)
     for (const connection of [this.#previous, this.#current, this.#next])
       if (connection !== null) this.drop(connection, why)
@@ -286,28 +345,16 @@ export class ConnectionManager implements PriestConnectionOwner {
     this.ended(connection, why)
   }
 
-  #goToPresident(president: string | null): void {
-    if (!this.#options.learn || this.#current === null || this.#welcome === null || this.#previous !== null) return
-    const url = this.#search.presidentUrl(this.#current, this.#welcome, president)
-    if (url === null) return
-    this.#isToPresident = true
-    this.#next = this.#search.dialPresident(url, this.#current.parliament)
-  }
-
   /**
    * Tries the next address of this round. When all have failed there is a pause; after it a call that still waits
    * begins a new round. Once a priest has let the citizen in, calls only give up at their deadlines.
    */
   #connectNext(): void {
-    const url = this.#current === null ? this.#search.next() : this.#nextInSwitch()
-    if (url !== null) return this.#dial(url)
-    if (this.#current !== null) return
+    const url = this.#current === null ? this.#search.next() : this.#nextInSwitch(this.#current)
+    if (this.#current === null) this.#reason = 'unable'
+    if (url !== null) this.#next = this.#search.dial(url, this.touch.slackMs)
+    if (url !== null || this.#current !== null) return
     const reason = this.#search.pause(() => this.#owner.ready())
-    if (reason !== null && !this.#search.wasWelcome) this.#owner.rejected(reason)
-  }
-
-  #dial(url: string): void {
-    this.#isToPresident = false
-    this.#next = this.#search.dial(url)
+    if (reason !== null) this.#owner.rejected(reason, this.#search.wasWelcome)
   }
 }

@@ -1,0 +1,42 @@
+import type { Clock } from '@paxon/messenger'
+import type { PendingCalls } from './calls/sending-and-retries.js'
+import { closedError } from './errors.js'
+import type { LeaseRenewer } from './locks/lease-renewer.js'
+
+/** Calls that have begun get this part of the time. The rest is kept for ending the leases. */
+const FOR_CALLS = 3 / 4
+
+/** The end of a citizen by `await using`. It knows the calls of several steps, between which nothing may be pending. */
+export class OrderlyEnd {
+  readonly #begun = new Set<Promise<unknown>>()
+  #isEnding = false
+
+  /** Makes a call of the program, unless the end has begun. The end then waits for all of its steps. */
+  admit<T>(call: () => Promise<T>): Promise<T> {
+    if (this.#isEnding) return Promise.reject(closedError('none'))
+    const result = call()
+    this.#begun.add(result)
+    return result.finally(() => this.#begun.delete(result))
+  }
+
+  /** Finishes the calls while the leases are still renewed, and then ends those. It never rejects. */
+  async run(calls: PendingCalls, leases: LeaseRenewer, clock: Clock, deadlineMs: number): Promise<void> {
+    this.#isEnding = true
+    const deadlineAt = clock.now() + deadlineMs
+    await new Promise<void>((resolve) => {
+      const stopTimer = clock.after(FOR_CALLS * deadlineMs, resolve)
+      this.hurry = () => {
+        stopTimer()
+        resolve()
+      }
+      void Promise.allSettled(this.#begun).then(() => calls.whenSettled(this.hurry))
+    })
+    // Writes keep their order, so one that is stuck would hold up the ends of the leases.
+    calls.failAll()
+    await leases.endAll(closedError('none'), Math.max(1, deadlineAt - clock.now()))
+    await calls.giveUpAnswers(deadlineAt - clock.now())
+  }
+
+  /** Waits no longer for the calls that have begun. */
+  hurry = (): void => {}
+}

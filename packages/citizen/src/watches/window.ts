@@ -1,0 +1,30 @@
+import { ALL_WATCHES, type CitizenRequest, EVENT_ROOM_BYTES, WINDOW_BYTES } from '@paxon/wire'
+import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
+
+/**
+ * Limits the changes that are on their way over one connection to what it carries in about `aheadMs`, since the answer
+ * to a renewal waits behind them. The priest cannot tell that itself: the network takes megabytes at once.
+ */
+export class Window {
+  readonly #aheadMs: number
+  #size = WINDOW_BYTES
+  #left = WINDOW_BYTES
+  #since: number
+
+  constructor(aheadMs: number, now: number) {
+    this.#aheadMs = aheadMs
+    this.#since = now
+  }
+
+  /** An event or a state has arrived. @returns the request for more, once half of the window is used */
+  took(body: Uint8Array, now: number): CitizenRequest | null {
+    this.#left -= EVENT_ROOM_BYTES + body.length
+    if (this.#left > this.#size / 2) return null
+    const carried = Math.floor(((this.#size - this.#left) * this.#aheadMs) / (now - this.#since))
+    this.#size = Math.max(WINDOW_BYTES, this.#left, Math.min(carried, 2 * this.#size, WATCH_LAG_BYTES_MAX))
+    const room = this.#size - this.#left
+    this.#left = this.#size
+    this.#since = now
+    return { type: 'more', id: ALL_WATCHES, room }
+  }
+}
