@@ -1,4 +1,4 @@
-# A god and five priests. Start them with `docker compose up`; docs/CONTAINERS.md shows what to do with them.
+# A god and five priests. Start them with `docker compose up`; docs/operations/CONTAINERS.md shows what to do with them.
 name: parliament
 
 x-process: &process

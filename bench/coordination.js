@@ -6,7 +6,7 @@ import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
 /**
- * Measures locks, watches and lists of three priests: docs/PERFORMANCE.md has the results. `node bench/coordination.js`
+ * Measures locks, watches and lists of three priests: docs/reference/PERFORMANCE.md has the results. `node bench/coordination.js`
  * takes about a minute.
  */
 const ROUNDS = 500

@@ -13,7 +13,7 @@ import { compareSideBySide } from './side-by-side.js'
 import { costsTable, ratiosTable } from './tables.js'
 import { canRun, measureInTurns } from './turns.js'
 
-/** The benchmark: `npm run bench`. docs/PERFORMANCE.md has its results. */
+/** The benchmark: `npm run bench`. docs/reference/PERFORMANCE.md has its results. */
 const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 1] [--warm-up 30]
              [--at-least 0.4] [--etcd PROGRAM] [--messagebook [--keep-books]] [--against DIR|COMMIT] [--serve]
 

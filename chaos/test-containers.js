@@ -20,7 +20,7 @@ import { undetectedErrors } from './planted-errors.js'
 import { Random } from './random.js'
 
 /**
- * Runs every command of docs/CONTAINERS.md with a real container engine, and waits for all output that the page
+ * Runs every command of docs/operations/CONTAINERS.md with a real container engine, and waits for all output that the page
  * promises, while citizens read and write. No alarm may be unexpected, decrees must keep passing whenever a majority
  * is up, priests that come back must catch up, and every acknowledged decree must be in every ledger. The other
  * parts are the tests in containers/. The arguments `page`, `story`, `compose` and `deploy` run only these parts. Set
@@ -115,9 +115,11 @@ async function waitForOutput(line, from) {
 }
 
 async function testPage() {
-  const [first, ...steps] = stepsOf(readFileSync(join(ROOT, 'docs/CONTAINERS.md'), 'utf8'))
+  const [first, ...steps] = stepsOf(readFileSync(join(ROOT, 'docs/operations/CONTAINERS.md'), 'utf8'))
   if (steps.length < STEPS_MIN)
-    throw new Error(`docs/CONTAINERS.md has ${steps.length} steps after the start; at least ${STEPS_MIN} are expected.`)
+    throw new Error(
+      `docs/operations/CONTAINERS.md has ${steps.length} steps after the start; at least ${STEPS_MIN} are expected.`,
+    )
   await runStep(first)
   const secret = readFileSync(join(ROOT, '.secret'), 'utf8').trim()
   parliament = new ComposeParliament({ secret })

@@ -74,7 +74,7 @@ the answers are linearizable and agree with every ledger
 locks were held ${holds.length} times, ${reached().abandoned} of them until they ran out, and never by two at once`)
 }
 
-/** Takes a lock, and notes the time in which docs/HTTP.md lets this client rely on it. */
+/** Takes a lock, and notes the time in which docs/reference/HTTP.md lets this client rely on it. */
 async function holdOnce(client, random, holds) {
   const name = random.pick(LOCKS)
   const askedAt = performance.now()

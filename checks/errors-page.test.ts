@@ -13,8 +13,8 @@ function rows(name: string, heading: string): [string, string][] {
     .filter(([first]) => first !== 'code')
 }
 
-test('docs/ERRORS.md lists exactly the error codes that exist, with their outcomes', () => {
-  expect(rows('ERRORS.md', 'Codes')).toEqual(Object.entries(ERROR_CODES))
+test('docs/reference/ERRORS.md lists exactly the error codes that exist, with their outcomes', () => {
+  expect(rows('reference/ERRORS.md', 'Codes')).toEqual(Object.entries(ERROR_CODES))
 })
 
 test('docs/internals/PROTOCOL.md lists exactly the close codes that exist, with their names', () => {

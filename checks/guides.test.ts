@@ -7,10 +7,10 @@ import { freePort } from '../testing/processes/machine.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
-/** Makes the projects of docs/SERVICE.md and docs/TESTING.md from the blocks of these pages, and runs them. */
+/** Makes the projects of docs/programs/SERVICE.md and docs/programs/TESTING.md from the blocks of these pages, and runs them. */
 const ROOT = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
-const [SERVICE = '', NEXT = ''] = read('docs/SERVICE.md').split('\n## Next.js\n')
+const [SERVICE = '', NEXT = ''] = read('docs/programs/SERVICE.md').split('\n## Next.js\n')
 
 /** The blocks whose first line names a file. */
 const filesOf = (page: string): Record<string, string> =>
@@ -28,7 +28,7 @@ beforeAll(async () => {
   await sandbox.run(ROOT, 'npm', 'pack', '--pack-destination', sandbox.root)
   await sandbox.install(shop, tarball)
   await shell(SERVICE.match(/^npm .*/gm)?.join('\n') ?? 'false')
-  sandbox.write(shop, filesOf(SERVICE + read('docs/TESTING.md')))
+  sandbox.write(shop, filesOf(SERVICE + read('docs/programs/TESTING.md')))
   parliament = await startParliament(sandbox, shop, join(shop, 'island'), [join(shop, 'node_modules/.bin/parliament')])
 })
 

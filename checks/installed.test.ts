@@ -9,13 +9,13 @@ import { followReadme } from './packed/readme.js'
 import { Sandbox } from './packed/sandbox.js'
 
 /**
- * Installs the package `paxon` from a git URL and from a tarball, as docs/INSTALL.md says, and uses it in every kind of
+ * Installs the package `paxon` from a git URL and from a tarball, as docs/programs/INSTALL.md says, and uses it in every kind of
  * project that the page names.
  */
 const ROOT = join(__dirname, '..')
 const tool = (path: string) => join(ROOT, 'node_modules', path)
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
-const page = read('docs/INSTALL.md')
+const page = read('docs/programs/INSTALL.md')
 /** The oldest TypeScript that the page allows. */
 const TYPESCRIPT = `typescript@${/TypeScript (\d+\.\d+) or later/.exec(page)?.[1]}`
 const JSDOM = `jest-environment-jsdom@${JSON.parse(read('package.json')).devDependencies.jest}`
@@ -140,7 +140,7 @@ describe.each([
   followReadme(sandbox, folder, node())
 
   test('paxon has the manual that its docstrings point to', () => {
-    for (const page of ['docs/CLIENT.md', 'docs/LIMITS.md', 'examples/README.md', 'CHANGELOG.md'])
+    for (const page of ['docs/programs/CLIENT.md', 'docs/reference/LIMITS.md', 'examples/README.md', 'CHANGELOG.md'])
       expect(readFileSync(join(folder, 'node_modules/paxon', page), 'utf8')).toBe(read(page))
   })
 })

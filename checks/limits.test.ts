@@ -2,7 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const root = join(__dirname, '..')
-const page = ['LIMITS.md', 'internals/BOUNDS.md'].map((name) => readFileSync(join(root, 'docs', name), 'utf8')).join('')
+const page = ['reference/LIMITS.md', 'internals/BOUNDS.md']
+  .map((name) => readFileSync(join(root, 'docs', name), 'utf8'))
+  .join('')
 
 /** The constants that the page names as `package:NAME`, with their rows. */
 const constants = page

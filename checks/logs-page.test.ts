@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 const root = join(__dirname, '..')
 const read = (name: string) => readFileSync(join(root, 'docs', name), 'utf8')
-const page = `${read('LOGS.md')}${/^## The steps in the log$.*?^## /ms.exec(read('internals/MESSAGEBOOK.md'))}`
+const page = `${read('reference/LOGS.md')}${/^## The steps in the log$.*?^## /ms.exec(read('internals/MESSAGEBOOK.md'))}`
 
 /** Events that commands print with `--json` and that are not logged. */
 const PRINTED = ['down', 'ready', 'simulated']
@@ -19,7 +19,7 @@ function inSources(names: readonly string[], pattern: RegExp): string[] {
   })
 }
 
-test('docs/LOGS.md lists every event that is logged', () => {
+test('docs/reference/LOGS.md lists every event that is logged', () => {
   const named = inSources(['synod', 'priest', 'god', 'parliament'], /\bevent: (?:\w+ \? )?'([a-z ]+)'/g)
   const events = [...new Set(named)].filter((event) => !PRINTED.includes(event))
   expect(events.length).toBeGreaterThan(30)

@@ -14,7 +14,9 @@ describe('scripts/set-version.js', () => {
   const paths = [
     ...['scripts/set-version.js', 'packages/floors.json', 'package-lock.json'],
     ...['.', ...workspaces].flatMap((folder) => [join(folder, 'package.json'), join(folder, 'README.md')]),
-    ...readdirSync(join(root, 'docs')).flatMap((name) => (name.endsWith('.md') ? [`docs/${name}`] : [])),
+    ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).flatMap((name) =>
+      name.endsWith('.md') ? [`docs/${name}`] : [],
+    ),
   ]
   let copy: string
 
@@ -73,7 +75,7 @@ test('each page that a source points to is in the manual, which is packed', () =
       .map((path) => read(join(folder, 'src', path))),
   )
   const pages = [...new Set(texts.flatMap((text) => text.match(/\bdocs\/[\w/-]+\.md/g) ?? []))]
-  expect(pages).toContain('docs/ERRORS.md')
+  expect(pages).toContain('docs/reference/ERRORS.md')
   expect(pages.filter((page) => !existsSync(join(root, page)))).toEqual([])
   expect(files).toContain('docs')
 })
@@ -81,7 +83,7 @@ test('each page that a source points to is in the manual, which is packed', () =
 test('the commands for three machines in the README are among those of DEPLOYMENT, which are run on three hosts', () => {
   const commands = [...read('README.md').matchAll(/^npx (parliament (?:init|serve|found) .*?) +#/gm)]
   expect(commands).toHaveLength(3)
-  for (const [, command] of commands) expect(read('docs/DEPLOYMENT.md')).toContain(`\n${command}  `)
+  for (const [, command] of commands) expect(read('docs/operations/DEPLOYMENT.md')).toContain(`\n${command}  `)
 })
 
 test('the workflow runs on the oldest Node that package.json allows', () => {

@@ -44,7 +44,7 @@ export function libraryPage() {
   const types = sections.slice(OFFERED.length).sort((a, b) => (a.name < b.name ? -1 : 1))
   return [
     '# The library',
-    `This page has the docstrings of ${OFFERED.map(link).join(', ')}, which \`paxon\` exports, and of their [types](#types). [CLIENT](../CLIENT.md) and [EMBEDDING](../EMBEDDING.md) show how to use them.`,
+    `This page has the docstrings of ${OFFERED.map(link).join(', ')}, which \`paxon\` exports, and of their [types](#types). [CLIENT](../programs/CLIENT.md) and [EMBEDDING](../programs/EMBEDDING.md) show how to use them.`,
     ...sections.slice(0, OFFERED.length).flatMap(({ name, blocks }) => [`## ${name}`, ...blocks]),
     '## Types',
     ...types.flatMap(({ name, blocks }) => [`### ${name}`, ...blocks]),

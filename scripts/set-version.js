@@ -22,7 +22,7 @@ if (!new RegExp(`^${VERSION}$`).test(version) || more.length > 0) {
 const read = (path) => readFileSync(join(ROOT, path), 'utf8')
 const workspaces = Object.keys(JSON.parse(read('packages/floors.json')).packages).map((name) => `packages/${name}`)
 const folders = ['', ...workspaces]
-const manual = readdirSync(join(ROOT, 'docs')).filter((name) => name.endsWith('.md'))
+const manual = readdirSync(join(ROOT, 'docs'), { recursive: true }).filter((name) => name.endsWith('.md'))
 const pages = [...folders.map((folder) => join(folder, 'README.md')), ...manual.map((name) => join('docs', name))]
 
 // All files are read before one is written, so that one which cannot be read leaves the others as they were.

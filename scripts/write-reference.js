@@ -33,7 +33,7 @@ async function flagsPage() {
   )
   return [
     '# Commands and flags',
-    'This page lists what `--help` says of each command. [COMMANDS](../COMMANDS.md) explains [where settings come from](../COMMANDS.md#settings), exit codes and output.',
+    'This page lists what `--help` says of each command. [COMMANDS](COMMANDS.md) explains [where settings come from](COMMANDS.md#settings), exit codes and output.',
     '## Common flags',
     'Every command takes `--version`, and these:',
     table(common),

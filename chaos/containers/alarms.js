@@ -1,5 +1,5 @@
 /**
- * Tells which warnings and errors a reader of docs/CONTAINERS.md should not have seen.
+ * Tells which warnings and errors a reader of docs/operations/CONTAINERS.md should not have seen.
  *
  * @typedef {{ step: import('./walkthrough.js').Step, from: number, to: number }} Walked a step, and when it ran
  */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { eventually } from '../parliament.js'
 import { compose, docker, logOf, runOutside } from './docker.js'
 
-/** Tests of the image and of docker-compose.yml that docs/CONTAINERS.md does not contain. */
+/** Tests of the image and of docker-compose.yml that docs/operations/CONTAINERS.md does not contain. */
 const SEEN_MS_MAX = 15_000
 
 const SIGNALLED = 'parliament-first-process'
@@ -125,7 +125,7 @@ const RESTARTS = 3
 
 /**
  * A priest that has stopped for good, here because of a failed disk, does not take part again after a restart. Its log
- * says what to do, and `--resume`, as docs/RUNBOOK.md describes it, brings it back.
+ * says what to do, and `--resume`, as docs/operations/RUNBOOK.md describes it, brings it back.
  *
  * @param {import('./docker.js').ComposeParliament} parliament
  */

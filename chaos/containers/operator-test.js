@@ -17,7 +17,7 @@ const PLACES = {
   'each machine, the new one too': [...THREE, D],
 }
 
-/** Runs each line of docs/COMPOSE.md as it is printed, on the machines that its comments name. */
+/** Runs each line of docs/operations/COMPOSE.md as it is printed, on the machines that its comments name. */
 export async function testOperatorPage() {
   const machines = new Machines([...THREE, D])
   const blocks = blocksOfPage()
@@ -46,7 +46,7 @@ export async function testOperatorPage() {
   try {
     await machines.open()
     await operate(machines, follow)
-    deepStrictEqual([...left], [], `These blocks of docs/COMPOSE.md were not run: ${[...left]}`)
+    deepStrictEqual([...left], [], `These blocks of docs/operations/COMPOSE.md were not run: ${[...left]}`)
   } finally {
     await machines.close()
   }
@@ -54,7 +54,7 @@ export async function testOperatorPage() {
 
 /** The blocks by heading and number, such as "Upgrade 2". Each has groups of a place and its lines. */
 function blocksOfPage() {
-  const sections = readFileSync(join(ROOT, 'docs/COMPOSE.md'), 'utf8').split(/^##+ /m)
+  const sections = readFileSync(join(ROOT, 'docs/operations/COMPOSE.md'), 'utf8').split(/^##+ /m)
   return new Map(
     sections.flatMap((section) =>
       [...section.matchAll(/```\w+\n(.*?)```/gs)].map(([, block], index) => [

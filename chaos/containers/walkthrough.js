@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 
 /**
- * Reads the commands of docs/CONTAINERS.md and runs them as a user would.
+ * Reads the commands of docs/operations/CONTAINERS.md and runs them as a user would.
  *
  * @typedef {{ kind: 'commands' | 'output', lines: string[] }} Block
  * @typedef {{ title: string, blocks: Block[] }} Step commands, and the output that the page promises for them

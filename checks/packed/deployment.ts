@@ -11,7 +11,7 @@ const NEEDS_MORE = /^(?:sudo )?(?:systemctl|journalctl|docker|kubectl) /m
 
 /** The shell blocks of a page that need neither systemd, Docker nor Kubernetes. Each is named by its heading. */
 function blocksOf(page: string) {
-  const text = readFileSync(join(__dirname, '../../docs', `${page}.md`), 'utf8')
+  const text = readFileSync(join(__dirname, '../../docs/operations', `${page}.md`), 'utf8')
   const blocks: { name: string; lines: string[] }[] = []
   let heading = ''
   for (const [, title, language = '', body = ''] of text.matchAll(/^#+ (.*)|^ *```(.*)\n([\s\S]*?)^ *```/gm)) {
@@ -23,7 +23,7 @@ function blocksOf(page: string) {
   return blocks
 }
 
-/** Runs the shell blocks of docs/DEPLOYMENT.md and docs/TLS.md as they are written, with the package in a tarball. */
+/** Runs the shell blocks of docs/operations/DEPLOYMENT.md and docs/operations/TLS.md as they are written, with the package in a tarball. */
 export function followDeployment(sandbox: Sandbox, tarball: string, node: string): void {
   const blocks = ['DEPLOYMENT', 'TLS'].flatMap(blocksOf)
   const prefix = sandbox.folder('global')

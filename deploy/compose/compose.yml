@@ -1,8 +1,8 @@
-# Runs this machine's priest and its backups. docs/COMPOSE.md has the lines to install, restore and upgrade it.
+# Runs this machine's priest and its backups. docs/operations/COMPOSE.md has the lines to install, restore and upgrade it.
 # Build the image with `docker build -t paxon-parliament .`, or name another one as PARLIAMENT_IMAGE in .env.
 #
 # parliament.env names this machine, as in PARLIAMENT_HOST=a.example.org. The charter belongs to user 1000.
-# The charter must keep its owner when you copy a changed one: docs/SECURITY.md has the line for rsync.
+# The charter must keep its owner when you copy a changed one: docs/operations/SECURITY.md has the line for rsync.
 # parliament.env takes every variable of "parliament serve --help", such as PARLIAMENT_HOLD_LEVEL=4.
 name: parliament
 

@@ -46,7 +46,7 @@ kind: StatefulSet
 metadata: { name: parliament }
 spec:
   serviceName: parliament
-  # Raise it before `parliament roll add`, and lower it after `parliament roll remove`: see docs/ROLL.md.
+  # Raise it before `parliament roll add`, and lower it after `parliament roll remove`: see docs/operations/ROLL.md.
   replicas: 3
   # The founding needs all priests, so they start together. Nor does a newcomer have to wait until another is ready.
   podManagementPolicy: Parallel
@@ -89,7 +89,7 @@ spec:
                 value: "parliament,parliament.$(NAMESPACE),parliament.$(NAMESPACE).svc,parliament.$(NAMESPACE).svc.cluster.local,parliament-http,parliament-http.$(NAMESPACE),parliament-http.$(NAMESPACE).svc,parliament-http.$(NAMESPACE).svc.cluster.local",
               }
             - { name: PARLIAMENT_CHARTER, value: /charter }
-          # Without requests a pod is the first to be evicted. Raise the memory with the store: see docs/LIMITS.md. There
+          # Without requests a pod is the first to be evicted. Raise the memory with the store: see docs/reference/LIMITS.md. There
           # is no limit, since a priest whose processor is throttled misses heartbeats.
           resources: { requests: { cpu: 250m, memory: 512Mi } }
           ports: [{ name: parliament, containerPort: 4701 }]

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/MONITORING.md says what each alert means, and `runbook` where its steps are.
+# Alert rules for Prometheus. docs/operations/MONITORING.md says what each alert means, and `runbook` where its steps are.
 # A parliament is all priests with the same `job` and `namespace`. The name of the job has `paxon` in it.
 groups:
   - name: paxon
@@ -10,88 +10,88 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No priest of {{ $labels.job }} presides, so no write can pass."
-          runbook: docs/RUNBOOK.md#no-majority
+          runbook: docs/operations/RUNBOOK.md#no-majority
       - alert: PaxonSeatAbsent
         expr: max by (job, namespace) (paxon_seats - paxon_seats_present > 0 and paxon_presides == 1)
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "The president of {{ $labels.job }} misses {{ $value }} of its seats."
-          runbook: docs/RUNBOOK.md#a-priest-is-down
+          runbook: docs/operations/RUNBOOK.md#a-priest-is-down
       - alert: PaxonPriestDown
         expr: up{job=~".*paxon.*"} == 0 unless on (job, namespace, instance) last_over_time(paxon_has_seat[1d]) == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "The priest at {{ $labels.instance }} cannot be scraped."
-          runbook: docs/RUNBOOK.md#a-priest-is-down
+          runbook: docs/operations/RUNBOOK.md#a-priest-is-down
       - alert: PaxonPriestNotReady
         expr: paxon_ready == 0 and paxon_has_seat == 1 and on (job, namespace) paxon_presides == 1
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "The priest at {{ $labels.instance }} lags, has no vote or does not hear the president."
-          runbook: docs/RUNBOOK.md#a-priest-is-not-ready
+          runbook: docs/operations/RUNBOOK.md#a-priest-is-not-ready
       - alert: PaxonRollChangeWaits
         expr: max by (job, namespace) (paxon_roll_change_waits + paxon_roll_unsettled > 0 and paxon_presides == 1)
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "A change of the roll of {{ $labels.job }} has not ended in 10 minutes."
-          runbook: docs/RUNBOOK.md#a-change-of-the-roll-waits
+          runbook: docs/operations/RUNBOOK.md#a-change-of-the-roll-waits
       - alert: PaxonFrequentElections
         expr: max by (job, namespace) (increase(paxon_president_changes_total[15m])) > 4
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} has had more than four elections in 15 minutes."
-          runbook: docs/RUNBOOK.md#frequent-elections-or-stalls
+          runbook: docs/operations/RUNBOOK.md#frequent-elections-or-stalls
       - alert: PaxonPriestStalls
         expr: increase(paxon_loop_stall_seconds_sum[5m]) > 3
         labels: { severity: warning }
         annotations:
           summary: "The priest at {{ $labels.instance }} stood still for {{ $value | humanizeDuration }} in 5 minutes."
-          runbook: docs/RUNBOOK.md#frequent-elections-or-stalls
+          runbook: docs/operations/RUNBOOK.md#frequent-elections-or-stalls
       - alert: PaxonDiskSlow
         expr: histogram_quantile(0.99, rate(paxon_sync_seconds_bucket[5m])) > 0.1
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "One in a hundred syncs at {{ $labels.instance }} takes {{ $value | humanizeDuration }} or more."
-          runbook: docs/RUNBOOK.md#a-slow-or-hung-disk
+          runbook: docs/operations/RUNBOOK.md#a-slow-or-hung-disk
       - alert: PaxonDiskHangs
         expr: paxon_sync_pending_seconds > 10
         labels: { severity: critical }
         annotations:
           summary: "A sync at {{ $labels.instance }} has not ended in {{ $value | humanizeDuration }}."
-          runbook: docs/RUNBOOK.md#a-slow-or-hung-disk
+          runbook: docs/operations/RUNBOOK.md#a-slow-or-hung-disk
       - alert: PaxonDiskNearlyFull
         expr: paxon_disk_free_bytes < 268435456 + paxon_snapshot_bytes
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "The disk at {{ $labels.instance }} has {{ $value | humanize1024 }}B left."
-          runbook: docs/RUNBOOK.md#a-full-disk
+          runbook: docs/operations/RUNBOOK.md#a-full-disk
       - alert: PaxonStoreNearlyFull
         expr: max by (job, namespace) (paxon_store_used_ratio) >= 0.8
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "The store of {{ $labels.job }} is {{ $value | humanizePercentage }} full."
-          runbook: docs/RUNBOOK.md#a-full-store
+          runbook: docs/operations/RUNBOOK.md#a-full-store
       - alert: PaxonLawSilent
         expr: paxon_law_answers == 0
         for: 2m
         labels: { severity: critical }
         annotations:
           summary: "The law at {{ $labels.instance }} differs from the others, and answers no citizen."
-          runbook: docs/RUNBOOK.md#a-law-differs
+          runbook: docs/operations/RUNBOOK.md#a-law-differs
       - alert: PaxonLawPaused
         expr: min by (job) (paxon_law_paused) == 1
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: "The law of {{ $labels.job }} is paused, so no command passes."
-          runbook: docs/RUNBOOK.md#a-law-differs
+          runbook: docs/operations/RUNBOOK.md#a-law-differs
       - alert: PaxonRefusingLoad
         # A minute may have only one scrape, and then the last two count. A longer `rate` would fire after one refusal.
         expr: >-
@@ -103,24 +103,24 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} keeps refusing requests with {{ $labels.code }}."
-          runbook: docs/RUNBOOK.md#too-much-load
+          runbook: docs/operations/RUNBOOK.md#too-much-load
       - alert: PaxonCertificateEnds
         expr: paxon_certificate_end_seconds - time() < 14 * 86400
         labels: { severity: warning }
         annotations:
           summary: "The certificate at {{ $labels.instance }} has {{ $value | humanizeDuration }} left."
-          runbook: docs/RUNBOOK.md#a-certificate-expires
+          runbook: docs/operations/RUNBOOK.md#a-certificate-expires
       - alert: PaxonMemoryTooSmall
         expr: paxon_memory_too_small == 1
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "The priest at {{ $labels.instance }} may run out of memory before the store is full."
-          runbook: docs/RUNBOOK.md#too-little-memory
+          runbook: docs/operations/RUNBOOK.md#too-little-memory
       - alert: PaxonFilesUnusable
         expr: paxon_files_unusable == 1
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "The priest at {{ $labels.instance }} cannot use a file that its next start needs."
-          runbook: docs/RUNBOOK.md#an-unusable-charter
+          runbook: docs/operations/RUNBOOK.md#an-unusable-charter

@@ -2,7 +2,7 @@
 #
 #   prometheus --config.file=deploy/monitoring/prometheus.yml --web.listen-address=127.0.0.1:9090
 #
-# Give each parliament a job of its own, with `paxon` in its name. docs/MONITORING.md has the rest.
+# Give each parliament a job of its own, with `paxon` in its name. docs/operations/MONITORING.md has the rest.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

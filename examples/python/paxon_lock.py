@@ -1,4 +1,4 @@
-"""A lock of a parliament, over HTTP and with the standard library alone. docs/HTTP.md explains the rules."""
+"""A lock of a parliament, over HTTP and with the standard library alone. docs/reference/HTTP.md explains the rules."""
 
 import http.client
 import json

@@ -10,7 +10,7 @@ const FRAMES_EACH = 4
 const AT_ONCE = 25
 /** At least so many connections are closed for what they send. */
 export const CLOSED_MIN = FRAMES / FRAMES_EACH / 2
-/** The close codes of docs/ERRORS.md that say what was wrong with a frame or a hello. */
+/** The close codes of docs/reference/ERRORS.md that say what was wrong with a frame or a hello. */
 export const FAULTY: readonly number[] = [4001, 4002, 4003]
 
 export interface Storm {

@@ -173,7 +173,7 @@ export class Citizen {
    * @param options `ttlMs` or `lease` make the key expire. Without them it stays, even if it had one of them before.
    * @throws ParliamentError `OUTCOME_UNKNOWN` if no answer came in time, so that the value may be written, now or
    * later; `NO_PRESIDENT`, `NO_MAJORITY` or `UNREACHABLE` if nothing was written; `TOO_LARGE`; `LEASE_ENDED`;
-   * `REFUSED_BY_LAW` if the store is full; `FORBIDDEN`; others as in docs/ERRORS.md
+   * `REFUSED_BY_LAW` if the store is full; `FORBIDDEN`; others as in docs/reference/ERRORS.md
    * @example const { version } = await citizen.put('colour', 'green')
    */
   put(key: string, value: string, options?: PutOptions & KeyTtl): Promise<Put> {
@@ -239,7 +239,7 @@ export class Citizen {
    * Reads a value. By default the answer includes everything that had passed when the call was made.
    * @returns the value and its version, both null if the key does not exist
    * @throws ParliamentError `NO_PRESIDENT`, `NO_MAJORITY`, `UNREACHABLE` or `BEHIND` if no priest could answer before
-   * the deadline; `FORBIDDEN`; others as in docs/ERRORS.md. The outcome is always `none`.
+   * the deadline; `FORBIDDEN`; others as in docs/reference/ERRORS.md. The outcome is always `none`.
    * @example const { value } = await citizen.get('colour', { level: 'local' })
    */
   get(key: string, options?: InquiryOptions): Promise<Got> {
@@ -326,7 +326,7 @@ export class Citizen {
   /**
    * Waits for a lock, runs `work`, and gives the lock back in every case. A program cannot take a lock twice: the
    * second call waits for the first. A program that stands still may lose the lock without knowing it. So send `token`
-   * along with what you write elsewhere, and pass `signal` on to what takes long. docs/LOCKS.md says more.
+   * along with what you write elsewhere, and pass `signal` on to what takes long. docs/programs/LOCKS.md says more.
    * @param options `deadlineMs` limits each request, and neither the waiting nor the work; `signal` ends the waiting
    * @returns what `work` returned
    * @throws ParliamentError `LOCKED` if others held the lock for `waitMs`; `LEASE_ENDED` if the lock was lost before
@@ -343,7 +343,7 @@ export class Citizen {
   /**
    * Runs `work` under the lock `name`, unless the key `once/NAME` notes it as done. Others wait, and get the same
    * result. Work that throws or whose program dies is run again, and a holder that loses its lock may run beside the
-   * next. docs/TASKS.md says more.
+   * next. docs/programs/TASKS.md says more.
    * @param work returns JSON or nothing. Other results, and those that do not fit, reach only the caller that ran it.
    * @throws ParliamentError `REFUSED_BY_LAW` before the work if the store is full; a {@link ResultNotKept} if
    * the work is done and its result was not kept; others as {@link lock}
@@ -491,7 +491,7 @@ export class Citizen {
   }
 
   /**
-   * Sets how much memory all keys and values may take on each priest, as docs/LIMITS.md explains. Writes beyond that
+   * Sets how much memory all keys and values may take on each priest, as docs/reference/LIMITS.md explains. Writes beyond that
    * are `REFUSED_BY_LAW`, and deletes always work. Above half of a priest's heap, Node warns with `PAXON_MEMORY_LIMIT`.
    * @param bytes at least 1 MiB
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release take part; others as {@link put}
@@ -505,7 +505,7 @@ export class Citizen {
    * Sets how much memory the keys with a prefix may take, so that they cannot fill the store. A write that would grow
    * them beyond that is `REFUSED_BY_LAW`; one that does not grow them always works. Up to 64 prefixes can have a limit,
    * and a key counts for each that covers it.
-   * @param bytes as docs/LIMITS.md counts them; null removes the limit
+   * @param bytes as docs/reference/LIMITS.md counts them; null removes the limit
    * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `BAD_REQUEST` below feature level 5, `FORBIDDEN` without
    * the parliament's own secret; others as {@link put}
    * @example await citizen.limitPrefix('logins/', 16 * 1024 * 1024)
@@ -626,7 +626,7 @@ export class Citizen {
 
   /**
    * Holds back all commands of a law of your own, and resolves once a majority has saved its state. Then restart the
-   * priests with an edited law, and call {@link resumeLaw} (docs/STATE-MACHINE.md). The old law still answers questions.
+   * priests with an edited law, and call {@link resumeLaw} (docs/programs/STATE-MACHINE.md). The old law still answers questions.
    * If it rejects, the law may be paused all the same: call it again, or resume.
    * @throws ParliamentError `BAD_REQUEST` for the built-in store or below feature level 6, `FORBIDDEN` without the
    * parliament's own secret; others as {@link backup}

@@ -40,7 +40,7 @@ const TYPES: Readonly<Record<string, string>> = {
   svg: 'image/svg+xml',
 }
 
-/** Serves the chamber page (docs/CHAMBER.md). Priests are asked by the page itself, as by any citizen. */
+/** Serves the chamber page (docs/operations/CHAMBER.md). Priests are asked by the page itself, as by any citizen. */
 export function chamberPages(options: ChamberOptions): Pages {
   return {
     onGet: (path) => {

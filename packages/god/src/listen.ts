@@ -37,7 +37,7 @@ export interface GodAddress {
   readonly clock: Clock
   /** Gives that many random bytes, as hex digits; by default those of Node. */
   readonly randomHex: (bytes: number) => string
-  /** A logger such as pino, which gets the events of docs/LOGS.md. By default nothing is logged. */
+  /** A logger such as pino, which gets the events of docs/reference/LOGS.md. By default nothing is logged. */
   readonly logger: Readonly<Record<'info' | 'warn' | 'error', LogLine>>
   /** What god's port answers to browsers besides `/live`; nothing unless given. */
   readonly pages?: Pages | undefined

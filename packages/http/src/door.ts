@@ -14,7 +14,7 @@ import { routeOf, wrongMethod } from './routes.js'
 import { Streams } from './watch-and-lock-streams.js'
 
 /**
- * Lets a priest answer HTTP at its port, below `/v1/` (docs/HTTP.md).
+ * Lets a priest answer HTTP at its port, below `/v1/` (docs/reference/HTTP.md).
  * @example const { Priest } = await import('paxon')
  * await new Priest({ name: 'alpha', dir: './island', http: httpDoor }).enter()
  */

@@ -1,4 +1,4 @@
-/** The limits of the door. Each is in docs/LIMITS.md or docs/internals/BOUNDS.md. */
+/** The limits of the door. Each is in docs/reference/LIMITS.md or docs/internals/BOUNDS.md. */
 
 const MIB = 1024 * 1024
 

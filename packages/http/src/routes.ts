@@ -299,7 +299,7 @@ const OF_LOCKS: readonly Route[] = [
   ),
 ]
 
-/** All calls of the door. docs/HTTP.md lists them. */
+/** All calls of the door. docs/reference/HTTP.md lists them. */
 export const ROUTES: readonly Route[] = [...OF_KEYS, ...OF_LOCKS]
 
 const KEYS = KEY_PATH.replace('{key}', '')

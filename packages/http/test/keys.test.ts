@@ -209,10 +209,10 @@ test('a write that is proposed and not answered in time is 504', async () => {
 test('the manual lists the routes, statuses and metrics of the door', async () => {
   const page = (name: string) => readFileSync(join(__dirname, '../../../docs', `${name}.md`), 'utf8')
   const routes = ROUTES.map(({ method, path }) => `${method} ${path === KEY_PATH ? '/v1/keys/KEY' : path}`)
-  expect(page('HTTP').match(/(?<=^\| `)[A-Z]+ \/[^`]+/gm)).toEqual(routes)
-  expect(page('ERRORS').match(/(?<=^\| )\d{3}(?= \|)/gm)).toEqual(Object.keys(ERROR_STATUSES))
+  expect(page('reference/HTTP').match(/(?<=^\| `)[A-Z]+ \/[^`]+/gm)).toEqual(routes)
+  expect(page('reference/ERRORS').match(/(?<=^\| )\d{3}(?= \|)/gm)).toEqual(Object.keys(ERROR_STATUSES))
   const metricsIn = (text: string) => new Set(text.match(/paxon_http_\w+/g))
-  expect(metricsIn(page('MONITORING'))).toEqual(metricsIn(await island.priest.metrics()))
+  expect(metricsIn(page('operations/MONITORING'))).toEqual(metricsIn(await island.priest.metrics()))
 })
 
 test('a priest without the option has no door', async () => {

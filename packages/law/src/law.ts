@@ -19,7 +19,7 @@ export interface Law {
    *
    * The law may keep the bytes of the decree. Its answer is copied, so it may use the same buffer for each answer. The
    * priest does nothing else meanwhile: if a decree takes more than 20 ms, a president may have to resign
-   * (docs/STATE-MACHINE.md).
+   * (docs/programs/STATE-MACHINE.md).
    *
    * @param number the number of the decree. It rises from call to call, and may skip numbers
    * @param time parliament time in whole ms. It begins near 0 at the founding, never falls, and stands still while

@@ -1,5 +1,5 @@
 // The limits of the key-value store. They decide what the law answers, so all priests must have the same ones: a change
-// needs a new feature level. docs/LIMITS.md has those that users meet.
+// needs a new feature level. docs/reference/LIMITS.md has those that users meet.
 
 /** The longest key, in bytes of UTF-8. */
 export const KEY_BYTES_MAX = 1_024

@@ -6,7 +6,7 @@ interface Rate {
   readonly perSecond: number
 }
 
-/** New connections at one door, from all hosts together. docs/LIMITS.md lists these limits. */
+/** New connections at one door, from all hosts together. docs/reference/LIMITS.md lists these limits. */
 export const CONNECTION_RATE: Rate = { atOnce: 2_048, perSecond: 1_000 }
 /** New connections from one host. One that never stops connecting leaves most of the door's rate to others. */
 export const CONNECTION_RATE_OF_HOST: Rate = { atOnce: 1_536, perSecond: 250 }

@@ -36,7 +36,7 @@ if (isTimeFrozen())
   warn(
     'PAXON_FAKE_TIMERS',
     'The timers were faked before this package was imported, so its calls can hang. Fake them after the ' +
-      'import, for example in beforeEach. See docs/TESTING.md.',
+      'import, for example in beforeEach. See docs/programs/TESTING.md.',
   )
 
 /** @internal */

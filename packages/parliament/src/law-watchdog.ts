@@ -20,7 +20,7 @@ setInterval(() => {
 
 function report(call: string | undefined, decree: number | undefined): void {
   const what = `has been running ${call} of the law for over ${(LOOKS * LOOK_MS) / 1_000} s, at decree ${decree}`
-  const msg = `${what}, and does nothing else meanwhile; see docs/RUNBOOK.md, "A command never ends"`
+  const msg = `${what}, and does nothing else meanwhile; see docs/operations/RUNBOOK.md, "A command never ends"`
   const fields = { level: 50, time: Date.now(), priest, event: 'call stuck', call, decree, msg }
   const line = `${isPretty ? `${priest} ${msg}` : JSON.stringify(fields)}\n`
   try {

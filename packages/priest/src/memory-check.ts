@@ -48,7 +48,7 @@ export class MemoryCheck {
     if (isUnsafe && !this.hasWarned)
       this.log.warn(
         { event: 'memory too small', limitBytes: largestBytes, safeLimitBytes: safeBytes },
-        `has memory for a store of ${safeBytes / MIB} MiB, and may be killed before the store has reached ${Math.ceil(largestBytes / MIB)} MiB: ${this.remedy}, or lower the limit (docs/LIMITS.md)`,
+        `has memory for a store of ${safeBytes / MIB} MiB, and may be killed before the store has reached ${Math.ceil(largestBytes / MIB)} MiB: ${this.remedy}, or lower the limit (docs/reference/LIMITS.md)`,
       )
     this.hasWarned = isUnsafe
   }

@@ -59,14 +59,14 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
    * that wait for the network grow with it, and a smaller value shortens none. Priests need not agree on it.
    */
   readonly roundTripMs?: number | undefined
-  /** With `httpDoor` the priest also answers HTTP at its port (docs/HTTP.md). Default: it does not. */
+  /** With `httpDoor` the priest also answers HTTP at its port (docs/reference/HTTP.md). Default: it does not. */
   readonly http?: ((host: HttpHost) => HttpDoor) | undefined
   /**
    * The result of `defineLaw`, or a `Law`. Of that, each `Priest` needs a new one, also when it follows one of the same
    * name. Default: the built-in key-value law.
    */
   readonly law?: Law | DefinedLaw | undefined
-  /** A logger such as pino, which gets the events of docs/LOGS.md. By default nothing is logged. */
+  /** A logger such as pino, which gets the events of docs/reference/LOGS.md. By default nothing is logged. */
   readonly log?: Log | undefined
   /** Start although a STOPPED.json says that this priest has stopped by itself. */
   readonly resume?: boolean | undefined
@@ -107,7 +107,7 @@ interface PriestTuning {
    * lower one to get an older release.
    */
   readonly latestLevel?: number | undefined
-  /** Clock, network, disk and random numbers; default `nodeEnvironment()`. docs/EMBEDDING.md shows one use. */
+  /** Clock, network, disk and random numbers; default `nodeEnvironment()`. docs/programs/EMBEDDING.md shows one use. */
   readonly environment?: Environment | undefined
   /** Default: `STOPPED.json` in the priest's folder. */
   readonly stoppedNote?: StoppedNote | undefined

@@ -389,7 +389,7 @@ export class Priest {
     return this.toJSON()
   }
 
-  /** What `parliament status` shows of this priest; docs/COMMANDS.md explains the fields. */
+  /** What `parliament status` shows of this priest; docs/reference/COMMANDS.md explains the fields. */
   status(): PriestStatus {
     return statusOf({
       name: this.name,

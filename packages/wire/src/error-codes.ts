@@ -5,7 +5,7 @@
 export type Outcome = 'none' | 'unknown'
 
 /**
- * The codes of errors, each with its usual outcome. Codes are stable, messages are for people. docs/ERRORS.md
+ * The codes of errors, each with its usual outcome. Codes are stable, messages are for people. docs/reference/ERRORS.md
  * explains each.
  */
 export const ERROR_CODES = {
@@ -38,7 +38,7 @@ export const ERROR_CODES = {
   /** Others held the lock for as long as the caller wanted to wait. The client library says this, never a priest. */
   LOCKED: 'none',
   /**
-   * A key, value or body is over a limit of docs/LIMITS.md, or the law's answer is. In the latter case the outcome of
+   * A key, value or body is over a limit of docs/reference/LIMITS.md, or the law's answer is. In the latter case the outcome of
    * a decree is `unknown`: it has passed.
    */
   TOO_LARGE: 'none',
@@ -78,7 +78,7 @@ export type ErrorCode = keyof typeof ERROR_CODES
 /** What the calls of the library reject with. Its `message` is for people; `cause` is the last attempt's error. */
 export class ParliamentError extends Error {
   override readonly name = 'ParliamentError'
-  /** What went wrong. Codes are stable, and docs/ERRORS.md says what to do about each. */
+  /** What went wrong. Codes are stable, and docs/reference/ERRORS.md says what to do about each. */
   readonly code: ErrorCode
   /** `none` if the call has changed nothing and never will; `unknown` if its decree may have passed, or may yet. */
   readonly outcome: Outcome

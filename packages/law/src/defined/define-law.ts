@@ -69,7 +69,7 @@ export interface DefinedLaw<Commands extends LawFunctions = LawFunctions, Questi
 }
 
 /**
- * Makes a replicated state machine of plain functions (docs/STATE-MACHINE.md). Give it as the option `law`, or export
+ * Makes a replicated state machine of plain functions (docs/programs/STATE-MACHINE.md). Give it as the option `law`, or export
  * it as default for `--law`, and call it with {@link Citizen.law}. A command that throws changes nothing. Its caller
  * gets the text of a {@link Refused}, and of any other error only that the command has failed; priests log the place.
  *

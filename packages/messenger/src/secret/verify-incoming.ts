@@ -4,7 +4,7 @@ import type { CloseReason, Connection, Door, DoorName } from '../network.js'
 import { SECRET_REPLACED } from './held-connection.js'
 import type { AcceptedSecret, Keyring } from './keyring.js'
 
-/** Limits for connections that have not proved the secret. docs/LIMITS.md lists them too. */
+/** Limits for connections that have not proved the secret. docs/reference/LIMITS.md lists them too. */
 
 /** How many bytes such a connection may send. */
 export const UNPROVED_BYTES_MAX = 1_024

@@ -1,6 +1,6 @@
 import type { DialOptions } from '../network.js'
 
-/** Settings of Node's WebSocket network. docs/LIMITS.md lists them too. */
+/** Settings of Node's WebSocket network. docs/reference/LIMITS.md lists them too. */
 export interface WebSocketSettings {
   /**
    * Origins (`https://host:port`) whose web pages may connect, at the citizens' door only. Browsers always name the

@@ -16,7 +16,7 @@ export const authority = command({
     const { files } = readCharter(charter)
     const [cert, key] = [`${files.ca}.new`, `${files.caKey}.new`]
     const made = (await import('../charter/x509.js')).newAuthority(Date.now())
-    const advice = 'so a change of the authority has begun: finish it, as docs/SECURITY.md says'
+    const advice = 'so a change of the authority has begun: finish it, as docs/operations/SECURITY.md says'
     await writeAllOrNone(charter, advice, { [cert]: made.cert, [key]: made.key })
     print(
       json,
@@ -24,7 +24,7 @@ export const authority = command({
       [
         `The new authority is in ${cert} and ${key}. Let all priests and clients trust it before it is used:`,
         `  cat ${shellWord(cert)} >> ${shellWord(files.ca)}`,
-        'docs/SECURITY.md has all steps, under "Change the secret and the authority".',
+        'docs/operations/SECURITY.md has all steps, under "Change the secret and the authority".',
       ].join('\n'),
     )
     return EXIT.DONE

@@ -30,7 +30,7 @@ export function howToStart(
     'Then run this on each, with the same --host and --dir as "serve" has there:',
     `  parliament adopt ${shellWord(dir)} --charter ${shellWord(charter.dir)}`,
     `When all have done so, start the priests as usual${lawFlag && `, with${lawFlag}`}, and do not run "found".`,
-    'docs/COMPOSE.md has these lines for Compose, and docs/BACKUP.md for systemd and Kubernetes.',
+    'docs/operations/COMPOSE.md has these lines for Compose, and docs/operations/BACKUP.md for systemd and Kubernetes.',
   ].join('\n')
 }
 

@@ -79,7 +79,7 @@ export function refuseWrongCopy(dir: string, name: string): void {
   const own = join(dir, name)
   if (isMixed(own))
     throw usage(
-      `a restored ledger was copied over an old one in ${own}: restore again, and put the result in place with "parliament adopt", as docs/BACKUP.md shows`,
+      `a restored ledger was copied over an old one in ${own}: restore again, and put the result in place with "parliament adopt", as docs/operations/BACKUP.md shows`,
     )
   const restoredIn = (folder: string) =>
     namesIn(folder).flatMap((each) => (existsSync(join(folder, each, 'island.json')) ? join(folder, each, name) : []))
@@ -93,6 +93,6 @@ export function refuseWrongCopy(dir: string, name: string): void {
     .find((folder) => ours === null || lastDecreeIn(folder) > lastDecreeIn(own))
   if (deep !== undefined)
     throw usage(
-      `the ledger in ${deep} lies too deep, since ${name} reads ${join(own, 'ledger')}: move it out of ${dir}, and put a restored folder in place with "parliament adopt", as docs/BACKUP.md shows`,
+      `the ledger in ${deep} lies too deep, since ${name} reads ${join(own, 'ledger')}: move it out of ${dir}, and put a restored folder in place with "parliament adopt", as docs/operations/BACKUP.md shows`,
     )
 }

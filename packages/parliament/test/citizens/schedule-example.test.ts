@@ -24,9 +24,9 @@ async function setUp() {
   return { island, begun, begin, check }
 }
 
-test('docs/TASKS.md shows the function of examples/schedule', () => {
+test('docs/programs/TASKS.md shows the function of examples/schedule', () => {
   const read = (path: string) => readFileSync(join(__dirname, '../../../..', path), 'utf8')
-  expect(read('docs/TASKS.md')).toContain(read('examples/schedule/run-due.js'))
+  expect(read('docs/programs/TASKS.md')).toContain(read('examples/schedule/run-due.js'))
 })
 
 test('each run happens once, and missed ones are made up in order', async () => {

@@ -4,7 +4,7 @@ import { CLOSE } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 
-/** The close codes of docs/ERRORS.md, and how the citizens' library or another priest reacts to each. */
+/** The close codes of docs/reference/ERRORS.md, and how the citizens' library or another priest reacts to each. */
 
 // Tens of thousands of frames, or hundreds of MiB, take long on a busy machine.
 jest.setTimeout(60_000)

@@ -5,7 +5,7 @@ import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { run } from '../../../../testing/processes/command.js'
 import { haveEnded, Island } from '../../../../testing/processes/island.js'
 
-/** The recipes of docs/STATE-MACHINE.md, "Change a law", with real processes. */
+/** The recipes of docs/programs/STATE-MACHINE.md, "Change a law", with real processes. */
 
 jest.setTimeout(2 * TEST_MS)
 

@@ -11,7 +11,7 @@ const BUILT = join(ROOT, 'packages/parliament/dist')
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 const COMPILES_MS = 120_000
 
-const PAGE = ['CLIENT', 'LOCKS'].map((name) => readFileSync(join(ROOT, `docs/${name}.md`), 'utf8')).join('')
+const PAGE = ['CLIENT', 'LOCKS'].map((name) => readFileSync(join(ROOT, `docs/programs/${name}.md`), 'utf8')).join('')
 const BLOCKS = [...PAGE.matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, code = '']) => code)
 const IMPORT = /^import .*\n/gm
 

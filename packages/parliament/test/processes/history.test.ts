@@ -22,7 +22,7 @@ async function recorded(): Promise<void> {
 
 test('the blocks of the manual print what it shows', async () => {
   await terminal.raiseOnePriest()
-  const page = readFileSync(join(__dirname, '../../../../docs/HISTORY.md'), 'utf8')
+  const page = readFileSync(join(__dirname, '../../../../docs/operations/HISTORY.md'), 'utf8')
   const shell = (lines: string) =>
     terminal.run([], { shell: `set -e; exec 2>&1; cli=$1; parliament() { "$0" "$cli" "$@"; }\n${lines}` })
   const undated = (text: string) => text.replace(/\d{4}-[\d-]+T[\d:.]+Z/g, 'DATE')

@@ -11,7 +11,7 @@ import { Island } from '../../../../testing/processes/island.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 
 const ROOT = join(__dirname, '../../../..')
-const PAGE = readFileSync(join(ROOT, 'docs/HTTP.md'), 'utf8')
+const PAGE = readFileSync(join(ROOT, 'docs/reference/HTTP.md'), 'utf8')
 const EXAMPLES = [...PAGE.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, text = '']) => text)
 const needsSecret = (example: string) => example.includes('--secret-file')
 
@@ -67,7 +67,7 @@ async function expectAsPromised(example: string): Promise<void> {
   expect({ code, stdout: shapeOf(stdout) }).toEqual({ code: isStream ? null : 0, stdout: shapeOf(promised) })
 }
 
-testWith('curl', 'each example of docs/HTTP.md prints what the page says', async () => {
+testWith('curl', 'each example of docs/reference/HTTP.md prints what the page says', async () => {
   await island.raise()
   expect(EXAMPLES.length).toBeGreaterThan(4)
   for (const example of EXAMPLES) if (!needsSecret(example)) await expectAsPromised(example)

@@ -25,7 +25,7 @@ export interface Reign {
 const ENDS = ['resigned', 'left', 'stopped', 'entered']
 
 /**
- * Who presided when, from the logs alone, as docs/LOGS.md has it: from a priest's `presides` until its next line that
+ * Who presided when, from the logs alone, as docs/reference/LOGS.md has it: from a priest's `presides` until its next line that
  * ends it, or until the `presides` of a higher ballot.
  */
 export function reigns(dir: string): Reign[] {

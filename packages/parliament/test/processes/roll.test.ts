@@ -7,7 +7,7 @@ import { haveEnded, Island } from '../../../../testing/processes/island.js'
 import { nothingIsLeft } from './leftovers.js'
 import { Load } from './load.js'
 
-/** The commands of docs/ROLL.md under `parliament up`, which follows the roll. */
+/** The commands of docs/operations/ROLL.md under `parliament up`, which follows the roll. */
 
 const seats = (...names: readonly string[]) => ({ code: 0, said: [{ seats: names.map((name) => ({ name })) }] })
 

@@ -5,10 +5,10 @@ import { freePorts } from '../../../../testing/processes/machine.js'
 import { type Running, type StartOptions, Terminal } from './terminal.js'
 
 /**
- * Causes the troubles of docs/RUNBOOK.md in three `serve` processes, and types each command of the page into a shell.
+ * Causes the troubles of docs/operations/RUNBOOK.md in three `serve` processes, and types each command of the page into a shell.
  */
 
-const page = readFileSync(join(__dirname, '../../../../docs/RUNBOOK.md'), 'utf8')
+const page = readFileSync(join(__dirname, '../../../../docs/operations/RUNBOOK.md'), 'utf8')
 const sections = new Map(
   page.split(/^## /m).map((section) => {
     const steps = [...section.matchAll(/```\w+\n(.*?)```/gs)]

@@ -9,7 +9,7 @@ const KEPT = 16_384
 const WORDS = 4
 const PAUSE = 'run "parliament law pause" (under "up", press Ctrl-C)'
 const CURE = `No data is lost. If no majority is ready, first go back to the old law and the old Node. Then ${PAUSE}, restart all priests with the same law and Node, and resume`
-const RECIPE = 'see docs/STATE-MACHINE.md, "Change a law"'
+const RECIPE = 'see docs/programs/STATE-MACHINE.md, "Change a law"'
 
 /**
  * Holds a law of the user's own to what a majority has shared, as this priest's ledger or a peer tells it.

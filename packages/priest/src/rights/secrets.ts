@@ -3,7 +3,7 @@ import { type OtherSecret, type Secret, secretText, secretWeakness } from '@paxo
 import { nearestName, ParliamentError, quoted, utf8 } from '@paxon/wire'
 import { Rights } from './rights.js'
 
-/** All secrets that a priest knows. docs/SECURITY.md explains them. */
+/** All secrets that a priest knows. docs/operations/SECURITY.md explains them. */
 export interface Secrets {
   /** The secret of the parliament, with which the priest dials too. */
   readonly secret: Secret

@@ -89,7 +89,7 @@ function changed(before: Keys, steps: readonly Step[]): Keys {
   return keys
 }
 
-/** As docs/LIMITS.md says it, for texts in ASCII. */
+/** As docs/reference/LIMITS.md says it, for texts in ASCII. */
 const bytesOf = (keys: Keys, prefix: string): number =>
   [...keys]
     .filter(([key]) => key.startsWith(prefix))
