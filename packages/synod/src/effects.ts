@@ -1,5 +1,6 @@
 import type { Ballot } from './ballot.js'
 import type { Decree, Run } from './decree.js'
+import type { ResignReason } from './election/resigning.js'
 import type { Tag } from './events.js'
 import type { MessageAfterSync, MessageAtOnce } from './messages.js'
 import type { Birth, Name } from './names.js'
@@ -27,23 +28,6 @@ export type Notice =
   /** The law has given this ledger the seat of a name that has had one before. */
   | { readonly event: 'readmitted'; readonly incarnation: number; readonly from: number }
   | { readonly event: 'left' }
-
-export type ResignReason =
-  | 'no majority answers its beats'
-  | 'decrees are under way and none passes'
-  | 'its disk or its loop stalled'
-  | 'its law answers nothing'
-  | 'its disk is nearly full'
-  | 'its disk is much slower than the others'
-  | 'another decree passed than it had proposed'
-  | 'it promised a higher ballot'
-  | 'another presides'
-  | 'it leaves'
-  | 'its ledger is in doubt'
-  | 'its ballot was not answered'
-  | 'another ledger has its seat'
-  | 'it was removed from the roll'
-  | 'it was asked to hand over'
 
 /** What the caller must do after a step. The core itself does no I/O. */
 export interface Effects {

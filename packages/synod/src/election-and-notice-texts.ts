@@ -1,5 +1,6 @@
 import { ballotText } from './ballot.js'
-import type { Notice, ResignReason } from './effects.js'
+import type { Notice } from './effects.js'
+import type { ResignReason } from './election/resigning.js'
 import { IS_WANTED_AGAIN, NOT_ON_ROLL } from './membership/own-seat.js'
 
 /** Reasons that nobody would understand without the code. */

@@ -5,14 +5,17 @@ import type { DurableState } from './decrees/durable-state.js'
 import { type Effects, noEffects } from './effects.js'
 import { Election } from './election/election.js'
 import { Departure, Participation } from './election/entering-and-leaving.js'
+import { Heartbeats } from './election/heartbeats.js'
+import { Office } from './election/office.js'
 import { PresidentWatch } from './election/president-watch.js'
 import type { Event } from './events.js'
 import type { Founding } from './founding/founding.js'
 import { LegislatorContext } from './legislator-context.js'
 import { FeatureLevel, type FeatureLevelOptions } from './membership/feature-level.js'
 import { OwnSeat, rollbackReason, type SeatState } from './membership/own-seat.js'
-import type { EncodeReadmission } from './membership/readmission.js'
+import { type EncodeReadmission, Readmission } from './membership/readmission.js'
 import type { EncodeRollStep } from './membership/roll-change.js'
+import { RollDecrees } from './membership/roll-decrees.js'
 import type { RollPlan } from './membership/rolls-in-force.js'
 import { type Roll, type RollChange, Rolls } from './membership/rolls-in-force.js'
 import type { Beat, Message } from './messages.js'
@@ -66,6 +69,9 @@ export class LegislatorCore {
   private readonly log: DecreeLog
   private readonly voter: Voter
   private readonly president: President
+  private readonly heartbeats: Heartbeats
+  private readonly rollDecrees: RollDecrees
+  private readonly office: Office
   private readonly presidentWatch: PresidentWatch
   private readonly election: Election
   private readonly inquiries: LinearizableInquiries
@@ -111,20 +117,18 @@ export class LegislatorCore {
     this.voter = new Voter(this.context, this.log)
     this.featureLevel = new FeatureLevel(this.context, options.featureLevel ?? null)
     const { encodeReadmission, rollChanges } = options
-    this.president = new President(
-      this.context,
-      this.log,
-      this.voter,
-      encodeReadmission,
-      this.featureLevel,
-      rollChanges?.encode ?? null,
-    )
+    this.president = new President(this.context, this.log, this.voter)
+    const parts = [this.context, this.log, this.president] as const
+    const readmission = new Readmission(this.context, this.log, encodeReadmission)
+    this.heartbeats = new Heartbeats(...parts)
+    this.rollDecrees = new RollDecrees(...parts, readmission, this.featureLevel, rollChanges?.encode ?? null)
+    this.office = new Office(...parts, this.heartbeats, this.rollDecrees)
     this.presidentWatch = new PresidentWatch(this.context)
-    this.election = new Election(this.context, this.log, this.presidentWatch, this.president)
-    this.inquiries = new LinearizableInquiries(this.context, this.log, this.president)
+    this.election = new Election(this.context, this.log, this.presidentWatch, this.president, this.heartbeats)
+    this.inquiries = new LinearizableInquiries(...parts, this.heartbeats)
     this.catchingUp = new CatchingUp(this.context, this.log, this.presidentWatch)
     this.participation = new Participation(this.context, this.seat)
-    this.departure = new Departure(this.context, this.log, this.president)
+    this.departure = new Departure(...parts, this.office)
     this.voter.onPromised = (ballot, proposes) => {
       this.presidentWatch.promised(ballot, proposes)
       this.president.promised(ballot)
@@ -243,7 +247,7 @@ export class LegislatorCore {
 
   /** Whether a priest could do its part on the wanted roll, or preside; null unless this priest presides. */
   readinessOf(name: Name): Readiness | null {
-    return this.president.readinessOf(name)
+    return this.rollDecrees.readinessOf(name)
   }
 
   /** This priest presides, so it takes petitions. */
@@ -282,7 +286,7 @@ export class LegislatorCore {
 
   /** How many more petitions may be proposed now. */
   get petitionRoom(): number {
-    return this.departure.hasBegun ? 0 : this.president.room
+    return this.departure.hasBegun ? 0 : this.office.room
   }
 
   /** How many bytes these petitions may have together. The last of them may exceed it. */
@@ -292,7 +296,7 @@ export class LegislatorCore {
 
   /** As president it refuses petitions because disks are nearly full. */
   get refusesForDiskSpace(): boolean {
-    return this.president.lacksDiskSpace
+    return this.office.lacksDiskSpace
   }
 
   /**
@@ -316,7 +320,7 @@ export class LegislatorCore {
         this.context.diskPace.tick(event.stalledMs, event.lateMs)
         this.presidentWatch.tick()
         this.catchingUp.tick()
-        this.president.tick(event.lateMs)
+        this.office.tick(event.lateMs)
         return this.election.tick(event.chance, event.lateMs)
       case 'Received':
         return this.receive(event.from, event.message)
@@ -335,7 +339,7 @@ export class LegislatorCore {
         this.catchingUp.linkChanged(event.name, true)
         return this.election.peerLost(event.name, event.refused)
       case 'Petition':
-        if (!this.departure.hasBegun) return this.president.petition(event.petitions)
+        if (!this.departure.hasBegun) return this.office.petition(event.petitions)
         for (const { tag } of event.petitions) this.context.effects.failed.push({ tag, why: 'unproposed' })
         return
       case 'Inquiry':
@@ -354,7 +358,7 @@ export class LegislatorCore {
         if (event.rolls.length > 0) this.seat.take(event.rolls)
         return
       case 'Preside':
-        return this.president.askToHandOver(event.name)
+        return this.office.askToHandOver(event.name)
       case 'GoAbove':
         return this.president.presides ? this.president.tryNewBallot(event.ballot) : undefined
       case 'Law':
@@ -391,7 +395,7 @@ export class LegislatorCore {
         if (this.isAuthor(from, message)) log.success(message.ballot, message.upTo)
         return
       case 'Refused':
-        return president.refused(from, message)
+        return president.refused(from, message) ? this.office.goAbove(message.promised) : undefined
       case 'Failed':
         if (this.isAuthor(from, message)) presidentWatch.lost(from.name, message.ballot)
         return
@@ -400,7 +404,7 @@ export class LegislatorCore {
         return
       case 'BeatAnswer':
         this.featureLevel.beatAnswered(from)
-        return president.beatAnswer(from, message)
+        return this.heartbeats.beatAnswer(from, message)
       case 'Ask':
         return election.asked(from, message, participation.mayVoteNow() ? 'legislator' : 'learner')
       case 'AskAnswer':
@@ -415,7 +419,7 @@ export class LegislatorCore {
       case 'Page':
         return context.isStalled ? undefined : catchingUp.page(from, message)
       case 'SeatWanted':
-        return president.seatWanted(from, message)
+        return this.rollDecrees.seatWanted(from, message)
     }
   }
 
@@ -484,14 +488,15 @@ export class LegislatorCore {
   /** The author of this ballot, or of a higher one, is heard to preside or waited for. */
   private hearsPreside(ballot: Ballot): boolean {
     const { president, presidentWatch } = this
-    const heard = president.presides && president.hasMajority() ? president.ballot : presidentWatch.awaitedBallot()
+    const heard =
+      president.presides && this.heartbeats.hasMajority() ? president.ballot : presidentWatch.awaitedBallot()
     return heard !== null && compareBallots(heard, ballot) >= 0
   }
 
   /** Called after each event, since any event may have made one of these steps possible or necessary. */
   private advance(): void {
-    const { context, log, president, catchingUp, participation, departure } = this
-    president.advance()
+    const { context, log, office, catchingUp, participation, departure } = this
+    office.advance()
     const { isRemoved } = this.seat
     if (!departure.hasBegun && (participation.mayVoteNow() || isRemoved)) this.election.askOrStand(isRemoved)
     this.inquiries.advance()

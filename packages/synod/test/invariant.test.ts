@@ -22,7 +22,7 @@ function parts() {
   const log = new DecreeLog(context, emptyDurableState())
   const proposer = new Proposer(context, log, new Voter(context, log))
   const before = { lastBeat: 0, inheritedPetitions: new InheritedPetitions(context) }
-  const inHand = newBallotInHand(context, ballot(5), before)
+  const inHand = newBallotInHand(context, log, ballot(5), before)
   const lastVote = { ballot: ballot(5), after: 0, passedTo: 0, from: 1, to: null, votes: [], passed: [] }
   const promise = () => inHand.lastVotes.add(me, { type: 'LastVote', ...lastVote })
   const propose = (from: number, count = 1) => {

@@ -141,9 +141,8 @@ test('a new president gives each lease its whole TTL again, and its owner keeps 
 })
 
 test('a president that is cut off renews nothing, even if it does not resign', async () => {
-  const president = President.prototype as unknown as { resignReasonByClock: () => null }
-  jest.spyOn(president, 'resignReasonByClock').mockReturnValue(null)
   const island = await parliament()
+  jest.spyOn(President.prototype, 'resign').mockReturnValue()
   const before = island.president
   const [ada, bob] = [new Holder(island, before.name), new Holder(island, island.follower.name)]
   const lease = await ada.lease()

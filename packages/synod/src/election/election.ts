@@ -4,6 +4,7 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { Ask, AskAnswer } from '../messages.js'
 import type { Identity, Name } from '../names.js'
 import type { President } from '../president/president.js'
+import type { Heartbeats } from './heartbeats.js'
 import type { PresidentWatch } from './president-watch.js'
 
 /** What another priest has answered to Ask. */
@@ -27,6 +28,7 @@ export class Election {
   private readonly log: DecreeLog
   private readonly presidentWatch: PresidentWatch
   private readonly president: President
+  private readonly heartbeats: Heartbeats
   /** Priests whose addresses refuse connections: their processes are gone, so they need not be waited for. */
   private readonly gone = new Set<Name>()
   private readonly answers = new Map<Name, Answer>()
@@ -40,11 +42,18 @@ export class Election {
   private chance = 0.5
   private chanceDrawnFor: number | null = null
 
-  constructor(context: LegislatorContext, log: DecreeLog, presidentWatch: PresidentWatch, president: President) {
+  constructor(
+    context: LegislatorContext,
+    log: DecreeLog,
+    presidentWatch: PresidentWatch,
+    president: President,
+    heartbeats: Heartbeats,
+  ) {
     this.context = context
     this.log = log
     this.presidentWatch = presidentWatch
     this.president = president
+    this.heartbeats = heartbeats
   }
 
   /** @param lateMs time in which this priest has read nothing, not even the NextBallot of one that it waits for */
@@ -145,7 +154,7 @@ export class Election {
    */
   private awaitedBallot(): Ballot | null {
     const { ballot, presides } = this.president
-    const isAlive = ballot !== null && (!presides || this.president.hasMajority())
+    const isAlive = ballot !== null && (!presides || this.heartbeats.hasMajority())
     return isAlive ? ballot : this.presidentWatch.awaitedBallot()
   }
 

@@ -3,6 +3,7 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { OwnSeat } from '../membership/own-seat.js'
 import type { Identity, Name } from '../names.js'
 import type { President } from '../president/president.js'
+import type { Office } from './office.js'
 
 /**
  * Decides whether this priest may promise, vote and try ballots. It needs a seat, and a ledger that is not in doubt.
@@ -68,12 +69,14 @@ export class Departure {
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
   private readonly president: President
+  private readonly office: Office
   private begun: { readonly at: number; readonly everyoneLeaves: boolean } | null = null
 
-  constructor(context: LegislatorContext, log: DecreeLog, president: President) {
+  constructor(context: LegislatorContext, log: DecreeLog, president: President, office: Office) {
     this.context = context
     this.log = log
     this.president = president
+    this.office = office
   }
 
   /** @param everyoneLeaves so that no successor is named */
@@ -93,7 +96,7 @@ export class Departure {
     const { ballot, inFlight } = this.president
     const isUnfinished = ballot !== null && (inFlight > 0 || this.log.heldTo < this.log.passedTo)
     if (isUnfinished && !isLate) return false
-    this.president.handOver(this.begun.everyoneLeaves ? null : this.president.successor(), 'it leaves')
+    this.office.handOver(this.begun.everyoneLeaves ? null : this.office.successor(), 'it leaves')
     return true
   }
 }

@@ -1,12 +1,12 @@
 import type { Ballot } from '../ballot.js'
 import { type Decree, sameDecree } from '../decree.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
+import { BallotClock } from '../election/ballot-clock.js'
 import type { Tag } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import { RollChanger } from '../membership/roll-change.js'
 import type { Roll, Rolls } from '../membership/rolls-in-force.js'
 import type { Birth, Legislator, Name } from '../names.js'
-import { Wait } from '../transit.js'
 import { LastVotes } from './b3-and-gaps.js'
 import { CongestionWindow } from './flow-control.js'
 import { ReplicaProgress } from './replica-progress.js'
@@ -22,8 +22,7 @@ export interface BallotInHand {
    * petitions. Each decree under way is polled for by itself (`proposals.ts`).
    */
   status: 'trying' | 'presiding'
-  /** When it entered its present status, monotonic ms. */
-  phaseStartedAt: number
+  readonly clock: BallotClock
   readonly lastVotes: LastVotes
   readonly progress: ReplicaProgress
   readonly window: CongestionWindow
@@ -36,13 +35,6 @@ export interface BallotInHand {
   boundTo: number
   /** A decree of this very ballot has passed. */
   hasPassedDecree: boolean
-  /**
-   * The wait for its next progress: a new LastVote, a vote for the first decree under way, a decree learnt or
-   * passed. Time during which this process stood still is left out.
-   */
-  readonly progressWait: Wait
-  /** While presiding: when it last looked for what has to be repeated. */
-  askedAgainAt: number
   /** When decrees were last repeated to each priest. */
   readonly repeatedAt: Map<Name, number>
   /** The quorum that the last Begun record names. */
@@ -51,16 +43,12 @@ export interface BallotInHand {
   announcedTo: number
   /** The number of the last beat sent. */
   lastBeat: number
-  lastBeatAt: number
-  /** When NextBallot was last sent; it is repeated after a beat to those that have not answered. */
-  nextBallotSentAt: number
   readonly inheritedPetitions: InheritedPetitions
   /** Births that this ballot has proposed to give a seat. Each is proposed once. */
   readonly readmittedBirths: Set<Birth>
   readonly rollChanger: RollChanger
-  /** The roll in force, and when its names last changed while this ballot presided, monotonic ms. */
+  /** The roll in force. */
   roll: Roll
-  rollChangedAt: number
   /** The priest to which a citizen has asked this president to hand over, and when, monotonic ms. */
   askedSuccessor: { readonly name: Name; readonly at: number } | null
 }
@@ -68,6 +56,7 @@ export interface BallotInHand {
 /** New slips for a ballot that is to be tried. Beat numbers go on rising from those of the ballot before. */
 export function newBallotInHand(
   context: LegislatorContext,
+  log: DecreeLog,
   ballot: Ballot,
   before: { readonly lastBeat: number; readonly inheritedPetitions: InheritedPetitions },
 ): BallotInHand {
@@ -75,26 +64,21 @@ export function newBallotInHand(
   return {
     ballot,
     status: 'trying',
-    phaseStartedAt: context.now,
+    clock: new BallotClock(context, log),
     lastVotes: new LastVotes(),
     progress,
     window: new CongestionWindow(context),
     nextNumber: 0,
     boundTo: 0,
     hasPassedDecree: false,
-    progressWait: new Wait(context.now),
-    askedAgainAt: context.now,
     repeatedAt: new Map(),
     quorum: [],
     announcedTo: 0,
     lastBeat: before.lastBeat,
-    lastBeatAt: context.now,
-    nextBallotSentAt: context.now,
     inheritedPetitions: before.inheritedPetitions,
     readmittedBirths: new Set(),
     rollChanger: new RollChanger(context, progress),
     roll: context.rolls.current,
-    rollChangedAt: Number.NEGATIVE_INFINITY,
     askedSuccessor: null,
   }
 }

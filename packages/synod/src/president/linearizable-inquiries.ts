@@ -1,5 +1,6 @@
 import { type Ballot, sameBallot } from '../ballot.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
+import type { Heartbeats } from '../election/heartbeats.js'
 import type { Tag } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { Roll } from '../membership/rolls-in-force.js'
@@ -26,6 +27,7 @@ export class LinearizableInquiries {
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
   private readonly president: President
+  private readonly heartbeats: Heartbeats
   private waiting: Tag[] = []
   /** One of those that wait cannot wait for a regular beat. */
   private isUrgent = false
@@ -33,10 +35,11 @@ export class LinearizableInquiries {
   private lastBeat = 0
   private round: Round | null = null
 
-  constructor(context: LegislatorContext, log: DecreeLog, president: President) {
+  constructor(context: LegislatorContext, log: DecreeLog, president: President, heartbeats: Heartbeats) {
     this.context = context
     this.log = log
     this.president = president
+    this.heartbeats = heartbeats
   }
 
   ask(tags: readonly Tag[], canWait: boolean): void {
@@ -48,7 +51,7 @@ export class LinearizableInquiries {
     }
     if (waiting.length === before) return
     this.isUrgent ||= !canWait
-    this.lastBeat = this.president.lastBeat
+    this.lastBeat = this.heartbeats.lastBeat
     this.advance()
   }
 
@@ -57,12 +60,12 @@ export class LinearizableInquiries {
    * the round, ended the ballot, or made the president fit to answer.
    */
   advance(): void {
-    const { context, log, president } = this
+    const { context, log, president, heartbeats } = this
     const { ballot } = president
     if (ballot === null) return this.fail()
     // A majority that confirms this president's new ballot does not rule out another president between its two ballots.
     if (this.round !== null && !sameBallot(this.round.ballot, ballot)) this.beginAgain(this.round)
-    if (this.round !== null && president.isAnsweredSince(this.round.beat, this.round.roll)) {
+    if (this.round !== null && heartbeats.isAnsweredSince(this.round.beat, this.round.roll)) {
       for (const tag of this.round.tags) context.effects.confirmed.push({ tag, atLeast: this.round.atLeast })
       this.round = null
     }
@@ -72,8 +75,8 @@ export class LinearizableInquiries {
     if (this.round !== null || this.waiting.length === 0 || !president.canConfirmInquiries) return
     // The roll that must answer is not known until the law has got further.
     if (log.passedTo >= context.rolls.knownTo) return
-    if (this.isUrgent) president.sendBeat()
-    else if (president.lastBeat === this.lastBeat) return
+    if (this.isUrgent) heartbeats.sendBeat()
+    else if (heartbeats.lastBeat === this.lastBeat) return
     const tags = this.waiting
     this.waiting = []
     this.isUrgent = false
@@ -81,8 +84,8 @@ export class LinearizableInquiries {
     // The roll of the next decree: while a majority of it has promised no higher ballot, no higher
     // ballot has passed one.
     const roll = context.rolls.of(atLeast + 1)
-    this.round = { tags, ballot, beat: president.lastBeat, atLeast, roll }
-    if (president.isAnsweredSince(this.round.beat, roll)) this.advance()
+    this.round = { tags, ballot, beat: heartbeats.lastBeat, atLeast, roll }
+    if (heartbeats.isAnsweredSince(this.round.beat, roll)) this.advance()
   }
 
   private beginAgain({ tags }: Round): void {

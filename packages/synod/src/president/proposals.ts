@@ -99,7 +99,7 @@ export class Proposer {
       context.write({ type: 'Begun', ballot: inHand.ballot, from, quorum: members })
       inHand.quorum = members
     }
-    if (this.inFlight.size === 0) inHand.progressWait.restart(now)
+    if (this.inFlight.size === 0) inHand.clock.progressed()
     const run = { from, decrees: [] as Decree[] }
     for (const { decree, tag, count = 1 } of decrees) {
       const number = from + run.decrees.length

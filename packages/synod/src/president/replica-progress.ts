@@ -191,11 +191,12 @@ export class ReplicaProgress {
     return roll.isMajority(set)
   }
 
-  /** A majority of the roll, this priest included, has answered after this time with disks that were not stalled. */
-  isMajorityUnstalledAfter(time: number, roll: Roll): boolean {
-    let set = roll.seatOf(this.context.me)
-    for (const { who, wait } of this.replicas.values()) if (wait.aliveAt > time) set |= roll.seatOf(who)
-    return roll.isMajority(set)
+  /** When a majority of the roll, this priest included, had last answered with disks that were not stalled. */
+  majorityUnstalledAt(roll: Roll): number {
+    const ages = [...this.replicas.values()].map(({ who, wait }) => ({ who, ms: this.context.now - wait.aliveAt }))
+    return (
+      this.context.now - (leastOfMajority(roll, [{ who: this.context.me, ms: 0 }, ...ages]) ?? Number.POSITIVE_INFINITY)
+    )
   }
 
   /** A majority of the roll has answered this beat or a later one. @param countsItself whether this priest counts */
@@ -440,6 +441,16 @@ export class ReplicaProgress {
     }
     return roll.isMajority(set)
   }
+}
+
+/** The least time within which a majority of the roll lies; null if these priests are no majority. */
+function leastOfMajority(roll: Roll, times: { readonly who: Identity; readonly ms: number }[]): number | null {
+  let set: SeatSet = 0
+  for (const { who, ms } of times.sort((a, b) => a.ms - b.ms)) {
+    set |= roll.seatOf(who)
+    if (roll.isMajority(set)) return ms
+  }
+  return null
 }
 
 /**

@@ -1,0 +1,96 @@
+import { compareBallots, sameBallot } from '../ballot.js'
+import type { DecreeLog } from '../decrees/decree-log.js'
+import type { LegislatorContext } from '../legislator-context.js'
+import type { Roll } from '../membership/rolls-in-force.js'
+import type { BeatAnswer } from '../messages.js'
+import type { Identity } from '../names.js'
+import { announcePassedTo, type BallotInHand } from '../president/ballot-in-hand.js'
+import type { President } from '../president/president.js'
+
+/** A parliament in which nothing passes sends one beat in this many, since each beat wakes every priest. */
+const QUIET_BEATS = 3
+
+/** A president's heartbeats (section 3.3.1). Their answers keep it in office, and confirm inquiries. */
+export class Heartbeats {
+  private readonly context: LegislatorContext
+  private readonly log: DecreeLog
+  private readonly president: President
+
+  constructor(context: LegislatorContext, log: DecreeLog, president: President) {
+    this.context = context
+    this.log = log
+    this.president = president
+    president.onPresides = () => this.sendBeat()
+  }
+
+  /** A beat is due a beat after the last one, and less often once nothing has passed for an election time. */
+  isBeatDue(inHand: BallotInHand): boolean {
+    const { now, timing } = this.context
+    const isBusy = this.president.inFlight > 0 || !this.hasMajority() || inHand.progress.throttle.isActive
+    const isQuiet = !isBusy && inHand.hasPassedDecree && now - inHand.clock.progressWait.aliveAt >= timing.electionMs
+    const quietMs = Math.max(timing.beatMs, Math.min(QUIET_BEATS * timing.beatMs, timing.electionMs / 4))
+    return now - inHand.clock.lastBeatAt >= (isQuiet ? quietMs : timing.beatMs)
+  }
+
+  sendBeat(): void {
+    const { inHand } = this.president
+    if (inHand?.status !== 'presiding') return
+    inHand.progress.updateLagging(this.log.passedTo)
+    inHand.lastBeat += 1
+    inHand.clock.lastBeatAt = this.context.now
+    inHand.rollChanger.beforeBeat(inHand.lastBeat, this.log.passedTo)
+    this.context.sendToAll({
+      type: 'Beat',
+      ballot: inHand.ballot,
+      beat: inHand.lastBeat,
+      majority: this.hasMajority(),
+      upTo: announcePassedTo(inHand, this.log),
+      batch: this.context.batch,
+    })
+  }
+
+  beatAnswer(from: Identity, message: BeatAnswer): void {
+    const { inHand } = this.president
+    if (inHand === null || !sameBallot(message.ballot, inHand.ballot)) return
+    this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)
+    inHand.progress.onPace(from.name, message)
+    if (message.stalled) inHand.progress.onStalled(from, message.beat)
+    else inHand.progress.onAnswer(from, message, this.log.passedTo)
+  }
+
+  /**
+   * A majority of the roll, this priest included, has answered this ballot within an election time. A new roll has a
+   * whole election time for that, since its newcomers gave no such answers as learners.
+   */
+  hasMajority(): boolean {
+    const { inHand } = this.president
+    if (inHand === null) return false
+    const { rolls, now, timing } = this.context
+    return inHand.progress.isMajorityHeard(rolls.current) || now - inHand.clock.rollChangedAt < timing.electionMs
+  }
+
+  /** The number of the last beat sent. */
+  get lastBeat(): number {
+    return this.president.inHand?.lastBeat ?? 0
+  }
+
+  /**
+   * A majority of the roll has answered this beat or a later one, and so had promised no higher ballot when it did.
+   * This priest counts itself unless it has promised a higher one.
+   */
+  isAnsweredSince(beat: number, roll: Roll): boolean {
+    if (this.president.inHand === null) return false
+    const keepsBallot = compareBallots(this.context.nextBal, this.president.inHand.ballot) <= 0
+    return this.president.inHand.progress.isMajoritySince(beat, roll, keepsBallot)
+  }
+
+  /** When a roll with other names comes into force, its newcomers learn of it from a beat, and can answer only then. */
+  followRoll(inHand: BallotInHand): void {
+    const { rolls, plan, now } = this.context
+    if (inHand.roll === rolls.current) return
+    inHand.roll = rolls.current
+    if (plan?.isSettled !== false || inHand.status !== 'presiding') return
+    inHand.clock.rollChangedAt = now
+    this.sendBeat()
+  }
+}

@@ -1,0 +1,272 @@
+import type { Ballot } from '../ballot.js'
+import type { Decree } from '../decree.js'
+import type { DecreeLog } from '../decrees/decree-log.js'
+import type { Tag } from '../events.js'
+import type { LegislatorContext } from '../legislator-context.js'
+import type { RollDecrees } from '../membership/roll-decrees.js'
+import type { Name } from '../names.js'
+import { type BallotInHand, freeNumbers } from '../president/ballot-in-hand.js'
+import type { President } from '../president/president.js'
+import type { Fitness } from '../president/replica-progress.js'
+import type { Heartbeats } from './heartbeats.js'
+import { type ResignReason, type Standing, whoShouldPreside, whyResign } from './resigning.js'
+
+/** An election time has proved to be enough once a president has lasted for this many of them. */
+const LASTING_ELECTIONS = 4
+
+/** Decides when the president acts: when it takes petitions, repeats its messages, and gives way by `resigning.ts`. */
+export class Office {
+  private readonly context: LegislatorContext
+  private readonly log: DecreeLog
+  private readonly president: President
+  private readonly heartbeats: Heartbeats
+  private readonly rollDecrees: RollDecrees
+  /** When a refusal last made this priest try a higher ballot. */
+  private lastRaisedAt = Number.NEGATIVE_INFINITY
+
+  constructor(
+    context: LegislatorContext,
+    log: DecreeLog,
+    president: President,
+    heartbeats: Heartbeats,
+    rollDecrees: RollDecrees,
+  ) {
+    this.context = context
+    this.log = log
+    this.president = president
+    this.heartbeats = heartbeats
+    this.rollDecrees = rollDecrees
+  }
+
+  /** Called after each step, since any event may have made the next thing possible. */
+  advance(): void {
+    const { president } = this
+    const { inHand } = president
+    if (inHand === null) return
+    this.heartbeats.followRoll(inHand)
+    if (inHand.status === 'trying') president.tryToPreside(inHand)
+    else if (president.proposeBound(inHand)) this.rollDecrees.advance(inHand)
+  }
+
+  // Petitions.
+
+  /** Proposes citizens' petitions, at most {@link room} of them. The others fail as certainly not proposed. */
+  petition(petitions: readonly { decree: Decree; tag: Tag }[]): void {
+    const { inHand } = this.president
+    const room = Math.min(this.room, petitions.length)
+    for (const { tag } of petitions.slice(room)) this.context.effects.failed.push({ tag, why: 'unproposed' })
+    if (inHand === null || room === 0) return
+    this.president.propose(inHand, room === petitions.length ? petitions : petitions.slice(0, room))
+  }
+
+  /**
+   * How many more petitions may be proposed now. There are none while the roll is about to change, while another
+   * priest should preside, while replicas or laws that a majority needs are too far behind, and while many of this
+   * priest's own votes wait for its stalled disk.
+   */
+  get room(): number {
+    const { inHand } = this.president
+    if (inHand === null || this.president.roomBytes === 0 || !this.context.hasRoomForVotes) return 0
+    if (
+      inHand.progress.throttle.isBlocking ||
+      this.rollDecrees.isBeingRemoved ||
+      this.fitterPresident(inHand)[0] !== null
+    )
+      return 0
+    if (!inHand.progress.lawsKeepUp(this.context.rolls.current)) return 0
+    return this.rollDecrees.isDue(inHand) ? 0 : freeNumbers(inHand, this.context.rolls)
+  }
+
+  /**
+   * Petitions are refused because disks are nearly full: a majority would soon have no room for its votes and stop, or
+   * this priest has no room itself and nobody who has could preside.
+   */
+  get lacksDiskSpace(): boolean {
+    const { inHand } = this.president
+    if (inHand === null) return false
+    if (this.context.diskFullSince !== null && this.bestSuccessor('has room') === null) return true
+    return !inHand.progress.majorityMayHaveDiskRoom(this.context.rolls.current)
+  }
+
+  // What is due by the clock.
+
+  /** @param lateMs how much later than it was due this tick comes */
+  tick(lateMs: number): void {
+    const { president, context } = this
+    const { inHand } = president
+    if (inHand === null) return
+    if (context.isLawHalted) return president.resign('its law answers nothing')
+    // While this process stood still, answers may have come that it has not counted yet.
+    inHand.clock.progressWait.leaveOut(lateMs, context.now)
+    this.followTransit(inHand)
+    const reason = whyResign(this.standingOf(inHand, lateMs))
+    if (reason !== null) {
+      if (this.mayHaveLackedTime(inHand, reason, lateMs)) context.electionTime.ballotFailed(context.now)
+      return president.resign(reason)
+    }
+    if (this.handOverIfRemoved(inHand)) return
+    if (inHand.status === 'trying') return this.tickTrying(inHand)
+    context.electionTime.presidentHeard(context.now)
+    if (!this.handOverIfUnfit(inHand)) this.tickPresiding(inHand)
+  }
+
+  private tickTrying(inHand: BallotInHand): void {
+    if (this.msSince(inHand.clock.nextBallotSentAt) < this.context.timing.beatMs) return
+    this.president.repeat(inHand)
+    this.advance()
+  }
+
+  private tickPresiding(inHand: BallotInHand): void {
+    const { clock } = inHand
+    const isBeatDue = this.heartbeats.isBeatDue(inHand)
+    if (isBeatDue) this.heartbeats.sendBeat()
+    // Inquiries send beats too, so under many reads none is ever due.
+    if (isBeatDue || this.msSince(Math.max(clock.repeatedAt, clock.phaseStartedAt)) >= this.context.timing.beatMs) {
+      clock.repeatedAt = this.context.now
+      this.president.repeat(inHand)
+    }
+    this.president.announce(inHand)
+  }
+
+  private standingOf({ status, progress, clock }: BallotInHand, lateMs: number): Standing {
+    const { timing, stalledMs, rolls } = this.context
+    const waitedMs = status === 'trying' || this.president.inFlight > 0 ? this.msSince(clock.progressWait.aliveAt) : 0
+    return {
+      electionMs: timing.electionMs,
+      presidedMs: status === 'trying' ? null : this.msSince(clock.phaseStartedAt),
+      waitedMs,
+      lateMs,
+      stalledMs,
+      hasMajority: this.heartbeats.hasMajority(),
+      blockedMs: this.msSince(
+        Math.max(clock.phaseStartedAt, clock.rollChangedAt, progress.majorityUnstalledAt(rolls.current)),
+      ),
+      needsSlowDisks: progress.needsSlowDisks(rolls.current, waitedMs),
+      othersMayBeQuicker: progress.othersMayBeQuicker(rolls.current),
+    }
+  }
+
+  /**
+   * Moving bytes are progress if the ballot waits for them: those to and from a priest whose vote is missing, and while
+   * the ballot is tried also LastVotes and a few passed decrees. What a priest sends while it answers beats in time
+   * holds up no vote.
+   */
+  private followTransit({ status, progress, clock, lastBeat }: BallotInHand): void {
+    const { president, context } = this
+    const { progressWait } = clock
+    const { now, timing, transitOf } = context
+    progress.followTransit()
+    if (status === 'trying' ? clock.isFarBehind : president.inFlight === 0) return
+    const oldest = president.oldestInFlight
+    for (const name of context.otherLegislators()) {
+      if (oldest !== undefined && (oldest.roll.seatNamed(name) & ~oldest.voters) === 0) continue
+      const transit = transitOf(name)
+      const isHeldUp = (lastBeat - progress.answeredBeatOf(name)) * timing.beatMs >= timing.electionMs / 3
+      progressWait.followOutgoing(transit, now, timing)
+      if (oldest === undefined || status === 'trying' || isHeldUp) progressWait.followIncoming(transit, timing)
+    }
+  }
+
+  /**
+   * A longer election time does not help a president whose process stood still, since the others have not waited for
+   * it. Nor does it help one that was cut off, which is likely if it hears nobody after the present time has long been
+   * enough.
+   */
+  private mayHaveLackedTime({ status, clock }: BallotInHand, reason: ResignReason, lateMs: number): boolean {
+    const { now, timing, electionTime } = this.context
+    if (status === 'trying') return true
+    const hasLasted =
+      now - Math.max(clock.phaseStartedAt, electionTime.changedAt) >= LASTING_ELECTIONS * timing.electionMs
+    return lateMs < timing.electionMs && !(hasLasted && reason === 'no majority answers its beats')
+  }
+
+  /** Goes above a promise that is left over, once in an election time, unless this president has lost its majority. */
+  goAbove(promised: Ballot): void {
+    if (!this.hasLastedElectionTime(this.lastRaisedAt)) return
+    if (this.president.presides && !this.heartbeats.hasMajority()) return
+    this.lastRaisedAt = this.context.now
+    this.president.tryNewBallot(promised)
+  }
+
+  // Handing over.
+
+  /** Resigns, and tells the successor that it may stand at once. */
+  handOver(successor: Name | null, why: ResignReason): void {
+    const { ballot } = this.president
+    if (ballot !== null && successor !== null) {
+      this.context.sendToAll({ type: 'Success', ballot, upTo: this.log.passedTo })
+      this.context.send(successor, { type: 'Handover', ballot, heldTo: this.log.heldTo })
+    }
+    this.president.resign(why)
+  }
+
+  /**
+   * The one to hand over to when this priest leaves: if possible one whose law answers and whose disk has room. Null
+   * when nobody else is present.
+   */
+  successor(): Name | null {
+    return this.bestSuccessor('has room') ?? this.bestSuccessor('answers') ?? this.bestSuccessor('present')
+  }
+
+  private bestSuccessor(fitness: Fitness): Name | null {
+    return this.president.inHand?.progress.bestSuccessor(this.context.rolls.current, fitness) ?? null
+  }
+
+  /** @returns whether it has handed over */
+  private handOverIfUnfit(inHand: BallotInHand): boolean {
+    const [successor, why] = this.fitterPresident(inHand)
+    if (successor === null || this.president.inFlight > 0) return false
+    if (why === 'its disk is much slower than the others') this.context.diskPace.handedOver(this.context.now)
+    this.handOver(successor, why)
+    return true
+  }
+
+  /**
+   * A removed president goes on sending beats until somebody of the new roll is ready to succeed it, for an election
+   * time at most. The beats tell the newcomers that they have seats.
+   * @returns whether it has given its ballot up
+   */
+  private handOverIfRemoved(inHand: BallotInHand): boolean {
+    if (this.context.rolls.knows(this.context.me.name)) return false
+    const isReady = this.president.inFlight === 0 && this.bestSuccessor('has room') !== null
+    if (!isReady && !this.hasLastedElectionTime(inHand.clock.rollChangedAt)) return false
+    this.handOver(this.successor(), 'it was removed from the roll')
+    return true
+  }
+
+  /** A citizen asks for another president. The wish lapses after an election time, so that it holds up nothing. */
+  askToHandOver(name: Name): void {
+    const { me, now } = this.context
+    if (this.president.inHand?.status === 'presiding')
+      this.president.inHand.askedSuccessor = name === me.name ? null : { name, at: now }
+  }
+
+  /** The priest that was asked for, while it has a seat in force and is ready. */
+  private askedSuccessor(): Name | null {
+    const asked = this.president.inHand?.askedSuccessor ?? null
+    if (asked === null || this.hasLastedElectionTime(asked.at)) return null
+    const hasSeat = this.context.rolls.current.named(asked.name) !== undefined
+    return hasSeat && this.rollDecrees.readinessOf(asked.name)?.state === 'ready' ? asked.name : null
+  }
+
+  private fitterPresident({ progress }: BallotInHand): ReturnType<typeof whoShouldPreside> {
+    const { lawUnavailableSince, diskFullSince, timing, rolls } = this.context
+    return whoShouldPreside({
+      electionMs: timing.electionMs,
+      lawSilentMs: this.msSince(lawUnavailableSince),
+      diskFullMs: this.msSince(diskFullSince),
+      asked: this.askedSuccessor(),
+      withLaw: () => this.bestSuccessor('has room') ?? this.bestSuccessor('answers'),
+      withRoom: () => (this.lacksDiskSpace ? null : this.bestSuccessor('has room')),
+      withQuickerDisk: () => progress.quickerSuccessor(rolls.current),
+    })
+  }
+
+  private hasLastedElectionTime(since: number): boolean {
+    return this.msSince(since) >= this.context.timing.electionMs
+  }
+
+  private msSince(time: number | null): number {
+    return time === null ? 0 : this.context.now - time
+  }
+}

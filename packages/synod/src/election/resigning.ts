@@ -1,0 +1,93 @@
+import type { Name } from '../names.js'
+
+/** Why a priest gives up its ballot. The texts are logged. */
+export type ResignReason =
+  // Paxos demands it, since there is a higher ballot (president.ts).
+  | 'it promised a higher ballot'
+  | 'another presides'
+  | 'another decree passed than it had proposed'
+  // It may not take part any more, or was told to stop (legislator.ts).
+  | 'its ledger is in doubt'
+  | 'another ledger has its seat'
+  | 'it leaves'
+  // It does not get on: see `whyResign`.
+  | 'its ballot was not answered'
+  | 'its disk or its loop stalled'
+  | 'no majority answers its beats'
+  | 'decrees are under way and none passes'
+  // Another priest should preside: see `whoShouldPreside`. With a halted law it resigns at once, and after its removal
+  // as soon as a successor is ready, or an election time later.
+  | 'it was asked to hand over'
+  | 'its law answers nothing'
+  | 'its disk is nearly full'
+  | 'its disk is much slower than the others'
+  | 'it was removed from the roll'
+
+/**
+ * For how many election times a ballot waits for slow disks. It does not wait for ever, since they may hang while
+ * another priest can reach a majority without them.
+ */
+const DISK_ELECTIONS_MAX = 16
+
+/** How a ballot stands at a tick. All times are durations in ms. */
+export interface Standing {
+  /** After this time without a president, the others look for a new one. */
+  readonly electionMs: number
+  /** How long it has presided; null while it collects LastVotes. */
+  readonly presidedMs: number | null
+  /** How long it has waited for the next LastVote or vote; 0 if it waits for none. */
+  readonly waitedMs: number
+  /** How long this process has just stood still. */
+  readonly lateMs: number
+  /** How long its own sync under way has taken. */
+  readonly stalledMs: number
+  /** A majority has answered its beats within an election time. */
+  readonly hasMajority: boolean
+  /** For how long each majority has included a stalled disk. Nothing is proposed meanwhile. */
+  readonly blockedMs: number
+  readonly needsSlowDisks: boolean
+  readonly othersMayBeQuicker: boolean
+}
+
+/**
+ * Why a ballot must be given up by the clock; null while it need not. Slow disks that every majority needs are no
+ * reason: another president would need them too, and its election would cost two more syncs.
+ */
+export function whyResign(standing: Standing): ResignReason | null {
+  const { electionMs, presidedMs, waitedMs, lateMs, stalledMs, hasMajority, blockedMs } = standing
+  const longestMs = DISK_ELECTIONS_MAX * electionMs
+  const isStuck = waitedMs >= (standing.needsSlowDisks ? longestMs : electionMs)
+  if (presidedMs === null) return isStuck ? 'its ballot was not answered' : null
+  // A new president has heard from the others only after an election time.
+  const isSettled = presidedMs >= electionMs
+  const isSlowest = isSettled && stalledMs >= electionMs && standing.othersMayBeQuicker
+  if (isSlowest || lateMs >= electionMs) return 'its disk or its loop stalled'
+  if (isSettled && !hasMajority) return 'no majority answers its beats'
+  if (isStuck) return 'decrees are under way and none passes'
+  return blockedMs >= longestMs ? 'no majority answers its beats' : null
+}
+
+/** What decides whether another priest would serve citizens better. Each successor is null if there is none. */
+export interface Rivals {
+  readonly electionMs: number
+  /** For how long the president's law has answered nothing, and its disk has had no room, ms. */
+  readonly lawSilentMs: number
+  readonly diskFullMs: number
+  /** The one that a citizen has asked for, if it is ready. */
+  readonly asked: Name | null
+  readonly withLaw: () => Name | null
+  readonly withRoom: () => Name | null
+  readonly withQuickerDisk: () => Name | null
+}
+
+/**
+ * To whom a president hands over, once nothing is under way. It bears a trouble of its own for an election time, in
+ * which the others say whether they are any better. If none is, it goes on presiding, so that decrees pass.
+ */
+export function whoShouldPreside(rivals: Rivals): readonly [successor: Name | null, why: ResignReason] {
+  const { electionMs, asked, lawSilentMs, diskFullMs } = rivals
+  if (asked !== null) return [asked, 'it was asked to hand over']
+  if (lawSilentMs >= electionMs) return [rivals.withLaw(), 'its law answers nothing']
+  if (diskFullMs >= electionMs) return [rivals.withRoom(), 'its disk is nearly full']
+  return [rivals.withQuickerDisk(), 'its disk is much slower than the others']
+}

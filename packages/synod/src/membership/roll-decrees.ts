@@ -1,0 +1,131 @@
+import type { Decree } from '../decree.js'
+import type { DecreeLog } from '../decrees/decree-log.js'
+import type { LegislatorContext } from '../legislator-context.js'
+import type { SeatWanted } from '../messages.js'
+import type { Identity, Name } from '../names.js'
+import { type BallotInHand, freeNumbers } from '../president/ballot-in-hand.js'
+import type { President } from '../president/president.js'
+import { oliveDays } from '../president/proposals.js'
+import type { Readiness } from '../president/replica-progress.js'
+import type { FeatureLevel } from './feature-level.js'
+import type { Readmission } from './readmission.js'
+import type { EncodeRollStep } from './roll-change.js'
+
+/** The decrees by which a president changes the roll and the feature level (section 3.3.6). */
+export class RollDecrees {
+  private readonly context: LegislatorContext
+  private readonly log: DecreeLog
+  private readonly president: President
+  private readonly readmission: Readmission
+  private readonly featureLevel: FeatureLevel
+  private readonly encodeRollStep: EncodeRollStep | null
+
+  constructor(
+    context: LegislatorContext,
+    log: DecreeLog,
+    president: President,
+    readmission: Readmission,
+    featureLevel: FeatureLevel,
+    encodeRollStep: EncodeRollStep | null,
+  ) {
+    this.context = context
+    this.log = log
+    this.president = president
+    this.readmission = readmission
+    this.featureLevel = featureLevel
+    this.encodeRollStep = encodeRollStep
+  }
+
+  /**
+   * Fills the numbers up to the latest roll with olive-days. Then it raises the feature level, readmits the next learner,
+   * or takes the next step towards the wanted roll.
+   */
+  advance(inHand: BallotInHand): void {
+    const { rolls } = this.context
+    const untilNextRoll = rolls.latest.from - inHand.nextNumber
+    if (untilNextRoll > 0) return this.president.proposeOliveDays(inHand, untilNextRoll)
+    if (this.isRaising(inHand)) return this.raise(inHand)
+    this.settleRoll(inHand)
+    if (!this.isChangingRoll(inHand) || freeNumbers(inHand, rolls) < rolls.alpha) return
+    const decree =
+      this.readmission.nextLearner(inHand) !== null ? this.readmission.nextDecree(inHand) : this.enrol(inHand)
+    // The new roll counts alpha decrees later, and until then the old one does. So the decrees between
+    // are proposed at once.
+    if (decree !== null) this.president.propose(inHand, [{ decree, tag: null }, oliveDays(rolls.alpha - 1)])
+  }
+
+  /** Whether petitions must wait for one of these decrees. */
+  isDue(inHand: BallotInHand): boolean {
+    return this.isChangingRoll(inHand) || this.isRaising(inHand)
+  }
+
+  /**
+   * A learner waits for its seat or all are ready for the wanted roll, no other change of the roll is under way, and
+   * this ballot has passed a decree. Without the last condition a president could begin a change while one that it has
+   * not heard of is still undecided.
+   */
+  private isChangingRoll(inHand: BallotInHand): boolean {
+    if (!inHand.hasPassedDecree || this.context.rolls.latest.from > inHand.nextNumber || this.isBeingRemoved)
+      return false
+    return this.readmission.nextLearner(inHand) !== null || inHand.rollChanger.isDue(this.log.passedTo)
+  }
+
+  private enrol(inHand: BallotInHand): Decree | null {
+    return this.encodeRollStep?.(inHand.rollChanger.enrol()) ?? null
+  }
+
+  private settleRoll(inHand: BallotInHand): void {
+    const { plan, rolls } = this.context
+    if (plan?.isSettled !== false || this.isBeingRemoved || freeNumbers(inHand, rolls) === 0) return
+    const step = inHand.rollChanger.settle(this.log)
+    const decree = step === null ? undefined : this.encodeRollStep?.(step)
+    if (decree !== undefined) this.president.propose(inHand, [{ decree, tag: null }])
+  }
+
+  /** This priest's name is not on the latest roll. It finishes the decrees of the old one, and chooses no others. */
+  get isBeingRemoved(): boolean {
+    const { rolls, me } = this.context
+    return rolls.latest.roll.named(me.name) === undefined
+  }
+
+  /** Whether a priest could do its part on the wanted roll, or preside. Only a president knows. */
+  readinessOf(name: Name): Readiness | null {
+    const { inHand } = this.president
+    return inHand?.status === 'presiding' ? inHand.rollChanger.readinessOf(name, this.log.passedTo) : null
+  }
+
+  /**
+   * Everybody supports a higher feature level, or a decree that raises it may be under way already: one of an earlier
+   * president, or of this one. Petitions wait until the law has carried it out, so that none is encoded for the old
+   * level and carried out at the new one.
+   */
+  private isRaising(inHand: BallotInHand): boolean {
+    const { rolls, lawUnavailableSince, isLeaving } = this.context
+    if (this.featureLevel.isLatest) return false
+    if (rolls.lawAt < inHand.boundTo) return true
+    if (!inHand.hasPassedDecree || isLeaving || lawUnavailableSince !== null) return false
+    return rolls.latest.from <= inHand.nextNumber && this.featureLevel.next(inHand.progress) !== null
+  }
+
+  /**
+   * Once everything before has passed and is carried out, so that the law says whether the level was raised already.
+   */
+  private raise(inHand: BallotInHand): void {
+    const { rolls } = this.context
+    if (this.president.inFlight > 0 || rolls.lawAt < inHand.nextNumber - 1 || freeNumbers(inHand, rolls) === 0) return
+    const level = this.featureLevel.next(inHand.progress)
+    const decree = level === null ? null : this.featureLevel.encodeRaise(level)
+    if (level === null || decree === null) return
+    this.context.notice({ event: 'raises', level, number: inHand.nextNumber })
+    inHand.boundTo = inHand.nextNumber
+    this.president.propose(inHand, [{ decree, tag: null }])
+  }
+
+  /** A learner has answered a beat. */
+  seatWanted(from: Identity, message: SeatWanted): void {
+    const { inHand } = this.president
+    if (inHand?.status !== 'presiding') return
+    this.readmission.seatWanted(from, message, inHand.progress)
+    inHand.rollChanger.seatWanted(from, message, this.log.passedTo)
+  }
+}
