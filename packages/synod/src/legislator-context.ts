@@ -12,8 +12,6 @@ import { NOTHING_IN_TRANSIT, type TransitOf } from './transit.js'
 
 /** The most connected peers that are remembered; of more, the one that connected first is forgotten. */
 const CONNECTED_MAX = 64
-/** For how many usual election times a disk counts as slow after it has stalled. */
-const SLOW_ELECTIONS = 8
 /** How many records may wait for a stalled disk. */
 const STALLED_RECORDS_MAX = 16
 
@@ -28,7 +26,7 @@ export class LegislatorContext {
   readonly bounds: Bounds
   readonly recentDecrees: RecentDecrees
   readonly transitOf: TransitOf
-  readonly diskPace = new DiskPace()
+  readonly diskPace: DiskPace
 
   /** This priest. Its incarnation has no meaning until the law has given this birth a seat. */
   me: Identity
@@ -52,8 +50,6 @@ export class LegislatorContext {
   diskFullSince: number | null = null
   /** How long the sync under way has taken, as of the last tick. */
   stalledMs = 0
-  /** When this priest's disk was last seen stalled, monotonic ms. */
-  stalledAt = Number.NEGATIVE_INFINITY
   /**
    * How many passed decrees wait for this priest's law, which is slow or has just been given many at once by a page.
    */
@@ -81,6 +77,7 @@ export class LegislatorContext {
     this.me = options.me
     this.rolls = options.rolls
     this.electionTime = new ElectionTime(options.timing)
+    this.diskPace = new DiskPace(options.timing.electionMs)
     this.bounds = options.bounds
     this.recentDecrees = new RecentDecrees(options.bounds.lagBytes)
     this.lastTried = options.lastTried
@@ -166,7 +163,7 @@ export class LegislatorContext {
 
   /** As president this priest could serve citizens as well as any other. */
   get canServeCitizens(): boolean {
-    return this.lawUnavailableSince === null && this.diskFullSince === null && !this.isSlow(this.stalledAt)
+    return this.lawUnavailableSince === null && this.diskFullSince === null && this.diskPace.longestMs < this.stallMs
   }
 
   /**
@@ -175,7 +172,11 @@ export class LegislatorContext {
    * election time, so that a president learns of other slow disks before it finds its own too slow.
    */
   get isStalled(): boolean {
-    return this.stalledMs >= this.electionTime.usualMs / 2
+    return this.stalledMs >= this.stallMs
+  }
+
+  get stallMs(): number {
+    return this.electionTime.usualMs / 2
   }
 
   /**
@@ -183,11 +184,6 @@ export class LegislatorContext {
    */
   get hasRoomForVotes(): boolean {
     return !this.isStalled || this.position - this.synced < STALLED_RECORDS_MAX
-  }
-
-  /** Whether a disk that was last stalled at this time counts as slow. Between two slow syncs it is not stalled. */
-  isSlow(stalledAt: number): boolean {
-    return this.now - stalledAt < SLOW_ELECTIONS * this.electionTime.usualMs
   }
 
   /** Which part of the buffer for decrees above a gap this many decrees with this many bytes fill; 1 is all of it. */

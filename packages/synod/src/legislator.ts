@@ -316,8 +316,7 @@ export class LegislatorCore {
           this.president.resign('another ledger has its seat')
         this.doubt(this.seat.beginsAnewReason)
         this.context.stalledMs = event.stalledMs
-        if (this.context.isStalled) this.context.stalledAt = this.context.now
-        this.context.diskPace.tick(event.stalledMs, event.lateMs)
+        this.context.diskPace.tick(this.context.now, event.stalledMs, event.lateMs)
         this.presidentWatch.tick()
         this.catchingUp.tick()
         this.office.tick(event.lateMs)

@@ -129,7 +129,7 @@ export interface BeatAnswer {
   /** From feature level 6: the longest of the sender's last syncs, including the one under way. */
   readonly syncMs?: number
   /**
-   * From feature level 6: the sender reaches a majority without the president, and would take over if that one limps.
+   * From feature level 6: the sender reaches a majority without the president, and would take over for its slow disk.
    */
   readonly canRelieve?: boolean
 }

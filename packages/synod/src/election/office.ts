@@ -129,7 +129,7 @@ export class Office {
   }
 
   private standingOf({ status, progress, clock }: BallotInHand, lateMs: number): Standing {
-    const { timing, stalledMs, rolls } = this.context
+    const { timing, stalledMs, rolls, diskPace } = this.context
     const waitedMs = status === 'trying' || this.president.inFlight > 0 ? this.msSince(clock.progressWait.aliveAt) : 0
     return {
       electionMs: timing.electionMs,
@@ -141,8 +141,9 @@ export class Office {
       blockedMs: this.msSince(
         Math.max(clock.phaseStartedAt, clock.rollChangedAt, progress.majorityUnstalledAt(rolls.current)),
       ),
-      needsSlowDisks: progress.needsSlowDisks(rolls.current, waitedMs),
-      othersMayBeQuicker: progress.othersMayBeQuicker(rolls.current),
+      usualSyncMs: diskPace.usualMs,
+      paceMs: progress.paceMs(rolls.current),
+      othersPaceMs: progress.othersPaceMs(rolls.current),
     }
   }
 
@@ -250,15 +251,16 @@ export class Office {
   }
 
   private fitterPresident({ progress }: BallotInHand): ReturnType<typeof whoShouldPreside> {
-    const { lawUnavailableSince, diskFullSince, timing, rolls } = this.context
+    const { lawUnavailableSince, diskFullSince, timing, rolls, diskPace, now } = this.context
     return whoShouldPreside({
       electionMs: timing.electionMs,
       lawSilentMs: this.msSince(lawUnavailableSince),
       diskFullMs: this.msSince(diskFullSince),
+      disk: diskPace,
       asked: this.askedSuccessor(),
       withLaw: () => this.bestSuccessor('has room') ?? this.bestSuccessor('answers'),
       withRoom: () => (this.lacksDiskSpace ? null : this.bestSuccessor('has room')),
-      withQuickerDisk: () => progress.quickerSuccessor(rolls.current),
+      withSyncsWithin: (ms) => (diskPace.rests(now) ? null : progress.successorWithin(rolls.current, ms)),
     })
   }
 

@@ -1,11 +1,9 @@
 import { type Ballot, compareBallots, sameBallot } from '../ballot.js'
+import { patienceMs } from '../disk-pace.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { Beat } from '../messages.js'
 import type { Name } from '../names.js'
 import { Wait } from '../transit.js'
-
-/** For how many of its own slow syncs a priest waits in addition for the author of a ballot that it has promised. */
-const PATIENT_SYNCS = 8
 
 interface Heard {
   readonly ballot: Ballot
@@ -131,15 +129,15 @@ export class PresidentWatch {
   awaitedBallot(): Ballot | null {
     const { context, promise } = this
     // If this priest's promise took long to write, those of the others may too, and the author is waiting for them.
-    const isPatient = promise?.proposes === false && promise.isSuspect !== true && context.isSlow(context.stalledAt)
-    const extraMs = isPatient ? PATIENT_SYNCS * context.diskPace.longestMs : 0
-    return this.presidingBallot() ?? (this.isCurrent(promise, extraMs) ? promise.ballot : null)
+    const isPatient = promise?.proposes === false && promise.isSuspect !== true
+    const paceMs = isPatient ? context.diskPace.longestMs : 0
+    return this.presidingBallot() ?? (this.isCurrent(promise, paceMs) ? promise.ballot : null)
   }
 
   /** It was heard within an election time, and no higher ballot has been promised since. */
-  private isCurrent(heard: Heard | null, extraMs = 0): heard is Heard {
+  private isCurrent(heard: Heard | null, paceMs = 0): heard is Heard {
     const { now, timing, nextBal } = this.context
     if (heard === null || compareBallots(heard.ballot, nextBal) < 0) return false
-    return now - heard.wait.aliveAt < timing.electionMs + extraMs
+    return now - heard.wait.aliveAt < patienceMs(timing.electionMs, paceMs)
   }
 }

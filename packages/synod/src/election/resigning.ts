@@ -1,3 +1,4 @@
+import { DISK_ELECTIONS_MAX, patienceMs } from '../disk-pace.js'
 import type { Name } from '../names.js'
 
 /** Why a priest gives up its ballot. The texts are logged. */
@@ -23,11 +24,9 @@ export type ResignReason =
   | 'its disk is much slower than the others'
   | 'it was removed from the roll'
 
-/**
- * For how many election times a ballot waits for slow disks. It does not wait for ever, since they may hang while
- * another priest can reach a majority without them.
- */
-const DISK_ELECTIONS_MAX = 16
+/** A president hands over if its disk has been slow for so long, ms, and the others are so many times as quick. */
+const SLOW_FOR_MS = 3_000
+const QUICKER_FACTOR = 4
 
 /** How a ballot stands at a tick. All times are durations in ms. */
 export interface Standing {
@@ -45,8 +44,11 @@ export interface Standing {
   readonly hasMajority: boolean
   /** For how long each majority has included a stalled disk. Nothing is proposed meanwhile. */
   readonly blockedMs: number
-  readonly needsSlowDisks: boolean
-  readonly othersMayBeQuicker: boolean
+  /** How long its own syncs have taken lately. */
+  readonly usualSyncMs: number
+  /** The longest sync within the quickest majority, and within the quickest one that does without this priest. */
+  readonly paceMs: number
+  readonly othersPaceMs: number
 }
 
 /**
@@ -55,16 +57,18 @@ export interface Standing {
  */
 export function whyResign(standing: Standing): ResignReason | null {
   const { electionMs, presidedMs, waitedMs, lateMs, stalledMs, hasMajority, blockedMs } = standing
-  const longestMs = DISK_ELECTIONS_MAX * electionMs
-  const isStuck = waitedMs >= (standing.needsSlowDisks ? longestMs : electionMs)
+  const { usualSyncMs, paceMs, othersPaceMs } = standing
+  const isStuck = waitedMs >= patienceMs(electionMs, paceMs)
   if (presidedMs === null) return isStuck ? 'its ballot was not answered' : null
   // A new president has heard from the others only after an election time.
   const isSettled = presidedMs >= electionMs
-  const isSlowest = isSettled && stalledMs >= electionMs && standing.othersMayBeQuicker
+  // An election costs the others two syncs. A disk that is usually as slow as theirs gets twice that, for its outliers.
+  const isSlowest =
+    isSettled && stalledMs >= Math.max(electionMs, 2 * (othersPaceMs + Math.min(usualSyncMs, othersPaceMs)))
   if (isSlowest || lateMs >= electionMs) return 'its disk or its loop stalled'
   if (isSettled && !hasMajority) return 'no majority answers its beats'
   if (isStuck) return 'decrees are under way and none passes'
-  return blockedMs >= longestMs ? 'no majority answers its beats' : null
+  return blockedMs >= DISK_ELECTIONS_MAX * electionMs ? 'no majority answers its beats' : null
 }
 
 /** What decides whether another priest would serve citizens better. Each successor is null if there is none. */
@@ -73,11 +77,12 @@ export interface Rivals {
   /** For how long the president's law has answered nothing, and its disk has had no room, ms. */
   readonly lawSilentMs: number
   readonly diskFullMs: number
+  readonly disk: { readonly slowForMs: number; readonly usualMs: number }
   /** The one that a citizen has asked for, if it is ready. */
   readonly asked: Name | null
   readonly withLaw: () => Name | null
   readonly withRoom: () => Name | null
-  readonly withQuickerDisk: () => Name | null
+  readonly withSyncsWithin: (ms: number) => Name | null
 }
 
 /**
@@ -85,9 +90,13 @@ export interface Rivals {
  * which the others say whether they are any better. If none is, it goes on presiding, so that decrees pass.
  */
 export function whoShouldPreside(rivals: Rivals): readonly [successor: Name | null, why: ResignReason] {
-  const { electionMs, asked, lawSilentMs, diskFullMs } = rivals
+  const { electionMs, asked, lawSilentMs, diskFullMs, disk } = rivals
   if (asked !== null) return [asked, 'it was asked to hand over']
   if (lawSilentMs >= electionMs) return [rivals.withLaw(), 'its law answers nothing']
   if (diskFullMs >= electionMs) return [rivals.withRoom(), 'its disk is nearly full']
-  return [rivals.withQuickerDisk(), 'its disk is much slower than the others']
+  const isSlow = disk.slowForMs >= SLOW_FOR_MS && disk.usualMs > 0
+  return [
+    isSlow ? rivals.withSyncsWithin(disk.usualMs / QUICKER_FACTOR) : null,
+    'its disk is much slower than the others',
+  ]
 }

@@ -1,3 +1,4 @@
+import { JUDGED_ELECTIONS } from '../disk-pace.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { Roll, SeatSet } from '../membership/rolls-in-force.js'
 import type { BeatAnswer } from '../messages.js'
@@ -37,6 +38,15 @@ interface Replica {
   readonly isWatched: boolean
 }
 
+/** What a priest has said of its disk. */
+interface Pace {
+  readonly syncMs: number
+  readonly canRelieve: boolean
+  /** When it said so, and since when it has said that it is stalled, monotonic ms. */
+  readonly at: number
+  readonly stalledSince: number | null
+}
+
 /** Whether a priest could do its part on a new roll, or preside. */
 export interface Readiness {
   /** `no law`: its law answers nothing. */
@@ -64,12 +74,6 @@ export type Fitness = 'present' | 'answers' | 'has room'
 const RECENT_ANSWER_BEATS = 3
 /** How many decrees the laws of a majority may be behind, as a part of alpha. */
 const LAW_BEHIND_MAX_PER_ALPHA = 1 / 16
-/** A sync hangs once it has taken this many times as long as the longest ones of the other priests. */
-const HUNG_FACTOR = 2
-/** Another disk is clearly better if its longest syncs are this many times as quick as this priest's shortest ones. */
-const BETTER_FACTOR = 4
-/** A vote waits for the sync under way and for its own. A third is allowed for its way, and for the clocks. */
-const SYNCS_PER_VOTE = 3
 const NOBODY: ReadonlySet<Name> = new Set()
 
 /**
@@ -85,7 +89,7 @@ export class ReplicaProgress {
    */
   private readonly stalls = new Map<Name, Pick<Replica, 'who' | 'beat' | 'at' | 'wait'>>()
   /** What each priest has last said of its disk, stalled or not. */
-  private readonly paces = new Map<Name, Pick<BeatAnswer, 'syncMs' | 'canRelieve'>>()
+  private readonly paces = new Map<Name, Pace>()
   private readonly lagging: LaggingReplicas
   /** Learners that lag, and when each was last seen to, monotonic ms. */
   private readonly laggingLearners = new Map<Name, number>()
@@ -132,8 +136,15 @@ export class ReplicaProgress {
     if (rolls.knows(who.name)) this.stalls.set(who.name, { who, beat, at: now, wait: new Wait(now) })
   }
 
-  onPace(name: Name, pace: Pick<BeatAnswer, 'syncMs' | 'canRelieve'>): void {
-    if (this.context.rolls.knows(name)) this.paces.set(name, pace)
+  /** Below feature level 6 a priest says only whether it is stalled, so its sync lasts as long as it says so. */
+  onPace(name: Name, { syncMs, canRelieve = false, stalled }: BeatAnswer): void {
+    const { rolls, now, stallMs } = this.context
+    if (!rolls.knows(name)) return
+    const before = this.paces.get(name)
+    const stalledSince = stalled ? (before?.stalledSince ?? now) : null
+    const guessedMs = stalledSince === null ? 0 : stallMs + now - stalledSince
+    const isNews = syncMs !== undefined || before === undefined || guessedMs > this.syncMsOf(name)
+    this.paces.set(name, { ...(isNews ? { syncMs: syncMs ?? guessedMs, at: now } : before), canRelieve, stalledSince })
   }
 
   /** A priest stays present while its next answer, or the beat for it, waits behind bytes that move. */
@@ -164,7 +175,7 @@ export class ReplicaProgress {
     return this.latestOf(name)?.beat ?? 0
   }
 
-  private latestOf(name: Name): Pick<Replica, 'beat' | 'wait'> | undefined {
+  private latestOf(name: Name): Pick<Replica, 'who' | 'beat' | 'wait'> | undefined {
     const [replica, stall] = [this.replicas.get(name), this.stalls.get(name)]
     return replica === undefined || (stall !== undefined && stall.at > replica.at) ? stall : replica
   }
@@ -208,49 +219,40 @@ export class ReplicaProgress {
   }
 
   /**
-   * Some disks are slow, and the priests that are present have no majority without them. A disk that was not seen to
-   * stall counts too, as long as its syncs explain the wait. They do not explain why a majority is silent.
+   * The longest sync within the quickest majority of the priests that are present, this one included. While they are no
+   * majority, the ballot needs each of them.
    */
-  needsSlowDisks(roll: Roll, waitedMs: number): boolean {
+  paceMs(roll: Roll): number {
     const { me, diskPace } = this.context
-    const isHeard = this.isMajorityHeard(roll)
-    const explains = (syncMs = 0) => isHeard && SYNCS_PER_VOTE * syncMs >= waitedMs
-    const own = roll.seatOf(me)
-    const others = this.presentSeats(roll, ({ who }) => explains(this.paces.get(who.name)?.syncMs)) & ~own
-    const slow = this.slowSeats(roll) | others | (explains(diskPace.longestMs) ? own : 0)
-    return slow !== 0 && !roll.isMajority(this.presentSeats(roll, () => true) & ~slow)
+    const times = [{ who: me, ms: diskPace.longestMs }]
+    for (const seat of this.othersOn(roll))
+      if (this.isHeard(seat)) times.push({ who: seat, ms: this.syncMsOf(seat.name) })
+    return leastOfMajority(roll, times) ?? Math.max(...times.map(({ ms }) => ms))
   }
 
   /**
-   * The other priests may have a majority with disks that are quicker than this priest's sync under way. Those count
-   * that are present and not slow. If that sync hangs, either those that are away or those that are slow count too.
-   * Those that are away need the surer sign, since they may be dead.
+   * The same without this priest; infinite if every majority needs it. One that is not heard may be dead, or only cut
+   * off from here, so its syncs count as an election time.
    */
-  othersMayBeQuicker(roll: Roll): boolean {
-    const { me, stalledMs, diskPace } = this.context
-    const slow = this.slowSeats(roll)
-    let others: SeatSet = 0
-    let quicker: SeatSet = 0
-    for (const { name } of roll.seats) {
-      const seat = name === me.name ? 0 : roll.seatNamed(name)
-      if ((seat & slow) === 0) others |= seat
-      const latest = this.latestOf(name)
-      if (latest !== undefined && this.isRecent(latest) && this.syncsWithin(name, stalledMs / HUNG_FACTOR))
-        quicker |= seat
-    }
-    if (diskPace.mayBeHung && roll.isMajority(quicker)) return true
-    return roll.isMajority(diskPace.seemsHung ? others : others & this.presentSeats(roll, () => true))
+  othersPaceMs(roll: Roll): number {
+    const { usualMs } = this.context.electionTime
+    const times = this.othersOn(roll).map((who) => ({ who, ms: this.isHeard(who) ? this.syncMsOf(who.name) : usualMs }))
+    return leastOfMajority(roll, times) ?? Number.POSITIVE_INFINITY
   }
 
-  private syncsWithin(name: Name, ms: number): boolean {
-    return (this.paces.get(name)?.syncMs ?? Number.POSITIVE_INFINITY) <= ms
+  private othersOn({ seats }: Roll): Identity[] {
+    return seats.filter(({ name }) => name !== this.context.me.name)
   }
 
-  private slowSeats(roll: Roll): SeatSet {
-    const { context } = this
-    let set = context.isSlow(context.stalledAt) ? roll.seatOf(context.me) : 0
-    for (const { who, at } of this.stalls.values()) if (context.isSlow(at)) set |= roll.seatOf(who)
-    return set
+  private isHeard({ name, birth }: Identity): boolean {
+    const latest = this.latestOf(name)
+    return latest?.who.birth === birth && this.isRecent(latest)
+  }
+
+  private syncMsOf(name: Name): number {
+    const { now, electionTime } = this.context
+    const pace = this.paces.get(name)
+    return pace === undefined || now - pace.at >= JUDGED_ELECTIONS * electionTime.usualMs ? 0 : pace.syncMs
   }
 
   /** The legislator with this very ledger has answered within an election time. */
@@ -408,17 +410,14 @@ export class ReplicaProgress {
     return best?.who.name ?? null
   }
 
-  /** If this priest's disk limps, a successor with which a majority of clearly better disks is present; else null. */
-  quickerSuccessor(roll: Roll): Name | null {
-    const { diskPace, now, me, electionTime } = this.context
-    const { limpingMs } = diskPace
-    if (limpingMs === null || diskPace.rests(now)) return null
-    // Where round trips are long, a write waits for these and not for such a sync.
-    if (limpingMs < electionTime.usualMs / 6) return null
-    const isBetter = (name: Name) => this.syncsWithin(name, limpingMs / BETTER_FACTOR)
-    const better = this.presentSeats(roll, ({ who, keepsUp }) => keepsUp && isBetter(who.name))
-    if (!roll.isMajority(better & ~roll.seatOf(me))) return null
-    return this.bestSuccessor(roll, 'has room', (name) => isBetter(name) && this.paces.get(name)?.canRelieve === true)
+  /** A successor with which the others have a majority whose syncs take at most so long; else null. */
+  successorWithin(roll: Roll, syncMs: number): Name | null {
+    if (this.othersPaceMs(roll) > syncMs) return null
+    return this.bestSuccessor(
+      roll,
+      'has room',
+      (name) => this.syncMsOf(name) <= syncMs && this.paces.get(name)?.canRelieve === true,
+    )
   }
 
   private isFit(replica: Replica, fitness: Fitness): boolean {

@@ -82,13 +82,13 @@ describe('a priest whose promise took long to write', () => {
     return chamber.letters('beta', null, 'Ask').length > 0
   }
 
-  test('gives the author several election times, whatever becomes of other priests', () => {
+  test('gives the author an election time and three such syncs, whatever becomes of other priests', () => {
     const chamber = promisedSlowly()
     chamber.wait(2 * TIMING.electionMs)
     chamber.tick('alpha')
     chamber.deliverAll('alpha', 'beta', 'Ask')
     chamber.step('beta', { type: 'PeerLost', name: chamber.core('alpha').me.name, refused: false })
-    expect([asksAfter(chamber, 5), asksAfter(chamber, 2)]).toEqual([false, true])
+    expect([asksAfter(chamber, 1.9), asksAfter(chamber, 0.2)]).toEqual([false, true])
   })
 
   test('gives only one to an author that has restarted and asks for a president', () => {
