@@ -78,7 +78,9 @@ export function makePage(
   try {
     const { bytes, batchFrom, link } = encodePage(contents, disk.bootId)
     writeAll(file, bytes, 0)
-    const size = bytes.length <= preallocated.size ? preallocated.size : extend(file, bytes.length, batchFrom)
+    // A new page costs three syncs, so one that its checkpoint nearly fills would make each batch that slow.
+    const roomBytes = Math.min(ROOM_BYTES, batchFrom - BODY_FROM)
+    const size = bytes.length + roomBytes <= preallocated.size ? preallocated.size : extend(file, bytes.length, batchFrom)
     const made: NewPage = { page: contents.page, file, size, batchFrom, end: bytes.length, link }
     publishPage(disk, folder, file, contents.page, (error) => (error === null ? done(null, made) : fail(error)))
   } catch (error) {
@@ -228,6 +230,8 @@ export class PagePreallocator {
   /** How many bytes of the file are due for each byte that is written into the page. */
   private bytesPerPageByte = 0
   private dueBytes = 0
+  /** The next step, while it waits for its turn at the disk. */
+  private queuedStep: ((done: () => void) => void) | null = null
 
   constructor(
     disk: Disk,
@@ -288,10 +292,14 @@ export class PagePreallocator {
     if (this.isClosed) return
     if (this.sizeToCreate !== null) this.create(this.sizeToCreate)
     const { filling } = this
+    // A batch that waits for its page has no sync under way, so the step takes that place and does not queue.
+    if (this.taker !== null && this.queuedStep !== null) return this.queuedStep(() => {})
     if (filling === null || filling.isStepping) return
     if (filling.filledTo >= this.dueBytes && this.taker === null) return
     filling.isStepping = true
-    this.fileOperations.run((done) => {
+    const step = (done: () => void): void => {
+      if (this.queuedStep !== step) return done()
+      this.queuedStep = null
       const due = Math.ceil((this.dueBytes - filling.filledTo) / STEP_BYTES)
       const steps = Math.min(Math.max(1, due), STEPS_AT_ONCE_MAX)
       const to = Math.min(filling.filledTo + steps * STEP_BYTES, filling.size)
@@ -302,7 +310,10 @@ export class PagePreallocator {
       }
       if (this.isClosed) return stepped(null)
       filling.file.fill(filling.filledTo, to, stepped)
-    })
+    }
+    this.queuedStep = step
+    this.fileOperations.run(step)
+    if (this.taker !== null) step(() => {})
   }
 
   /**

@@ -3,6 +3,8 @@ import { isAddress } from '@paxon/wire'
 
 /** The most names in the address book; a roll has at most 31. */
 const ADDRESSES_MAX = 64
+/** Of priests that are neither needed nor connected, a greeting names so many. They may have only just started. */
+const UNUSED_TOLD_MAX = 8
 
 /** The address of a priest that is neither needed nor connected is forgotten after this time, ms. */
 export const FORGET_MS = 600_000
@@ -45,6 +47,14 @@ export class PeerAddressBook {
 
   get all(): ReadonlyMap<Name, Address> {
     return this.addresses
+  }
+
+  get forPeers(): ReadonlyMap<Name, Address> {
+    const { isNeeded, isMet } = this.use
+    const unused = this.bestFirst().filter(([name]) => name !== this.me && isNeeded(name) === false && !isMet(name))
+    const told = new Map(this.addresses)
+    for (const [name] of unused.slice(UNUSED_TOLD_MAX)) told.delete(name)
+    return told
   }
 
   get peerUrls(): Map<Name, string> {

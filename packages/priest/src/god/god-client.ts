@@ -191,7 +191,7 @@ export class GodClient {
    */
   get addressesForPeers(): ReadonlyMap<Name, Address> {
     const { ledger, address } = this.options
-    return this.isFounded && !this.hasEntered ? new Map([[ledger.opened.me.name, address]]) : this.addresses.all
+    return this.isFounded && !this.hasEntered ? new Map([[ledger.opened.me.name, address]]) : this.addresses.forPeers
   }
 
   /** Whether this priest has voted for another founding. A peer of this one must then not connect. */

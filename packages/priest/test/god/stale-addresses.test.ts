@@ -56,7 +56,7 @@ test('a priest without a president keeps the addresses of its roll, and names th
   await island.pass(100)
   god.tell('alpha', { type: 'addresses', addresses: Object.fromEntries(gone(128).slice(64)) })
   await island.pass(10)
-  expect(await knownTo(island, 'alpha')).toHaveLength(64)
+  expect(await knownTo(island, 'alpha')).toHaveLength(3 + 8)
   const citizen = island.greeting('alpha')
   await island.pass(10)
   const welcome = citizen.replies.find((reply) => reply.type === 'welcome')
