@@ -85,16 +85,12 @@ export interface LoopOptions {
   readonly onBroken: (error: Error) => void
 }
 
-/** How often the core is told the time, ms. */
+/** How often the core is told the time while it asks for that at once, ms. */
 export const TICK_MS = 25
-/**
- * After this many ticks with nothing but heartbeats between them, a tick comes only every QUIET_TICK_MS, so that an
- * idle process is not woken for nothing.
- */
-const QUIET_TICKS = 8
-const QUIET_TICK_MS = 100
-/** A follower that has heard a heartbeat since its last tick has nothing to decide for an election time. */
-const FOLLOWING_TICK_MS = 200
+/** A priest that is awake anyway ticks after this time, so that what is due shares the messages and the sync of a turn. */
+const AWAKE_TICK_MS = 2 * TICK_MS
+/** The longest sleep, for deadlines, leases and other periodic work. A follower is woken sooner by a heartbeat. */
+const SLEEP_MS_MAX = 200
 /** The most bytes of decrees in a page for a peer that is behind. */
 const PAGE_BYTES = 1024 * 1024
 /** The most decrees in a page. Olive-day decrees have no bytes, and a frame holds at most RUN_MAX decrees. */
@@ -139,10 +135,10 @@ export class PriestLoop {
   /** This priest's last question for a page, if its law is so far behind that it need not catch up faster. */
   private heldQuestion: { readonly to: Name; readonly message: Message } | null = null
   private lastTickAt: number
-  /** The time from the last tick to the next, and how many ticks there were since anything but a heartbeat happened. */
-  private tickMs = TICK_MS
-  private quietTicks = 0
-  private hasHeardBeat = false
+  /** When the timer fires for the next tick. */
+  private dueAt = Number.POSITIVE_INFINITY
+  /** Since when the law has let syncs go first. */
+  private lawWaitsSince: number | null = null
   private cancelTick: () => void = () => {}
 
   constructor(options: LoopOptions) {
@@ -154,23 +150,13 @@ export class PriestLoop {
       onApplied: (number, outcome) => listener.onApplied(number, outcome),
     })
     this.lastTickAt = options.clock.now()
-    this.scheduleTick()
+    this.sleep()
   }
 
   /** Adds an event to this turn. */
   post(event: Event): void {
-    if (!isHeartbeat(event)) this.endQuiet()
-    else if (event.message.type === 'Beat') this.hasHeardBeat = true
     this.events.push(event)
     this.schedule()
-  }
-
-  private endQuiet(): void {
-    this.quietTicks = 0
-    if (this.tickMs === TICK_MS || this.isStopped) return
-    // The next tick is measured against the short time, and must not seem later than after any other quiet one.
-    this.lastTickAt = Math.min(this.options.clock.now(), this.lastTickAt + this.tickMs - QUIET_TICK_MS)
-    this.scheduleTick()
   }
 
   /** Makes a turn end soon, even if no event was posted. */
@@ -261,7 +247,7 @@ export class PriestLoop {
   private turn(): void {
     const { clock, core, listener, messagebook } = this.options
     // If the process was paused, the core has to learn of that before it acts on what has arrived meanwhile.
-    if (clock.now() - this.lastTickAt >= this.tickMs + 3 * TICK_MS) this.tick()
+    if (clock.now() - this.lastTickAt >= AWAKE_TICK_MS) this.tick()
     // This list grows during the loop: messages of the priest to itself are handled in the same turn.
     for (let i = 0; i < this.events.length; i++) {
       const event = this.events[i]
@@ -279,6 +265,7 @@ export class PriestLoop {
     this.flush()
     listener.onTurnEnded()
     messagebook?.endTurn()
+    this.sleep()
   }
 
   /**
@@ -322,6 +309,7 @@ export class PriestLoop {
 
   private applySlice(): void {
     if (this.applyQueue.isEmpty) return
+    this.lawWaitsSince = null
     const rolls = this.applyQueue.applySlice()
     const behind = this.isLawBehind ? this.applyQueue.count : 0
     const { number: upTo, level, plan = null } = this.options.law
@@ -421,36 +409,44 @@ export class PriestLoop {
     this.postponedPages.delete(name)
   }
 
-  private scheduleTick(): void {
-    // An event within the last tick may have scheduled the next one already.
-    this.cancelTick()
-    const isQuiet = this.quietTicks >= QUIET_TICKS && this.options.core.presidentName !== null
-    this.tickMs = !isQuiet ? TICK_MS : this.hasHeardBeat ? FOLLOWING_TICK_MS : QUIET_TICK_MS
-    this.hasHeardBeat = false
-    this.cancelTick = this.options.clock.after(this.tickMs, () =>
-      this.stopOnError(() => {
-        this.tick()
-        this.schedule()
-        this.scheduleTick()
-      }),
+  /** Sets the one timer of the loop. It is left alone unless it would come too late, or much too early. */
+  private sleep(): void {
+    const { clock, core, ledger } = this.options
+    const now = clock.now()
+    if (!this.applyQueue.isEmpty) this.lawWaitsSince ??= now
+    const wantedAt = Math.min(
+      this.postponedPages.size > 0 || this.heldQuestion !== null ? now : core.dueAt,
+      (this.lawWaitsSince ?? Number.POSITIVE_INFINITY) + TICK_MS,
+      (ledger.syncingSince ?? Number.POSITIVE_INFINITY) + AWAKE_TICK_MS,
+      this.lastTickAt + SLEEP_MS_MAX,
     )
+    const dueAt = Math.max(now, wantedAt, this.lastTickAt + TICK_MS)
+    // An overdue tick stays overdue, since the core must learn how late it is.
+    if (this.isStopped || this.dueAt <= now || (this.dueAt <= dueAt && dueAt < this.dueAt + TICK_MS)) return
+    this.cancelTick()
+    this.dueAt = dueAt
+    this.cancelTick = clock.after(dueAt - now, this.wake)
   }
+
+  private readonly wake = (): void =>
+    this.stopOnError(() => {
+      this.tick()
+      this.schedule()
+    })
 
   private tick(): void {
     const { clock, chance, ledger, listener, messagebook } = this.options
     messagebook?.flush()
     const now = clock.now()
-    const lateMs = Math.max(0, now - this.lastTickAt - this.tickMs)
+    const lateMs = Math.max(0, now - this.dueAt)
     this.lastTickAt = now
-    this.quietTicks += 1
+    this.dueAt = Number.POSITIVE_INFINITY
     const stalledMs = ledger.syncingSince === null ? 0 : now - ledger.syncingSince
     this.step({ type: 'Tick', chance: chance(), lateMs, stalledMs })
     this.applyPassed()
     for (const [to, after] of this.postponedPages) this.sendPage(to, after)
     if (this.heldQuestion !== null) this.send(this.heldQuestion.to, this.heldQuestion.message)
     listener.onTick(now, lateMs)
+    this.sleep()
   }
 }
-
-const isHeartbeat = (event: Event): event is Extract<Event, { readonly type: 'Received' }> =>
-  event.type === 'Received' && (event.message.type === 'Beat' || event.message.type === 'BeatAnswer')

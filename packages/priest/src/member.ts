@@ -108,6 +108,9 @@ const REMEMBER_MS = 250
 /** For how many election times a priest stays ready while it connects to the president again. */
 const RECONNECT_ELECTIONS = 3
 
+/** After a read from its own law, a priest expects more of them for this time, ms. */
+const READER_MS = 10_000
+
 /** How often the deadlines of requests are checked, ms. */
 const EXPIRE_MS = 100
 
@@ -136,6 +139,8 @@ export class Member implements LoopListener, MemberFacts {
   readonly diskSpace: DiskSpace
   readonly memoryCheck: MemoryCheck
   private expiredAt = 0
+  /** As the core was last told. */
+  private isWatched = false
   /** When this priest last had a live connection to the president, or presided. */
   private reachedPresidentAt = Number.NEGATIVE_INFINITY
   /** The roll at the end of the last turn, and whether this priest was removed from it. */
@@ -330,7 +335,7 @@ export class Member implements LoopListener, MemberFacts {
     this.memoryCheck = new MemoryCheck(executor.builtIn ?? executor.defined, environment, log)
     this.faultLog = new FaultLog(log, clock)
     this.lostLedgerLog = new LostLedgerLog(log, this.core)
-    this.stallLog = new StallLog(log, ledger, clock.now(), timing.electionMs)
+    this.stallLog = new StallLog(log, ledger, timing.electionMs)
     this.levelReached(executor.level)
     this.lastRoll = { state: this.lawKeeper.roll, isRemoved: this.core.isRemoved }
     this.remembered = { at: clock.now(), passedTo: this.core.passedTo }
@@ -487,7 +492,19 @@ export class Member implements LoopListener, MemberFacts {
     this.answerExpiry.proposeDue()
     this.requestTable.dispatch()
     this.store?.turnEnds()
+    this.followReaders()
     this.options.door.flushForwarded()
+  }
+
+  /** While somebody waits for this law, the president sends each Success at once. */
+  private followReaders(): void {
+    const { reads } = this.requestTable
+    const isWatched =
+      (this.store?.watches.size ?? 0) + reads.waitingForLaw.length > 0 ||
+      this.options.environment.clock.now() - reads.readHereAt < READER_MS ||
+      this.ownLaw?.confirmations.isAwaited === true
+    if (isWatched !== this.isWatched) this.loop.step({ type: 'Watched', isWatched })
+    this.isWatched = isWatched
   }
 
   /** Looks once a turn, so that a priest that catches up does not tell of each roll of the past. */
@@ -529,7 +546,7 @@ export class Member implements LoopListener, MemberFacts {
     this.ownLaw?.tick()
     this.options.snapshots.tick(now)
     this.answerExpiry.tick(now)
-    this.stallLog.tick(now)
+    this.stallLog.tick(now, lateMs)
     this.presidentLog.tick()
     this.diskSpace.check()
     this.rememberPeers(now)

@@ -161,7 +161,7 @@ test('several timers that fire together after a pause make one late tick, and th
   ])
 })
 
-test('ticks come every 25 ms, each with the end of a turn', () => {
+test('without a president, ticks come every 25 ms, each with the end of a turn', () => {
   const bench = new Bench()
   for (let ms = 0; ms < 100; ms++) {
     bench.nowMs += 1
@@ -231,49 +231,28 @@ test('an error in a turn or a tick is reported once, and nothing goes on after i
   }
 })
 
-test('in a quiet parliament seven of eight ticks are left out while heartbeats come, until anything else happens', () => {
+test('a follower that hears heartbeats needs no timer, and misses its president in time', () => {
   const bench = new Bench()
-  bench.core.step({ type: 'Tick', chance: 0.5, lateMs: 0, stalledMs: 0 }, bench.nowMs)
-  const hear = () => bench.hear({ type: 'Beat', ballot: BALLOT, beat: 1, majority: true, upTo: 0, batch: 1 })
-  const ticksIn = (ms: number, hears = true) => {
-    bench.taken()
+  /** @returns how often the timer has fired */
+  const pass = (ms: number) => {
+    let fired = 0
     for (const end = bench.nowMs + ms; bench.nowMs < end; ) {
-      bench.nowMs += TICK_MS
-      if (hears && bench.nowMs % 100 === 0) hear()
+      bench.nowMs += 1
+      fired += bench.timers.filter(({ due }) => due <= bench.nowMs).length
       bench.fire()
       bench.turn()
-      bench.sync()
-      bench.turn()
     }
-    return bench.taken().filter((line) => line.startsWith('tick'))
+    return fired
   }
-  hear()
-  ticksIn(500)
-  expect(ticksIn(400)).toEqual(new Array(2).fill('tick late 0'))
-  // A president that has fallen silent is missed as early as ever.
-  ticksIn(300, false)
-  expect(ticksIn(200, false).length).toBeGreaterThanOrEqual(2)
-  hear()
-  ticksIn(500)
-  bench.loop.post({ type: 'Inquiry', tags: [1] })
-  expect(ticksIn(200).length).toBeGreaterThanOrEqual(7)
-})
-
-test('an event within a tick of a quiet parliament does not start a second series of ticks', () => {
-  const bench = new Bench()
-  bench.hear({ type: 'Beat', ballot: BALLOT, beat: 1, majority: true, upTo: 0, batch: 1 })
-  for (let ticks = 0; ticks < 10; ticks++) {
+  for (let beat = 1; beat < 10; beat++) {
+    bench.hear({ type: 'Beat', ballot: BALLOT, beat, majority: true, upTo: 0, batch: 1 })
     bench.turn()
-    bench.tick()
+    expect(pass(150)).toBe(0)
   }
-  bench.turn()
-  bench.onTick = () => {
-    bench.onTick = () => {}
-    bench.loop.post({ type: 'Law', answers: true })
-  }
-  bench.nowMs += 100
-  bench.fire()
-  expect(bench.timers.map(({ due }) => due - bench.nowMs)).toEqual([TICK_MS])
+  expect([pass(449), bench.core.presidentName]).toEqual([2, BALLOT.by.name])
+  expect([pass(1), bench.core.presidentName]).toEqual([1, null])
+  expect(pass(100)).toBe(100 / TICK_MS)
+  expect(bench.timers).toHaveLength(1)
 })
 
 test('the core hears at once what a rebuild has applied, before any later decree', () => {

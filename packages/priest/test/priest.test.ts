@@ -466,13 +466,13 @@ async function gaps(island: Island, from: string, to: string, ms: number): Promi
   return at.slice(1).map((time, before) => time - (at[before] ?? 0))
 }
 
-test('a president sends heartbeats every 50 ms, in a quiet parliament every 200, and every 50 again when a decree passes', async () => {
+test('a president sends heartbeats every 150 ms, and every 50 while a decree is overdue', async () => {
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const { president, follower } = island
-  expect(new Set(await gaps(island, president.name, follower.name, 200))).toEqual(new Set([50]))
   await island.pass(2_000)
-  expect(new Set(await gaps(island, president.name, follower.name, 4_000))).toEqual(new Set([200]))
-  const citizen = island.greeting(president.name)
-  await citizen.session()
-  expect(Math.max(...(await gaps(island, president.name, follower.name, 200)))).toBe(50)
+  expect(new Set(await gaps(island, president.name, follower.name, 4_000))).toEqual(new Set([150]))
+  for (const name of island.names) if (name !== president.name) island.host(name).disk.hang()
+  island.greeting(president.name).ask({ type: 'session', left: 5_000 })
+  await island.pass(60)
+  expect(Math.max(...(await gaps(island, president.name, follower.name, 400)))).toBe(50)
 })

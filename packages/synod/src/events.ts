@@ -68,7 +68,7 @@ export type Event =
   | { readonly type: 'Law'; readonly answers: boolean; readonly isHalted?: boolean }
   /** Whether the disk is so full from now on that petitions must be refused. Promises and votes still find room. */
   | { readonly type: 'Disk'; readonly full: boolean }
-  /** Whether citizens watch at this priest from now on, so that it should hear at once what has passed. */
+  /** Whether citizens watch or read at this priest from now on, so that it should hear at once what has passed. */
   | { readonly type: 'Watched'; readonly isWatched: boolean }
   /** The priest is to leave. `all`: everyone leaves, so no successor is named. */
   | { readonly type: 'Leave'; readonly all: boolean }

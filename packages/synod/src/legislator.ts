@@ -29,6 +29,8 @@ import { Voter } from './voter.js'
 
 /** From this feature level on, an answer to a beat says how quick its sender's disk is. */
 const DISK_PACE_LEVEL = 6
+/** From this feature level on, a priest tells its president at once when a citizen waits for its law. */
+const AWAITED_LEVEL = 7
 
 export interface LegislatorOptions {
   readonly me: Identity
@@ -148,6 +150,23 @@ export class LegislatorCore {
   }
 
   // State that callers may read.
+
+  /**
+   * When the core needs the next tick, unless an event comes first, monotonic ms. While it lacks a president or decrees,
+   * or something is overdue, that time is in the past, and it wants a few ticks in each beat. More ticks do no harm.
+   */
+  get dueAt(): number {
+    const { context, log } = this
+    const { inHand } = this.president
+    if (context.isLeaving || this.isBehind) return context.now
+    if (inHand === null) return Math.min(this.presidentWatch.silentAt, log.writeDueAt)
+    const dueAt = this.office.dueAt(inHand, this.mayAwaitSuccess)
+    // The record of what has passed waits for the next proposal or beat, as Success does.
+    return log.passedTo > inHand.announcedTo ? dueAt : Math.min(dueAt, log.writeDueAt)
+  }
+
+  private readonly mayAwaitSuccess = (): boolean =>
+    !this.featureLevel.hasReached(AWAITED_LEVEL) || this.learners.length > 0
 
   /** All decrees up to here are known to have passed. */
   get passedTo(): number {
@@ -369,7 +388,7 @@ export class LegislatorCore {
         return
       case 'Watched':
         this.isWatched = event.isWatched
-        return
+        return this.askForSuccess()
       case 'Leave':
         return this.departure.begin(event.all)
     }
@@ -444,12 +463,24 @@ export class LegislatorCore {
     this.presidentWatch.heardBeat(message)
     log.success(message.ballot, message.upTo)
     // An answer confirms that no higher ballot was promised. A priest that may have forgotten a promise cannot say so.
-    if (participation.mayVote()) this.answerBeat(from, message.ballot, message.beat)
+    if (participation.mayVote()) this.answerBeat(from.name, message.ballot, message.beat)
   }
 
   /** Tells the author of a ballot that the LastVote waits for this priest's disk. Beat 0 confirms no inquiry. */
   private askForPatience(author: Identity, ballot: Ballot): void {
-    if (compareBallots(ballot, this.context.nextBal) >= 0) this.answerBeat(author, ballot, 0)
+    if (compareBallots(ballot, this.context.nextBal) >= 0) this.answerBeat(author.name, ballot, 0)
+  }
+
+  /** The president may be holding a Success back for its next message. */
+  private askForSuccess(): void {
+    const ballot = this.presidentWatch.presidingBallot()
+    if (
+      this.isWatched &&
+      ballot !== null &&
+      this.featureLevel.hasReached(AWAITED_LEVEL) &&
+      this.participation.mayVote()
+    )
+      this.answerBeat(ballot.by.name, ballot, 0)
   }
 
   private fitness(beat: number) {
@@ -457,9 +488,9 @@ export class LegislatorCore {
     return { beat, answers: lawUnavailableSince === null, hasRoom: diskFullSince === null }
   }
 
-  private answerBeat(to: Identity, ballot: Ballot, beat: number): void {
+  private answerBeat(to: Name, ballot: Ballot, beat: number): void {
     const { context, log } = this
-    context.send(to.name, {
+    context.send(to, {
       type: 'BeatAnswer',
       ballot,
       ...this.fitness(beat),
@@ -470,7 +501,7 @@ export class LegislatorCore {
       batch: context.batch,
       ...(context.plan?.isSettled === false ? { durableTo: log.durableTo } : {}),
       ...(this.isWatched ? { isWatched: true } : {}),
-      ...(this.featureLevel.hasReached(DISK_PACE_LEVEL) ? this.pace(to.name) : {}),
+      ...(this.featureLevel.hasReached(DISK_PACE_LEVEL) ? this.pace(to) : {}),
     })
   }
 

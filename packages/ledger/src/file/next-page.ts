@@ -80,7 +80,8 @@ export function makePage(
     writeAll(file, bytes, 0)
     // A new page costs three syncs, so one that its checkpoint nearly fills would make each batch that slow.
     const roomBytes = Math.min(ROOM_BYTES, batchFrom - BODY_FROM)
-    const size = bytes.length + roomBytes <= preallocated.size ? preallocated.size : extend(file, bytes.length, batchFrom)
+    const size =
+      bytes.length + roomBytes <= preallocated.size ? preallocated.size : extend(file, bytes.length, batchFrom)
     const made: NewPage = { page: contents.page, file, size, batchFrom, end: bytes.length, link }
     publishPage(disk, folder, file, contents.page, (error) => (error === null ? done(null, made) : fail(error)))
   } catch (error) {

@@ -52,6 +52,7 @@ export class Delivery {
   private pingedAt = Number.NEGATIVE_INFINITY
   private receiptAt = Number.NEGATIVE_INFINITY
   private answering: { readonly payloadAt: number; readonly until: number } | null = null
+  private lastPayloadAt = Number.NEGATIVE_INFINITY
   private checksInVain = 0
   private cancelCheck: (() => void) | null = null
 
@@ -68,7 +69,8 @@ export class Delivery {
 
   /** A payload will be sent at the end of this turn. */
   addPayload(sentAt?: number): void {
-    this.unpinged.payloadAt ??= sentAt ?? this.options.clock.now()
+    this.lastPayloadAt = sentAt ?? this.options.clock.now()
+    this.unpinged.payloadAt ??= this.lastPayloadAt
   }
 
   /** To be called at the end of each turn. Pings leave only here, so that none overtakes a payload of its turn. */
@@ -76,11 +78,10 @@ export class Delivery {
     const { unpinged, options } = this
     unpinged.bytes += bytes
     if (this.pinged !== null) return
-    const isDue =
-      unpinged.payloadAt === null
-        ? unpinged.bytes > 0 && this.cancelCheck === null
-        : options.clock.now() - this.pingedAt >= PING_MS_MIN
-    if (!isDue) return
+    // Small payloads are answered long before anybody asks where they are, and each ping would wake both sides.
+    const since = unpinged.bytes < RECEIPT_BYTES ? Math.max(this.pingedAt, this.lastPayloadAt) : this.pingedAt
+    const isDue = unpinged.payloadAt !== null && options.clock.now() - since >= PING_MS_MIN
+    if (!isDue && (unpinged.bytes === 0 || this.cancelCheck !== null)) return
     this.pinged = unpinged
     this.pingedAt = options.clock.now()
     this.unpinged = { bytes: 0, payloadAt: null }

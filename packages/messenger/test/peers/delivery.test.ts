@@ -27,6 +27,7 @@ test('a payload is on its way until the pong of a ping that left after it', () =
   expect(delivery.oldestSentAt).toBe(began)
   delivery.onPong()
   expect(delivery.oldestSentAt).toBe(began + 60)
+  clock.advance(50)
   delivery.flushed(0)
   delivery.onPong()
   expect(delivery.oldestSentAt).toBeNull()
@@ -83,13 +84,14 @@ test('a pause of this process is no silence of the peer, and what came meanwhile
 })
 
 test.each([
-  ['heartbeats', false, 5],
-  ['decrees', true, 60],
-])('3 s of %s cost few pings, and none follow', (_, isPayload, pings) => {
+  ['heartbeats', false, 100, 5],
+  ['small decrees', true, 10, 5],
+  ['decrees', true, 10_000, 60],
+])('3 s of %s cost few pings, and none follow', (_, isPayload, bytes, pings) => {
   const { clock, seen, delivery } = sender()
   for (let ms = 0; ms < 3_000; ms++) {
     if (isPayload) delivery.addPayload()
-    delivery.flushed(100)
+    delivery.flushed(bytes)
     delivery.onPong()
     clock.advance(1)
   }

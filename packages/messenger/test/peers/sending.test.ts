@@ -214,13 +214,13 @@ describe('backpressure', () => {
   test('decrees are on their way until they are delivered, or lost with their connection', () => {
     const { network, alpha } = connected()
     const isOnItsWay = () => alpha.messenger.transitOf(BETA).oldestSentAt !== null
-    alpha.send(BETA, page(1, KIB))
+    alpha.send(BETA, page(1, 8 * KIB))
     expect(isOnItsWay()).toBe(true)
     network.settle()
     expect(isOnItsWay()).toBe(false)
     network.advance(100)
     network.hub.blackhole(ALPHA, BETA)
-    alpha.send(BETA, page(2, KIB))
+    alpha.send(BETA, page(2, 8 * KIB))
     network.advance(2_000)
     expect(isOnItsWay()).toBe(true)
     network.advance(1_100)

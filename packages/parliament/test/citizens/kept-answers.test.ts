@@ -32,9 +32,9 @@ test.each([6, 7])(
     const [secret, ofJob] = ['s'.repeat(32), 'j'.repeat(32)]
     const rights = { job: { secrets: [ofJob], write: ['report'] } }
     const island = new Island(...ALL)
-  island.god(island.names, secret)
-  for (const name of ALL) island.host(name).start({ holdLevel, secret, rights })
-  await island.until(() => ALL.every((name) => island.host(name).status.president !== null))
+    island.god(island.names, secret)
+    for (const name of ALL) island.host(name).start({ holdLevel, secret, rights })
+    await island.until(() => ALL.every((name) => island.host(name).status.president !== null))
     const { job, isInBackup } = await afterJob(island, secret, ofJob)
     await settled(island, job[Symbol.asyncDispose](), 100)
     expect(await isInBackup()).toBe(false)

@@ -52,6 +52,11 @@ export class Confirmations {
     return this.isUnproven || this.isDisputed
   }
 
+  /** Whether a peer waits for this law to get further. */
+  get isAwaited(): boolean {
+    return this.askers.size > 0
+  }
+
   /** Whether a majority has given the answers of this law up to that decree. */
   covers(number: number): boolean {
     const { me, keeper, past, core } = this.options

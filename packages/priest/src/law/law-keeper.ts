@@ -65,7 +65,7 @@ export interface LawKeeperOptions {
 /** Digests are compared at each multiple of this, at each new second of parliament time, and when the law is idle. */
 const COMPARE_EVERY = 1_024
 /** The law counts as idle after this time without a decree, ms. */
-const REST_MS = 200
+const REST_MS = 100
 /**
  * The shortest time between two comparisons for a new second of parliament time, ms. While a priest catches up, days of
  * parliament time pass in an instant.

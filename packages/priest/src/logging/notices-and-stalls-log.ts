@@ -18,7 +18,6 @@ import {
   whyText,
 } from '@paxon/synod'
 import { quoted, STORE_WARN_PERCENT } from '@paxon/wire'
-import { TICK_MS } from '../loop.js'
 import type { Log } from './log.js'
 
 /** Logs a notice of the core under its event name. */
@@ -184,20 +183,16 @@ export class StallLog {
   private readonly log: Log
   private readonly ledger: Pick<Ledger, 'syncingSince'>
   private readonly stalledMs: number
-  private lastTickAt: number
   /** When the sync began that was logged last. */
   private loggedSync: number | null = null
 
-  constructor(log: Log, ledger: Pick<Ledger, 'syncingSince'>, now: number, electionMs = TIMING.electionMs) {
+  constructor(log: Log, ledger: Pick<Ledger, 'syncingSince'>, electionMs = TIMING.electionMs) {
     this.log = log
     this.ledger = ledger
-    this.lastTickAt = now
     this.stalledMs = electionMs / 2
   }
 
-  tick(now: number): void {
-    const lateMs = now - this.lastTickAt - TICK_MS
-    this.lastTickAt = now
+  tick(now: number, lateMs: number): void {
     if (lateMs >= this.stalledMs) this.warn('loop', lateMs, 'its process was paused or busy for')
     const since = this.ledger.syncingSince
     if (since === null || since === this.loggedSync || now - since < this.stalledMs) return

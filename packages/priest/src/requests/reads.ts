@@ -49,6 +49,9 @@ export class Reads {
   private readonly open: OpenRequests
   private readonly held: HeldReplies
 
+  /** When a citizen last read from this priest's own law, without the president. */
+  readHereAt = Number.NEGATIVE_INFINITY
+
   constructor(options: RequestOptions, open: OpenRequests, held: HeldReplies) {
     this.options = options
     this.open = open
@@ -96,6 +99,7 @@ export class Reads {
   answerOwn(): void {
     const { clock, law, me } = this.options
     if (this.postponed.length + this.local.length === 0) return
+    this.readHereAt = clock.now()
     for (const request of this.postponed.remove()) {
       if (this.open.isOver(request, clock.now())) this.open.fail(request, tooLate(me))
       else this.answer(request, 0)

@@ -55,8 +55,6 @@ export class Store {
   private readonly sweeper: Sweeper | null = null
   private readonly options: StoreOptions
   private readonly log: StoreLog
-  /** Whether citizens watch here, as the core was last told. */
-  private isWatched = false
 
   constructor(options: StoreOptions) {
     const { law } = options.history
@@ -117,9 +115,6 @@ export class Store {
   /** Called after the requests were dispatched. */
   turnEnds(): void {
     this.watches.turnEnds()
-    const isWatched = this.watches.size > 0
-    if (isWatched !== this.isWatched) this.options.loop.step({ type: 'Watched', isWatched })
-    this.isWatched = isWatched
   }
 
   tick(now: number): void {

@@ -187,7 +187,7 @@ test('a law that was wrong once on one priest is rebuilt from the ledger, and an
   }
 })
 
-test('an idle parliament compares its digests after 200 ms, and not before', async () => {
+test('an idle parliament compares its digests after 100 ms, and not before', async () => {
   const { island, laws } = await twisted()
   const bad = island.follower
   const putter = await Putter.at(island, island.president)
@@ -203,8 +203,8 @@ test('an idle parliament compares its digests after 200 ms, and not before', asy
   await island.until(() => atRest(island))
   const rests = island.clock.now()
   await island.until(() => bad.log.some((line) => line.startsWith('law rebuilt')))
-  // Either end may be off by a tick of 25 ms.
-  expect(island.clock.now() - rests).toBeGreaterThanOrEqual(175)
+  // It does so at its next tick, which may come with a heartbeat.
+  expect(island.clock.now() - rests).toBeGreaterThanOrEqual(100)
   expect(island.clock.now() - rests).toBeLessThanOrEqual(275)
 })
 

@@ -72,17 +72,17 @@ describe('stalled', () => {
   })
 
   test('an event loop that was blocked for half an election time is logged once, with the time', () => {
-    const stalls = new StallLog(log, ledger, 0)
-    for (const now of [25, 50, 400, 425, 450]) stalls.tick(now)
+    const stalls = new StallLog(log, ledger)
+    for (const now of [25, 50, 400, 425, 450]) stalls.tick(now, now === 400 ? 325 : 299)
     expect(lines).toEqual([[{ event: 'stalled', what: 'loop', ms: 325 }, expect.stringContaining('325 ms')]])
   })
 
   test('a sync that takes too long is logged once, and so is the next one', () => {
-    const stalls = new StallLog(log, ledger, 0)
+    const stalls = new StallLog(log, ledger)
     ledger.syncingSince = 0
-    for (let now = 25; now <= 500; now += 25) stalls.tick(now)
+    for (let now = 25; now <= 500; now += 25) stalls.tick(now, 0)
     ledger.syncingSince = 500
-    for (let now = 525; now <= 1_000; now += 25) stalls.tick(now)
+    for (let now = 525; now <= 1_000; now += 25) stalls.tick(now, 0)
     expect(lines.map(([fields]) => fields)).toEqual([
       { event: 'stalled', what: 'disk', ms: 300 },
       { event: 'stalled', what: 'disk', ms: 300 },
@@ -90,8 +90,8 @@ describe('stalled', () => {
   })
 
   test('nothing is logged while a priest keeps time', () => {
-    const stalls = new StallLog(log, ledger, 0)
-    for (let now = 25; now <= 2_000; now += 25) stalls.tick(now)
+    const stalls = new StallLog(log, ledger)
+    for (let now = 25; now <= 2_000; now += 25) stalls.tick(now, 0)
     expect(lines).toEqual([])
   })
 })

@@ -120,7 +120,7 @@ describe('an election', () => {
   test('is told by promises with their last votes, the quorum, and the decrees that B3 takes over', async () => {
     const { island, president, one, two } = await settled()
     const write = await writerAt(island, president)
-    await island.pass(100)
+    await island.until(() => [one, two].every(({ status }) => status.passed === president.status.passed))
     const { passed, ballot: old } = president.status
     // Only one follower gets the next two decrees, and the president never hears of its votes.
     cut(island, president, two)

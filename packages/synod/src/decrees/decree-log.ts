@@ -113,7 +113,7 @@ export class DecreeLog {
     return highest
   }
 
-  /** What `heldTo` would be after a crash at this moment. The record of what has passed is written up to 50 ms late. */
+  /** What `heldTo` would be after a crash at this moment. The record of what has passed is written a little late. */
   get durableTo(): number {
     return Math.min(this.heldTo, this.passedToSynced)
   }
@@ -274,6 +274,11 @@ export class DecreeLog {
     if (this.learntTo > heldBefore) this.context.lawBehind += this.heldTo - heldBefore
   }
 
+  /** When `passedTo` is to be written alone. */
+  get writeDueAt(): number {
+    return (this.unwrittenSince ?? Number.POSITIVE_INFINITY) + this.context.timing.passedToMs
+  }
+
   /**
    * Writes `passedTo` if it has changed: together with other records where there are some, and
    * alone only after `passedToMs`.
@@ -282,9 +287,9 @@ export class DecreeLog {
   writePassedTo(atOnce: boolean): void {
     if (this.passedTo === this.passedToWritten) return
     invariant(this.passedTo > this.passedToWritten, 'what has passed stays passed')
-    const { now, timing, effects } = this.context
+    const { now, effects } = this.context
     this.unwrittenSince ??= now
-    if (!atOnce && effects.writes.length === 0 && now - this.unwrittenSince < timing.passedToMs) return
+    if (!atOnce && effects.writes.length === 0 && now < this.writeDueAt) return
     const position = this.context.write({ type: 'PassedTo', number: this.passedTo })
     this.passedToUnsynced.push({ number: this.passedTo, position })
     this.passedToWritten = this.passedTo

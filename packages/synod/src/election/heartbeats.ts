@@ -26,10 +26,20 @@ export class Heartbeats {
   /** A beat is due a beat after the last one, and less often once nothing has passed for an election time. */
   isBeatDue(inHand: BallotInHand): boolean {
     const { now, timing } = this.context
-    const isBusy = this.president.inFlight > 0 || !this.hasMajority() || inHand.progress.throttle.isActive
-    const isQuiet = !isBusy && inHand.hasPassedDecree && now - inHand.clock.progressWait.aliveAt >= timing.electionMs
-    const quietMs = Math.max(timing.beatMs, Math.min(QUIET_BEATS * timing.beatMs, timing.electionMs / 4))
-    return now - inHand.clock.lastBeatAt >= (isQuiet ? quietMs : timing.beatMs)
+    const isBusy = this.president.inFlight > 0 || this.needsAnswers(inHand)
+    const isQuiet = !isBusy && now - inHand.clock.progressWait.aliveAt >= timing.electionMs
+    return now >= inHand.clock.lastBeatAt + (isQuiet ? this.quietMs : timing.beatMs)
+  }
+
+  /** The longest time between two beats. While decrees pass in time, the beats between leave with other messages. */
+  get quietMs(): number {
+    const { beatMs, electionMs } = this.context.timing
+    return Math.max(beatMs, Math.min(QUIET_BEATS * beatMs, electionMs / 4))
+  }
+
+  /** Whether something waits for the answers to the next beat. */
+  needsAnswers({ hasPassedDecree, progress }: BallotInHand): boolean {
+    return !hasPassedDecree || !this.hasMajority() || progress.throttle.isActive
   }
 
   sendBeat(): void {
@@ -56,6 +66,7 @@ export class Heartbeats {
     inHand.progress.onPace(from.name, message)
     if (message.stalled) inHand.progress.onStalled(from, message.beat)
     else inHand.progress.onAnswer(from, message, this.log.passedTo)
+    if (message.beat === 0 && message.isWatched) this.president.announce(inHand)
   }
 
   /**

@@ -90,6 +90,24 @@ export class Office {
 
   // What is due by the clock.
 
+  /**
+   * When the ballot needs the next tick: for the next beat, or to repeat a decree. In trouble that is at once.
+   * @param mayAwaitSuccess some priests cannot say that a citizen waits there
+   */
+  dueAt(inHand: BallotInHand, mayAwaitSuccess: () => boolean): number {
+    const { president, heartbeats, context } = this
+    const isCalm =
+      inHand.status === 'presiding' &&
+      context.plan?.isSettled !== false &&
+      !heartbeats.needsAnswers(inHand) &&
+      inHand.progress.lawsKeepUp(context.rolls.current) &&
+      this.askedSuccessor() === null &&
+      !(this.log.passedTo > inHand.announcedTo && mayAwaitSuccess())
+    if (!isCalm) return context.now
+    const repeatAt = (president.oldestInFlight?.begunAt ?? Number.POSITIVE_INFINITY) + context.timing.beatMs
+    return Math.min(repeatAt, inHand.clock.lastBeatAt + heartbeats.quietMs)
+  }
+
   /** @param lateMs how much later than it was due this tick comes */
   tick(lateMs: number): void {
     const { president, context } = this
@@ -119,6 +137,8 @@ export class Office {
   private tickPresiding(inHand: BallotInHand): void {
     const { clock } = inHand
     const isBeatDue = this.heartbeats.isBeatDue(inHand)
+    // After a sleep the beat could carry it. Success shares the beat's frame, and readers of the paper look for it.
+    if (this.context.now >= clock.lastBeatAt + this.heartbeats.quietMs) this.president.announce(inHand)
     if (isBeatDue) this.heartbeats.sendBeat()
     // Inquiries send beats too, so under many reads none is ever due.
     if (isBeatDue || this.msSince(Math.max(clock.repeatedAt, clock.phaseStartedAt)) >= this.context.timing.beatMs) {
@@ -193,11 +213,11 @@ export class Office {
 
   /** Resigns, and tells the successor that it may stand at once. */
   handOver(successor: Name | null, why: ResignReason): void {
-    const { ballot } = this.president
+    const { ballot, inHand } = this.president
     if (ballot !== null && successor !== null) {
       this.context.sendToAll({ type: 'Success', ballot, upTo: this.log.passedTo })
       this.context.send(successor, { type: 'Handover', ballot, heldTo: this.log.heldTo })
-    }
+    } else if (inHand?.status === 'presiding') this.president.announce(inHand)
     this.president.resign(why)
   }
 

@@ -115,6 +115,11 @@ export class PresidentWatch {
     return this.isCurrent(this.beat) ? this.beat.ballot : null
   }
 
+  /** When the president counts as silent, unless it is heard again. */
+  get silentAt(): number {
+    return this.isCurrent(this.beat) ? this.beat.wait.aliveAt + this.context.timing.electionMs : this.context.now
+  }
+
   president(): Name | null {
     return this.presidingBallot()?.by.name ?? null
   }

@@ -257,6 +257,7 @@ gamma syncs
   gamma resigns from ballot 1:gamma: it leaves
   gamma has ended in order
   gamma writes: passed up to 2
+  gamma sends to alpha beta: Success 1:gamma: passed up to 2
   gamma sends to alpha beta: Failed 1:gamma
   gamma carries out 2 x
 gamma receives from itself: Voted 1:gamma: 2
