@@ -17,7 +17,7 @@ import type {
   Tag,
   Transit,
 } from '@paxon/synod'
-import { isOnItsWay } from '@paxon/synod'
+import { invariant, isOnItsWay } from '@paxon/synod'
 import { ApplyQueue } from './law/apply-queue.js'
 import { rollChangeBy } from './law/roll-conversions.js'
 import type { Messagebook } from './messagebook/messagebook.js'
@@ -175,6 +175,7 @@ export class PriestLoop {
 
   /** The ledger is durable up to this position, which is the end of this batch. */
   onSynced(position: number, batch: number, tookMs?: number): void {
+    invariant(position >= this.synced, 'a record that is durable stays so')
     this.synced = position
     let count = 0
     for (const { ledger, core } of this.positions) {

@@ -115,6 +115,13 @@ export class LegislatorContext {
     return this.position
   }
 
+  /** The records up to this position are durable, and this is their batch. */
+  markSynced(position: number, batch: number): void {
+    invariant(position >= this.synced && position <= this.position, 'only written records are synced, and they stay so')
+    this.synced = position
+    this.batch = batch
+  }
+
   send(to: Name, message: MessageAtOnce): void {
     this.gathered.now.push({ to, message })
   }
@@ -124,6 +131,11 @@ export class LegislatorContext {
    * A priest sends its own promises and votes to itself too.
    */
   sendAfterSync(to: Name, message: MessageAfterSync): void {
+    const written = message.type === 'NextBallot' ? this.lastTried : this.nextBal
+    invariant(
+      compareBallots(message.ballot, written) <= 0,
+      'a ballot is written before it is tried, promised or voted in',
+    )
     this.gathered.afterSync.push({ to, message })
   }
 

@@ -365,8 +365,7 @@ export class LegislatorCore {
       case 'Synced':
         this.context.stalledMs = 0
         this.context.diskPace.synced(this.context.now, event.tookMs)
-        this.context.synced = event.position
-        this.context.batch = event.batch
+        this.context.markSynced(event.position, event.batch)
         return this.log.synced()
       case 'Applied':
         this.context.rolls.applied(event.upTo, event.rolls)

@@ -25,11 +25,13 @@ function parts() {
   const inHand = newBallotInHand(context, log, ballot(5), before)
   const lastVote = { ballot: ballot(5), after: 0, passedTo: 0, from: 1, to: null, votes: [], passed: [] }
   const promise = () => inHand.lastVotes.add(me, { type: 'LastVote', ...lastVote })
+  const vote = () =>
+    inHand.lastVotes.add(me, { type: 'LastVote', ...lastVote, votes: [{ ballot: ballot(4), ...run(1, 'a') }] })
   const propose = (from: number, count = 1) => {
     inHand.nextNumber = from
     proposer.proposeFree(inHand, [oliveDays(count)])
   }
-  return { context, log, promise, propose }
+  return { context, log, promise, propose, vote }
 }
 
 type Act = (of: ReturnType<typeof parts>) => unknown
@@ -65,6 +67,23 @@ test.each<[what: string, before: Act, wrong: Act]>([
     ({ promise, log }) => [promise(), log.learn(run(1, 'a'))],
     ({ propose }) => propose(1),
   ],
+  ['a vote of a lower ballot is passed over', ({ vote }) => vote(), ({ propose }) => propose(1)],
+  [
+    'an earlier ballot proposes',
+    ({ promise, context }) => [promise(), context.write({ type: 'LastTried', ballot: ballot(6) })],
+    ({ propose }) => propose(1),
+  ],
+  [
+    'a vote is told and not written',
+    nothing,
+    ({ context }) => context.sendAfterSync(me.name, { type: 'Voted', ballot: ballot(6), from: 1, to: 1 }),
+  ],
+  [
+    'a ballot is tried and not written',
+    nothing,
+    ({ context }) => context.sendAfterSync(me.name, { type: 'NextBallot', ballot: ballot(6), after: 0 }),
+  ],
+  ['a record counts as synced that was not written', nothing, ({ context }) => context.markSynced(1, 1)],
   ['a run has two rolls', ({ promise, propose }) => [promise(), propose(1, 2)], ({ propose }) => propose(3, 2)],
 ])('the core throws before %s', (_what, before, wrong) => {
   const legislator = parts()

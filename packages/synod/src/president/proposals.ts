@@ -1,3 +1,4 @@
+import { sameBallot } from '../ballot.js'
 import { addDecree, type Decree, forEachDecree, lastOf, OLIVE_DAY, type Run } from '../decree.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
 import type { Tag } from '../events.js'
@@ -70,6 +71,7 @@ export class Proposer {
   proposeFree(inHand: BallotInHand, decrees: readonly Proposed[]): void {
     const roll = this.context.rolls.of(inHand.nextNumber)
     const from = inHand.nextNumber
+    invariant(from > inHand.lastVotes.highest, 'no decree is chosen freely where a LastVote may have a vote (B3)')
     for (const { count = 1 } of decrees) inHand.nextNumber += count
     this.beginBallot(inHand, from, decrees, inHand.lastVotes.coveringOnwards(from, roll))
   }
@@ -94,6 +96,7 @@ export class Proposer {
     const roll = context.rolls.of(from)
     invariant(roll.isMajority(quorum), 'a decree is chosen on the LastVotes of a majority (B2)')
     invariant(!this.log.hasPassed(from) && !this.inFlight.has(from), 'a ballot proposes one decree for a number')
+    invariant(sameBallot(inHand.ballot, context.lastTried), 'only the ballot that was tried last proposes (B1)')
     const members = roll.members(quorum)
     if (!sameLegislators(members, inHand.quorum)) {
       context.write({ type: 'Begun', ballot: inHand.ballot, from, quorum: members })
