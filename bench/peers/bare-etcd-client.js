@@ -13,8 +13,8 @@ const HEADERS = {
  */
 export class BareEtcdClient {
   /** @param {string} url of a member */
-  constructor(url) {
-    this.session = connect(url)
+  constructor(url, tls = {}) {
+    this.session = connect(url, tls)
     this.session.on('error', () => {})
   }
 
