@@ -79,9 +79,10 @@ export function makePage(
     const { bytes, batchFrom, link } = encodePage(contents, disk.bootId)
     writeAll(file, bytes, 0)
     // A new page costs three syncs, so one that its checkpoint nearly fills would make each batch that slow.
-    const roomBytes = Math.min(ROOM_BYTES, batchFrom - BODY_FROM)
-    const size =
-      bytes.length + roomBytes <= preallocated.size ? preallocated.size : extend(file, bytes.length, batchFrom)
+    const least = Math.max(preallocated.size, bytes.length + Math.min(ROOM_BYTES, batchFrom - BODY_FROM))
+    const fits = bytes.length <= preallocated.size
+    if (fits) writeZeros(file, preallocated.size, least)
+    const size = fits ? least : extend(file, bytes.length, batchFrom)
     const made: NewPage = { page: contents.page, file, size, batchFrom, end: bytes.length, link }
     publishPage(disk, folder, file, contents.page, (error) => (error === null ? done(null, made) : fail(error)))
   } catch (error) {

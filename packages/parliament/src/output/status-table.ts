@@ -18,12 +18,12 @@ const HEADS = [
   'lag',
   'level',
   'kept from',
+  'history from',
   'snapshot',
   'store',
   'ledger',
   'memory',
   'pid',
-  'history from',
 ]
 /** Columns with numbers are aligned to the right. */
 const RIGHT_ALIGNED: ReadonlySet<string> = new Set([
@@ -217,12 +217,12 @@ function cellsOf(line: StatusLine, role: string): string[] {
     `${line.lag}`,
     `${levelOf(line)}`,
     `${line.keptFrom ?? 1}`,
+    `${line.historyFrom ?? '-'}`,
     snapshotOf(line),
     storeOf(line),
     megabytes(line.ledgerBytes),
     megabytes(line.rss),
     `${line.pid}`,
-    `${line.historyFrom ?? '-'}`,
   ]
 }
 

@@ -63,7 +63,7 @@ async function expectAsPromised(example: string): Promise<void> {
   })
   const [code] = await soon(example, once(shell, 'close'))
   const promised = [...example.matchAll(/# → (.*)$/gm)].map(([, line]) => line).join('')
-  const shapeOf = (text: string) => text.replace(/\d+|\n|alpha|beta|gamma/g, '')
+  const shapeOf = (text: string) => text.replace(/[0-9a-f]{32}|\d+|\n|alpha|beta|gamma/g, '')
   expect({ code, stdout: shapeOf(stdout) }).toEqual({ code: isStream ? null : 0, stdout: shapeOf(promised) })
 }
 

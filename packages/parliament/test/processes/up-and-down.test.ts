@@ -128,6 +128,7 @@ describe('an island of three real processes', () => {
         latestLevel: LATEST_LEVEL,
         lag: expect.any(Number),
         keptFrom: 1,
+        historyFrom: 1,
         snapshot: null,
         store: { keys: expect.any(Number), usedBytes: expect.any(Number), limitBytes: 128 * 2 ** 20, usedPercent: 0 },
         held: expect.any(Number),

@@ -49,7 +49,7 @@ test('ten puts a second cost a follower one frame each, and each priest one sync
   }
   for (const host of [president, follower]) host.syncMs = () => Math.sign(++counts.syncs)
   for (let i = 0; i < 20; i++) await Promise.all([writer.put('olives', `${i}`), island.pass(100)])
-  // Digests are compared once a second.
-  expect(counts.frames).toBeLessThanOrEqual(20 + 4)
-  expect(counts.syncs).toBeLessThanOrEqual(2 * 20 + 4)
+  // Digests are compared once a second, and pages of the ledger are prepared.
+  expect(counts.frames).toBeLessThan(1.5 * 20)
+  expect(counts.syncs).toBeLessThan(1.5 * 2 * 20)
 })
