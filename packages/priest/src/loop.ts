@@ -425,7 +425,7 @@ export class PriestLoop {
     // An overdue tick stays overdue, since the core must learn how late it is.
     if (this.isStopped || this.dueAt <= now || (this.dueAt <= dueAt && dueAt < this.dueAt + TICK_MS)) return
     this.cancelTick()
-    this.dueAt = dueAt
+    this.dueAt = Math.min(dueAt, this.lastTickAt + SLEEP_MS_MAX)
     this.cancelTick = clock.after(dueAt - now, this.wake)
   }
 

@@ -146,6 +146,17 @@ test('after a pause of 5 s the late tick comes before anything that has arrived 
   expect(events).toEqual([`tick late ${5_000 - TICK_MS}`, 'step NextBallot', 'step Success'])
 })
 
+test('a pause within a tick makes the next one late', () => {
+  const bench = new Bench()
+  bench.onTick = () => {
+    bench.onTick = () => {}
+    bench.nowMs += 2_000
+  }
+  bench.tick()
+  bench.turn()
+  expect(bench.taken()).toContain('tick late 1800')
+})
+
 test('several timers that fire together after a pause make one late tick, and the next tick is in time', () => {
   const bench = new Bench()
   bench.nowMs += 5_000

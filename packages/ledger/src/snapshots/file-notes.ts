@@ -28,6 +28,8 @@ interface Part {
 
 /** Notes gather in memory until they have so many bytes, or until a snapshot is saved. */
 export const NOTES_FILE_BYTES = 256 * 1024
+/** So many files that could not be written wait in memory for another attempt. */
+const UNWRITTEN_MAX = 16
 const FIRST_BYTES = 1024
 const LINE_END = 0x0a
 
@@ -49,6 +51,7 @@ export class FileNotes {
   private open = { after: 0, place: '', lines: Buffer.alloc(0), length: 0 }
   private to = 0
   private lastRead: { readonly part: Part; readonly lines: Buffer } | null = null
+  private readonly unwritten: Part[] = []
   private isClosed = false
 
   constructor(options: FileNotesOptions) {
@@ -94,7 +97,8 @@ export class FileNotes {
     const part = { name: `notes-${open.place}-${placeOf(law)}`, after: open.after, to: this.to, lines }
     this.parts.push(part)
     this.begin(law)
-    this.write(part, lines)
+    for (const each of [...this.unwritten.splice(0), part])
+      if (each.lines !== null && this.parts.includes(each)) this.write(each, each.lines)
   }
 
   /**
@@ -157,7 +161,7 @@ export class FileNotes {
       const file = disk.create(`${folder}/${part.name}`)
       const written = (error: unknown) => {
         file.close()
-        part.lines = null
+        if (error === null) part.lines = null
         end(error)
       }
       try {
@@ -169,12 +173,13 @@ export class FileNotes {
     })
   }
 
-  /** If the operation fails, this part is lost, and all before it are of no use. */
+  /** If the operation fails, a part that is not in memory is lost, and all before it are of no use. */
   private run(part: Part, operation: (end: (error: unknown) => void) => void, done?: () => void): void {
     this.options.fileOperations.run((finished) => {
       if (this.isClosed) return finished()
       const end = (error: unknown) => {
-        if (error !== null && this.parts.includes(part)) {
+        if (error !== null && part.lines !== null && this.unwritten.length < UNWRITTEN_MAX) this.unwritten.push(part)
+        else if (error !== null && this.parts.includes(part)) {
           this.cut(part.to + 1)
           this.onLost(part.to, `${part.name}: ${asErrno(error).message}`)
         }

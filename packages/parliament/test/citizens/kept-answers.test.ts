@@ -33,7 +33,7 @@ test.each([6, 7])(
     const rights = { job: { secrets: [ofJob], write: ['report'] } }
     const island = new Island(...ALL)
     island.god(island.names, secret)
-    for (const name of ALL) island.host(name).start({ holdLevel, secret, rights })
+    for (const name of ALL) void island.host(name).start({ holdLevel, secret, rights })
     await island.until(() => ALL.every((name) => island.host(name).status.president !== null))
     const { job, isInBackup } = await afterJob(island, secret, ofJob)
     await settled(island, job[Symbol.asyncDispose](), 100)

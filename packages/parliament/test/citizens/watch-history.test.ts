@@ -179,6 +179,53 @@ test.each([
   ).toBe(isGivenUp ? 'written' : 'DISK_FULL')
 })
 
+test('history is given up although the disk lacks less than half of it', async () => {
+  const { island, alpha, write } = await setUp()
+  await write(60, 40 * KIB)
+  await write(130)
+  alpha.disk.capacityBytes = alpha.disk.usedBytes + 127.9 * MIB
+  await island.pass(5_000)
+  expect(alpha.disk.freeBytes()).toBeGreaterThan(128 * MIB)
+})
+
+test('notes that could not be written are written with the next ones', async () => {
+  const { alpha, write, read, restart, cursor } = await setUp()
+  await write(15)
+  const { create } = alpha.disk
+  alpha.disk.create = (path) => {
+    if (!path.includes('notes')) return create(path)
+    alpha.disk.create = create
+    throw Object.assign(new Error('too many open files'), { code: 'EMFILE' })
+  }
+  await write(30)
+  await restart(alpha)
+  expect(await read(cursor)).toEqual(numbers(45))
+})
+
+test('a watch that is far behind keeps its place while the law is rebuilt', async () => {
+  const { island, soon, write, restart, cursor } = await setUp(OFTEN, ALL)
+  const { follower } = island
+  const law = new KeyValueLaw()
+  await restart(follower, undefined, { ...OFTEN, law })
+  await write(40, 100 * KIB)
+  const events = citizenOf(island, [follower.name]).watch({ key: 'k' }, { after: cursor })
+  await soon(events.next())
+  await island.pass(500)
+  jest.spyOn(law, 'apply').mockReturnValueOnce(Uint8Array.of(1))
+  await write(1)
+  await island.until(() => follower.log.some((line) => line.startsWith('law is back')))
+  for (let i = 0; i < 40; i++) expect((await soon(events.next())).value?.kind).toBe('change')
+})
+
+test('a watch ends if the law cannot give its state', async () => {
+  const law = new KeyValueLaw()
+  const { citizen, soon } = await setUp({ law })
+  jest.spyOn(law, 'query').mockImplementation(() => {
+    throw new Error('broken')
+  })
+  await expect(soon(citizen.watch({ key: 'k' }).next())).rejects.toMatchObject({ code: 'REFUSED_BY_LAW' })
+})
+
 test('a watch gets the changes from another priest if its own lacks them, and the state only if none has them', async () => {
   const { island, write, read, restart, cursor } = await setUp({ ...OFTEN, history: 0 }, ALL)
   const gamma = island.host('gamma')

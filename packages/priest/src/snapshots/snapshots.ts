@@ -1,5 +1,5 @@
 import { type DecreeOutcome, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
-import { DISK_RESERVE_BYTES, isDiskFullError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
+import { DISK_RESERVE_BYTES, isDiskFullError, type Ledger, PAGE_BYTES, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Agreed, Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
@@ -287,10 +287,11 @@ export class Snapshots {
       )
     }
     const fitting = Math.max(0, ledger.bytesAfter(0) - lacking)
-    this.keepHistory(Math.min(history, fitting))
+    // The history can only begin at a snapshot. So it is shortened again and again, until that frees enough.
+    this.keepHistory(Math.min(lacking > 0 ? Math.floor(this.historyBytes / 4) : history, fitting))
     this.shortage = fitting < history ? (this.shortage ?? { keptFrom }) : null
     // Pages go only when one is begun. No write would cause that on a full disk, and it needs some room itself.
-    if (lacking <= 0 || freeBytes < DISK_RESERVE_BYTES / 2) return
+    if (lacking <= 0 || freeBytes < 2 * PAGE_BYTES) return
     this.cut()
     ledger.cutNow()
   }

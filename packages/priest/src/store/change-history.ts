@@ -72,6 +72,11 @@ export class ChangeHistory {
     return Math.max(this.ledger.historyFrom, this.ledger.notes.from)
   }
 
+  /** A majority has saved the same state as this law as of this decree. */
+  get agreedTo(): number {
+    return this.ledger.snapshots.all.findLast(({ agreed }) => agreed)?.number ?? 0
+  }
+
   /** About how many bytes of the ledger follow this decree. */
   bytesAfter(number: number): number {
     return this.ledger.bytesAfter(number)

@@ -39,7 +39,7 @@ export interface WatchesOptions {
   /** The last decree that the law has applied, and whether its answers may be given. */
   readonly keeper: Pick<LawKeeper, 'number' | 'state' | 'inquire'>
   readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind'>
-  readonly history: Pick<ChangeHistory, 'last' | 'bytesAfter' | 'read' | 'keepTail'>
+  readonly history: Pick<ChangeHistory, 'last' | 'agreedTo' | 'bytesAfter' | 'read' | 'keepTail'>
 }
 
 type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
@@ -269,14 +269,17 @@ export class Watches {
   }
 
   /**
-   * While the law is rebuilt, nothing is known of what it has told before: everybody gets the state afterwards. If it
-   * will not answer any more, citizens have to ask another priest.
+   * While the law is rebuilt, what it has told since its last agreed snapshot may be wrong, so the state follows. If
+   * it will not answer any more, citizens have to ask another priest.
    */
   lawStateChanged(state: LawState): void {
     this.copies.clear()
     if (state === 'rebuilding') {
       this.catchUp.reset()
-      for (const watch of this.all()) if (!this.waiting.has(watch)) this.fallBehind(watch, null)
+      const { agreedTo } = this.options.history
+      const isRight = (watch: Watch) => this.catchUp.readers.has(watch) && (watch.after ?? 0) <= agreedTo
+      for (const watch of this.all())
+        if (!this.waiting.has(watch)) this.fallBehind(watch, isRight(watch) ? watch.after : null)
       return
     }
     if (state === 'good') return this.catchUp.wake()
@@ -403,7 +406,13 @@ export class Watches {
       const limit = 'entries' in page ? Math.ceil((page.entries.length * mostBytes) / answer.bytes.length) : 1
       answer = keeper.inquire(listQuestion({ prefix: topic.prefix, limit }))
     }
-    if (answer.kind === 'unanswered') return 0
+    if (answer.kind === 'unanswered') {
+      watch.watcher.push(
+        errorReply(id, new ParliamentError('REFUSED_BY_LAW', 'the law threw when asked for the state')),
+      )
+      this.unwatch(watch.watcher, id)
+      return 0
+    }
     useWindow(watch, answer.bytes)
     this.copies.keepFor(answer.bytes, keeper.number)
     watch.watcher.push({ type: 'state', id, decree: keeper.number, ...(lacks && { lacks }), body: answer.bytes })

@@ -22,6 +22,7 @@ function setUp() {
   const past: { number: number; changes: KeyChange[] }[] = []
   const history = {
     last: [] as readonly Change[],
+    agreedTo: 0,
     reads: 0,
     backlogBytes: 0,
     bytesAfter: () => history.backlogBytes,

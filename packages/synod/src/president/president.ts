@@ -19,7 +19,7 @@ import {
 import { type Proposal, type Proposed, Proposer } from './proposals.js'
 
 /**
- * The proposer of Paxos: steps 1, 3 and 5 of the protocol (sections 2.3, 3.1 and 3.2). `voter.ts` is the acceptor.
+ * The proposer of Paxos: steps 1, 3 and 5 of The Part-Time Parliament (sections 2.3 to 3.2). `voter.ts` is the acceptor.
  *
  * Phase 1 (prepare) runs once for all numbers, and ends when this priest presides. Phase 2 (accept) runs for each decree.
  * This class never reads the time. The folder `election` decides when to try a ballot, to repeat and to give up, and
@@ -80,7 +80,7 @@ export class President {
     inHand.clock.asked()
   }
 
-  // Phase 1b, promise (step 3): collect LastVotes, and find what they bind the ballot to.
+  // Phase 1b, promise (step 3): collect LastVotes, and begin phase 2 for the decrees that they bind the ballot to.
 
   /**
    * Collects a LastVote, also of those that answer when a majority already has. A president that presides needs them
@@ -142,7 +142,7 @@ export class President {
     if (this.inFlight === 0) this.proposeOliveDays(inHand, 1)
   }
 
-  // Phase 2a, accept (the end of step 3): send BeginBallot.
+  // Phase 2a, accept (the end of step 3): send BeginBallot, which `proposals.ts` puts together.
 
   /** Proposes decrees of this president's own choice as the next numbers. No majority's LastVotes have a vote for them. */
   propose(inHand: BallotInHand, decrees: readonly Proposed[]): void {

@@ -412,12 +412,10 @@ export class ReplicaProgress {
 
   /** A successor with which the others have a majority whose syncs take at most so long; else null. */
   successorWithin(roll: Roll, syncMs: number): Name | null {
-    if (this.othersPaceMs(roll) > syncMs) return null
-    return this.bestSuccessor(
-      roll,
-      'has room',
-      (name) => this.syncMsOf(name) <= syncMs && this.paces.get(name)?.canRelieve === true,
-    )
+    const isQuick = (name: Name) => this.syncMsOf(name) <= syncMs
+    const quick = this.presentSeats(roll, ({ who, keepsUp }) => keepsUp && isQuick(who.name))
+    if (!roll.isMajority(quick & ~roll.seatOf(this.context.me))) return null
+    return this.bestSuccessor(roll, 'has room', (name) => isQuick(name) && this.paces.get(name)?.canRelieve === true)
   }
 
   private isFit(replica: Replica, fitness: Fitness): boolean {
