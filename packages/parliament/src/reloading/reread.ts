@@ -1,6 +1,6 @@
-import { createReadStream } from 'node:fs'
+import { createReadStream, readFile } from 'node:fs'
 import { readdir, stat } from 'node:fs/promises'
-import { isDeepStrictEqual } from 'node:util'
+import { isDeepStrictEqual, promisify } from 'node:util'
 import { type Clock, systemClock } from '@paxon/messenger'
 import type { Log } from '@paxon/priest'
 import { fileText, ParliamentError } from '@paxon/wire'
@@ -147,9 +147,14 @@ export class Files {
   }
 
   async #bytes(path: string, bytesMax: number): Promise<Uint8Array> {
-    const isFile = (await stat(path)).isFile()
-    // `end` counts too: one byte more than the limit shows that there are too many.
-    const bytes = Buffer.concat(await createReadStream(path, { end: bytesMax }).toArray())
+    const stats = await stat(path)
+    const isFile = stats.isFile()
+    // A stream costs an idle priest a tenth of its time, so only what may be too long gets one. Its `end` counts too:
+    // one byte more than the limit shows that there are too many.
+    const bytes =
+      isFile && stats.size > 0 && stats.size <= bytesMax
+        ? await promisify(readFile)(path)
+        : Buffer.concat(await createReadStream(path, { end: bytesMax }).toArray())
     if (bytes.length > bytesMax)
       throw new RangeError(`has more than ${bytesMax} bytes: check that it is the right file`)
     if (!isFile) this.#piped.set(path, bytes)
