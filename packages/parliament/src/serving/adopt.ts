@@ -1,7 +1,7 @@
 import * as fs from 'node:fs'
-import { basename, dirname, join, sep } from 'node:path'
+import { basename, dirname, join, resolve, sep } from 'node:path'
 import { type Access, askPatiently, readIsland } from '@paxon/god'
-import { checkSnapshots, IGNORE_FILE, NodeDisk, parliamentIn, readLedger, syncNames } from '@paxon/ledger'
+import { asErrno, checkSnapshots, IGNORE_FILE, NodeDisk, parliamentIn, readLedger, syncNames } from '@paxon/ledger'
 import { isLoopback } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Founder } from '../charter/hosts.js'
@@ -42,19 +42,16 @@ const LOST_DISK =
  */
 export async function adoptFolder(adoption: Adoption) {
   const { restored, dir, me, founders } = adoption
-  const { beginning, names, hasSeat } = readCopy(restored, me)
+  const { beginning, names, hasSeat } = readCopy(adoption)
   // With a forgotten or mistyped folder this would succeed, and the priest would go on with its old data.
   if (!fs.existsSync(dir))
     throw usage(
       `${dir} does not exist: give the same --dir as "serve" has, which is /data in a container. On a new machine, make that folder first, for the priest's user`,
     )
   refuseOtherName(dir, me.name)
-  disk.makeFolder(join(dir, me.name))
-  // A link may lead to another disk, where the new ledger belongs too.
-  const own = fs.realpathSync(join(dir, me.name))
+  const { own, owner } = ownFolder(dir, me.name)
   if (`${fs.realpathSync(restored)}${sep}${me.name}${sep}`.startsWith(own + sep))
     throw usage(`${restored} overlaps with ${own}, which is to be replaced: keep the copy outside of ${dir}`)
-  const owner = fs.statSync(namesIn(own).length > 0 ? own : dirname(own))
   const unlock = disk.lock(join(own, 'lock'))
   if (unlock === null) throw usage(`${me.name} is running in ${own}: stop the priests on all machines first`)
   const next = `${own}.unfinished`
@@ -64,17 +61,16 @@ export async function adoptFolder(adoption: Adoption) {
     refuseByDisk(own, beginning)
     const unreached = await askOthers(adoption, beginning, hasSeat)
 
-    fs.rmSync(next, { recursive: true, force: true })
-    if (hasSeat) fs.cpSync(join(restored, me.name), next, { recursive: true, dereference: true })
-    else disk.makeFolder(next)
-    settle(next, owner)
-    if (hasSeat && !hasWholeState(next))
-      throw usage(`${join(restored, me.name)} is damaged, or mixed with an earlier copy: ${AGAIN}`)
-
-    const aside = namesIn(own).length > 1 ? `${own}.old-${new Date().toISOString().replace(/[-:]/g, '')}` : null
-    if (aside === null) fs.rmSync(join(own, 'lock'))
-    else fs.renameSync(own, aside)
-    fs.renameSync(next, own)
+    let aside: string | null = null
+    if (!hasSeat || adoptedIn(own, me)?.parliament !== beginning.parliament) {
+      fs.rmSync(next, { recursive: true, force: true })
+      if (hasSeat) fs.cpSync(join(restored, me.name), next, { recursive: true, dereference: true })
+      else disk.makeFolder(next)
+      settle(next, owner)
+      if (hasSeat && !hasWholeState(next))
+        throw usage(`${join(restored, me.name)} is damaged, or mixed with an earlier copy: ${AGAIN}`)
+      aside = replace(own, next, adoption)
+    } else settle(own, owner)
     syncNames(dirname(own))
 
     const isHere = ({ host }: Founder) => host === me.host || isLoopback(host)
@@ -87,16 +83,76 @@ export async function adoptFolder(adoption: Adoption) {
   }
 }
 
-function readCopy(restored: string, me: Founder) {
+/** Makes the priest's folder if need be. A link may lead to another disk, where the new ledger belongs too. */
+function ownFolder(dir: string, name: string) {
+  const path = join(fs.realpathSync(dir), name)
+  const own = endOfLinks(path)
+  const aside = namesIn(dirname(own))
+    .filter((each) => each.startsWith(`${basename(own)}.old-`) && each.endsWith('Z'))
+    .map((each) => join(dirname(own), each))
+    .sort()
+    .at(-1)
+  // A call that was killed between its renames has left the old folder, which shows that the disk is there.
+  if (own !== path && !fs.existsSync(own) && aside === undefined)
+    throw usage(`${path} is a link to ${own}, which does not exist: mount its disk, or make that folder`)
+  disk.makeFolder(own)
+  // Root may have made an empty folder a moment ago, so then the folders around it tell the priest's user.
+  const owners = (isBare(own) ? [own, aside ?? dirname(own), dir] : []).map((each) => fs.statSync(each))
+  return { own: fs.realpathSync(own), owner: owners.find(({ uid }) => uid !== 0) ?? fs.statSync(own) }
+}
+
+/** The end need not exist. */
+function endOfLinks(path: string): string {
+  // This throws for a circle of links.
+  if (fs.statSync(path, { throwIfNoEntry: false })) return fs.realpathSync(path)
+  if (!fs.lstatSync(path, { throwIfNoEntry: false })) return path
+  return endOfLinks(resolve(fs.realpathSync(dirname(path)), fs.readlinkSync(path)))
+}
+
+const isBare = (folder: string): boolean =>
+  fs.existsSync(folder) && fs.readdirSync(folder).every((name) => name === 'lock')
+
+/** @returns where the old folder is now, unless it was empty */
+function replace(own: string, next: string, { dir, me }: Adoption): string | null {
+  const aside = isBare(own) ? null : `${own}.old-${new Date().toISOString().replace(/[-:]/g, '')}`
+  try {
+    if (aside === null) fs.rmSync(join(own, 'lock'))
+    else fs.renameSync(own, aside)
+    fs.renameSync(next, own)
+  } catch (error) {
+    if (asErrno(error).code !== 'EBUSY') throw error
+    throw usage(
+      `${own} is a mount point, which cannot be moved aside: move its files into a subfolder ${me.name} of the same owner, and mount it at ${dir} instead, for both "adopt" and "serve"`,
+    )
+  }
+  return aside
+}
+
+function readCopy({ restored, dir, me, founders }: Adoption) {
   const island = readIsland(restored)
   const names = island?.priests.map(({ name }) => name) ?? []
   const hasSeat = names.includes(me.name)
+  if (names.length > 0 && !hasSeat && !founders.some(({ name }) => names.includes(name)))
+    throw usage(
+      `${restored} was written for ${names.join(', ')}, but the charter names ${founders.map(({ name }) => name).join(', ')}: run "restore" or "refound" again into an empty folder, with this --charter`,
+    )
   const folders = names.map((name) => join(restored, name)).filter((folder) => fs.existsSync(folder))
   const folder = hasSeat ? join(restored, me.name) : folders[0]
-  if (folder === undefined || !folders.includes(folder))
+  if (folder === undefined || !folders.includes(folder)) {
+    const own = join(dir, me.name)
+    const adopted = adoptedIn(own, me)
+    const parliament = island?.parliament
+    // A call was killed while it used up the copy. A learner's empty folder has no decree to compare.
+    if (parliament != null && (hasSeat ? adopted?.parliament === parliament : isBare(own)))
+      return { beginning: adopted ?? { parliament, decree: RESTORED_FROM }, names, hasSeat }
+    const advice =
+      adopted === null
+        ? LOST_DISK
+        : `${own} already has the restored ledger of parliament ${adopted.parliament}: if that is the one which you have just restored, this machine is ready`
     throw usage(
-      `${restored} has no restored folder for ${me.name}: name a copy of the whole --dir of "restore" or "refound", which "adopt" has not used up yet. ${LOST_DISK}`,
+      `${restored} has no restored folder for ${me.name}: name a copy of the whole --dir of "restore" or "refound", which "adopt" has not used up yet. ${advice}`,
     )
+  }
   const beginning = unusedIn(folder)
   if (beginning === null || beginning.parliament !== island?.parliament || beginning.name !== basename(folder))
     throw usage(`${folder} is not as "restore" wrote it, since it has run, or was damaged or renamed: ${AGAIN}`)
@@ -122,6 +178,12 @@ const hasWholeState = (folder: string): boolean =>
   unusedIn(folder) !== null &&
   namesIn(join(folder, 'snapshots')).filter((name) => /^\d+\.snapshot$/.test(name)).length === 1 &&
   checkSnapshots(disk, folder, readLedger(disk, folder)?.me ?? null)?.intact.length === 1
+
+/** Null unless a whole restored folder of this priest is in place, and has not run. */
+function adoptedIn(own: string, me: Founder): Beginning | null {
+  const beginning = unusedIn(own)
+  return beginning?.name === me.name && hasWholeState(own) ? beginning : null
+}
 
 /** Looks at the priest's folder, and at those that were moved aside. */
 function refuseByDisk(own: string, { parliament, decree }: Beginning): void {
@@ -183,11 +245,18 @@ function settle(path: string, owner: fs.Stats): void {
  * @param waiting the other priests of this machine, which need their folders yet
  */
 function useUp(restored: string, names: readonly string[], waiting: readonly string[]): void {
-  for (const folder of names.filter((name) => !waiting.includes(name)).map((name) => join(restored, name)))
-    if (unusedIn(folder) !== null) fs.rmSync(folder, { recursive: true })
-  if (!names.some((name) => fs.existsSync(join(restored, name)))) fs.rmSync(join(restored, 'island.json'))
-  // A new "restore" must find the folder empty.
-  if (namesIn(restored).every((name) => ['god.lock', IGNORE_FILE].includes(name)))
+  const folders = names.filter((name) => !waiting.includes(name)).map((name) => join(restored, name))
+  const removeRests = () => {
+    for (const name of names) fs.rmSync(join(restored, `${name}.used-up`), { recursive: true, force: true })
+  }
+  removeRests()
+  // Under its own name, a half-deleted folder could not be told from one that has run.
+  for (const folder of folders) if (unusedIn(folder) !== null) fs.renameSync(folder, `${folder}.used-up`)
+  syncNames(restored)
+  removeRests()
+  // A new "restore" must find the folder empty. A repeated call needs island.json, so that goes last.
+  if (namesIn(restored).every((name) => ['god.lock', 'island.json', IGNORE_FILE].includes(name)))
     fs.rmSync(join(restored, 'god.lock'), { force: true })
+  if (!names.some((name) => fs.existsSync(join(restored, name)))) fs.rmSync(join(restored, 'island.json'))
   syncNames(restored)
 }

@@ -12,6 +12,28 @@ import { type Serving, serve } from '../../src/serving/serve.js'
 
 /** `adopt`, and the backups around a restore, over real sockets and disks. Commands and priests run in this process. */
 
+/** Called before each rename and each removal, so that a test can make it fail. */
+let mockBeforeChange: ((paths: string) => void) | undefined
+jest.mock('node:fs', () => {
+  const real = jest.requireActual('node:fs')
+  const watched =
+    (name: string) =>
+    (...args: unknown[]) => {
+      mockBeforeChange?.(args.join(' '))
+      return real[name](...args)
+    }
+  return { ...real, renameSync: watched('renameSync'), rmSync: watched('rmSync') }
+})
+
+async function failing(code: string, when: (paths: string) => boolean, action: () => Promise<string>) {
+  mockBeforeChange = (paths) => {
+    if (when(paths)) throw Object.assign(new Error(code), { code, errno: -1, syscall: 'rename' })
+  }
+  return action().finally(() => {
+    mockBeforeChange = undefined
+  })
+}
+
 const NAMES = ['alpha', 'beta', 'gamma', 'delta']
 const WAIT = { deadlineMs: DEADLINE_MS }
 const running: Serving[] = []
@@ -61,8 +83,9 @@ test('it moves the old folder aside, uses up its copy, and takes none that has r
   expect(await adopt('alpha', 'restored', 'mistyped')).toMatch(/^2.*does not exist/)
   expect(await adopt('alpha', 'interrupted')).toMatch(/^0/)
   expect(await adopt('alpha', 'restored')).toMatch(/^0/)
-  expect(await adopt('alpha', 'restored')).toMatch(/^2.*used up.*lost disk/)
+  expect(await adopt('alpha', 'restored')).toMatch(/^2.*used up.*already has(?!.*empty folder)/)
   await (await start('alpha')).citizen.put('shape', 'round', WAIT)
+  expect(await adopt('alpha', 'restored')).toMatch(/^2.*used up.*lost disk/)
   await restoreTo('restored', 1.8e12)
   expect(await adopt('alpha', 'restored')).toMatch(/^2.*is running/)
   expect(await adopt('alpha', 'restored', 'other-disk')).toMatch(/^2.*still runs/)
@@ -112,6 +135,73 @@ test('a copy that is cut short, mixed, in the wrong place or has run is refused,
   await stopAll()
   expect(await adopt('alpha', 'restored')).toMatch(/^2.*has run/)
   expect(fs.readdirSync(at('alpha'), { recursive: true })).toEqual(before)
+})
+
+test('a copy with a seat for none of the founders is refused, and stays', async () => {
+  const { at, adopt } = await machines(1)
+  await restore({ file: backupOf(), dir: at('restored'), priests: ['other'] })
+  for (const name of ['alpha', 'delta']) expect(await adopt(name, 'restored')).toMatch(/^2.*other.*alpha.*--charter/)
+  expect(fs.existsSync(at('restored/other/ledger'))).toBe(true)
+})
+
+test.each([
+  ['alpha', 'folder'],
+  ['alpha', 'link'],
+  ['delta', 'link'],
+])('cut off at any rename or removal, a second call finishes for %s with a %s', async (name, kind) => {
+  const { at, copy, remove, adopt } = await machines(1)
+  const { parliament, decree } = await restore({ file: backupOf(), dir: at('whole'), priests: ['alpha', 'beta'] })
+  // Alpha is on the same machine, so its folder would be kept for it.
+  if (name === 'delta') remove('whole/alpha')
+  for (let step = 0; ; step++) {
+    const [from, dir] = [`copy${step}`, `dir${step}`]
+    const disk = kind === 'link' ? `disk${step}` : dir
+    copy('whole', from)
+    for (const path of [at(dir), at(disk, name, 'earlier')]) fs.mkdirSync(path, { recursive: true })
+    if (kind === 'link') fs.symlinkSync(join('..', disk, name), at(dir, name))
+    if (process.geteuid?.() === 0) fs.chownSync(at(disk, name), 1000, 1000)
+    const { uid } = fs.statSync(at(disk, name))
+    let left = step
+    await failing(
+      'EIO',
+      () => left-- <= 0,
+      () => adopt(name, from, dir),
+    )
+    if (!fs.existsSync(at(from, 'island.json'))) return expect(step).toBeGreaterThan(4)
+    expect(await adopt(name, from, dir)).toMatch(new RegExp(`^0.*${parliament}`))
+    expect(fs.readdirSync(at(from)).filter((file) => file !== '.gitignore')).toEqual([])
+    expect(fs.existsSync(at(dir, name, `snapshots/${decree}.snapshot`))).toBe(name === 'alpha')
+    expect(fs.readdirSync(at(disk)).sort()).toEqual([name, expect.stringContaining('.old-')])
+    expect(fs.statSync(at(dir, name)).uid).toBe(uid)
+  }
+})
+
+test('the rest of a copy does not pass for adopted beside another ledger, or one that has run', async () => {
+  const { at, copy, remove, restoreTo, adopt, start } = await machines(1)
+  await restoreTo('alpha', 1.6e12)
+  await restoreTo('restored')
+  copy('restored', 'rest')
+  remove('rest/alpha')
+  fs.mkdirSync(at('delta/delta/ledger'), { recursive: true })
+  for (const name of ['alpha', 'delta']) expect(await adopt(name, 'rest')).toMatch(/^2.*no restored folder/)
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
+  await start('alpha')
+  await stopAll()
+  expect(await adopt('alpha', 'rest')).toMatch(/^2.*no restored folder/)
+})
+
+test('a link to a missing disk and a mount point are refused with their cause', async () => {
+  const { at, restoreTo, adopt } = await machines(1)
+  await restoreTo('restored')
+  fs.symlinkSync(at('other-disk/alpha'), at('alpha/alpha'))
+  expect(await adopt('alpha', 'restored')).toMatch(/^2.*is a link to.*other-disk/)
+  expect(fs.readdirSync(at('other-disk'))).toEqual([])
+  const isOwn = (paths: string) => paths.split(' ').some((path) => path.endsWith('other-disk/alpha'))
+  for (const folder of ['alpha', 'alpha/earlier']) {
+    fs.mkdirSync(at('other-disk', folder))
+    expect(await failing('EBUSY', isOwn, () => adopt('alpha', 'restored'))).toMatch(/^2.*is a mount point/)
+  }
+  expect(await adopt('alpha', 'restored')).toMatch(/^0/)
 })
 
 test('--if-older backs up after the first data, when the last backup is old or from the future, and after a restore', async () => {
