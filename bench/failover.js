@@ -146,7 +146,7 @@ async function failOnce(parliament, { role, fault }, ttlMs, counter) {
   const clients = []
   // Every second client stays with its first priest instead of moving to the president.
   const newClient = (n) => {
-    clients.push(new Citizen({ at: orders[n % orders.length], learn: n % 2 === 0 }))
+    clients.push(new Citizen({ at: orders[n % orders.length], spread: false, learn: n % 2 === 0 }))
     return clients.at(-1)
   }
   // The holders begin one after the other, so the fault meets them in all phases between two renewals.

@@ -82,7 +82,8 @@ export async function joinEtcd(url, ca, { key, value, ttlMs, prefix, onChange })
   const etcd = new Etcd3({
     hosts: url,
     credentials: { rootCertificate: Buffer.from(ca) },
-    grpcOptions: { 'grpc.use_local_subchannel_pool': 1, 'grpc.ssl_target_name_override': 'localhost' },
+    // gRPC shares a connection among all with equal options. With local pools a client would have one for each service.
+    grpcOptions: { 'grpc.secondary_user_agent': key, 'grpc.ssl_target_name_override': 'localhost' },
   })
   await etcd
     .lease(ttlMs / 1_000)

@@ -193,3 +193,18 @@ test('clients that find a priest full go to the next, and a learner makes room f
   await start('delta', true)
   for (let count = 0; count < 4; count++) await join([...NAMES, 'delta'])
 })
+
+test('400 clients that come at once from 200 ms away prove the secret at the first try', async () => {
+  const [island, secret] = [new Island('alpha'), 'open sesame, please']
+  const alpha = island.host('alpha')
+  island.god(island.names, secret)
+  alpha.openFilesMax = 20_000
+  void alpha.start({ secret })
+  await island.until(() => alpha.status.president !== null)
+  island.delayMs = () => 100
+  const network = new MemoryNetwork(island.hub, 'citizen')
+  const dial = jest.spyOn(network, 'dial')
+  const reads = Array.from({ length: 400 }, () => citizenOf(island, ['alpha'], { network, secret }).get('a'))
+  await settled(island, Promise.all(reads))
+  expect(dial.mock.calls.length).toBe(400)
+})
