@@ -638,3 +638,10 @@ test('each dial of a name begins with its next record', async () => {
   await failure(world, world.citizen({ at: alpha.url, network }).get('a'))
   expect(dial.mock.calls.slice(0, 3).map(([{ record }]) => record)).toEqual([0, 1, 2])
 })
+
+test('two of five priests that are cut off together cost one timeout', async () => {
+  const priests = { ...everyone, delta: 'ws://delta:4701', epsilon: 'ws://epsilon:4701' }
+  const { world, alpha, beta } = setUp({ priests, president: 'gamma' })
+  for (const priest of [alpha, beta]) Object.assign(priest, { president: null, script: withoutPresident(world) })
+  expect(await world.until(world.citizen({ at: alpha.url }).get('a'), SOON_MS)).toMatchObject({ by: 'gamma' })
+})

@@ -432,6 +432,22 @@ describe('await using a citizen', () => {
     expect(await world.until(bob.runOnce('job', later))).toEqual({ ran: false, result: 'late' })
   })
 
+  test('does not wait for the session of a write that was aborted', async () => {
+    const { world, alpha, ada } = setUp()
+    alpha.script = (request) => (request.type === 'session' ? null : alpha.answer(request))
+    const abort = new AbortController()
+    world.after(100, () => abort.abort())
+    await failure(world, ada.put('k', 'v', { signal: abort.signal }))
+    await expect(world.until(ada[Symbol.asyncDispose](), 100)).resolves.toBeUndefined()
+  })
+
+  test('ends a lease that was just being begun', async () => {
+    const { world, alpha, ada } = setUp()
+    const [lease] = await world.until(Promise.allSettled([ada.lease(), ada[Symbol.asyncDispose]()]))
+    expect(lease).toMatchObject({ reason: { code: 'CLOSED' } })
+    expect(alpha.parliament.executed.map((body) => JSON.parse(body).op)).toEqual(['lease', 'end'])
+  })
+
   test('keeps time to give its locks back when a call never ends', async () => {
     const { world, ada, bob } = setUp()
     void ada.runOnce('job', () => new Promise(() => {}))

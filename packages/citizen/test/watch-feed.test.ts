@@ -154,3 +154,18 @@ test('the first call of a citizen shows no earlier state than what it was told b
   expect(priests[0]?.asked('inquiry')[0]).toMatchObject({ seen: 10, hasSeen: true })
   citizen.close()
 })
+
+test('when an older priest skips to the state, another is asked first, and unread changes still arrive', async () => {
+  const { world, priests, citizen } = setUp(['alpha', 'beta'], servingAsVersion2)
+  const [alpha, beta] = priests as [FakePriest, FakePriest]
+  const events = citizen.watch(key)
+  await world.until(events.next())
+  const id = alpha.asked('watch')[0]?.id ?? 0
+  alpha.say(
+    { type: 'event', id, decree: 2, body: Buffer.from('[["a","v",2]]') },
+    { type: 'state', id, decree: 9, body: Buffer.from('{"value":"w","version":9}') },
+  )
+  await world.pass(100)
+  expect(beta.asked('watch')).toMatchObject([{ after: 2 }])
+  for (const kind of ['change', 'state']) expect((await world.until(events.next())).value).toMatchObject({ kind })
+})

@@ -190,7 +190,7 @@ export class PendingCalls implements LinkOwner {
     return this.#byId.size >= CALLS_MAX && !isVital ? overloadedError() : null
   }
 
-  /** Calls back once no call is pending but checks and renewals. */
+  /** Calls back once no call is pending but those of the library itself. */
   whenSettled(callback: () => void): void {
     this.#onSettled = callback
     this.#sendSoon()
@@ -285,7 +285,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   #send(): void {
-    if (this.#onSettled !== null && this.#byId.values().every(({ spareMs }) => spareMs > 0)) this.#onSettled()
+    if (this.#onSettled !== null && this.#byId.values().every((call) => call.spareMs > 0 || call === this.#sessionCall))
+      this.#onSettled()
     if (this.#isClosed || (this.#byId.size === 0 && !this.watching?.isWanted)) return
     const connection = this.link.current
     if (connection === null) return this.link.connect()
@@ -387,7 +388,7 @@ export class PendingCalls implements LinkOwner {
   /** A follower passes an answer on a moment before it has that decree itself. That is no reason to leave it. */
   #awaitsDecree({ startedAt, deadlineAt }: Call): boolean {
     const waitedMs = this.#options.clock.now() - startedAt
-    return waitedMs < Math.min(this.#options.times.marginMs, (deadlineAt - startedAt) / 10)
+    return waitedMs < Math.min(this.#options.times.probeMs, (deadlineAt - startedAt) / 10)
   }
 
   #refused(connection: PriestConnection, { id, code, message, outcome }: Reply<'error'>): void {

@@ -229,7 +229,8 @@ export class Link implements PriestConnectionOwner {
     this.#next = null
     if (previous !== null && !this.#isBetter(welcome, previous)) {
       connection.close(CLOSE.GOING, 'stays with its priest')
-      if (welcome.name === previous.name && this.#isInTrouble) this.#connectNext()
+      const isMajorityLeft = 2 * (1 + this.#triedInSwitch.length) < Object.keys(welcome.priests).length
+      if ((welcome.name === previous.name || isMajorityLeft) && this.#isInTrouble) this.#connectNext()
       return this.#owner.ready()
     }
     this.#current = connection

@@ -121,8 +121,11 @@ export class LeaseRenewer {
         stepOf({ ...limits, deadlineMs }, until - sentAt.now),
         ({ body }) => decode(readLeaseAnswer, body, 'unknown').lease,
       )
-      if (this.#isClosed) throw closedError('unknown')
       const lease = new KeptLease(id, ttlMs, sentAt, this)
+      if (this.#isClosed) {
+        this.end(lease).catch(() => {})
+        throw closedError('unknown')
+      }
       // The lease may have run out before its answer arrived. Nobody relies on it yet, so another one is begun.
       if (this.#ageOf(lease) >= LOST_AFTER * ttlMs) continue
       this.#kept.add(lease)
@@ -183,7 +186,7 @@ export class LeaseRenewer {
     const now = this.#clock.now()
     const isNearlyDue = ({ askedAt, ttlMs, isIdle }: KeptLease) =>
       !isIdle && now - askedAt >= RENEWED_ALONG_AFTER * ttlMs
-    void inBackground(() => this.#renew([...this.#kept].filter(isNearlyDue)))
+    void inBackground(() => this.renew([...this.#kept].filter(isNearlyDue)))
   }
 
   /** Finds which of these are lost, and sets the alarm for the others. @returns whether one is due for a renewal */
@@ -228,7 +231,7 @@ export class LeaseRenewer {
     )
   }
 
-  async #renew(leases: readonly KeptLease[]): Promise<void> {
+  async renew(leases: readonly KeptLease[]): Promise<void> {
     const sentAt = momentOf(this.#clock)
     for (const lease of leases) lease.askedAt = sentAt.now
     // An answer lists the locks of each lease, and leaves out the last leases if it gets too long.

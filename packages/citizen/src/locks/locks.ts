@@ -226,8 +226,10 @@ export class LockTaker {
   }
 
   async #follow(place: Place, events: AsyncIterable<PlaceEvent>): Promise<void> {
-    for await (const { decree, holders, isQueued } of events) {
+    for await (const { decree, holders, isQueued, mayBeOld } of events) {
       const mine = holders.find(({ lease }) => lease === place.lease.id)
+      // The grant may have been freed since, which a renewal shows.
+      if (mine !== undefined && mayBeOld) await this.#leases.renew([place.lease])
       if (mine === undefined) place.notHeld(decree, isQueued)
       else place.held(mine.token)
     }

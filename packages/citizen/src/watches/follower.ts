@@ -1,4 +1,4 @@
-import type { CitizenReply, CitizenRequest, ParliamentError, Topic } from '@paxon/wire'
+import { CHANGES_VERSION, type CitizenReply, type CitizenRequest, type ParliamentError, type Topic } from '@paxon/wire'
 import type { Moment } from '../moment.js'
 
 /** Somebody who follows a topic. */
@@ -27,8 +27,10 @@ export interface Follower {
 }
 
 /**
- * Whether this is a state in place of changes that another priest may have. A priest before 0.6 does not say so, and
- * sends it as its first reply.
+ * Whether this is a state in place of changes that another priest may have. A priest before 0.6 does not say so.
  */
-export const isLacking = (follower: Follower, reply: CitizenReply, hasBegun: boolean): boolean =>
-  reply.type === 'state' && follower.wantsEachChange && follower.after !== null && (reply.lacks === true || !hasBegun)
+export const isLacking = (follower: Follower, reply: CitizenReply, hasBegun: boolean, version: number): boolean =>
+  reply.type === 'state' &&
+  follower.wantsEachChange &&
+  follower.after !== null &&
+  (reply.lacks === true || !hasBegun || version < CHANGES_VERSION)

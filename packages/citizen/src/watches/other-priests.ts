@@ -163,7 +163,7 @@ export class OtherPriests {
     return visit
   }
 
-  #receive({ searches, connection: { parliament }, name }: Visit, reply: CitizenReply): void {
+  #receive({ searches, connection: { parliament, version }, name }: Visit, reply: CitizenReply): void {
     const { lastSeen, giveBack } = this.#options
     if (parliament === null || name === null) return
     if ('decree' in reply) lastSeen.update(parliament, reply.decree)
@@ -178,7 +178,7 @@ export class OtherPriests {
     const search = 'id' in reply ? searches.get(reply.id) : undefined
     if (!search?.at) return
     if (reply.type === 'error') return this.#tryNext(search, reply.code)
-    if (isLacking(search.follower, reply, search.at.hasBegun)) return this.#tryNext(search)
+    if (isLacking(search.follower, reply, search.at.hasBegun, version)) return this.#tryNext(search)
     search.at.hasBegun = true
     search.follower.received(reply, name)
   }

@@ -78,6 +78,10 @@ export class WatchFeed implements Watching {
     return this.#followed.size > 0
   }
 
+  get isAtPresident(): boolean {
+    return this.#current?.presides === true
+  }
+
   /** Why no priest serves the watches; null while one does, or none was tried. */
   get lastError(): ParliamentError | null {
     return this.#calls.link.lastError ?? this.#refusal
@@ -166,11 +170,11 @@ export class WatchFeed implements Watching {
       followed.checked = null
       this.#calls.link.touch.wake(0)
     }
-    const lacks = isLacking(follower, reply, followed.reached !== 'asked')
+    const lacks = isLacking(follower, reply, followed.reached !== 'asked', connection.version)
     followed.reached = reply.decree
     if (lacks) follower.received({ type: 'watching', id: reply.id, decree: follower.after ?? 0 }, '')
     if (lacks && this.#others.take(follower, this.#calls.link.elsewhere)) this.#forget(follower)
-    else follower.received(reply, connection.name)
+    else follower.received(lacks && reply.type === 'state' ? { ...reply, lacks } : reply, connection.name)
     return true
   }
 

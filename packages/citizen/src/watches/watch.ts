@@ -39,6 +39,8 @@ export interface LockEvent {
 export interface PlaceEvent extends LockEvent {
   /** Whether the lease waits for the lock, where the priest tells it. */
   readonly isQueued?: boolean | undefined
+  /** It is the state of a follower, which hears of decrees late while nobody watches there. */
+  readonly mayBeOld?: boolean
 }
 
 export interface WatchesOptions {
@@ -118,7 +120,11 @@ export class OpenWatches {
         const { holders, waiting, waitingCount } = decode(readLockState, body, 'none')
         // Below feature level 4 the answer names the first who wait, whichever lease has asked.
         const isQueued = waitingCount === undefined ? undefined : waiting.length > 0
-        return { event: { decree, holders, isQueued }, size: 0, more: null }
+        return {
+          event: { decree, holders, isQueued, mayBeOld: !this.#options.feed.isAtPresident },
+          size: 0,
+          more: null,
+        }
       },
       change: (decree, body) => ({ decree, holders: JSON.parse(textOf(body)) }),
       seen: () => null,

@@ -95,7 +95,6 @@ test.each([
   await soon(first.release())
   const [{ token = 0 } = {}] = (await soon(bob.lockStatus('l'))).holders
   const { decree } = await soon(bob.freeLock('l', { token }))
-  await island.until(() => island.names.every((name) => island.host(name).status.applied >= decree))
   connect()
   const held = await settled(island, waiting, 5_000)
   expect([held.token > decree, held.signal.aborted]).toEqual([true, false])
