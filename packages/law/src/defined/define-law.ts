@@ -228,6 +228,11 @@ export class FunctionsLaw implements Law {
     return this.#migration
   }
 
+  /** What `migrate` has thrown at this state; null if it has not run, or has succeeded. */
+  get migrationError(): Error | null {
+    return this.#migration?.kind === 'failed' ? this.#migration.error : null
+  }
+
   #tryMigration(from: number): Migration {
     const access = new StateAccess({ ...this.#contents }, true, (error) => this.#onThrown('migrate', error))
     try {

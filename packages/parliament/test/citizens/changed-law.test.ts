@@ -97,11 +97,16 @@ describe('a start never rewrites the past', () => {
   })
 
   test('a start that is refused only by a hello keeps the snapshot of the old law', async () => {
+    // No digests are exchanged before the kill, or the priest's own ledger might refuse the start.
+    const [DIGESTS, { forward }] = [2, Messenger.prototype]
+    const lossy = jest.spyOn(Messenger.prototype, 'forward').mockImplementation(function (this: Messenger, to, part) {
+      if (part[0] !== DIGESTS) forward.call(this, to, part)
+    })
     const { island, citizen, commands, done, bound, restart, halted, snapshots, killOnceSaved } = await setUp()
     const { name } = island.follower
     const others = NAMES.filter((other) => other !== name)
     const backup = citizen.backup().next()
-    await killOnceSaved([name])
+    await killOnceSaved([name]).finally(() => lossy.mockRestore())
     await done(backup)
     await done(commands.transfer('ada', 'bob', 1))
     await bound(others)

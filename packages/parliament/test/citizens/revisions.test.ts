@@ -52,7 +52,7 @@ describe('a revision', () => {
     [
       'exceeds the limit',
       revised((state: State) => ['a', 'b'].map((key) => state.set(key, 'x'.repeat(600_000)))),
-      /memory limit/,
+      /memory limit.*old law/,
       Bank,
       100,
     ],
@@ -90,6 +90,29 @@ describe('a revision', () => {
     restart(Cents, ['gamma'])
     await ready()
     await bound()
+  })
+
+  test('whose migrate is not deterministic confirms nothing, and is corrected under the same number', async () => {
+    const { citizen, commands, done, restart, ready, balance } = await setUp()
+    let runs = 0
+    await done(citizen.pauseLaw())
+    restart(revised((accounts) => accounts.set('ada', ++runs)))
+    await ready()
+    const calls = await done(Promise.allSettled([citizen.resumeLaw(), commands.transfer('ada', 'bob', 0)]))
+    expect(calls.map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+    await expect(balance()).rejects.toThrow(/migrate.*revision/)
+    restart(Cents)
+    expect(await balance()).toBe(10_000)
+  })
+
+  test('is not tried by a priest that hears no president, whose state may be outdated', async () => {
+    const { island, citizen, done, restart } = await setUp()
+    await done(Citizen.pauseLawBriefly(citizen))
+    await island.pass(500)
+    for (const name of NAMES) island.host(name).kill()
+    restart(Broken, ['gamma'])
+    const { questions } = citizenOf(island, ['gamma']).law<typeof Bank>({ level: 'local', deadlineMs: 1_000 })
+    await expect(done(questions.balance('ada'))).rejects.toMatchObject({ code: 'OVERLOADED' })
   })
 
   test('needs a pause, and is rolled back only by a higher one', async () => {

@@ -9,7 +9,7 @@ import {
   TERMS_LEVEL,
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import type { Birth } from '@paxon/synod'
+import type { Birth, LegislatorCore } from '@paxon/synod'
 import { ParliamentError, type PeerHello } from '@paxon/wire'
 import type { OwnDecrees } from '../own-decrees.js'
 import type { AgreedPast } from './agreed-past.js'
@@ -22,6 +22,7 @@ export interface AmendmentsOptions {
   readonly past: Pick<AgreedPast, 'base' | 'replayedTo'>
   /** As this priest says it in its hellos. */
   readonly loadedAt: number
+  readonly core: Pick<LegislatorCore, 'presidentName' | 'knownTo'>
   readonly own: OwnDecrees
   readonly clock: Clock
   /** Those of the peers that are connected. */
@@ -39,8 +40,6 @@ const THROWN_CHARS_MAX = 200
 export class Amendments {
   /** That of this priest's law. */
   readonly revision: number
-  /** What `migrate` has thrown in its trial. */
-  private failure: Error | null = null
   private readonly options: AmendmentsOptions
   private readonly commands: readonly string[] | null
   /** The number of the last decree that was proposed here. */
@@ -84,12 +83,15 @@ export class Amendments {
     return 'migrate has failed, and nothing was changed: restart the priests with a corrected law, or with the old one'
   }
 
+  private get failure(): Error | null {
+    return this.options.executor.defined?.migrationError ?? null
+  }
+
   /** Tries the migration, if one is due and nothing else is in its way. One that fails must never become a decree. */
   private mayRun(): boolean {
     if (this.obstacle !== null) return false
     const { defined, terms } = this.options.executor
-    const migration = this.awaitsMigration ? defined?.migration(terms.revision) : undefined
-    if (migration?.kind === 'failed') this.failure = migration.error
+    if (this.awaitsMigration) defined?.migration(terms.revision)
     return this.failure === null
   }
 
@@ -100,8 +102,10 @@ export class Amendments {
   refusalOf(type: 'petition' | 'inquiry', owner: string | null): ParliamentError | null {
     if (!(type === 'inquiry' ? this.awaitsMigration : this.holdsCommands)) return null
     if (this.options.executor.terms.mode === 'paused') return lawPaused()
+    const { core, keeper } = this.options
+    const isCurrent = core.presidentName !== null && keeper.number >= core.knownTo
     // Nobody is in the middle of a deploy here, so the caller should not wait for one.
-    if (!this.mayRun() && this.failure !== null) return this.refusalForObstacle(owner)
+    if (isCurrent && !this.mayRun() && this.failure !== null) return this.refusalForObstacle(owner)
     const why =
       this.obstacle ?? (this.awaitsMigration ? `the state is not migrated to revision ${this.revision} yet` : null)
     return why === null ? lawPaused() : new ParliamentError('OVERLOADED', why)
@@ -109,7 +113,8 @@ export class Amendments {
 
   private refusalForObstacle(owner: string | null): ParliamentError {
     const thrown = owner === null ? this.failure?.message.slice(0, THROWN_CHARS_MAX) : undefined
-    return new ParliamentError('BAD_REQUEST', `${this.obstacle}${thrown ? `. Its error: ${thrown}` : ''}`)
+    const advice = thrown?.includes('memory limit') ? '. To raise that limit, first resume with the old law' : ''
+    return new ParliamentError('BAD_REQUEST', `${this.obstacle}${thrown ? `. Its error: ${thrown}` : ''}${advice}`)
   }
 
   /** As president, proposes the terms that are due. @returns whether the waiting requests may be proposed */

@@ -49,7 +49,10 @@ export class Confirmations {
 
   /** Whether the replies of this law have to wait until {@link covers} says yes. */
   get areNeeded(): boolean {
-    return this.isUnproven || this.isDisputed
+    const { revision, amendedAt } = this.options.executor.terms
+    // A trial does not show whether `migrate` is deterministic.
+    const mayHaveMigrated = revision > 1 && this.options.past.boundTo < amendedAt
+    return mayHaveMigrated || this.isUnproven || this.isDisputed
   }
 
   /** Whether a peer waits for this law to get further. */

@@ -75,7 +75,7 @@ export class HeldReplies {
     const { me, ownLaw } = this.options
     const why = ownLaw?.confirmations.isDisputed
       ? `the law of ${me} is ${DISPUTED}`
-      : `${me} has missed a change of the law, and no majority has confirmed its answer: check that it runs the current law`
+      : `the law was changed, and no majority has confirmed the answer of ${me}: check that all priests run the current law`
     return becomesDecree(asked) ? outcomeUnknown(why) : new ParliamentError('NO_MAJORITY', why)
   }
 }

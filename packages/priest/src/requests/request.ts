@@ -253,7 +253,7 @@ export function lawNotDeterministic(
 ): ParliamentError {
   const what = law.halt
     ? `${me} has halted the law ${lawName}: ${law.halt.why}`
-    : `the law ${lawName} is not deterministic: ${me} answers nothing from it any more`
+    : `the law ${lawName} is not deterministic: ${me} answers nothing from it any more. In a law of your own, correct the command or the migrate that ran last, keep the revision, and restart the priests`
   return new ParliamentError('LAW_NOT_DETERMINISTIC', what, outcome)
 }
 

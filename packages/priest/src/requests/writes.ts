@@ -116,7 +116,7 @@ export class Writes {
     const amendments = this.options.ownLaw?.amendments
     if (amendments === undefined) return false
     const { message: asked } = request
-    const resumes = asked.type === 'save' && asked.law === 'running'
+    const resumes = isResume(asked)
     const isCall = asked.type === 'petition' || asked.type === 'inquiry'
     const refusal = resumes
       ? amendments.objectionToResuming()
@@ -186,7 +186,7 @@ export class Writes {
     if (hasFailed(law.state)) return open.fail(request, lawNotDeterministic(this.options, 'unknown'))
     if (law.state === 'in doubt')
       return open.fail(request, outcomeUnknown(`the ledger of ${me} is in doubt; the decree may have passed`))
-    if (this.held.isNeeded && 'body' in request.message)
+    if (this.held.isNeeded && ('body' in request.message || isResume(request.message)))
       this.held.add(request, outcome, () => this.reply(request, number, outcome))
     else this.reply(request, number, outcome)
   }
@@ -219,6 +219,8 @@ export class Writes {
     open.fail(request, notExecuted(kind, number))
   }
 }
+
+const isResume = (asked: RequestMessage): boolean => asked.type === 'save' && asked.law === 'running'
 
 /** As many hex digits as fit into a safe integer, and how many numbers they can write. */
 const DIGITS = 13
