@@ -5,7 +5,7 @@ import { legislator } from '../../../testing/wire/status.js'
 import { changesText } from '../src/live/follower.js'
 import { PageHistory, SAMPLES_MAX } from '../src/live/history.js'
 import { type LivePriest, liveScene, pauseOf, presidentOf, wholeParliament } from '../src/live/live-scene.js'
-import { rollOf } from '../src/live/priest-rows.js'
+import { rollOf, stateOf } from '../src/live/priest-rows.js'
 import { shortNumber } from '../src/scene/labels.js'
 
 const KNOWN = { url: 'ws://127.0.0.1:4701', president: 'beta', ballot: [3, 'beta'], passed: 7, applied: 7 }
@@ -123,7 +123,24 @@ test('what god says of a process counts only while its priest is silent', () => 
   expect(scene.cuts).toEqual([['alpha']])
 })
 
+test('the table tells the president from its followers', () => {
+  expect([...healthy(), killed('delta')].map(stateOf)).toEqual(['follower', 'president', 'follower', 'killed'])
+})
+
 describe('the history', () => {
+  test('does not lose the majority again while priests come back', () => {
+    const history = new PageHistory()
+    const hears = (name: string, ...others: string[]) => priest(name, { ...hearing(name, ...others), ...LEADERLESS })
+    const moments = [
+      [hears('alpha'), killed('beta'), killed('gamma')],
+      [hears('alpha', 'beta'), killed('beta'), killed('gamma')],
+      [hears('alpha', 'beta'), hears('beta'), killed('gamma')],
+      healthy(),
+    ]
+    for (const [at, priests] of moments.entries()) history.add(at, priests)
+    expect(history.happenings.filter(({ text }) => text.includes('majority')).map(({ at }) => at)).toEqual([3, 0])
+  })
+
   test('has each thing that happens once', () => {
     const history = new PageHistory()
     const next = { president: 'gamma', ballot: [4, 'gamma'] } satisfies Partial<PriestStatus>

@@ -55,6 +55,21 @@ test('a JSON log has no invisible characters, and the same values', async () => 
   expect(JSON.parse(text)).toMatchObject({ key, msg: key })
 })
 
+test.each([
+  ['pretty', ['absent', 'promise', 'president', 'session', 'put']],
+  ['brief', ['absent', 'president', 'put']],
+] as const)('a log in the format %s has %j', async (format, shown) => {
+  const { log, flush } = await openLog({ 'log-level': 'info', 'log-format': format }, { priest: 'alpha' }, path)
+  log.warn({ event: 'peer absent' }, 'absent')
+  log.info({ event: 'promises' }, 'promise')
+  log.info({ event: 'presides' }, 'president')
+  for (const kind of ['session', 'put']) log.info({ event: 'decree passed', kind }, kind)
+  flush()
+  const words = () => readFileSync(path, 'utf8').match(/(?<=: alpha )\w+/g) ?? []
+  await eventually('the lines', () => (words().length >= shown.length ? true : null))
+  expect(new Set(words())).toEqual(new Set(shown))
+})
+
 describe('a log writer', () => {
   const lines = (count: number) => Array.from({ length: count }, (_, n) => `line ${n}\n`)
   beforeEach(() => mkdirSync(dirname(path)))

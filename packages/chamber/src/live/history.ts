@@ -50,7 +50,8 @@ export class PageHistory {
     const pause = pauseOf(priests)
     const back = 'A majority is there again.'
     const isLost = pause === 'no majority'
-    this.note('majority', { at, kind: isLost ? 'lost' : 'return', text: isLost ? 'The majority is lost.' : back }, back)
+    // While priests come back, their answers disagree on who hears whom. Only a president proves a majority.
+    if (pause !== 'election') this.note('majority', { at, kind: isLost ? 'lost' : 'return', text: isLost ? 'The majority is lost.' : back }, back)
     const president = presidentOf(priests)
     if (president !== null) {
       const isFirst = !this.said.has('president')

@@ -171,7 +171,7 @@ function sceneName({ name, status }: LivePriest): string {
   return legislatorText({ ...legislator, incarnation: status.incarnation })
 }
 
-function presides(priest: LivePriest): boolean {
+export function presides(priest: LivePriest): boolean {
   if (priest.hearsay?.presides) return true
   const president = priest.status?.president ?? null
   return isPresent(priest) && president !== null && (president === priest.name || president === sceneName(priest))

@@ -1,6 +1,6 @@
 import type { RollStatus } from '@paxon/citizen'
 import { compareNames } from '../scene/labels.js'
-import { absenceOf, type LivePriest, seatedOf } from './live-scene.js'
+import { absenceOf, type LivePriest, presides, seatedOf } from './live-scene.js'
 
 export interface RollRow {
   readonly name: string
@@ -14,6 +14,7 @@ export interface RollRow {
 export function stateOf(priest: LivePriest): string {
   const absence = absenceOf(priest)
   if (absence === 'out of sight') return 'up, out of sight'
+  if (absence === null && priest.status?.state === 'legislator') return presides(priest) ? 'president' : 'follower'
   return absence === 'cut off' ? 'cut off (absent)' : (absence ?? priest.status?.state ?? '…')
 }
 

@@ -92,7 +92,9 @@ inBrowser('the live page', isHere, (newPage) => {
       const all = await Promise.all(
         island.ready.priests.map(async ({ name }) => {
           const status = await island.status(name)
-          const expected = status && [status.state, status.president ?? '–', `${status.passed}`, `${status.lag}`]
+          const role = status?.president === name ? 'president' : 'follower'
+const state = status?.state === 'legislator' ? role : status?.state
+const expected = status && [state, status.president ?? '–', `${status.passed}`, `${status.lag}`]
           return JSON.stringify(await cells(name)) === JSON.stringify(expected)
         }),
       )
@@ -275,7 +277,7 @@ inBrowser('the live page', isHere, (newPage) => {
     ['Kill its process', 'killed'],
   ])('can do to a priest: %s, and bring it back', async (what, state) => {
     await page.goto(address)
-    await page.locator('#priests [data-name=beta]', { hasText: 'legislator' }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /president|follower/ }).waitFor()
     await choose('beta', what)
     await page.locator('#priests [data-name=beta]', { hasText: state }).waitFor()
     await page.locator('#caption', { hasText: 'beta is not there' }).waitFor()
@@ -284,18 +286,18 @@ inBrowser('the live page', isHere, (newPage) => {
     expect(await page.locator('.cuts path').count()).toBe(state === 'cut off' ? 1 : 0)
     expect(await island.status('beta')).toBeNull()
     await choose('beta', 'Bring it back')
-    await page.locator('#priests [data-name=beta]', { hasText: 'legislator' }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /president|follower/ }).waitFor()
     await island.president()
   })
 
   test('only reads without the token, and with a wrong one', async () => {
     await page.goto(new URL('/', address).href)
-    await page.locator('#priests [data-name=beta]', { hasText: 'legislator' }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /president|follower/ }).waitFor()
     await page.locator('[data-priest=beta]').click()
     await page.locator('#menu', { hasText: 'beta' }).waitFor()
     expect(await page.locator('#menu button').count()).toBe(0)
     await page.goto(`${new URL('/', address).href}?again#token=${'0'.repeat(32)}`)
-    await page.locator('#priests [data-name=beta]', { hasText: 'legislator' }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /president|follower/ }).waitFor()
     await choose('beta', 'Kill its process')
     await page.locator('#menu', { hasText: 'token' }).waitFor()
     expect(await island.status('beta')).toMatchObject({ present: true })
@@ -407,7 +409,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#caption', { hasText: 'presides' }).waitFor()
       await page.locator('#decrees .why', { hasText: 'rights' }).waitFor()
       await write('billing/plan', 'gold')
-      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual(['legislator', 0])
+      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual(['president', 0])
       await show('Locks')
       await page.locator('#locks .bad', { hasText: 'billing' }).waitFor()
       await show('Keys')

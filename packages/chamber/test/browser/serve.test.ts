@@ -54,7 +54,7 @@ inBrowser('the page of serve', isOwn, (newPage) => {
     await openAndAccept(page, String((await parliament('chamber'))?.chamber))
     return page
   }
-  const shows = (page: Page, name: string, hasText: string) =>
+  const shows = (page: Page, name: string, hasText: string | RegExp) =>
     page.locator(`#priests [data-name=${name}]`, { hasText }).waitFor()
 
   beforeAll(async () => {
@@ -73,7 +73,7 @@ inBrowser('the page of serve', isOwn, (newPage) => {
     for (const link of await page.locator('#reach a').allTextContents())
       await openAndAccept(await page.context().newPage(), link)
     await page.bringToFront()
-    for (const name of ['beta', 'gamma']) await shows(page, name, 'legislator')
+    for (const name of ['beta', 'gamma']) await shows(page, name, /president|follower/)
     await page.locator('#reach').waitFor({ state: 'hidden' })
   })
 

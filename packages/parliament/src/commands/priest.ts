@@ -89,7 +89,7 @@ export async function runPriest(
   const { law, priest, enter, done } = await prepare({ log, stoppedNote })
   // The hook finds nothing in a law of bytes, and slows each promise.
   if (!isDefinedLaw(law)) leftovers?.stop()
-  const toLog = { priest: name, file: values['log-file'], isPretty: values['log-format'] === 'pretty' }
+  const toLog = { priest: name, file: values['log-file'], isPretty: values['log-format'] !== 'json' }
   const logsErrors = isDefinedLaw(law) && log.isLevelEnabled('error')
   // A priest runs without it where threads are not allowed.
   const stopWatchdog = logsErrors ? await logStuckCalls(law, toLog).catch(() => null) : null

@@ -1,3 +1,5 @@
+import type { Name } from '@paxon/synod'
+import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { lawTexts } from '../output/law-lines.js'
 import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-codes.js'
@@ -22,7 +24,7 @@ import { flag, type Settings, value } from '../settings/settings.js'
 import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
 import { parliamentUrl } from '../settings/url.js'
-import { duration } from '../settings/value-parsers.js'
+import { duration, name } from '../settings/value-parsers.js'
 import { accessWith, askStatus, type StatusLine, surveyPriests } from './ask-all-priests.js'
 
 const WATCH_MS = 1_000
@@ -45,6 +47,7 @@ const settings = {
   'round-trip': roundTrip,
   watch: flag('repeat it every second, until Ctrl-C; on a terminal the table is redrawn in place'),
   wide: flag('show all columns, also those that do not fit'),
+  pid: value<Name | null>('print only the process id that this priest has on its machine', name, { default: null }),
 } satisfies Settings
 
 export const status = command({
@@ -57,6 +60,8 @@ export const status = command({
     ['status --watch', 'as it changes'],
   ],
   run: async ({ values, json }) => {
+    if (values.pid !== null && values.watch)
+      throw new ParliamentError('USAGE', '--pid prints one number: leave out --watch')
     const addresses = await priestAddresses(values)
     const tlsFiles = await tlsFilesFrom(values)
     const access = accessWith(values['secret-file'], tlsFiles.tls, values.url)
@@ -73,6 +78,11 @@ export const status = command({
         askStatus(url, parliament, access, countdown(leftMs())),
       )
       if (addresses.guessed && isFirst && !redraws) sayGuessed()
+      if (values.pid !== null) {
+        const pid = pidOf(values.pid, lines)
+        print(json, { name: values.pid, pid }, String(pid))
+        return EXIT.DONE
+      }
       const notes = [
         changeText(lines),
         releaseText(lines),
@@ -99,6 +109,13 @@ export const status = command({
     }
   },
 })
+
+function pidOf(priest: Name, lines: readonly StatusLine[]): number {
+  const [pid, ...others] = new Set(lines.flatMap((line) => (line.name === priest ? (line.pid ?? []) : [])))
+  if (pid !== undefined && others.length === 0) return pid
+  const count = pid === undefined ? 'no' : 'more than one'
+  throw new ParliamentError('UNREACHABLE', `${count} priest named ${priest} answers: leave out --pid to see them all`)
+}
 
 const unresolvedText = (line: StatusLine): string | null =>
   line.pid === null && line.unresolved ? `${line.name ?? line.url} was not asked, since ${line.unresolved}.` : null

@@ -34,3 +34,10 @@ export function prettyOptions(priests: readonly string[] = ISLAND_NAMES): Pretty
 /** No other field is shown, but a report of an unexpected error needs this one. */
 const stackOf = (error: unknown): string =>
   typeof error === 'object' && error !== null && 'stack' in error ? `\n${error.stack}` : ''
+
+const ELECTION_STEPS = ['hears none', 'stood', 'promises', 'refuses', 'refused', 'quorum', 'takes over', 'hears']
+const BOOKKEEPING = ['session', 'farewell', 'forget', 'presides', 'sweep', 'lease', 'lock', 'unlock']
+
+/** What the format `brief` leaves out, so that one sees who is absent, who presides and which writes have passed. */
+export const isDetail = ({ event = '', kind = '' }: { readonly event?: string; readonly kind?: string }): boolean =>
+  event === 'decree passed' ? BOOKKEEPING.includes(kind) : ELECTION_STEPS.includes(event)

@@ -3,7 +3,7 @@ import { type DestinationStream, type Logger, pino } from 'pino'
 import { value } from '../settings/settings.js'
 import { oneOf } from '../settings/value-parsers.js'
 import { statOf } from '../stat-of.js'
-import { prettyOptions } from './log-format.js'
+import { isDetail, prettyOptions } from './log-format.js'
 import { LogWriter, plainOutlet, RollingFile } from './log-writer.js'
 import { unblock, wantsColours } from './print-and-exit-codes.js'
 
@@ -18,9 +18,9 @@ export const logLevel = value<LogLevel>(LEVELS.join(', '), oneOf(LEVELS), {
   default: 'info',
 })
 
-const FORMATS = ['json', 'pretty'] as const
+const FORMATS = ['json', 'pretty', 'brief'] as const
 type LogFormat = (typeof FORMATS)[number]
-const FORMAT_HELP = 'json, or pretty: lines for people, without the fields'
+const FORMAT_HELP = 'json; pretty: lines for people, without the fields; brief: also without the steps of elections'
 
 export const logFormat = value<LogFormat>(FORMAT_HELP, oneOf(FORMATS), {
   env: 'PARLIAMENT_LOG_FORMAT',
@@ -60,7 +60,7 @@ export async function openLog(
     file === null ? { ...plainOutlet(STDOUT), unblock: () => unblock(process.stdout) } : new RollingFile(file)
   const writer = new LogWriter(outlet)
   if (file !== null) redirectOutput(writer, outlet.fd)
-  const stream = format === 'json' ? writer : await prettyInto(writer, file === null && wantsColours(process.stdout))
+  const stream = await formatInto(writer, format, file === null && wantsColours(process.stdout))
   return { log: pino({ level, base, hooks }, stream), flush: () => writer.flushSync() }
 }
 
@@ -86,13 +86,18 @@ function redirectOutput(writer: LogWriter, logFd: number): void {
 export async function openStderrLog(values: LogValues<LogFormat | null>): Promise<Logger> {
   const { stderr } = process
   const format = values['log-format'] ?? (stderr.isTTY ? 'pretty' : 'json')
-  const stream = format === 'json' ? stderr : await prettyInto(stderr, wantsColours(stderr))
+  const stream = await formatInto(stderr, format, wantsColours(stderr))
   return pino({ level: values['log-level'], base: null, hooks }, stream)
 }
 
-async function prettyInto(stream: DestinationStream, colorize: boolean): Promise<DestinationStream> {
+async function formatInto(stream: DestinationStream, format: LogFormat, colorize: boolean): Promise<DestinationStream> {
+  if (format === 'json') return stream
   const pretty = await prettyLines(colorize)
-  return { write: (line) => stream.write(pretty(line)) }
+  return {
+    write(line) {
+      if (format === 'pretty' || !isDetail(JSON.parse(line))) stream.write(pretty(line))
+    },
+  }
 }
 
 /**

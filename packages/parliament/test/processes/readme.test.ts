@@ -34,5 +34,6 @@ test('the commands under "Try it" in the README do what they say, one after anot
   }
   const now = JSON.parse(readFileSync(terminal.path('island', 'island.json'), 'utf8')) as typeof first
   expect(now.priests.map(({ pid }) => pid)).not.toEqual(first.priests.map(({ pid }) => pid))
+  expect(await terminal.run(['status', '--pid', 'omega'])).toMatchObject({ code: 1, stdout: '' })
   expect(lines.some(({ command }) => command.startsWith('kill -9 '))).toBe(true)
 })

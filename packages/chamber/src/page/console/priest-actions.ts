@@ -1,4 +1,5 @@
 import { absenceOf, type LivePriest } from '../../live/live-scene.js'
+import { stateOf } from '../../live/priest-rows.js'
 import type { Drawing } from '../drawing.js'
 import { type MenuItem, showMenu } from '../popup-menu.js'
 import { textOf } from './dialog.js'
@@ -47,7 +48,7 @@ export function about(name: string, priest: LivePriest | undefined): string {
   if (absence === 'out of sight') return `This browser cannot reach ${name}, but other priests can. ${silence}`
   if (absence === 'away') return `${name} does not answer, and the other priests miss it too. ${silence}`
   if (absence !== null) return `${name} neither votes nor answers: ${absence}.`
-  return status === null
+  return !priest || status === null
     ? name
-    : `${name}: ${status.state}; it has the decrees up to ${status.passed}. ${status.why ?? ''}`
+    : `${name}: ${stateOf(priest)}; it has the decrees up to ${status.passed}. ${status.why ?? ''}`
 }
