@@ -23,9 +23,9 @@ function blocksOf(page: string) {
   return blocks
 }
 
-/** Runs the shell blocks of docs/operations/DEPLOYMENT.md and docs/operations/TLS.md as they are written, with the package in a tarball. */
+/** Runs the shell blocks of DEPLOYMENT, and that of SECURITY on TLS, with the package in a tarball. */
 export function followDeployment(sandbox: Sandbox, tarball: string, node: string): void {
-  const blocks = ['DEPLOYMENT', 'TLS'].flatMap(blocksOf)
+  const blocks = [...blocksOf('DEPLOYMENT'), ...blocksOf('SECURITY').filter(({ name }) => name === 'SECURITY: TLS')]
   const prefix = sandbox.folder('global')
   const hosts = new Hosts(sandbox, [A, B, C, D, DESK], [join(prefix, 'bin'), dirname(node)])
   const priests = new Map<string, Started & { readonly line: string }>()
@@ -80,7 +80,7 @@ export function followDeployment(sandbox: Sandbox, tarball: string, node: string
       await hosts.run(DESK, `${modules} node program.cjs "$(parliament url --charter charter)"`)
       expect(await parliament('get colour')).toMatch(/^ultramarine\s*$/)
     },
-    async 'TLS: TLS'([ready]) {
+    async 'SECURITY: TLS'([ready]) {
       expect(ready).toMatch(/ready/)
       // With this code curl says that it does not know the authority.
       expect(await hosts.start(DESK, `curl https://${A}:4701/ready`).ended).toMatchObject({ code: 60 })

@@ -51,7 +51,12 @@ export class PageHistory {
     const back = 'A majority is there again.'
     const isLost = pause === 'no majority'
     // While priests come back, their answers disagree on who hears whom. Only a president proves a majority.
-    if (pause !== 'election') this.note('majority', { at, kind: isLost ? 'lost' : 'return', text: isLost ? 'The majority is lost.' : back }, back)
+    if (pause !== 'election')
+      this.note(
+        'majority',
+        { at, kind: isLost ? 'lost' : 'return', text: isLost ? 'The majority is lost.' : back },
+        back,
+      )
     const president = presidentOf(priests)
     if (president !== null) {
       const isFirst = !this.said.has('president')

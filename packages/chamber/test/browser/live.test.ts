@@ -93,8 +93,8 @@ inBrowser('the live page', isHere, (newPage) => {
         island.ready.priests.map(async ({ name }) => {
           const status = await island.status(name)
           const role = status?.president === name ? 'president' : 'follower'
-const state = status?.state === 'legislator' ? role : status?.state
-const expected = status && [state, status.president ?? '–', `${status.passed}`, `${status.lag}`]
+          const state = status?.state === 'legislator' ? role : status?.state
+          const expected = status && [state, status.president ?? '–', `${status.passed}`, `${status.lag}`]
           return JSON.stringify(await cells(name)) === JSON.stringify(expected)
         }),
       )

@@ -23,7 +23,7 @@ export interface TlsOwner {
 }
 
 /**
- * A network that dials and listens with the certificates that are in force (docs/operations/TLS.md). Without any it works like the
+ * A network that dials and listens with the certificates that are in force. Without any it works like the
  * network that it wraps, and still reports the dials that fail because of TLS.
  */
 export class TlsNetwork implements Network {

@@ -10,7 +10,7 @@ import { freePorts } from '../../../../testing/processes/machine.js'
 import { Load } from './load.js'
 
 /**
- * Follows "Change over to a charter" of docs/operations/UPGRADES.md under load. A call that fails ends the load with its error.
+ * Follows "Change over to a charter" of CHANGELOG.md under load. A call that fails ends the load with its error.
  */
 
 const MAKE_CERTIFICATES = join(__dirname, '../../../../testing/make-certificates.sh')
