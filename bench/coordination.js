@@ -6,8 +6,8 @@ import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
 /**
- * Measures locks, watches and lists of three priests: docs/reference/PERFORMANCE.md has the results. `node bench/coordination.js`
- * takes about a minute.
+ * Measures locks, watches and lists of three priests: docs/reference/PERFORMANCE.md has the results.
+ * `node bench/coordination.js` takes about a minute.
  */
 const ROUNDS = 500
 const CONTENDERS = 20

@@ -10,8 +10,8 @@ import { isInstalled } from './peers/servers.js'
 import { machine, markdown, median } from './report.js'
 
 /**
- * Measures what clients notice when one of three priests fails under load: docs/reference/PERFORMANCE.md has the results. It
- * takes under six minutes, and fails if a write is not counted exactly once.
+ * Measures what clients notice when one of three priests fails under load: docs/reference/PERFORMANCE.md has the
+ * results. It takes under six minutes, and fails if a write is not counted exactly once.
  */
 const USAGE = `node bench/failover.js [--rounds 15] [--ttl 3000]
 

@@ -9,7 +9,9 @@ import { keyOf, VALUE } from './measure.js'
 import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
-/** Measures what saving and cutting do for ledgers, memory and starts. docs/reference/PERFORMANCE.md has the results. */
+/**
+ * Measures what saving and cutting do for ledgers, memory and starts. docs/reference/PERFORMANCE.md has the results.
+ */
 const USAGE = `node bench/snapshots.js puts|grow|save|behind [--count N]
 
 Starts three priests and measures them with writes of 100 bytes.

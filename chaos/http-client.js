@@ -1,8 +1,8 @@
 import { ParliamentError } from 'paxon/client'
 
 /**
- * A client that has nothing but `fetch`, and follows docs/reference/HTTP.md. It has the calls of a `Citizen` that a load uses.
- * Each call is one request. After a failure the next one goes to another priest.
+ * A client that has nothing but `fetch`, and follows docs/reference/HTTP.md. It has the calls of a `Citizen` that a
+ * load uses. Each call is one request. After a failure the next one goes to another priest.
  */
 export class HttpClient {
   #urls

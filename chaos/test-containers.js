@@ -20,11 +20,11 @@ import { undetectedErrors } from './planted-errors.js'
 import { Random } from './random.js'
 
 /**
- * Runs every command of docs/operations/CONTAINERS.md with a real container engine, and waits for all output that the page
- * promises, while citizens read and write. No alarm may be unexpected, decrees must keep passing whenever a majority
- * is up, priests that come back must catch up, and every acknowledged decree must be in every ledger. The other
- * parts are the tests in containers/. The arguments `page`, `story`, `compose` and `deploy` run only these parts. Set
- * BUILD_NETWORK=host if image builds have no network of their own on this machine.
+ * Runs every command of docs/operations/CONTAINERS.md with a real container engine, and waits for all output that the
+ * page promises, while citizens read and write. No alarm may be unexpected, decrees must keep passing whenever a
+ * majority is up, priests that come back must catch up, and every acknowledged decree must be in every ledger. The
+ * other parts are the tests in containers/. The arguments `page`, `story`, `compose` and `deploy` run only these parts.
+ * Set BUILD_NETWORK=host if image builds have no network of their own on this machine.
  */
 const READY_MS_MAX = 15_000
 const SEEN_MS_MAX = 15_000

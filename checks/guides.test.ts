@@ -7,7 +7,10 @@ import { freePort } from '../testing/processes/machine.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
-/** Makes the projects of docs/programs/SERVICE.md and docs/programs/TESTING.md from the blocks of these pages, and runs them. */
+/**
+ * Makes the projects of docs/programs/SERVICE.md and docs/programs/TESTING.md from the blocks of these pages, and runs
+ * them.
+ */
 const ROOT = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
 const [SERVICE = '', NEXT = ''] = read('docs/programs/SERVICE.md').split('\n## Next.js\n')

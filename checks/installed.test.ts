@@ -9,8 +9,8 @@ import { followReadme } from './packed/readme.js'
 import { Sandbox } from './packed/sandbox.js'
 
 /**
- * Installs the package `paxon` from a git URL and from a tarball, as docs/programs/INSTALL.md says, and uses it in every kind of
- * project that the page names.
+ * Installs the package `paxon` from a git URL and from a tarball, as docs/programs/INSTALL.md says, and uses it in
+ * every kind of project that the page names.
  */
 const ROOT = join(__dirname, '..')
 const tool = (path: string) => join(ROOT, 'node_modules', path)

@@ -33,7 +33,8 @@ test.each([...files.keys()].filter((path) => path.endsWith('.md')))(
 test('messages, docstrings and alerts name pages and headings that exist', () => {
   const code = [...texts].filter(([path]) => !path.endsWith('.md')).map(([, text]) => text)
   const links = [...code.join().matchAll(/\b(docs\/(?:\w+\/)?[A-Z-]+\.md)(?:#([\w-]+)|, "([\w -]+)")?/g)].map(
-    ([, page, anchor, heading = anchor]) => `[](${page}${heading ? `#${heading.toLowerCase().replaceAll(' ', '-')}` : ''})`,
+    ([, page, anchor, heading = anchor]) =>
+      `[](${page}${heading ? `#${heading.toLowerCase().replaceAll(' ', '-')}` : ''})`,
   )
   expect(links).toContain('[](docs/operations/RUNBOOK.md#a-command-never-ends)')
   expect(brokenLinks('links.md', new Map([...files, ['links.md', links.join()]]))).toEqual([])

@@ -6,8 +6,8 @@ const PAGE = 'http://127.0.0.1:4700'
 const SEEN_MS_MAX = 20_000
 
 /**
- * Opens the chamber page as docs/operations/CHAMBER.md says: it shows who presides, and with the token it makes a priest absent
- * and brings it back. Without the token it offers nothing.
+ * Opens the chamber page as docs/operations/CHAMBER.md says: it shows who presides, and with the token it makes a
+ * priest absent and brings it back. Without the token it offers nothing.
  *
  * @param {string} secret of the parliament
  */

@@ -1,4 +1,5 @@
-# Runs this machine's priest and its backups. docs/operations/COMPOSE.md has the lines to install, restore and upgrade it.
+# Runs this machine's priest and its backups. docs/operations/COMPOSE.md has the lines to install, restore and upgrade
+# it.
 # Build the image with `docker build -t paxon-parliament .`, or name another one as PARLIAMENT_IMAGE in .env.
 #
 # parliament.env names this machine, as in PARLIAMENT_HOST=a.example.org. The charter belongs to user 1000.

@@ -89,8 +89,8 @@ spec:
                 value: "parliament,parliament.$(NAMESPACE),parliament.$(NAMESPACE).svc,parliament.$(NAMESPACE).svc.cluster.local,parliament-http,parliament-http.$(NAMESPACE),parliament-http.$(NAMESPACE).svc,parliament-http.$(NAMESPACE).svc.cluster.local",
               }
             - { name: PARLIAMENT_CHARTER, value: /charter }
-          # Without requests a pod is the first to be evicted. Raise the memory with the store: see docs/reference/LIMITS.md. There
-          # is no limit, since a priest whose processor is throttled misses heartbeats.
+          # Without requests a pod is the first to be evicted. Raise the memory with the store: see
+          # docs/reference/LIMITS.md. There is no limit, since a priest whose processor is throttled misses heartbeats.
           resources: { requests: { cpu: 250m, memory: 512Mi } }
           ports: [{ name: parliament, containerPort: 4701 }]
           livenessProbe:

@@ -491,8 +491,9 @@ export class Citizen {
   }
 
   /**
-   * Sets how much memory all keys and values may take on each priest, as docs/reference/LIMITS.md explains. Writes beyond that
-   * are `REFUSED_BY_LAW`, and deletes always work. Above half of a priest's heap, Node warns with `PAXON_MEMORY_LIMIT`.
+   * Sets how much memory all keys and values may take on each priest, as docs/reference/LIMITS.md explains. Writes
+   * beyond that are `REFUSED_BY_LAW`, and deletes always work. Above half of a priest's heap, Node warns with
+   * `PAXON_MEMORY_LIMIT`.
    * @param bytes at least 1 MiB
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release take part; others as {@link put}
    * @example await citizen.limitMemory(512 * 1024 * 1024)
@@ -626,8 +627,8 @@ export class Citizen {
 
   /**
    * Holds back all commands of a law of your own, and resolves once a majority has saved its state. Then restart the
-   * priests with an edited law, and call {@link resumeLaw} (docs/programs/STATE-MACHINE.md). The old law still answers questions.
-   * If it rejects, the law may be paused all the same: call it again, or resume.
+   * priests with an edited law, and call {@link resumeLaw} (docs/programs/STATE-MACHINE.md). The old law still answers
+   * questions. If it rejects, the law may be paused all the same: call it again, or resume.
    * @throws ParliamentError `BAD_REQUEST` for the built-in store or below feature level 6, `FORBIDDEN` without the
    * parliament's own secret; others as {@link backup}
    * @example const { decree } = await citizen.pauseLaw()

@@ -212,7 +212,7 @@ test('the manual lists the routes, statuses and metrics of the door', async () =
   expect(page('reference/HTTP').match(/(?<=^\| `)[A-Z]+ \/[^`]+/gm)).toEqual(routes)
   expect(page('reference/ERRORS').match(/(?<=^\| )\d{3}(?= \|)/gm)).toEqual(Object.keys(ERROR_STATUSES))
   const metricsIn = (text: string) => new Set(text.match(/paxon_http_\w+/g))
-  expect(metricsIn(page('operations/MONITORING'))).toEqual(metricsIn(await island.priest.metrics()))
+  expect(metricsIn(page('reference/METRICS'))).toEqual(metricsIn(await island.priest.metrics()))
 })
 
 test('a priest without the option has no door', async () => {

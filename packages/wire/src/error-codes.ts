@@ -38,8 +38,8 @@ export const ERROR_CODES = {
   /** Others held the lock for as long as the caller wanted to wait. The client library says this, never a priest. */
   LOCKED: 'none',
   /**
-   * A key, value or body is over a limit of docs/reference/LIMITS.md, or the law's answer is. In the latter case the outcome of
-   * a decree is `unknown`: it has passed.
+   * A key, value or body is over a limit of docs/reference/LIMITS.md, or the law's answer is. In the latter case the
+   * outcome of a decree is `unknown`: it has passed.
    */
   TOO_LARGE: 'none',
   /** An invalid argument, another law than the key-value law, or a priest that god does not know. */

@@ -6,9 +6,9 @@ import { object } from './without-eval.js'
 
 /**
  * How two programs prove to each other that they know the same secret, before they exchange anything else
- * (docs/operations/SECURITY.md). The dialler names a nonce in its request, and the listener answers with a nonce of its own
- * (`challenge`). Then each sends a `proof` over both nonces. The dialler goes first, so that a stranger gets no proof
- * from which it could guess the secret.
+ * (docs/operations/SECURITY.md). The dialler names a nonce in its request, and the listener answers with a nonce of its
+ * own (`challenge`). Then each sends a `proof` over both nonces. The dialler goes first, so that a stranger gets no
+ * proof from which it could guess the secret.
  */
 const hex = (bytes: number) => z.string().regex(new RegExp(`^[0-9a-f]{${2 * bytes}}$`))
 

@@ -69,9 +69,10 @@ export interface DefinedLaw<Commands extends LawFunctions = LawFunctions, Questi
 }
 
 /**
- * Makes a replicated state machine of plain functions (docs/programs/STATE-MACHINE.md). Give it as the option `law`, or export
- * it as default for `--law`, and call it with {@link Citizen.law}. A command that throws changes nothing. Its caller
- * gets the text of a {@link Refused}, and of any other error only that the command has failed; priests log the place.
+ * Makes a replicated state machine of plain functions (docs/programs/STATE-MACHINE.md). Give it as the option `law`, or
+ * export it as default for `--law`, and call it with {@link Citizen.law}. A command that throws changes nothing. Its
+ * caller gets the text of a {@link Refused}, and of any other error only that the command has failed; priests log the
+ * place.
  *
  * A rolling deploy can add commands. To edit or remove one, pause the law first ("Change a law" on that page), since a
  * start carries out old commands again. Use no clock, no random numbers, no variables that outlive the call, and no

@@ -55,8 +55,8 @@ const ONLY_DIALLER_HAS_SECRET: CloseReason = {
 
 /**
  * A network on which both sides of each connection prove that they know the same secret, before either gets any other
- * byte of the other (docs/operations/SECURITY.md). Without a secret it works like the network that it wraps, but refuses a
- * dialler that has one. It also limits the rate of new connections, with a secret or without.
+ * byte of the other (docs/operations/SECURITY.md). Without a secret it works like the network that it wraps, but
+ * refuses a dialler that has one. It also limits the rate of new connections, with a secret or without.
  */
 export class AuthenticatedNetwork implements Network {
   /** Replaces the secret, and accepts others besides it. Null where there is no secret. */

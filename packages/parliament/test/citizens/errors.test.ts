@@ -2,7 +2,10 @@ import { citizenOf, failure, said, settled } from '../../../../testing/citizen/c
 import { Island } from '../../../../testing/priest/island.js'
 import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 
-/** The error codes that a program gets from the citizens' library (docs/reference/ERRORS.md), with real priests in memory. */
+/**
+ * The error codes that a program gets from the citizens' library (docs/reference/ERRORS.md), with real priests in
+ * memory.
+ */
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 const SECRET = 'open sesame, please'

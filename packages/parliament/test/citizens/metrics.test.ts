@@ -74,7 +74,7 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
   expect(text).not.toContain('private')
   expect(new Set(Object.keys(samplesOf(text)))).toEqual(new Set([...series, 'paxon_memory_limit_bytes']))
 
-  const page = readFileSync(join(__dirname, '../../../../docs/operations/MONITORING.md'), 'utf8')
+  const page = readFileSync(join(__dirname, '../../../../docs/reference/METRICS.md'), 'utf8')
   const listed = [...page.matchAll(/^\| (`(?:paxon|process|nodejs)_.*?) \|/gm)].flatMap(([, cell = '']) =>
     [...cell.matchAll(/`(\w+)/g)].map(([, name]) => name),
   )

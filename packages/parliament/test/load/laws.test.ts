@@ -5,7 +5,9 @@ import { Island } from '../../../../testing/priest/island.js'
 import type { TestCitizen } from '../../../../testing/priest/test-citizen.js'
 import { flipped, TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 
-/** The error codes of docs/reference/ERRORS.md that have to do with the law and sessions, with real priests in memory. */
+/**
+ * The error codes of docs/reference/ERRORS.md that have to do with the law and sessions, with real priests in memory.
+ */
 
 // Tens of thousands of frames, or hundreds of MiB, take long on a busy machine.
 jest.setTimeout(60_000)

@@ -18,7 +18,10 @@ import type { Ended } from '../../../../testing/processes/command-server.js'
 import { openMutePriest } from './mute-priest.js'
 import { type Running, Terminal } from './terminal.js'
 
-/** The error codes and close codes of docs/reference/ERRORS.md, as commands and sockets get them from a god and two priests. */
+/**
+ * The error codes and close codes of docs/reference/ERRORS.md, as commands and sockets get them from a god and two
+ * priests.
+ */
 
 const terminal = Terminal.forEachTest()
 

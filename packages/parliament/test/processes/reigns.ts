@@ -25,8 +25,8 @@ export interface Reign {
 const ENDS = ['resigned', 'left', 'stopped', 'entered']
 
 /**
- * Who presided when, from the logs alone, as docs/reference/LOGS.md has it: from a priest's `presides` until its next line that
- * ends it, or until the `presides` of a higher ballot.
+ * Who presided when, from the logs alone, as docs/reference/LOGS.md has it: from a priest's `presides` until its next
+ * line that ends it, or until the `presides` of a higher ballot.
  */
 export function reigns(dir: string): Reign[] {
   const folders = readdirSync(dir, { withFileTypes: true }).filter((entry) => entry.isDirectory())

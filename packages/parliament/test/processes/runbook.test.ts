@@ -5,7 +5,8 @@ import { freePorts } from '../../../../testing/processes/machine.js'
 import { type Running, type StartOptions, Terminal } from './terminal.js'
 
 /**
- * Causes the troubles of docs/operations/RUNBOOK.md in three `serve` processes, and types each command of the page into a shell.
+ * Causes the troubles of docs/operations/RUNBOOK.md in three `serve` processes, and types each command of the page into
+ * a shell.
  */
 
 const page = readFileSync(join(__dirname, '../../../../docs/operations/RUNBOOK.md'), 'utf8')

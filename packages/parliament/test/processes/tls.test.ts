@@ -18,7 +18,8 @@ import { Load } from './load.js'
 import { RecordingProxy } from './recording-proxy.js'
 
 /**
- * Follows docs/operations/SECURITY.md, "TLS", with one parliament, from test to test. All connections lead through proxies that record them.
+ * Follows docs/operations/SECURITY.md, "TLS", with one parliament, from test to test. All connections lead through
+ * proxies that record them.
  */
 
 const SCRIPT = join(__dirname, '../../../../testing/make-certificates.sh')

@@ -22,8 +22,9 @@ export interface MetricsFacts {
 }
 
 /**
- * The metrics of a priest, which docs/operations/MONITORING.md lists. Only numbers that are at hand are read: a scrape that asked
- * a hanging disk, or counted the keys, would stop the heartbeats. Anybody may read them, so no label comes from a client.
+ * The metrics of a priest, which docs/reference/METRICS.md lists. Only numbers that are at hand are read: a scrape
+ * that asked a hanging disk, or counted the keys, would stop the heartbeats. Anybody may read them, so no label comes
+ * from a client.
  */
 export const metricsText = (facts: MetricsFacts): Promise<string> =>
   textOf([
