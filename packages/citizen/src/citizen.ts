@@ -149,7 +149,7 @@ export class Citizen {
   /**
    * Whether this citizen reaches a working majority. It is false before a priest is reached, after {@link close}, and
    * once no majority has answered for about 5 s, which grows with `roundTripMs`. An ordinary election does not change
-   * it. From the first use of this or of {@link onTouch}, the citizen makes a read in each second without an answer.
+   * it. From the first use of this or of {@link onTouch}, an idle citizen makes a small read about every 2.5 s.
    * @example console.log(citizen.inTouch ? 200 : 503)
    */
   get inTouch(): boolean {
