@@ -7,6 +7,11 @@ export interface Carrier {
   bufferedBytes(name: Name): number
 }
 
+export interface RequestCarrier extends Carrier {
+  /** What is forwarded to a peer that is not connected is lost. */
+  isConnected(name: Name): boolean
+}
+
 // The first byte of a carried part says what it is.
 export const FORWARDED_REQUESTS = 0
 export const FORWARDED_REPLIES = 1

@@ -11,7 +11,7 @@ import {
   type PriestStatus,
   ROLL_VERSION,
 } from '@paxon/wire'
-import type { Carrier } from '../carrier.js'
+import type { RequestCarrier } from '../carrier.js'
 import type { LastDecrees } from '../law/last-decrees.js'
 import type { Refusal } from '../logging/fault-log.js'
 import type { Counts } from '../metrics/counts.js'
@@ -57,7 +57,7 @@ export interface DoorOptions {
   readonly maxConnections: number
   readonly times: Times
   readonly clock: Clock
-  readonly carrier: Carrier
+  readonly carrier: RequestCarrier
   /** The id of this priest's parliament. It is known before there is a member, but not before the ledger is open. */
   readonly parliament: () => string | null
   /** Where citizens find each priest, `ws://host:port`. */
@@ -77,7 +77,8 @@ export interface DoorOptions {
 }
 
 /** The carrier of a messenger that does not exist at first, and is replaced when the ledger is opened again. */
-export const carrierOver = (messenger: () => Carrier | null): Carrier => ({
+export const carrierOver = (messenger: () => RequestCarrier | null): RequestCarrier => ({
+  isConnected: (name) => messenger()?.isConnected(name) ?? false,
   forward: (to, bytes) => messenger()?.forward(to, bytes),
   bufferedBytes: (name) => messenger()?.bufferedBytes(name) ?? 0,
 })

@@ -10,7 +10,7 @@ import {
   type FrameParts,
   utf8,
 } from '@paxon/wire'
-import { type Carrier, FORWARDED_REPLIES, FORWARDED_REQUESTS, OWNED_REQUESTS } from '../carrier.js'
+import { FORWARDED_REPLIES, FORWARDED_REQUESTS, OWNED_REQUESTS, type RequestCarrier } from '../carrier.js'
 import { REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
 import type { Requester } from '../requester.js'
 import { type RequestMessage, splitIntoFrames } from './request.js'
@@ -121,7 +121,7 @@ export class ForwardingPriest implements Requester {
   openRequests = 0
   readonly life: Life
   private readonly name: Name
-  private readonly carrier: Carrier
+  private readonly carrier: RequestCarrier
   private readonly onReply: () => void
   private replies: CitizenReply[] = []
   private bytes = 0
@@ -129,7 +129,7 @@ export class ForwardingPriest implements Requester {
   private readonly lastIds = new Float64Array(IDS_KEPT)
 
   /** @param onReply a reply waits to be flushed, so a turn has to end */
-  constructor(name: Name, life: Life, carrier: Carrier, onReply: () => void) {
+  constructor(name: Name, life: Life, carrier: RequestCarrier, onReply: () => void) {
     this.name = name
     this.life = life
     this.carrier = carrier
@@ -163,6 +163,8 @@ export class ForwardingPriest implements Requester {
   flush(): void {
     if (this.replies.length === 0) return
     if (!this.gone) {
+      // Replies travel over another connection than requests, which may be made anew while requests still arrive.
+      if (!this.carrier.isConnected(this.name) && !this.isCongested) return
       for (const replies of splitIntoFrames(this.replies))
         this.carrier.forward(this.name, encodeForwardedReplies(this.life, replies))
     }

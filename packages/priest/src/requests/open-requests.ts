@@ -1,7 +1,7 @@
 import { type Clock, SharedTimer } from '@paxon/messenger'
 import { invariant, type LegislatorCore, type Name, NumberMap, type Tag } from '@paxon/synod'
 import type { CitizenReply, ParliamentError, RollAnswer } from '@paxon/wire'
-import type { Carrier } from '../carrier.js'
+import type { RequestCarrier } from '../carrier.js'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { OwnLaw } from '../law/own-law.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
@@ -30,7 +30,7 @@ export interface RequestOptions {
   readonly watches: Pick<Watches, 'watchers' | 'standingOf' | 'pace'> | null
   readonly clock: Clock
   readonly time: ParliamentTime
-  readonly carrier: Carrier & { isConnected(name: Name): boolean }
+  readonly carrier: RequestCarrier
   /** As error messages call the law. */
   readonly lawName: string
   /** The roll as of the last decree of the law, and what a change waits for. */

@@ -226,7 +226,7 @@ export class RequestTable {
       if (request.forwardedTo === name) this.giveUp(request, `the link to the president ${name} broke`)
   }
 
-  /** A priest has connected again, and has dropped its replies meanwhile. Reads are cheap to ask again. */
+  /** A priest has connected again, and replies may have been lost meanwhile. Reads are cheap to ask again. */
   peerReturned(name: Name): void {
     for (const request of this.open.byTag.values())
       if (request.forwardedTo === name && !becomesDecree(request.message) && !earlierStateOf(request.message))

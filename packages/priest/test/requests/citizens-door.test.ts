@@ -66,7 +66,7 @@ function openDoor(status?: () => PriestStatus, clock = new ManualClock()) {
     times: timesFor(300),
     me: nameOf('alpha'),
     clock,
-    carrier: { forward: (_, bytes) => carried.push(bytes), bufferedBytes: () => 0 },
+    carrier: { forward: (_, bytes) => carried.push(bytes), bufferedBytes: () => 0, isConnected: () => true },
     parliament: () => '0'.repeat(32),
     citizensUrls: () => new Map(),
     status:
@@ -182,9 +182,23 @@ describe('requests that priests forward to each other', () => {
     expect(requesters[36]?.gone).toBe(false)
   })
 
+  test.each([
+    ['wait for it', 1, 1],
+    ['are dropped if they take too much memory', 5, 0],
+  ])('while the connection to a priest is made anew, its replies %s', (_, replies, sent) => {
+    const carrier = { forward: jest.fn(), bufferedBytes: () => 0, isConnected: jest.fn(() => false) }
+    const priest = new ForwardingPriest(BETA, LIFE, carrier, () => {})
+    for (let n = 0; n < replies; n++) priest.reply(answer(1, MIB))
+    priest.flush()
+    carrier.forward.mockClear()
+    carrier.isConnected.mockReturnValue(true)
+    priest.flush()
+    expect(carrier.forward).toHaveBeenCalledTimes(sent)
+  })
+
   test('a priest that reads its replies slowly is congested like a citizen', () => {
     let buffered = 0
-    const carrier = { forward: () => {}, bufferedBytes: () => buffered }
+    const carrier = { forward: () => {}, bufferedBytes: () => buffered, isConnected: () => true }
     const priest = new ForwardingPriest(BETA, LIFE, carrier, () => {})
     for (let n = 0; n < 4; n++) priest.reply(answer(1, MIB))
     expect(priest.isCongested).toBe(true)
