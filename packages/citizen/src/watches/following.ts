@@ -208,8 +208,11 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#add({ event: this.#options.reader.change(decree, body), more: null, bytes, kind: 'change' })
     if (this.#bytes <= WATCH_LAG_BYTES_MAX + this.#stateSize || this.#state !== 'following') return
     this.#state = 'paused'
-    this.#parliament = this.#options.lastSeen.parliament
+    if (this.wantsEachChange) this.#parliament = this.#options.lastSeen.parliament
+    else this.startOver()
     this.#options.feed.leave(this)
+    // The program may be waiting for the rest of a state, which is outdated now.
+    this.#give()
   }
 
   seen(decree: number): void {
