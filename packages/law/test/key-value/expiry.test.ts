@@ -74,7 +74,7 @@ describe('a key with a time to live', () => {
     parliament.write(1_500, { get: 'other' })
     expect(parliament.get()).toEqual({ value: 'v', version: 3, ttlMs: 1 })
     expect(parliament.sweep(ALPHA, 601)).toEqual({ kind: 'swept', keys: 1 })
-    expect(told.mock.calls).toEqual([[6, [{ key: 'k', value: null, version: 6 }]]])
+    expect(told.mock.calls).toEqual([[6, [{ key: 'k', value: null, version: 6 }], null]])
     expect(parliament.law.use).toMatchObject({ keys: 0, usedBytes: 0 })
     expect(parliament.law.expiringCount).toBe(0)
   })

@@ -90,7 +90,11 @@ test('it is not ready without a majority, although a priest has a state for it',
 
 test('it stays in touch where priests are 300 ms apart', async () => {
   const { island, writer, touches, changes } = await setUp('one priest')
-  island.delayMs = (from, to) => (ALL.includes(from) && ALL.includes(to) ? 300 : 0)
+  // In one step the president would hear nobody for a whole election time, and resign.
+  for (const ms of [150, 300]) {
+    island.delayMs = (from, to) => (ALL.includes(from) && ALL.includes(to) ? ms : 0)
+    await island.pass(600)
+  }
   await settled(island, rewrite(writer))
   await island.pass(7_000)
   expect([changes.slice(1), touches]).toEqual([[REWRITTEN], [true]])

@@ -1,6 +1,7 @@
 import type { Citizen, WatchEvent } from '@paxon/citizen'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { SendQueue } from '../../../citizen/src/calls/send-queue.js'
 import { coalesced } from '../../src/running/coalesce.js'
 
 async function setUp() {
@@ -30,9 +31,10 @@ test('putAll writes more keys than a citizen may have calls, and deletePrefix de
 
 test('putAll has few large values under way, since the deadline of each runs while it waits', async () => {
   const { island, citizen } = await setUp()
-  const put = jest.spyOn(citizen, 'put')
+  const put = jest.spyOn(SendQueue.prototype, 'add')
   const all = citizen.putAll(keys('large/', 6, 'v'.repeat(600_000)))
   expect(put).toHaveBeenCalledTimes(2)
+  put.mockRestore()
   expect(await settled(island, all)).toMatchObject({ written: 6 })
 })
 

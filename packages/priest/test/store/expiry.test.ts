@@ -61,6 +61,10 @@ test('there is a sweep each second while a key has a TTL, and none before or aft
 })
 
 test('a write with a TTL is proposed after the first sweep was carried out, and no later write overtakes it', async () => {
+  // A follower would add a round trip of its own.
+  citizen.close()
+  const network = new MemoryNetwork(island.hub, 'citizen')
+  citizen = new Citizen({ network, clock: island.clock, chance: () => 0, at: [island.president.url] })
   await answer(citizen.put('k', 'first'))
   island.delayMs = (from, to) => (from === 'citizen' || to === 'citizen' ? 0 : 20)
   const roundTrips = async () => {
