@@ -223,7 +223,10 @@ async function askOthers({ me, founders, access, answerMs }: Adoption, beginning
         `${name} shows that parliament ${beginning.parliament} has already run, so this copy may lack votes of ${me.name}: delete the copy. ${LOST_DISK}. Without a majority, use "parliament refound"`,
       )
   }
-  return answers.filter(({ name, isLate }) => isLate && name !== me.name).map(({ name }) => name)
+  // Only a refused connection shows that nothing runs there.
+  return answers
+    .filter(({ name, welcome, failure }) => name !== me.name && welcome === null && failure?.kind !== 'refused')
+    .map(({ name }) => name)
 }
 
 function giveTo({ uid, gid }: fs.Stats, path: string): void {

@@ -1,4 +1,5 @@
 import * as fs from 'node:fs'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { restore } from '@paxon/god'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
@@ -60,6 +61,7 @@ async function machines(count: number) {
   }
   return {
     at,
+    ports,
     charter,
     command,
     copy: (from: string, to: string) => fs.cpSync(at(from), at(to), { recursive: true }),
@@ -232,4 +234,13 @@ test('restore and refound warn if the charter names other priests than the old r
   expect(await command('refound', at('one/alpha'), '--dir', at('two'))).toMatch(/^0(?!.*warning)/s)
   await restore({ file: backupOf(), dir: at('old'), priests: ['alpha', 'delta'] })
   expect(await command('refound', at('old/alpha'), '--dir', at('three'))).toMatch(/warning.*alpha, delta/)
+})
+
+test('it names a priest that could not be asked, also if the attempt failed at once', async () => {
+  const { ports, restoreTo, adopt } = await machines(3)
+  await restoreTo('restored')
+  const broken = createServer((socket) => socket.destroy()).listen(ports[1], '127.0.0.1')
+  const said = await adopt('alpha', 'restored').finally(() => broken.close())
+  expect(said).toMatch(/^0.*beta/s)
+  expect(said).not.toContain('gamma')
 })
