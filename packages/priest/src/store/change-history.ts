@@ -28,6 +28,8 @@ export const LATEST_BYTES_MAX = 8 * 1024 * 1024
 const DECREE_BYTES = 100
 
 const NO_CHANGES: readonly Change[] = []
+/** A larger decree is not kept for a watch that may never come. That watch waits for the ledger instead. */
+const LAST_DECREE_BYTES_MAX = 64 * 1024
 
 /** Notes the outcome of each decree, and reads what earlier decrees have changed from the ledger and these notes. */
 export class ChangeHistory {
@@ -87,7 +89,7 @@ export class ChangeHistory {
     this.ledger.notes.add(law, noteOf(this.changes, this.operation), outcome.kind === 'save')
     this.last = this.changes
     this.changes = NO_CHANGES
-    this.lastDecree = decree
+    this.lastDecree = decree.length <= LAST_DECREE_BYTES_MAX ? decree : null
     this.to = law.number
     const { tail } = this
     if (tail === null) return
