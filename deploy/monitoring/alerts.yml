@@ -87,7 +87,7 @@ groups:
           summary: "The law at {{ $labels.instance }} differs from the others, and answers no citizen."
           runbook: docs/operations/RUNBOOK.md#a-law-differs
       - alert: PaxonLawPaused
-        expr: min by (job) (paxon_law_paused) == 1
+        expr: min by (job, namespace) (paxon_law_paused) == 1
         for: 10m
         labels: { severity: critical }
         annotations:
