@@ -73,3 +73,15 @@ test.each(Object.entries(LOADS))('a lock survives %s', async (_, load) => {
   )
   expect([signal.aborted, island.clock.now() > 20_000]).toEqual([false, true])
 })
+
+test.each(Object.entries(LOADS))('a client without other calls stays in touch during %s', async (_, load) => {
+  const island = await Island.founded('alpha')
+  const entries = Array.from({ length: KEYS }, (_, n) => [`${n}`, 'x'.repeat(10_000)] as const)
+  const citizen = citizenOf(island, ['alpha'], { network: slowNetwork(island) })
+  await settled(island, citizen.get('k'))
+  const outages: string[] = []
+  citizen.onTouch((_, reason) => reason && outages.push(reason.message))
+  const fill = () => citizenOf(island, ['alpha']).putAll(entries)
+  await settled(island, load(citizen, fill), 40_000)
+  expect(outages).toEqual([])
+})
