@@ -5,7 +5,9 @@ import { pathToFileURL } from 'node:url'
 import { freePorts } from '../testing/processes/machine.js'
 import { Sandbox } from './packed/sandbox.js'
 
-/** Runs `serve` with TLS on the newest release of each supported Node. The npm registry has those before conda-forge. */
+/**
+ * Runs `serve` with TLS on the newest release of each supported Node. The npm registry has those before conda-forge.
+ */
 const MAJORS = [20, 22, 24, 26]
 const PLATFORM = `${process.platform}-${process.arch}`
 const PACKAGE = PLATFORM === 'darwin-arm64' ? `node-bin-${PLATFORM}` : `node-${PLATFORM}`

@@ -18,7 +18,9 @@ scp() { as_root cp "$1" "$2" "$ALL/\${3%%:*}"; }
 for name in chown rm sed; do eval "$name() { as_root $name \\"\\$@\\"; }"; done
 `
 
-/** Machines for deploy/compose. Each is a folder with that file, and a project of Compose with an address of its own. */
+/**
+ * Machines for deploy/compose. Each is a folder with that file, and a project of Compose with an address of its own.
+ */
 export class Machines {
   folder = mkdtempSync(join(tmpdir(), 'parliament-hosts-'))
 

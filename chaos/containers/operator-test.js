@@ -163,7 +163,9 @@ async function untilBackupIs(state, container) {
   await eventually(hasState, WAIT_MS_MAX, `${container} did not become ${state}`)
 }
 
-/** `askPriest` dials once, so no retry hides a failure. Most failures have been those of a process that had just begun. */
+/**
+ * `askPriest` dials once, so no retry hides a failure. Most failures have been those of a process that had just begun.
+ */
 const DIALS = `
 import { readFileSync } from 'node:fs'
 import { askPriest, nodeRandomHex as randomHex } from '@paxon/god'

@@ -5,8 +5,8 @@ const AGAIN = ['LEASE_ENDED', 'UNREACHABLE', 'NO_PRESIDENT', 'NO_MAJORITY', 'OUT
  * Handles each change of a prefix exactly once, however many instances of a service call this, until `signal` aborts.
  * The very first call begins with the changes after it.
  * @param name of the lock, and of the key for the cursor. Neither it nor the results may be within the prefix.
- * @param handle gets the changes of one decree, and returns up to 126 steps of a transaction. It may be called again for
- *   the same changes, so whatever else it does happens at least once.
+ * @param handle gets the changes of one decree, and returns up to 126 steps of a transaction. It may be called again
+ *   for the same changes, so whatever else it does happens at least once.
  * @param onGap is called if changes are lost, since they are older than the history. If it throws, the cursor stays.
  */
 export async function consume(citizen, { name, prefix, handle, onGap, signal }) {

@@ -448,8 +448,9 @@ export class Citizen {
 
   /**
    * Follows a key, or all keys with a prefix. First comes the state, then each change once and in order, however
-   * slowly you read. The state comes again only if no priest that can be reached has the changes in its history. Without
-   * a majority a watch is only silent, while a {@link mirror} notices. `break`, `signal` and {@link close} end the loop.
+   * slowly you read. The state comes again if no priest that can be reached has the changes in its history, after a
+   * restore, or if a priest had to rebuild its law. Without a majority a watch is only silent, while a {@link mirror}
+   * notices. `break`, `signal` and {@link close} end the loop.
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest serves the watch before the deadline; `BAD_REQUEST`
    * if `after` has not passed yet; later `WRONG_PARLIAMENT` or `WRONG_SECRET` if all priests refuse this citizen
    * @example for await (const event of citizen.watch({ key: 'colour' })) {

@@ -70,8 +70,10 @@ export const wrongParliamentError = (url: string, theirs: string | null, ours: s
 export const leaseLostError = (why: string): ParliamentError =>
   new ParliamentError('LEASE_ENDED', `The lease is lost, and all that was held by it: ${why}.`)
 
-/** Why the signal of a lock aborts while its lease goes on. */
-/** Programs know it by the same code as a lease that has run out, but `runOnce` must tell the two apart. */
+/**
+ * Why the signal of a lock aborts while its lease goes on. Programs know it by the same code as a lease that has run
+ * out, but `runOnce` must tell the two apart.
+ */
 export class LockTakenError extends ParliamentError {
   constructor() {
     super('LEASE_ENDED', 'Somebody else has freed the lock, or stolen it.')

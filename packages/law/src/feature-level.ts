@@ -10,7 +10,7 @@
  * - 4: priests can be added to the roll and removed from it; and the key-value law has keys that expire, and counters.
  * - 5: the key-value law limits the memory of prefixes.
  * - 6: decrees have dates, and a law of the user's own can be changed safely.
- * - 7: answers that nobody acknowledges expire.
+ * - 7: answers that nobody acknowledges expire, a law can have revisions, and Success may wait for the next proposal.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */

@@ -87,7 +87,9 @@ export interface LoopOptions {
 
 /** How often the core is told the time while it asks for that at once, ms. */
 export const TICK_MS = 25
-/** A priest that is awake anyway ticks after this time, so that what is due shares the messages and the sync of a turn. */
+/**
+ * A priest that is awake anyway ticks after this time, so that what is due shares the messages and the sync of a turn.
+ */
 const AWAKE_TICK_MS = 2 * TICK_MS
 /** The longest sleep, for deadlines, leases and other periodic work. A follower is woken sooner by a heartbeat. */
 const SLEEP_MS_MAX = 200
@@ -425,6 +427,7 @@ export class PriestLoop {
     // An overdue tick stays overdue, since the core must learn how late it is.
     if (this.isStopped || this.dueAt <= now || (this.dueAt <= dueAt && dueAt < this.dueAt + TICK_MS)) return
     this.cancelTick()
+    // If this turn has outlasted the longest sleep, the next tick counts as late.
     this.dueAt = Math.min(dueAt, this.lastTickAt + SLEEP_MS_MAX)
     this.cancelTick = clock.after(dueAt - now, this.wake)
   }

@@ -152,8 +152,9 @@ export class LegislatorCore {
   // State that callers may read.
 
   /**
-   * When the core needs the next tick, unless an event comes first, monotonic ms. While it lacks a president or decrees,
-   * or something is overdue, that time is in the past, and it wants a few ticks in each beat. More ticks do no harm.
+   * When the core needs the next tick, unless an event comes first, monotonic ms. While it lacks a president or
+   * decrees, or something is overdue, that time is in the past, and it wants a few ticks in each beat. More ticks do no
+   * harm.
    */
   get dueAt(): number {
     const { context, log } = this

@@ -157,8 +157,8 @@ export class PastStore {
   }
 
   /**
-   * The first deletion of keys with this prefix that the present state has only a part of. It moves on until it has seen
-   * that deletion go on, since its client may also have given up.
+   * The first deletion of keys with this prefix that the present state has only a part of. It moves on until it has
+   * seen that deletion go on, since its client may also have given up.
    */
   splitDeletion(prefix: string): Deletion | undefined {
     const { decree } = this

@@ -48,8 +48,8 @@ interface Visit {
 }
 
 /**
- * Where a watch catches up if its priest lacks the changes, as one does that has got a snapshot. The others are asked in
- * turn, over connections of their own. The watch takes the state only once none that can be reached has had them.
+ * Where a watch catches up if its priest lacks the changes, as one does that has got a snapshot. The others are asked
+ * in turn, over connections of their own. The watch takes the state only once none that can be reached has had them.
  */
 export class OtherPriests {
   readonly #options: OtherPriestsOptions

@@ -45,8 +45,8 @@ export interface LawDefinition<Commands extends LawFunctions, Questions extends 
    */
   readonly revision?: number | undefined
   /**
-   * Brings a state of the lower revision `from` into the shape of this one, before any call sees it. In a new parliament
-   * it gets an empty state of revision 1. The rules of a command apply, and if it throws, nothing changes.
+   * Brings a state of the lower revision `from` into the shape of this one, before any call sees it. In a new
+   * parliament it gets an empty state of revision 1. The rules of a command apply, and if it throws, nothing changes.
    */
   migrate?(state: State, from: number): void
   /** Each changes the state completely or not at all. It must be synchronous and deterministic. */

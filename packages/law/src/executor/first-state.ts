@@ -31,8 +31,8 @@ export function firstStateOf(
 }
 
 /**
- * {@link firstStateOf} for a snapshot of any size, of which only a piece at a time is in memory. `leases` and `keys` are
- * complete once the last piece was drawn.
+ * {@link firstStateOf} for a snapshot of any size, of which only a piece at a time is in memory. `leases` and `keys`
+ * are complete once the last piece was drawn.
  * @param first has the name of the law, and says whether leases are left out with their locks and keys
  * @throws RangeError as {@link firstStateOf} does, also while the pieces are drawn
  * @internal

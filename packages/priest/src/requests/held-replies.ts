@@ -14,8 +14,8 @@ interface Held {
 }
 
 /**
- * The replies of a priest that may have a wrong law, until a majority has confirmed the state that they come from. Their
- * requests count as under way.
+ * The replies of a priest that may have a wrong law, until a majority has confirmed the state that they come from.
+ * Their requests count as under way.
  */
 export class HeldReplies {
   private readonly options: RequestOptions

@@ -70,7 +70,7 @@ export class Reads {
     return standing === 'served' || standing === 'owed'
   }
 
-  /** @returns whether the inquiry waits for others. A client sends only such renewals beside its watches as can wait */
+  /** @returns whether the inquiry waits for others, as the checks and renewals of many watchers do */
   gathers(request: PendingRequest): boolean {
     const { watches } = this.options
     if (watches === null || watches.watchers < GATHERING_WATCHERS_MIN) return false

@@ -30,7 +30,9 @@ export interface CatchUpOptions<R> {
 export const STEP_BYTES = 2 * 1024 * 1024
 /** What a reply takes beside its body, about. */
 const REPLY_BYTES = 64
-/** Nothing tells when the ledger or a network is ready again. So they are asked after 1 ms, and then ever more rarely. */
+/**
+ * Nothing tells when the ledger or a network is ready again. So they are asked after 1 ms, and then ever more rarely.
+ */
 const RETRY_MS_MAX = 100
 
 /**

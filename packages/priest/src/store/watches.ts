@@ -387,7 +387,9 @@ export class Watches {
     this.catchUp.add(watch)
   }
 
-  /** Locks have no history. For a mirror, the state is cheaper once the ledger has grown by more than the store takes. */
+  /**
+   * Locks have no history. For a mirror, the state is cheaper once the ledger has grown by more than the store takes.
+   */
   private prefersState({ topic, room, after }: Watch): boolean {
     if (after === null || 'lock' in topic) return true
     if (room !== null) return false

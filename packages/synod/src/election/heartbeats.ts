@@ -66,6 +66,7 @@ export class Heartbeats {
     inHand.progress.onPace(from.name, message)
     if (message.stalled) inHand.progress.onStalled(from, message.beat)
     else inHand.progress.onAnswer(from, message, this.log.passedTo)
+    // An answer to no beat says that a citizen has begun to wait at that priest.
     if (message.beat === 0 && message.isWatched) this.president.announce(inHand)
   }
 

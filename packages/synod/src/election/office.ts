@@ -137,7 +137,7 @@ export class Office {
   private tickPresiding(inHand: BallotInHand): void {
     const { clock } = inHand
     const isBeatDue = this.heartbeats.isBeatDue(inHand)
-    // After a sleep the beat could carry it. Success shares the beat's frame, and readers of the paper look for it.
+    // A beat also says what has passed. Success goes first, or a quiet parliament would never show that message.
     if (this.context.now >= clock.lastBeatAt + this.heartbeats.quietMs) this.president.announce(inHand)
     if (isBeatDue) this.heartbeats.sendBeat()
     // Inquiries send beats too, so under many reads none is ever due.

@@ -37,8 +37,8 @@ export class RollDecrees {
   }
 
   /**
-   * Fills the numbers up to the latest roll with olive-days. Then it raises the feature level, readmits the next learner,
-   * or takes the next step towards the wanted roll.
+   * Fills the numbers up to the latest roll with olive-days. Then it raises the feature level, readmits the next
+   * learner, or takes the next step towards the wanted roll.
    */
   advance(inHand: BallotInHand): void {
     const { rolls } = this.context

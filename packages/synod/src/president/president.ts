@@ -19,11 +19,12 @@ import {
 import { type Proposal, type Proposed, Proposer } from './proposals.js'
 
 /**
- * The proposer of Paxos: steps 1, 3 and 5 of The Part-Time Parliament (sections 2.3 to 3.2). `voter.ts` is the acceptor.
+ * The proposer of Paxos: steps 1, 3 and 5 of The Part-Time Parliament (sections 2.3 to 3.2). `voter.ts` is the
+ * acceptor.
  *
- * Phase 1 (prepare) runs once for all numbers, and ends when this priest presides. Phase 2 (accept) runs for each decree.
- * This class never reads the time. The folder `election` decides when to try a ballot, to repeat and to give up, and
- * safety depends on none of that.
+ * Phase 1 (prepare) runs once for all numbers, and ends when this priest presides. Phase 2 (accept) runs for each
+ * decree. This class never reads the time. The folder `election` decides when to try a ballot, to repeat and to give
+ * up, and safety depends on none of that.
  */
 export class President {
   onPresides: () => void = () => {}
@@ -144,7 +145,9 @@ export class President {
 
   // Phase 2a, accept (the end of step 3): send BeginBallot, which `proposals.ts` puts together.
 
-  /** Proposes decrees of this president's own choice as the next numbers. No majority's LastVotes have a vote for them. */
+  /**
+   * Proposes decrees of this president's own choice as the next numbers. No majority's LastVotes have a vote for them.
+   */
   propose(inHand: BallotInHand, decrees: readonly Proposed[]): void {
     this.proposer.proposeFree(inHand, decrees)
   }
