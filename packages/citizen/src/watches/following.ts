@@ -195,6 +195,8 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
   /** Shows the priest that the rest of a state is still wanted. */
   #keep(rest: Rest<E> | null): void {
     this.#stopKeeping()
+    // The cancelled timer would keep the last page in memory.
+    this.#stopKeeping = NOTHING
     if (rest === null) return
     this.#stopKeeping = this.#options.clock.after(KEEP_STATE_MS, () => {
       this.#keep(rest)
@@ -270,7 +272,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
 
   #forgetEvents(): void {
     this.#generation += 1
-    this.#stopKeeping()
+    this.#keep(null)
     this.#queue = []
     this.#bytes = 0
     this.#more = null
@@ -345,6 +347,8 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     inBackground(() => this.#options.feed.follow(this))
   }
 }
+
+const NOTHING = (): void => {}
 
 const notPassed = (after: number, latest: number): ParliamentError =>
   badRequest(`after is ${after}, and the parliament has only come to decree ${latest}: it must have passed.`)
