@@ -1,7 +1,7 @@
 import type { Citizen, WatchEvent } from '@paxon/citizen'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { SendQueue } from '../../../../testing/internals.js'
 import { Island } from '../../../../testing/priest/island.js'
-import { SendQueue } from '../../../citizen/src/calls/send-queue.js'
 import { coalesced } from '../../src/running/coalesce.js'
 
 async function setUp() {

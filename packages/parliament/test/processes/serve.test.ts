@@ -102,7 +102,13 @@ test('two founds make one parliament; a lost disk is readmitted, a new name only
   const [first, second] = await Promise.all([
     found({ charter }),
     found({ charter }),
-    commandGod({ ...atBeta, command: 'found', names }),
+    // God refuses until all founders have connected to it, which `found` waits for in the same way.
+    eventually('the founders at the god of beta', () =>
+      commandGod({ ...atBeta, command: 'found', names }).then(
+        () => true,
+        (error) => (/did not connect to it/.test(error.message) ? null : Promise.reject(error)),
+      ),
+    ),
   ])
   expect(second.parliament).toBe(first.parliament)
   await alpha.citizen.put('colour', 'green', WAIT)
