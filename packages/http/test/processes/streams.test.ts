@@ -98,7 +98,8 @@ test('a reader of a long state that falls far behind misses nothing', async () =
   await island.metricBecomes('paxon_watches', 1)
   let written = 0
   await eventually('the end of the watch', async () => {
-    await citizen.put(`more/${written++}`, written < 40 ? value : '')
+    // The kernel chooses how much the sockets hold, up to tens of megabytes.
+    await citizen.put(`more/${written++}`, value)
     return (await island.metric('paxon_watches')) === 0 || null
   })
   expect(await island.metric('paxon_http_streams')).toBe(1)
