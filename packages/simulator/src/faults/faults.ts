@@ -254,7 +254,9 @@ export class LastingFaults {
    * @returns false if the parliament needs every priest now
    */
   begin(faults: readonly LastingFault[], order = this.chance.shuffled(this.hosts)): boolean {
-    const sound = order.filter((host) => !host.isImpaired && this.isFounded(host))
+    // Replies need a majority whose laws agree.
+    const wrong = this.world.plan.lawError?.priest
+    const sound = order.filter((host) => !host.isImpaired && host.name !== wrong && this.isFounded(host))
     const spare = sound.length - Math.floor(this.hosts.length / 2) - 1
     // Impaired priests do not count for the majority, so they may get a fault too.
     const impaired = this.hosts.filter((host) => !sound.includes(host))

@@ -69,3 +69,12 @@ test('a parliament that passes no decree during lasting faults is found: planted
     why: expect.stringMatching(/^no decree passed while \w+ is .* within 10000 ms/),
   })
 })
+
+// Two of three priests whose laws differ rightly hold their replies, so no progress is due while the third is away.
+test('a priest whose law goes wrong counts toward the minority that lasting faults may strike', async () => {
+  const lines: string[] = []
+  const outcome = await simulate({ seed: 135_181_194, onLine: (line) => lines.push(line) })
+  expect(outcome).toMatchObject({ ending: 'clean', plan: { lawError: { priest: 'gamma' } } })
+  expect(outcome.plan.lastingFaults?.faults[0]).toBe('isolated')
+  expect(lines.filter((line) => /(alpha|beta) is .* until further notice/.test(line))).toEqual([])
+})
