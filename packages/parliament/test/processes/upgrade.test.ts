@@ -66,6 +66,33 @@ async function untilRaised(): Promise<void> {
   for (const name of NAMES) await island.becomes(name, 'has the level', ({ level }) => level === LATEST_LEVEL)
 }
 
+/**
+ * Watches the counter of the citizens. A released priest may send the state in place of changes that it has not kept,
+ * but no count may come twice, or be left out without that.
+ * @returns a function that waits until this count has arrived, and ends the watch
+ */
+function consume(): (counted: number) => Promise<void> {
+  const citizen = island.citizen()
+  const [wrong, seen] = [[] as unknown[], { count: 0, changes: 0 }]
+  const watch = async () => {
+    for await (const event of citizen.watch({ key: 'counter' })) {
+      if (event.kind === 'seen') continue
+      const count = Number((event.kind === 'state' ? event.entries : event.changes)[0]?.value ?? 0)
+      if (event.kind === 'state' ? count < seen.count : count !== seen.count + 1) wrong.push([seen.count, event])
+      if (event.kind === 'change') seen.changes += 1
+      seen.count = count
+    }
+  }
+  watch().catch((error) => wrong.push(error))
+  return async (counted) => {
+    await eventually('the last count', () => seen.count >= counted || wrong.length > 0 || null).finally(() =>
+      citizen.close(),
+    )
+    expect({ wrong, count: seen.count }).toEqual({ wrong: [], count: counted })
+    expect(seen.changes).toBeGreaterThan(ROUNDS)
+  }
+}
+
 const RELEASES = [
   {
     commit: '2527c30',
@@ -89,6 +116,7 @@ const RELEASES = [
 
 describe.each(RELEASES)('an island of $commit with keys and values', ({ release, store, levels, halfwayBackup }) => {
   let citizens: readonly CitizenProcess[] = []
+  let hasConsumed: ReturnType<typeof consume>
   const work = () => Promise.all(citizens.map((each) => each.more(ROUNDS)))
   beforeAll(() => begin(release, store, '--no-restart'))
   afterAll(async () => {
@@ -100,8 +128,11 @@ describe.each(RELEASES)('an island of $commit with keys and values', ({ release,
     const urls = island.ready.priests.map(({ url }) => url)
     const libraries = [first.citizen, second.citizen, PRESENT_CITIZEN]
     citizens = libraries.map((library, place) => new CitizenProcess(library, `of release ${place + 1}`, urls))
+    if (release !== first) hasConsumed = consume()
     await restart('beta', PROGRAM)
     await restart('gamma', PROGRAM)
+    // Its priests know no watches.
+    if (release === first) hasConsumed = consume()
     await work()
     await restart('beta', release.program)
     await work()
@@ -143,6 +174,7 @@ describe.each(RELEASES)('an island of $commit with keys and values', ({ release,
     await agree()
     const counted = counts.reduce((sum, each) => sum + each)
     expect((await run('inquire', 'counter', '--dir', island.dir)).said[0]?.value).toBe(`${counted}`)
+    await hasConsumed(counted)
   })
 
   test('is refused by the older release from then on', async () => {
@@ -164,6 +196,7 @@ describe.each([
 ] as const)('an island of $name with leases, locks and keys that expire', ({ name, level }) => {
   let release: Release
   let citizens: readonly CitizenProcess[] = []
+  let hasConsumed: ReturnType<typeof consume>
   const work = () => Promise.all(citizens.map((each) => each.more(ROUNDS / 2)))
   beforeAll(async () => {
     release = new Release(name)
@@ -183,6 +216,7 @@ describe.each([
   test('has priests of both releases under load, which have the same digests', async () => {
     const urls = island.ready.priests.map(({ url }) => url)
     citizens = [release.citizen, PRESENT_CITIZEN].map((library, at) => new CitizenProcess(library, `of ${at}`, urls))
+    hasConsumed = consume()
     for (const priest of ['beta', 'gamma']) {
       await work()
       await restart(priest, PROGRAM)
@@ -200,6 +234,7 @@ describe.each([
     const counted = (await Promise.all(citizens.map((each) => each.stop()))).reduce((sum, each) => sum + each)
     await agree()
     expect((await run('inquire', 'counter', '--dir', island.dir)).said[0]?.value).toBe(`${counted}`)
+    await hasConsumed(counted)
   })
 })
 
