@@ -8,7 +8,6 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { cpuMs, residentBytes } from '../testing/processes/machine.js'
 import { keyOf, load, runBenchmark, VALUE } from './measure.js'
-import { BareEtcdClient } from './peers/bare-etcd-client.js'
 import { startEtcd } from './peers/etcd.js'
 import { isOnPath } from './peers/servers.js'
 import { startServed } from './product.js'
@@ -36,14 +35,7 @@ async function shareAt(rate, { pids, client }) {
   return (100 * (sum(pids.map(cpuMs)) - before)) / (performance.now() - began)
 }
 
-async function etcdSide(etcd) {
-  const { at, ca } = etcd.secure
-  return {
-    name: etcd.about.split(' with')[0],
-    pids: etcd.pids,
-    client: new BareEtcdClient(at[etcd.urls.indexOf(etcd.url)], { ca, servername: 'localhost' }),
-  }
-}
+const etcdSide = async ({ about, pids, connect }) => ({ name: about.split(' with')[0], pids, client: await connect() })
 
 await runBenchmark(async (folder, started) => {
   const sides = []

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { Citizen } from '@paxon/citizen'
+import { Citizen } from 'paxon/client'
 import { eventually, Parliament } from '../chaos/parliament.js'
 import { signal } from '../testing/processes/machine.js'
 import { keyOf, runBenchmark, VALUE } from './measure.js'
@@ -10,8 +10,8 @@ import { isInstalled } from './peers/servers.js'
 import { machine, markdown, median } from './report.js'
 
 /**
- * Measures what clients notice when one of three priests fails under load: docs/reference/PERFORMANCE.md has the
- * results. It takes under six minutes, and fails if a write is not counted exactly once.
+ * Measures what clients notice when one of three priests of `serve` fails under load: docs/reference/PERFORMANCE.md has
+ * the results. It takes under six minutes, and fails if a write is not counted exactly once.
  */
 const USAGE = `node bench/failover.js [--rounds 15] [--ttl 3000]
 
@@ -29,15 +29,15 @@ const TICK_MS = 20
 const ETCD_RETRY_MS = 200
 const RECOVERY_MS = 30_000
 
-/** Each begins a fault, and returns what ends it. God starts a killed priest again by itself. */
+/** Each begins a fault, and returns what ends it. A killed priest is started again, as by systemd. */
 const FAULTS = {
   frozen({ pid }) {
     signal(pid, 'SIGSTOP')
     return () => signal(pid, 'SIGCONT')
   },
-  async absent({ name }, parliament) {
-    await parliament.command('absent', name)
-    return () => parliament.command('present', name)
+  absent({ pid }) {
+    signal(pid, 'SIGUSR2')
+    return () => signal(pid, 'SIGUSR2')
   },
   killed({ pid }) {
     signal(pid, 'SIGKILL')
@@ -88,9 +88,8 @@ class Writers {
  *
  * @returns {Promise<() => Promise<number>>} ends with the next event, and gives the longest time without one in ms
  */
-async function startWatch(at, writer) {
-  // With this chance the watch begins at the first address.
-  const watcher = new Citizen({ at, chance: () => 0 })
+async function startWatch(at, access, writer) {
+  const watcher = new Citizen({ at, ...access, spread: false })
   const events = watcher.watch({ key: 'tick' })[Symbol.asyncIterator]()
   await events.next()
   let isOver = false
@@ -146,7 +145,9 @@ async function failOnce(parliament, { role, fault }, ttlMs, counter) {
   const clients = []
   // Every second client stays with its first priest instead of moving to the president.
   const newClient = (n) => {
-    clients.push(new Citizen({ at: orders[n % orders.length], spread: false, learn: n % 2 === 0 }))
+    clients.push(
+      new Citizen({ at: orders[n % orders.length], ...parliament.access, spread: false, learn: n % 2 === 0 }),
+    )
     return clients.at(-1)
   }
   // The holders begin one after the other, so the fault meets them in all phases between two renewals.
@@ -157,14 +158,14 @@ async function failOnce(parliament, { role, fault }, ttlMs, counter) {
     }),
   )
   const reader = newClient(0)
-  const endWatch = await startWatch(orders[0], reader)
+  const endWatch = await startWatch(orders[0], parliament.access, reader)
   const writers = new Writers(times(WRITERS, newClient), (client) => client.increment(counter))
   await sleep(LEAD_MS)
-  const endFault = await FAULTS[fault](victim, parliament)
+  const endFault = FAULTS[fault](victim)
   await sleep(ttlMs)
   const [writesMs, watchMs] = await Promise.all([writers.end(), endWatch()])
   const lost = locks.filter((lock) => lock.signal.aborted).length
-  await endFault()
+  endFault()
   await whole(parliament)
   const { value } = await reader.get(counter)
   if (Number(value) !== writers.count) throw new Error(`${writers.count} increments have counted to ${value}.`)
@@ -229,7 +230,7 @@ function parseOptions() {
 const { rounds, ttlMs } = parseOptions()
 await runBenchmark(async (folder, started) => {
   console.log(machine())
-  const parliament = new Parliament(join(folder, 'island'), 3)
+  const parliament = new Parliament(join(folder, 'island'), 3, [], { isServed: true })
   await started(Promise.resolve({ stop: () => parliament.end() }))
   await parliament.ready()
   const rows = []
@@ -238,7 +239,7 @@ await runBenchmark(async (folder, started) => {
     rows.push(await repeat(`${role} ${fault}`, Math.ceil(rounds * share), act))
   }
   if (isInstalled('etcd')) {
-    const etcd = await started(startEtcd('etcd', join(folder, 'etcd')))
+    const etcd = await started(startEtcd('etcd', join(folder, 'etcd'), 'bare', true))
     console.log(etcd.about)
     rows.splice(1, 0, await repeat('leader of etcd frozen', rounds, () => freezeLeader(etcd)))
   }

@@ -23,7 +23,7 @@ Measures three priests in turn with etcd, with Redlock, and with three processes
 
 --loads        which loads; all by default, and the puts with any of the flags from --at-least on:
                ${Object.keys(LOADS).join(', ')}
---only         which sides: product (parliament up), serve (parliament serve, which has TLS), baseline, etcd, redlock
+--only         which sides: product (parliament up), baseline, and with TLS serve (parliament serve), etcd, redlock
 --rounds       how many rounds
 --seconds      how long each measurement takes
 --warm-up      how many seconds each side is warmed up with its loads; 0 measures it directly after its start
@@ -55,7 +55,7 @@ const STARTERS = {
   product: (folder) => startProduct(folder),
   serve: (folder) => startServed(folder),
   baseline: (folder) => startBaseline(folder),
-  etcd: (folder, { etcd }) => (etcd === undefined ? startEtcd('etcd', folder, 'etcd3') : startEtcd(etcd, folder)),
+  etcd: (folder, { etcd }) => (etcd === undefined ? startEtcd('etcd', folder, 'etcd3', true) : startEtcd(etcd, folder)),
   redlock: (folder) => startRedlock(folder),
 }
 

@@ -1,14 +1,13 @@
 /**
  * What the history of watches costs writers, and how fast consumers catch up, under `serve`:
  * node bench/watches.js [--against DIR] [--rounds 5] [--backlog 10000] [--consumers 1000]
- * DIR is a built clone of another version. etcd is measured too if it is installed; it runs without TLS.
+ * DIR is a built clone of another version. etcd is measured too if it is installed, also with TLS.
  */
 import { readFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { keyOf, load, runBenchmark, VALUE } from './measure.js'
-import { startEtcd } from './peers/etcd.js'
+import { newEtcd3, startEtcd } from './peers/etcd.js'
 import { isInstalled } from './peers/servers.js'
 import { startServed } from './product.js'
 import { machine, median, whole } from './report.js'
@@ -68,8 +67,7 @@ async function readPaxon(citizen, after, count) {
 
 async function etcdReader(etcd) {
   await write(await etcd.connect(), 10 * backlog)
-  const { Etcd3 } = createRequire(new URL('peers/', import.meta.url))('etcd3')
-  const client = new Etcd3({ hosts: etcd.url })
+  const client = await newEtcd3(etcd.secure.at[0], etcd.secure.ca)
   const last = Number((await client.get('-').exec()).header.revision)
   return async (count) => {
     const watcher = client
@@ -134,7 +132,7 @@ await runBenchmark(async (folder, started) => {
     for (const side of sides) await side.stop()
   }
   const here = await started(startServed(join(folder, 'here')))
-  const etcd = isInstalled('etcd') ? await started(startEtcd('etcd', join(folder, 'etcd'))) : null
+  const etcd = isInstalled('etcd') ? await started(startEtcd('etcd', join(folder, 'etcd'), 'bare', true)) : null
   if (etcd !== null) console.log(`${etcd.about} for puts, and etcd3 for watches`)
   const writer = await here.connect({ deadlineMs: 60_000 })
   await catchUp(here, writer, etcd && (await etcdReader(etcd)))

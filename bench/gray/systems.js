@@ -3,12 +3,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { openSync, readFileSync } from 'node:fs'
-import http from 'node:http'
 import https from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startServe } from '../../testing/processes/serve.js'
+import { makeCertificate } from '../peers/servers.js'
 import { commandIn, libraryIn } from '../product.js'
 import { PEER_PORT } from './hosts.js'
 
@@ -61,10 +61,14 @@ export async function startPaxon(hosts, folder, clone) {
   }
 }
 
-/** It runs without TLS, and is called through its JSON gateway. @returns {System} */
+/** It has TLS too, and is called through its JSON gateway. @returns {System} */
 export function startEtcd(hosts, folder, program) {
-  const peerUrl = ({ ip }) => `http://${ip}:${PEER_PORT}`
-  const clientUrl = ({ ip }) => `http://${ip}:2379`
+  const peerUrl = ({ ip }) => `https://${ip}:${PEER_PORT}`
+  const clientUrl = ({ ip }) => `https://${ip}:2379`
+  const { cert, key, ca } = makeCertificate(
+    folder,
+    hosts.map(({ ip }) => ip),
+  )
   const logOf = ({ name }) => join(folder, `${name}.log`)
   for (const host of hosts) {
     const flags = [
@@ -74,12 +78,16 @@ export function startEtcd(hosts, folder, program) {
       `--initial-advertise-peer-urls=${peerUrl(host)}`,
       `--listen-client-urls=${clientUrl(host)}`,
       `--advertise-client-urls=${clientUrl(host)}`,
+      '--peer-auto-tls',
+      `--cert-file=${cert}`,
+      `--key-file=${key}`,
       `--initial-cluster=${hosts.map((each) => `${each.name}=${peerUrl(each)}`)}`,
     ]
     const log = openSync(logOf(host), 'a')
     spawn(host.runner[0], [...host.runner.slice(1), program, ...flags], { detached: true, stdio: ['ignore', log, log] })
   }
-  const call = async (host, path, body, ms) => JSON.parse(await request(`${clientUrl(host)}/v3/${path}`, { body, ms }))
+  const call = async (host, path, body, ms) =>
+    JSON.parse(await request(`${clientUrl(host)}/v3/${path}`, { body, ms, ca }))
   const putAt = (host, key, value, ms) => call(host, 'kv/put', { key: btoa(key), value: btoa(value) }, ms)
   let [leader, member] = hosts
   return {
@@ -102,7 +110,7 @@ export function startEtcd(hosts, folder, program) {
       return hosts[statuses.findIndex((status) => status.leader === status.header.member_id)]
     },
     elections: () => hosts.flatMap((host) => readFileSync(logOf(host), 'utf8').match(/became leader at/g) ?? []).length,
-    ready: (host) => request(`${clientUrl(host)}/health`),
+    ready: (host) => request(`${clientUrl(host)}/health`, { ca }),
     putAt: (host) => putAt(host, 'probe', ''),
     async keysAt(host, prefix) {
       const { kvs = [] } = await call(host, 'kv/range', { key: btoa(prefix), range_end: btoa(`${prefix}~`) })
@@ -116,7 +124,7 @@ export const succeeds = async (promise) => (await Promise.allSettled([promise]))
 /** @returns {Promise<string>} the body @throws unless the status is 200 */
 async function request(url, { body, ms = PROBE_MS, ca } = {}) {
   const options = { method: body ? 'POST' : 'GET', signal: AbortSignal.timeout(ms), ca }
-  const sent = (ca ? https : http).request(url, options).end(JSON.stringify(body))
+  const sent = https.request(url, options).end(JSON.stringify(body))
   // An error after the head has arrived also fails the reading of the body.
   sent.on('error', () => {})
   const [response] = await once(sent, 'response')

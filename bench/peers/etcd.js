@@ -1,14 +1,11 @@
-import { execFileSync } from 'node:child_process'
-import { mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
 import { freePorts } from '../../testing/processes/machine.js'
 import { BareEtcdClient } from './bare-etcd-client.js'
-import { libraryVersion, programVersion, startServers } from './servers.js'
+import { libraryVersion, makeCertificate, programVersion, startServers } from './servers.js'
 
 const MEMBERS = ['one', 'two', 'three']
-const MAKE_CERTIFICATES = fileURLToPath(new URL('../../testing/make-certificates.sh', import.meta.url))
 const START_MS = 20_000
 
 /**
@@ -18,7 +15,7 @@ const START_MS = 20_000
  * @param {string} program path of `etcd`
  * @param {string} folder for the three data folders, which must not exist yet
  * @param {'etcd3' | 'bare'} library that of the clients; the bare one can only put
- * @param {boolean} withTls between the members, and at a second port of each, which `secure` names
+ * @param {boolean} withTls between the members, and at a second port of each, which `secure` names and `connect` uses
  * @returns {Promise<import('../measure.js').Side & { url: string, urls: string[], leader: () => Promise<string> }>}
  *   `url`: that of the first leader; `urls`: in the order of `pids`
  */
@@ -27,8 +24,8 @@ export async function startEtcd(program, folder, library = 'bare', withTls = fal
   const ports = await freePorts(3 * MEMBERS.length)
   const take = (scheme) => ports.splice(0, MEMBERS.length).map((port) => `${scheme}://127.0.0.1:${port}`)
   const [urls, clientUrls, secureUrls] = [take(withTls ? 'https' : 'http'), take('http'), take('https')]
-  if (withTls) execFileSync('sh', [MAKE_CERTIFICATES, folder, 'tls'])
-  const tlsFlags = ['--peer-auto-tls', `--cert-file=${folder}/tls/tls.crt`, `--key-file=${folder}/tls/tls.key`]
+  const { cert, key, ca } = withTls ? makeCertificate(folder) : {}
+  const tlsFlags = ['--peer-auto-tls', `--cert-file=${cert}`, `--key-file=${key}`]
   const cluster = MEMBERS.map((name, i) => `${name}=${urls[i]}`).join()
   const argsOf = (name, i) =>
     [
@@ -50,19 +47,31 @@ export async function startEtcd(program, folder, library = 'bare', withTls = fal
     about: `etcd ${programVersion(program)} with ${client}`,
     url,
     urls: clientUrls,
-    secure: withTls && { at: secureUrls, ca: readFileSync(join(folder, 'ca.crt'), 'utf8') },
+    secure: withTls && { at: secureUrls, ca },
     leader,
     pids,
     stop,
-    connect: async ({ at = url } = {}) => (library === 'bare' ? new BareEtcdClient(at) : connectEtcd3(at)),
+    async connect({ at = url } = {}) {
+      const to = withTls ? secureUrls[clientUrls.indexOf(at)] : at
+      return library === 'bare' ? new BareEtcdClient(to, { ca, servername: 'localhost' }) : await connectEtcd3(to, ca)
+    },
     tidy: () => compact(url),
   }
 }
 
-async function connectEtcd3(hosts) {
+/** @param {string} [ca] the authority of a member with TLS */
+export async function newEtcd3(hosts, ca, grpcOptions = {}) {
   const { Etcd3 } = await import('etcd3')
+  return new Etcd3({
+    hosts,
+    credentials: ca && { rootCertificate: Buffer.from(ca) },
+    grpcOptions: { ...grpcOptions, 'grpc.ssl_target_name_override': 'localhost' },
+  })
+}
+
+async function connectEtcd3(hosts, ca) {
   // Otherwise gRPC lets all clients of a process share one connection.
-  const etcd = new Etcd3({ hosts, grpcOptions: { 'grpc.use_local_subchannel_pool': 1 } })
+  const etcd = await newEtcd3(hosts, ca, { 'grpc.use_local_subchannel_pool': 1 })
   return {
     put: (key, value) => etcd.put(key).value(value).exec(),
     get: (key) => etcd.get(key).string(),
@@ -78,13 +87,8 @@ async function connectEtcd3(hosts) {
 
 /** A client with a leased key and a watched prefix, over one connection with TLS. */
 export async function joinEtcd(url, ca, { key, value, ttlMs, prefix, onChange }) {
-  const { Etcd3 } = await import('etcd3')
-  const etcd = new Etcd3({
-    hosts: url,
-    credentials: { rootCertificate: Buffer.from(ca) },
-    // gRPC shares a connection among all with equal options. With local pools a client would have one for each service.
-    grpcOptions: { 'grpc.secondary_user_agent': key, 'grpc.ssl_target_name_override': 'localhost' },
-  })
+  // gRPC shares a connection among all with equal options. With local pools a client would have one for each service.
+  const etcd = await newEtcd3(url, ca, { 'grpc.secondary_user_agent': key })
   await etcd
     .lease(ttlMs / 1_000)
     .put(key)

@@ -2,6 +2,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 
 const NEEDS = {
   etcd: { program: 'etcd', libraries: ['etcd3'] },
@@ -31,6 +32,14 @@ export const libraryVersion = (name) => `${name} ${JSON.parse(readFileSync(manif
 
 export const programVersion = (program) =>
   execFileSync(program, ['--version'], { encoding: 'utf8' }).match(/\d+\.\d+\.\d+/)?.[0]
+
+/** Makes a certificate for this machine and these hosts. @returns its files, and the text of its authority */
+export function makeCertificate(folder, hosts = []) {
+  const script = fileURLToPath(new URL('../../testing/make-certificates.sh', import.meta.url))
+  execFileSync('sh', [script, folder, 'tls', ...hosts])
+  const [cert, key, ca] = ['tls.crt', 'tls.key', 'ca.crt'].map((name) => join(folder, 'tls', name))
+  return { cert, key, ca: readFileSync(ca, 'utf8') }
+}
 
 /**
  * Starts one process for each list of arguments. Their data are thrown away, so `stop` kills them.
