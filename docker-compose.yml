@@ -117,6 +117,7 @@ services:
         ]
 
   # Each priest is a service, because `--scale` gives a container neither a name nor a volume of its own.
+  # For a sixth, copy one, give it a name, a port and a volume of its own, and list that volume under `audit` too.
   # Other priests reach a priest by its name in the containers' network, citizens by its port on this machine.
   alpha:
     <<: *priest

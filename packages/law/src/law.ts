@@ -6,6 +6,9 @@ export const KEY_VALUE = 'key-value'
  * the same snapshots on every priest. It must not use a clock, randomness or anything else outside of itself, since its
  * state must come from the decrees alone. Priests compare their answers to all decrees, and their snapshots. So a
  * difference between states is noticed when an answer differs, or else at the next snapshot.
+ *
+ * Pause the law before you change what an existing kind of decree does. Without a pause, add a new kind, and send it
+ * only when all priests have it. In both cases, `restore()` must accept the snapshots of the old law.
  */
 export interface Law {
   /** A parliament keeps the name and version that it was founded with. A priest with another law is refused. */

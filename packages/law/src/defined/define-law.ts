@@ -47,6 +47,9 @@ export interface LawDefinition<Commands extends LawFunctions, Questions extends 
   /**
    * Brings a state of the lower revision `from` into the shape of this one, before any call sees it. In a new
    * parliament it gets an empty state of revision 1. The rules of a command apply, and if it throws, nothing changes.
+   * It may take longer than a command, but the priest does nothing else meanwhile, and its heap must hold both states.
+   * If it takes seconds, give `law resume` a longer `--deadline`, since the priests may run it one after another.
+   * If it is not deterministic, all calls fail: correct it, keep the revision, and restart the priests.
    */
   migrate?(state: State, from: number): void
   /** Each changes the state completely or not at all. It must be synchronous and deterministic. */

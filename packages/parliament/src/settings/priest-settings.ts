@@ -50,7 +50,12 @@ export const priestSettings = {
     { option: (advertise) => ({ advertise, advertiseCitizens: advertise }) },
   ),
   'advertise-citizens': row(
-    orNull('the address at which citizens reach it', url, 'that for other priests', 'PARLIAMENT_ADVERTISE_CITIZENS'),
+    orNull(
+      'the address at which citizens reach it',
+      url,
+      'the address that priests use',
+      'PARLIAMENT_ADVERTISE_CITIZENS',
+    ),
     { option: (advertiseCitizens) => ({ advertiseCitizens }) },
   ),
   law: row(orNull('a module with your own law', path, 'keys and values', 'PARLIAMENT_LAW'), {

@@ -22,7 +22,7 @@ export function refusalBelow(level: number, { me, core, loop, law }: LevelFacts)
   if (older.length > 0) {
     const who = `while ${older.join(', ')} ${older.length === 1 ? 'runs' : 'run'} an older release, or with --hold-level`
     const what = `${needs}, and the parliament stays at level ${law.level} ${who}`
-    return new ParliamentError('BAD_REQUEST', `${what}; see docs/operations/DEPLOYMENT.md, "Upgrading"`)
+    return new ParliamentError('BAD_REQUEST', `${what}; see docs/operations/UPGRADES.md`)
   }
   const unmet = core.withoutLevel(level).join(', ')
   const advice = `; nothing was heard of ${unmet}: if one is gone for good, start that name with an empty folder first`
