@@ -6,7 +6,7 @@ import { missedBounds, summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
 import { unexpectedAlarms } from './containers/alarms.js'
 import { testChamber, testLink } from './containers/chamber-test.js'
-import { testAudit, testOnePort, testResume, testSignals } from './containers/compose-tests.js'
+import { testAudit, testMountedLaw, testOnePort, testResume, testSignals } from './containers/compose-tests.js'
 import { testCutLedgers } from './containers/cut-ledgers-test.js'
 import { testKubernetes } from './containers/deploy-tests.js'
 import { ComposeParliament, compose, docker, ROOT, runOutside } from './containers/docker.js'
@@ -164,6 +164,7 @@ async function testOtherTerminal() {
 async function testCompose() {
   console.log('\nTests that are not on the page')
   await testSignals()
+  await testMountedLaw()
   await compose('up', '--wait')
   const secret = await compose('exec', '-T', 'alpha', 'cat', '/secret/secret')
   const secretFile = join(folder, 'secret')

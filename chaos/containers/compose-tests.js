@@ -33,13 +33,27 @@ export async function testSignals() {
       await docker('rm', '--force', SIGNALLED).catch(() => {})
     }
   }
+  await withLaw(LAW_THAT_NEVER_LOADS, async () => {
+    await logged('law is read')
+    console.log(`  signals: SIGTERM ended a priest that was still loading in ${await endBy('TERM', '143')} ms`)
+  })
+}
+
+/** A law that is mounted into the image imports `paxon`, although nothing is installed beside it. */
+export async function testMountedLaw() {
+  const law =
+    "import { defineLaw } from 'paxon'\nexport default defineLaw({ name: 'mounted', commands: { rest() {} } })"
+  await withLaw(law, () => logged('listening'))
+  console.log('  law: a priest has started with a mounted law that imports paxon')
+}
+
+async function withLaw(source, check) {
   const folder = mkdtempSync(join(tmpdir(), 'parliament-law-'))
   try {
     chmodSync(folder, 0o755)
-    writeFileSync(join(folder, 'law.mjs'), LAW_THAT_NEVER_LOADS)
+    writeFileSync(join(folder, 'law.mjs'), source)
     await startPriest(['--volume', `${folder}:/law:ro`], '--law', '/law/law.mjs')
-    await logged('law is read')
-    console.log(`  signals: SIGTERM ended a priest that was still loading in ${await endBy('TERM', '143')} ms`)
+    await check()
   } finally {
     await docker('rm', '--force', SIGNALLED).catch(() => {})
     rmSync(folder, { recursive: true, force: true })
