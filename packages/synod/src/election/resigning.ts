@@ -11,7 +11,7 @@ export type ResignReason =
   | 'its ledger is in doubt'
   | 'another ledger has its seat'
   | 'it leaves'
-  // It does not get on: see `whyResign`.
+  // It makes no progress: see `whyResign`.
   | 'its ballot was not answered'
   | 'its disk or its loop stalled'
   | 'no majority answers its beats'

@@ -125,8 +125,9 @@ export class President {
     for (const run of found) log.learn(run)
     const highest = Math.max(lastVotes.highest, log.highestPassed)
     const freeFrom = highest + 1
+    // Phase 1 is over once a majority has shown that no later number has a vote, and each earlier one has a proposal.
     if (freeFrom <= rolls.knownTo && !isFreeFrom(inHand, rolls, freeFrom)) return
-    const firstOpen = this.proposer.proposeChosen(inHand, log.passedTo + 1, Math.min(highest, rolls.knownTo))
+    const firstOpen = this.proposer.proposeInherited(inHand, log.passedTo + 1, Math.min(highest, rolls.knownTo))
     if (firstOpen === null && !areMore && freeFrom <= rolls.knownTo) this.preside(inHand, highest)
   }
 
@@ -165,7 +166,7 @@ export class President {
     const boundTo = Math.min(inHand.lastVotes.highest, this.context.rolls.knownTo)
     if (inHand.nextNumber > boundTo) return true
     inHand.boundTo = boundTo
-    const firstOpen = this.proposer.proposeChosen(inHand, inHand.nextNumber, boundTo)
+    const firstOpen = this.proposer.proposeInherited(inHand, inHand.nextNumber, boundTo)
     inHand.nextNumber = firstOpen ?? boundTo + 1
     return firstOpen === null
   }

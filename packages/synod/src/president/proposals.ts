@@ -45,7 +45,7 @@ export class Proposer {
    * buffered for a peer, and their sync would take so long that this priest had to resign.
    * @returns the first number left open, null when there is none
    */
-  proposeChosen(inHand: BallotInHand, from: number, to: number): number | null {
+  proposeInherited(inHand: BallotInHand, from: number, to: number): number | null {
     const { log, inFlight } = this
     const settled: Settled = {
       has: (number) => log.hasPassed(number) || inFlight.has(number),
