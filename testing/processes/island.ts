@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
@@ -144,7 +144,19 @@ export class Island {
 
   /** `parliament roll …` to this island. */
   async roll(...words: readonly string[]): Promise<{ code: number | null; said: readonly Json[] }> {
-    return await run('roll', ...words, '--dir', this.dir)
+    return await run('roll', ...words, '--dir', this.dir).catch(async (error) => {
+      throw new Error(`${error}\n${await this.report()}`)
+    })
+  }
+
+  /** What may explain a hang, since the folder is removed after the test. */
+  private async report(): Promise<string> {
+    const ask = (command: string) => run(command, '--dir', this.dir, '--deadline', '2s').catch(String)
+    const [roll, status] = await Promise.all([ask('roll'), ask('status')])
+    const files = readdirSync(this.dir, { recursive: true, encoding: 'utf8' })
+      .filter((file) => /(island\.json|STOPPED\.json|log\.jsonl)$/.test(file))
+      .flatMap((file) => [`${file}:`, ...readFileSync(join(this.dir, file), 'utf8').split('\n').slice(-40)])
+    return [JSON.stringify({ roll, status, up: this.lastUp?.logged }), ...files].join('\n')
   }
 
   /** `parliament ledger`: its head, and one line a decree. */
