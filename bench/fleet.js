@@ -14,18 +14,19 @@ import { machine, markdown, median, whole } from './report.js'
 
 /**
  * Measures three priests of `serve` with a fleet of clients, each of which has a leased key and a mirror.
- * Each kill has a parliament of its own, and takes under a minute on two cores with 3,000 clients.
+ * Each kill has a parliament of its own, and takes one to two minutes on two cores with 3,000 clients.
  */
-const USAGE = `node bench/fleet.js [--clients 3000,...] [--processes 3] [--kill follower,president] [--against DIR] [--etcd]
+const USAGE = `node bench/fleet.js [--clients 3000,...] [--keys 100] [--processes 3] [--kill follower,president]
+                    [--against DIR] [--etcd]
 
 --clients    how many there are; several sizes are measured one after the other
---processes  among how many processes they are shared out
+--keys       how many keys each of them mirrors
+--processes  among how many processes the clients are shared out
 --kill       which priest is killed; "nobody" measures only the idle fleet
 --against    measures another built clone too
 --etcd       measures etcd too, with TLS; its clients know one member each, so none is killed`
 
 const REPOSITORY = fileURLToPath(new URL('..', import.meta.url))
-const KEYS = 20
 const TTL_MS = 30_000
 const IDLE_MS = 10_000
 const CHANGES = 5
@@ -33,6 +34,7 @@ const CHANGES = 5
 const { values } = parseArgs({
   options: {
     clients: { type: 'string', default: '3000' },
+    keys: { type: 'string', default: '100' },
     processes: { type: 'string', default: '3' },
     kill: { type: 'string', default: 'follower,president' },
     against: { type: 'string' },
@@ -41,10 +43,11 @@ const { values } = parseArgs({
   },
 })
 const sizes = values.clients.split(',').map(Number)
+const keys = Number(values.keys)
 const processes = Number(values.processes)
 const victims = values.kill.split(',')
 const isKnown = (victim) => ['follower', 'president', 'nobody'].includes(victim)
-if (values.help || !(processes >= 1 && Math.min(...sizes) >= processes) || !victims.every(isKnown)) {
+if (values.help || !(keys >= 1 && processes >= 1 && Math.min(...sizes) >= processes) || !victims.every(isKnown)) {
   console.error(USAGE)
   process.exit(values.help ? 0 : 2)
 }
@@ -80,7 +83,7 @@ function startClients(clone) {
 
 /** @param {(what: string, figure: number) => void} row */
 async function measure({ product, fleet, writer }, { clients, victim }, row) {
-  for (let key = 0; key < KEYS; key++) await writer.put(`config/${key}`, VALUE)
+  for (let key = 0; key < keys; key++) await writer.put(`config/${key}`, VALUE)
   /** Writes a key. @returns when the last mirror had it, by the time of day */
   async function change() {
     const writtenAt = Date.now()
@@ -134,7 +137,9 @@ async function measure({ product, fleet, writer }, { clients, victim }, row) {
   const confirmedAt = Math.max(...(await fleet.ask('inTouch')))
   row('killed: all mirrors are in touch, ms', confirmedAt - killedAt)
   const renewedAt = Math.max(...(await fleet.ask('renewed', () => killedAt)))
-  row('killed: all leases are renewed, ms', renewedAt - killedAt)
+  row('killed: all leases are renewed or lost, ms', renewedAt - killedAt)
+  // A lease that is renewed no more would end by now.
+  await sleep(Math.max(0, killedAt + TTL_MS + 2_000 - Date.now()))
   row('killed: leases that were lost', sum(await fleet.ask('lostLeases')) - lostBefore)
   row('killed: mirrors that were out of touch', sum(await fleet.ask('outOfTouch')))
   row('killed: elections', product.elections() - electionsBefore)
@@ -144,7 +149,7 @@ const printRow = (what, figure) =>
   console.log(`| ${what} | ${Number.isFinite(figure) ? whole(figure) : 'not reached'} |`)
 
 await runBenchmark(async (folder, started) => {
-  console.log(`The clients run in ${processes} processes; ${machine()}`)
+  console.log(`The clients mirror ${keys} keys and run in ${processes} processes; ${machine()}`)
   const clones = [REPOSITORY, values.against ?? []].flat()
   const withEtcd = values.etcd && isInstalled('etcd')
   const trials = sizes.flatMap((clients) => [
