@@ -117,8 +117,11 @@ const requestSchema = () =>
        * next pages.
        */
       keep: z.literal(true).optional(),
-      /** Asks the state that was kept so: as of this decree, at this priest. */
-      copy: object({ decree: numberSchema, by: nameSchema }).optional(),
+      /**
+       * Asks the state that was kept so: as of this decree, at this priest. A page of keys ends before it has more than
+       * `room` bytes. Priests before 0.6 ignore that.
+       */
+      copy: object({ decree: numberSchema, by: nameSchema, room: numberSchema.optional() }).optional(),
       bytes: bytesSchema,
     }),
     inquiriesSchema,
@@ -374,6 +377,8 @@ const replySchema = () =>
       id: numberSchema,
       decree: numberSchema,
       lacks: z.literal(true).optional(),
+      /** It would have fitted into one page, but not into the window. The citizen makes one event of its parts. */
+      isSplit: z.literal(true).optional(),
       bytes: bytesSchema,
     }),
     eventsSchema,

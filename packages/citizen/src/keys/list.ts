@@ -87,8 +87,8 @@ export async function page(ask: ListInquiry, what: KeyRange, options: PageOption
   return await readPage(ask, what, options)
 }
 
-/** The same, for arguments that are checked already. */
-export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
+/** The same, for arguments that are checked already. @param room the most bytes of a later page */
+export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOptions, room?: number): Promise<Page> {
   const { after, values, limit, ...inquiry } = options
   const place = after === undefined ? null : placeFrom(after)
   const { prefix, from, to } = what
@@ -103,7 +103,7 @@ export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOp
   return await ask(
     () => encode(() => listQuestion(range), {}),
     inquiry,
-    place === null ? null : { by: place.by, decree: place.decree },
+    place === null ? null : { by: place.by, decree: place.decree, room },
     ({ decree, by, body }) => pageOf(decree, by, body),
   )
 }

@@ -19,7 +19,8 @@ import type { WatchFeed } from './watch-feed.js'
 
 /** An event, and how to get the rest if it is a part of something longer. */
 export interface Piece<E> {
-  readonly event: E
+  /** Null if a later piece includes this one. */
+  readonly event: E | null
   /** Its approximate size in bytes. */
   readonly size: number
   readonly more: Rest<E> | null
@@ -30,7 +31,7 @@ type Rest<E> = (limit?: number) => Promise<Piece<E>>
 
 /** Makes events of what arrives. Whatever it throws ends the iteration. */
 export interface EventReader<E> {
-  state(decree: number, body: Uint8Array, by: string): Piece<E>
+  state(decree: number, body: Uint8Array, by: string, isSplit?: boolean): Piece<E>
   change(decree: number, body: Uint8Array): E
   /** Null where this is no event. */
   seen(decree: number): E | null
@@ -164,7 +165,8 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#parliament = null
     this.#after = reply.decree
     try {
-      if (reply.type === 'state') this.#addState(this.#options.reader.state(reply.decree, reply.body, by), reply.lacks)
+      if (reply.type === 'state')
+        this.#addState(this.#options.reader.state(reply.decree, reply.body, by, reply.isSplit), reply.lacks)
       if (reply.type === 'event') this.#addChange(reply.decree, reply.body)
     } catch (error) {
       this.fail(error)
@@ -297,7 +299,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
       this.#bytes -= next.bytes
       this.#more = next.more
       this.#grant()
-      this.#waiting.shift()?.resolve({ done: false, value: next.event })
+      if (next.event !== null) this.#waiting.shift()?.resolve({ done: false, value: next.event })
     }
   }
 

@@ -19,7 +19,7 @@ export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
   /**
    * Whether a majority has confirmed that the map has everything that had passed 5 s ago. Otherwise it keeps its
    * values, which may be stale, and catches up by itself. That time grows with `roundTripMs`. A mirror is also out of
-   * touch while it reads a state of more than 256 KiB anew.
+   * touch while it reads a state of more than 1 MiB anew.
    */
   readonly inTouch: boolean
   /** The map shows the state as of this decree; 0 before it is ready. */

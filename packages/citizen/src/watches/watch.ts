@@ -3,7 +3,7 @@ import type { Clock } from '@paxon/messenger'
 import { badRequest, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import type { LastSeen } from '../connection/last-seen.js'
-import { type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
+import { type Entry, type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
@@ -57,6 +57,7 @@ export interface WatchesOptions {
 export class OpenWatches {
   readonly #options: WatchesOptions
   readonly #followings = new Set<{ end(): void }>()
+  #pagesAwaited = 0
 
   constructor(options: WatchesOptions) {
     this.#options = options
@@ -165,8 +166,12 @@ export class OpenWatches {
 
   #readerOfKeys(topic: ReturnType<typeof topicFrom>): EventReader<WatchEvent> {
     return {
-      state: (decree, body, by) =>
-        this.#piece(topic, 'key' in topic ? pageOfKey(topic.key, decree, body) : pageOf(decree, by, body), null),
+      state: (decree, body, by, isSplit) =>
+        this.#piece(
+          topic,
+          'key' in topic ? pageOfKey(topic.key, decree, body) : pageOf(decree, by, body),
+          isSplit ? [] : null,
+        ),
       change: (decree, body) => ({ kind: 'change', decree, cursor: this.#cursor(decree), changes: changesIn(body) }),
       seen: (decree) => ({ kind: 'seen', decree, cursor: this.#cursor(decree) }),
     }
@@ -176,21 +181,30 @@ export class OpenWatches {
     return cursorOf(this.#options.lastSeen.parliament, decree)
   }
 
-  /** Renewals wait behind a page, so the next one has what the link carries in the time of one attempt. */
-  #piece(topic: Watched, { decree, entries, next }: Page, tookMs: number | null): Piece<WatchEvent> {
+  /**
+   * Renewals wait behind a page, so the next one has what the link carries in the time of one attempt. States that
+   * are read at once share the least size.
+   * @param held the earlier pages of a state that is short enough to be one event; null for a longer one
+   */
+  #piece(topic: Watched, page: Page, held: readonly Entry[] | null, tookMs?: number): Piece<WatchEvent> {
     const { clock, list, times } = this.#options
-    const [first, more] = [tookMs === null, next !== null]
-    const size = entries.reduce((size, { key, value }) => size + key.length + value.length, 0)
-    const growth = Math.max(WINDOW_BYTES / size, tookMs === null ? 1 : times.firstTimeoutMs / Math.max(1, tookMs))
-    const rest = async (limit = Math.ceil(growth * entries.length)) => {
+    const { decree, next } = page
+    const entries = held?.concat(page.entries) ?? page.entries
+    const [first, more] = [tookMs === undefined || held !== null, next !== null]
+    const size = page.entries.reduce((size, { key, value }) => size + key.length + value.length, 0)
+    const carried = tookMs === undefined ? 0 : (size * times.firstTimeoutMs) / Math.max(1, tookMs)
+    const room = Math.ceil(Math.max(carried, WINDOW_BYTES / 2 / (1 + this.#pagesAwaited)))
+    // Priests before 0.6 know only the limit.
+    const rest = async (limit = Math.ceil((room / size) * page.entries.length)) => {
       const askedAt = clock.now()
-      return this.#piece(topic, await readPage(list, topic, { after: next ?? undefined, limit }), clock.now() - askedAt)
+      this.#pagesAwaited += 1
+      const later = await readPage(list, topic, { after: next ?? undefined, limit }, room).finally(
+        () => this.#pagesAwaited--,
+      )
+      return this.#piece(topic, later, held && entries, clock.now() - askedAt)
     }
-    return {
-      event: { kind: 'state', decree, cursor: this.#cursor(more ? null : decree), entries, first, more },
-      size,
-      more: more ? rest : null,
-    }
+    const event = { kind: 'state', decree, cursor: this.#cursor(more ? null : decree), entries, first, more } as const
+    return { event: held !== null && more ? null : event, size, more: more ? rest : null }
   }
 }
 

@@ -536,6 +536,13 @@ export class KeyValueLaw implements Law {
     return typeof read === 'string' ? encodeJson({ refused: read }) : this.answerTo(read, time, asker)
   }
 
+  /** @internal As {@link query}, but a page of keys ends before it has more than `room` bytes. */
+  queryWithin(room: number | undefined, question: Uint8Array, time = 0): Uint8Array {
+    const read = readQuestion(question, this.level)
+    const isList = typeof read === 'object' && 'list' in read
+    return isList ? pageOfKeys(this.entries, read.list, room) : this.query(question, time)
+  }
+
   private answerTo(question: Question, time: number, asker: string | null): Uint8Array {
     if ('list' in question) return pageOfKeys(this.entries, question.list)
     if ('lock' in question) return encodeJson(this.leases.stateOf(question, time, this.level))

@@ -11,9 +11,9 @@ import { type Entries, isBefore } from './entries.js'
 /** A page of a list, and the answer to a renewal, end before they are longer, but have one entry at least. */
 export const PAGE_BYTES_MAX = 1024 * 1024
 
-export function pageOfKeys(entries: Entries, range: ListRange): Uint8Array {
+export function pageOfKeys(entries: Entries, range: ListRange, room?: number): Uint8Array {
   const limit = Math.min(range.limit ?? LIST_ENTRIES_MAX, LIST_ENTRIES_MAX)
-  return encodePage('{"entries":[', entriesIn(entries, range), limit, (last) => endWith(last?.[0] ?? null))
+  return encodePage('{"entries":[', entriesIn(entries, range), limit, (last) => endWith(last?.[0] ?? null), room)
 }
 
 export const pageOfLocks = (places: Iterable<LockEntry>): Uint8Array =>
@@ -38,8 +38,16 @@ const COMMA = 0x2c
 /**
  * Encodes a list as JSON, up to its limit or {@link PAGE_BYTES_MAX}.
  * @param end what follows, given the last item if more are left, else null
+ * @param room ends it at fewer bytes
  */
-function encodePage<T>(start: string, items: Iterable<T>, limit: number, end: (next: T | null) => string): Uint8Array {
+function encodePage<T>(
+  start: string,
+  items: Iterable<T>,
+  limit: number,
+  end: (next: T | null) => string,
+  room = PAGE_BYTES_MAX,
+): Uint8Array {
+  const bytesMax = Math.min(room, PAGE_BYTES_MAX)
   const writer = new ByteWriter()
   writer.bytes(encodeUtf8(start))
   let count = 0
@@ -47,7 +55,7 @@ function encodePage<T>(start: string, items: Iterable<T>, limit: number, end: (n
   let isCut = false
   for (const item of items) {
     const json = encodeJson(item)
-    isCut = count >= limit || (count > 0 && writer.size + json.length > PAGE_BYTES_MAX)
+    isCut = count >= limit || (count > 0 && writer.size + json.length > bytesMax)
     if (isCut) break
     if (count > 0) writer.byte(COMMA)
     writer.bytes(json)

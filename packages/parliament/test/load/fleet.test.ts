@@ -49,6 +49,22 @@ test('a mirror costs one request in 2.5 s, also while decrees pass, and the pres
   expect(frames.toPresident).toBeLessThan(3 * 60)
 })
 
+test('while no decree passes, a mirror gets nothing but the answers to its reads', async () => {
+  const island = await Island.founded('alpha')
+  // The first watch sets the times of `seen`, which would share the frames of its answers.
+  citizenOf(island, ['alpha'], { network: new MemoryNetwork(island.hub, 'first') }).mirror({ key: 'a' })
+  await island.pass(1_200)
+  await mirrorsOf(island, [citizenOf(island, ['alpha'])])
+  await island.pass(6_000)
+  let received = 0
+  island.delayMs = (_from, to) => {
+    if (to === 'citizen') received += 1
+    return 0
+  }
+  await island.pass(10_000)
+  expect(received).toBe(4)
+})
+
 /** A mirror at a priest with a crowd. `frames` counts what it sends and gets from now on. */
 async function mirrorInCrowd() {
   const island = await Island.founded('alpha')
@@ -81,6 +97,13 @@ test('in a crowd mirrors read less often, stay in touch, and lose it within 5 s 
   expect([frames, touches]).toEqual([{ sent: 3, received: 3 }, []])
   alpha.freeze()
   await island.until(() => !mirror.inTouch, 5_000)
+})
+
+test('in a crowd a watch still hears every 5 s how far it has seen', async () => {
+  const { island } = await mirrorInCrowd()
+  const watch = citizenOf(island, ['alpha']).watch({ key: 'a' })
+  for (const kind of ['state', 'seen', 'seen'])
+    expect((await settled(island, watch.next(), 5_500)).value).toMatchObject({ kind })
 })
 
 test('a priest with a crowd is neither probed nor left when it is 2 s late, but a frozen one is left', async () => {

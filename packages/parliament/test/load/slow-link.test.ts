@@ -2,12 +2,21 @@ import type { Citizen } from '@paxon/citizen'
 import { type Connection, MemoryNetwork, type Network } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { watched } from '../../../../testing/priest/roll-island.js'
 
-/** A client holds a lock with the default TTL while it loads much over a link of 1 Mbit/s. */
+/**
+ * A client holds a lock with the default TTL while it loads 3 MB over a link of 1 Mbit/s, in virtual time. For another
+ * size: MEGABYTES=50 npx jest slow-link
+ */
 
 const BYTES_PER_MS = 125
-const KEYS = 300
-const PATIENT = { deadlineMs: 120_000 }
+const MEGABYTES = Number(process.env.MEGABYTES ?? 3)
+const KEYS = 100 * MEGABYTES
+/** The time that the link needs for the values alone. */
+const LEAST_MS = (MEGABYTES * 1e6) / BYTES_PER_MS
+const PATIENT = { deadlineMs: 5 * LEAST_MS }
+
+jest.setTimeout(10_000 * MEGABYTES)
 
 /** The network takes all that a priest sends at once, and hands it over slowly. Busy connections share the rate. */
 function slowNetwork({ hub, clock }: Island): Network {
@@ -45,10 +54,38 @@ function slowNetwork({ hub, clock }: Island): Network {
   }
 }
 
-const LOADS: Record<string, (citizen: Citizen, fill: () => Promise<unknown>) => Promise<unknown>> = {
-  async 'the state of a mirror'(citizen, fill) {
+/** @param fill writes the values from nearby, behind so many empty ones */
+type Load = (citizen: Citizen, fill: (empty?: number) => Promise<unknown>) => Promise<void>
+
+const stateBehind =
+  (empty: number): Load =>
+  async (citizen, fill) => {
+    await fill(empty)
+    const mirror = citizen.mirror({ prefix: '' }, PATIENT)
+    await mirror.ready
+    expect(mirror.size).toBe(empty + KEYS)
+  }
+
+const LOADS: Record<string, Load> = {
+  'the state of a mirror': stateBehind(0),
+  'a state whose values grow within its first page': stateBehind(1_000),
+  'a state whose values grow after its first page': stateBehind(10_000),
+  async 'the states of ten mirrors'(citizen, fill) {
     await fill()
-    await citizen.mirror({ prefix: '' }, PATIENT).ready
+    const mirrors = Array.from({ length: 10 }, (_, n) => citizen.mirror({ prefix: `${n}/` }, PATIENT))
+    await Promise.all(mirrors.map(({ ready }) => ready))
+    for (const { size } of mirrors) expect(size).toBe(KEYS / 10)
+  },
+  async 'the state of a watch'(citizen, fill) {
+    await fill()
+    const counts: number[] = []
+    for await (const event of citizen.watch({ prefix: '' }, PATIENT)) {
+      if (event.kind !== 'state') continue
+      expect(event.first).toBe(counts.length === 0)
+      counts.push(event.entries.length)
+      if (!event.more) break
+    }
+    expect(counts.reduce((sum, count) => sum + count)).toBe(KEYS)
   },
   async 'the changes of a mirror'(citizen, fill) {
     const mirror = citizen.mirror({ prefix: '' })
@@ -61,27 +98,45 @@ const LOADS: Record<string, (citizen: Citizen, fill: () => Promise<unknown>) => 
   },
 }
 
+async function carryOut(load: Load, island: Island, citizen: Citizen): Promise<void> {
+  const fill = (empty = 0) =>
+    citizenOf(island, ['alpha']).putAll([
+      ...Array.from({ length: empty }, (_, n) => [`-${n}`, ''] as const),
+      ...Array.from({ length: KEYS }, (_, n) => [`${n % 10}/${n}`, 'x'.repeat(10_000)] as const),
+    ])
+  const { call, hasEnded } = watched(load(citizen, fill))
+  for (const end = island.clock.now() + 1.6 * LEAST_MS; !hasEnded() && island.clock.now() < end; await island.pass(0))
+    island.clock.advance(10)
+  expect(hasEnded()).toBe(true)
+  await call
+  expect(island.clock.now()).toBeGreaterThan(LEAST_MS)
+}
+
 test.each(Object.entries(LOADS))('a lock survives %s', async (_, load) => {
   const island = await Island.founded('alpha')
-  const entries = Array.from({ length: KEYS }, (_, n) => [`${n}`, 'x'.repeat(10_000)] as const)
   const citizen = citizenOf(island, ['alpha'], { network: slowNetwork(island) })
   const { signal } = await settled(island, citizen.acquire('l'))
-  await settled(
-    island,
-    load(citizen, () => citizenOf(island, ['alpha']).putAll(entries)),
-    40_000,
-  )
-  expect([signal.aborted, island.clock.now() > 20_000]).toEqual([false, true])
+  await carryOut(load, island, citizen)
+  expect(signal.aborted).toBe(false)
 })
 
 test.each(Object.entries(LOADS))('a client without other calls stays in touch during %s', async (_, load) => {
   const island = await Island.founded('alpha')
-  const entries = Array.from({ length: KEYS }, (_, n) => [`${n}`, 'x'.repeat(10_000)] as const)
   const citizen = citizenOf(island, ['alpha'], { network: slowNetwork(island) })
   await settled(island, citizen.get('k'))
   const outages: string[] = []
   citizen.onTouch((_, reason) => reason && outages.push(reason.message))
-  const fill = () => citizenOf(island, ['alpha']).putAll(entries)
-  await settled(island, load(citizen, fill), 40_000)
+  await carryOut(load, island, citizen)
   expect(outages).toEqual([])
+})
+
+test('a state of up to 1 MiB is one event, although it comes in parts', async () => {
+  const island = await Island.founded('alpha')
+  const entries = Array.from({ length: 100 }, (_, n) => ({ key: `${100 + n}`, value: 'x'.repeat(10_000) }))
+  await settled(island, citizenOf(island, ['alpha']).putAll(entries.map(({ key, value }) => [key, value] as const)))
+  const citizen = citizenOf(island, ['alpha'], { network: slowNetwork(island) })
+  const { signal } = await settled(island, citizen.acquire('l'))
+  const { value } = await settled(island, citizen.watch({ prefix: '' }).next())
+  expect(value).toMatchObject({ first: true, more: false, entries })
+  expect(signal.aborted).toBe(false)
 })

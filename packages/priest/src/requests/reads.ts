@@ -152,7 +152,7 @@ export class Reads {
     const { options, open } = this
     const { law, store, me } = options
     if (asked.type === 'inquiry' && asked.copy !== undefined)
-      return this.askCopy(request, asked.body, asked.copy.decree)
+      return this.askCopy(request, asked.body, asked.copy.decree, asked.copy.room)
     request.atLeast = Math.max(atLeast, asked.type === 'inquiry' ? asked.seen : 0)
     if (law.state === 'in doubt') return this.failAsBehind(request)
     if (hasFailed(law.state)) return open.fail(request, lawNotDeterministic(options, 'none'))
@@ -177,11 +177,11 @@ export class Reads {
     else this.reply(request, answer)
   }
 
-  private askCopy(request: PendingRequest, body: Uint8Array, decree: number): void {
+  private askCopy(request: PendingRequest, body: Uint8Array, decree: number, room?: number): void {
     const { me, store } = this.options
     if (request.requester.isCongested) return this.open.fail(request, repliesUnread(me))
     if (this.postpones(request)) return
-    const answer = this.open.turn.timed(() => store?.copies.ask(body, decree) ?? null)
+    const answer = this.open.turn.timed(() => store?.copies.ask(body, decree, room) ?? null)
     if (answer === null) this.open.fail(request, stateGone({ by: me, decree }))
     else this.open.answer(request, decree, answer)
   }

@@ -16,7 +16,7 @@ interface Copy {
   /** {@link KeptCopies.replacedBytes} when it was copied. The growth since then bounds what only this copy retains. */
   readonly replacedBefore: number
   usedAt: number
-  /** Somebody has asked for its second page. */
+  /** Somebody has asked for a later page, and that was not the last one. */
   isReadOn: boolean
 }
 
@@ -28,7 +28,7 @@ const isAt = (bytes: Uint8Array, at: number, part: Uint8Array): boolean =>
   at >= 0 && part.every((byte, i) => bytes[at + i] === byte)
 
 /** Whether this is the answer to a list of which there are more pages. */
-const hasMore = (answer: Uint8Array): boolean =>
+export const hasMore = (answer: Uint8Array): boolean =>
   (isAt(answer, 0, LIST_BEGINS) || isAt(answer, 0, LOCKS_BEGIN)) &&
   !isAt(answer, answer.length - LIST_ENDS.length, LIST_ENDS)
 
@@ -41,7 +41,7 @@ function canAnswer({ hasLocks }: Copy, question: Uint8Array): boolean {
  * States of the law as of earlier decrees, for the later pages of lists. All priests have the same state as of one
  * decree, so its number identifies a copy. A copy costs nothing at first. It keeps the entries and the nodes of the
  * tree that are replaced later. If these take too much memory, the oldest copies go. If there are too many copies,
- * those go first of which nobody has read a second page.
+ * those go first of which nobody has read a second page, or that were read to their end.
  */
 export class KeptCopies {
   private readonly law: KeyValueLaw
@@ -77,13 +77,14 @@ export class KeptCopies {
   }
 
   /** Asks the state as of a decree. @returns null if it is not kept any more; of locks only their list ever is */
-  ask(question: Uint8Array, number: number): Uint8Array | null {
+  ask(question: Uint8Array, number: number, room?: number): Uint8Array | null {
     this.dropOld()
     const copy = this.byNumber.get(number)
     if (copy === undefined || !canAnswer(copy, question)) return null
     copy.usedAt = this.clock.now()
-    copy.isReadOn = true
-    return copy.law.query(question, copy.time)
+    const answer = copy.law.queryWithin(room, question, copy.time)
+    copy.isReadOn = hasMore(answer)
+    return answer
   }
 
   /** Called regularly. */

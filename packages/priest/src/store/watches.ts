@@ -1,4 +1,4 @@
-import { type KeyValueLaw, listQuestion, memoryOf, readListAnswer } from '@paxon/law'
+import { type KeyValueLaw, memoryOf } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { LegislatorCore } from '@paxon/synod'
 import {
@@ -18,7 +18,7 @@ import { TURN_BYTES_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import { CatchUp, type Reader } from './catch-up.js'
 import type { ChangeHistory } from './change-history.js'
-import { KeptCopies } from './kept-copies.js'
+import { hasMore, KeptCopies } from './kept-copies.js'
 import { nameIn, questionFor, TopicIndex } from './topics.js'
 
 /** The connection of a citizen that watches. */
@@ -106,7 +106,7 @@ export class Watches {
   private readonly waiting = new Set<Watch>()
   private readonly far = new Set<Watcher>()
   private seenAt = 0
-  /** The decree of the last `seen`, and those of a crowd whose mirrors were answered since then. */
+  /** The decree of the last `seen`, and the citizens whose mirrors were answered since then. */
   private seenDecree = 0
   private readonly paced = new Set<object>()
 
@@ -162,9 +162,8 @@ export class Watches {
 
   /** A mirror of this citizen is being answered. @returns after how many ms it should ask again; null for as usual */
   pace(citizen: object): number | null {
-    if (this.watchers <= CROWD) return null
     this.paced.add(citizen)
-    return PACE_MS
+    return this.watchers > CROWD ? PACE_MS : null
   }
 
   watch(watcher: Watcher, request: WatchRequest): void {
@@ -301,13 +300,20 @@ export class Watches {
     const behind = this.reviewBehind()
     // While no decree passes, it would tell those nothing that the answers to their mirrors have not.
     if (keeper.number !== this.seenDecree) this.paced.clear()
-    for (const watcher of this.byWatcher.keys()) {
+    for (const [watcher, own] of this.byWatcher) {
       const ids = behind.get(watcher)
-      if (ids === undefined ? !this.paced.has(watcher) : watcher.version >= CHANGES_VERSION)
+      if (ids === undefined ? this.needsSeen(watcher, own) : watcher.version >= CHANGES_VERSION)
         watcher.push({ type: 'seen', decree: keeper.number, ...(ids && { behind: ids }) })
     }
     this.seenDecree = keeper.number
     this.paced.clear()
+  }
+
+  /** A watch hands each `seen` to its program. A citizen before 0.6 does not say whether it has only mirrors. */
+  private needsSeen(watcher: Watcher, own: ReadonlyMap<number, Watch>): boolean {
+    if (!this.paced.has(watcher)) return true
+    if (watcher.version < CHANGES_VERSION) return this.watchers <= CROWD
+    return [...own.values()].some(({ room }) => room !== null)
   }
 
   /** This priest leaves, or opens its ledger again. */
@@ -400,14 +406,8 @@ export class Watches {
     const { keeper } = this.options
     const { id, topic, lacks } = watch
     watch.after = keeper.number
-    let answer = keeper.inquire(questionFor(topic))
-    // The renewals of a mirror's citizen wait behind its first page. It chooses the size of later ones itself.
-    const mostBytes = watch.room === null ? 2 * Math.max(WINDOW_BYTES, watch.watcher.window ?? Infinity) : Infinity
-    if (answer.kind === 'answered' && 'prefix' in topic && answer.bytes.length > mostBytes) {
-      const page = readListAnswer(answer.bytes)
-      const limit = 'entries' in page ? Math.ceil((page.entries.length * mostBytes) / answer.bytes.length) : 1
-      answer = keeper.inquire(listQuestion({ prefix: topic.prefix, limit }))
-    }
+    const question = questionFor(topic)
+    const answer = keeper.inquire(question)
     if (answer.kind === 'unanswered') {
       watch.watcher.push(
         errorReply(id, new ParliamentError('REFUSED_BY_LAW', 'the law threw when asked for the state')),
@@ -415,10 +415,21 @@ export class Watches {
       this.unwatch(watch.watcher, id)
       return 0
     }
-    useWindow(watch, answer.bytes)
-    this.copies.keepFor(answer.bytes, keeper.number)
-    watch.watcher.push({ type: 'state', id, decree: keeper.number, ...(lacks && { lacks }), body: answer.bytes })
-    return answer.bytes.length
+    // The renewals of the citizen wait behind the first page. It chooses the size of later ones itself.
+    const room = Math.max(WINDOW_BYTES / 8, watch.watcher.window ?? Infinity)
+    const body = 'prefix' in topic && answer.bytes.length > room ? this.law.queryWithin(room, question) : answer.bytes
+    const isSplit = hasMore(body) && !hasMore(answer.bytes)
+    useWindow(watch, body)
+    this.copies.keepFor(body, keeper.number)
+    watch.watcher.push({
+      type: 'state',
+      id,
+      decree: keeper.number,
+      ...(lacks && { lacks }),
+      ...(isSplit && { isSplit }),
+      body,
+    })
+    return body.length
   }
 }
 

@@ -55,6 +55,17 @@ test('where too many are kept, those go first of which nobody has read a second 
   expect(numbers.filter((number) => copies.ask(PAGE, number) === null)).toEqual(numbers.slice(0, 1))
 })
 
+test('states that were read to their end do not displace new ones', () => {
+  const { clock, copies, put, keep } = setUp()
+  const keepNext = () => {
+    clock.advance(1)
+    put('a')
+    return keep()
+  }
+  for (let i = 0; i < COPIES_MAX; i++) copies.ask(listQuestion({ after: 'a' }), keepNext())
+  for (const number of [keepNext(), keepNext()]) expect(copies.ask(PAGE, number)).not.toBeNull()
+})
+
 test('a state is not kept any more when 32 MiB of it were replaced or deleted', () => {
   const { copies, put, keep } = setUp()
   const value = 'x'.repeat(1024 * 1024)
