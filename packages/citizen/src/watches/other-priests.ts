@@ -1,4 +1,3 @@
-import type { Clock } from '@paxon/messenger'
 import {
   CHANGES_VERSION,
   type CitizenReply,
@@ -7,20 +6,10 @@ import {
   type ParliamentError,
   WATCH_VERSION,
 } from '@paxon/wire'
-import type { LastSeen } from '../connection/last-seen.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from '../connection/priest-connection.js'
+import { PriestSearch, type SearchOptions } from '../connection/priest-search.js'
 import { isFinal } from '../errors.js'
 import { type Follower, isLacking } from './follower.js'
-
-export interface OtherPriestsOptions {
-  readonly clock: Clock
-  readonly lastSeen: LastSeen
-  /** A priest that says nothing for so long counts as unreachable. */
-  readonly silenceMs: number
-  readonly dial: (url: string, owner: PriestConnectionOwner) => PriestConnection
-  /** The follower goes on at its usual priest. */
-  readonly giveBack: (follower: Follower) => void
-}
 
 /** A priest that is starting may have the changes. It is asked so many times, with so many ms between. */
 export const ASKED_MAX = 30
@@ -52,14 +41,17 @@ interface Visit {
  * in turn, over connections of their own. The watch takes the state only once none that can be reached has had them.
  */
 export class OtherPriests {
-  readonly #options: OtherPriestsOptions
+  readonly #options: SearchOptions
+  /** The follower goes on at its usual priest. */
+  readonly #giveBack: (follower: Follower) => void
   readonly #visits = new Map<string, Visit>()
   readonly #searches = new Map<Follower, Search>()
   readonly #ended = new WeakMap<Follower, Search>()
   #lastId = 0
 
-  constructor(options: OtherPriestsOptions) {
+  constructor(options: SearchOptions, giveBack: (follower: Follower) => void) {
     this.#options = options
+    this.#giveBack = giveBack
   }
 
   get followers(): Follower[] {
@@ -92,14 +84,14 @@ export class OtherPriests {
   }
 
   #tryNext(search: Search, code?: ParliamentError['code']): void {
-    const { clock, giveBack } = this.#options
+    const { clock } = this.#options
     this.#depart(search)
     if (code === 'OVERLOADED' || (code !== undefined && !isFinal(code) && search.round < ASKED_MAX))
       search.isOpen = true
     const url = search.untried.shift()
     if (url === undefined) {
       this.#ended.set(search.follower, search)
-      search.cancelPause = clock.after(search.isOpen ? ASK_AGAIN_MS : 0, () => giveBack(search.follower))
+      search.cancelPause = clock.after(search.isOpen ? ASK_AGAIN_MS : 0, () => this.#giveBack(search.follower))
       return
     }
     const [visit, id] = [this.#visits.get(url) ?? this.#visit(url), ++this.#lastId]
@@ -130,7 +122,7 @@ export class OtherPriests {
   }
 
   #visit(url: string): Visit {
-    const { clock, dial, lastSeen, silenceMs } = this.#options
+    const { clock, chance, lastSeen, times } = this.#options
     const end = (code?: ParliamentError['code']) => {
       this.#close(visit)
       for (const search of [...visit.searches.values()]) this.#tryNext(search, code)
@@ -138,10 +130,10 @@ export class OtherPriests {
     const heard = () => {
       visit.cancelSilence?.()
       // It has answered, so it may only lack a president.
-      visit.cancelSilence = clock.after(silenceMs, () => end('NO_PRESIDENT'))
+      visit.cancelSilence = clock.after(times.deadlineMs, () => end('NO_PRESIDENT'))
     }
     const nothing = () => {}
-    const connection = dial(url, {
+    const owner: PriestConnectionOwner = {
       welcomed: (_, { name, parliament, version }: Welcome) => {
         if (parliament === null) return end('UNFOUNDED')
         if (!connection.isOf(parliament) || !lastSeen.admits(parliament) || version < WATCH_VERSION) return end()
@@ -157,22 +149,23 @@ export class OtherPriests {
       welcomedAgain: nothing,
       drained: nothing,
       idle: nothing,
-    })
+    }
+    const dialler = new PriestSearch({ ...this.#options, first: chance() }, owner)
+    const connection = dialler.dialPresident(url, lastSeen.parliament)
     const visit: Visit = { url, connection, searches: new Map(), name: null }
     this.#visits.set(url, visit)
     return visit
   }
 
   #receive({ searches, connection: { parliament, version }, name }: Visit, reply: CitizenReply): void {
-    const { lastSeen, giveBack } = this.#options
     if (parliament === null || name === null) return
-    if ('decree' in reply) lastSeen.update(parliament, reply.decree)
+    if ('decree' in reply) this.#options.lastSeen.update(parliament, reply.decree)
     if (reply.type === 'seen') {
       const behind = new Set(reply.behind)
       for (const [id, { follower, at }] of [...searches]) {
         if (!at?.hasBegun || behind.has(id)) continue
         follower.seen(reply.decree)
-        giveBack(follower)
+        this.#giveBack(follower)
       }
     }
     const search = 'id' in reply ? searches.get(reply.id) : undefined

@@ -12,7 +12,7 @@ import {
 } from '@paxon/wire'
 import { PendingCalls, type Watching } from '../calls/sending-and-retries.js'
 import type { PriestConnection, Welcome } from '../connection/priest-connection.js'
-import { PriestSearch, type SearchOptions } from '../connection/priest-search.js'
+import type { SearchOptions } from '../connection/priest-search.js'
 import type { Confirmation } from '../connection/touch.js'
 import { closedError, isFinal } from '../errors.js'
 import { type Moment, momentOf, msBetween } from '../moment.js'
@@ -59,16 +59,8 @@ export class WatchFeed implements Watching {
       if (this.isWanted) this.#ask(this.#followed.values().filter(({ reached }) => reached === 'unasked'))
       else this.#use(this.#main)
     })
-    const { clock, lastSeen, times, chance } = options
-    this.#others = new OtherPriests({
-      clock,
-      lastSeen,
-      silenceMs: times.deadlineMs,
-      dial: (url, owner) =>
-        new PriestSearch({ ...options, first: chance() }, owner).dialPresident(url, lastSeen.parliament),
-      giveBack: (follower) => this.follow(follower),
-    })
-    lastSeen.onForgotten(() => {
+    this.#others = new OtherPriests(options, (follower) => this.follow(follower))
+    options.lastSeen.onForgotten(() => {
       for (const follower of [...this.#ids.keys(), ...this.#others.followers]) follower.startOver()
       for (const follower of this.#others.followers) this.follow(follower)
     })

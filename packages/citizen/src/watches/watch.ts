@@ -1,4 +1,4 @@
-import { EMPTY_QUESTION, type Holder, type KeyChange, readGetAnswer, readLockState } from '@paxon/law'
+import { EMPTY_QUESTION, type Holder, type KeyChange, type LockState, readGetAnswer, readLockState } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
@@ -103,33 +103,17 @@ export class OpenWatches {
   }
 
   watchLock(name: string, options: Pick<WatchOptions, 'signal'> = {}): AsyncIterableIterator<LockEvent, undefined> {
-    return this.#follow<LockEvent>({ lock: name }, options, {
-      state: (decree, body) => ({
-        event: { decree, holders: decode(readLockState, body, 'none').holders },
-        size: 0,
-        more: null,
-      }),
-      change: (decree, body) => ({ decree, holders: JSON.parse(textOf(body)) }),
-      seen: () => null,
-    })
+    return this.#follow({ lock: name }, options, readerOfLock())
   }
 
   /** Tells of the place of one lease in a lock: how it is now, and when the lock is granted to it. */
   watchPlace(lock: string, lease: number, options: CallOptions): AsyncIterableIterator<PlaceEvent, undefined> {
-    return this.#follow<PlaceEvent>({ lock, lease }, options, {
-      state: (decree, body) => {
-        const { holders, waiting, waitingCount } = decode(readLockState, body, 'none')
-        // Below feature level 4 the answer names the first who wait, whichever lease has asked.
-        const isQueued = waitingCount === undefined ? undefined : waiting.length > 0
-        return {
-          event: { decree, holders, isQueued, mayBeOld: !this.#options.feed.isAtPresident },
-          size: 0,
-          more: null,
-        }
-      },
-      change: (decree, body) => ({ decree, holders: JSON.parse(textOf(body)) }),
-      seen: () => null,
-    })
+    const reader = readerOfLock(({ waiting, waitingCount }) => ({
+      // Below feature level 4 the answer names the first who wait, whichever lease has asked.
+      isQueued: waitingCount === undefined ? undefined : waiting.length > 0,
+      mayBeOld: !this.#options.feed.isAtPresident,
+    }))
+    return this.#follow({ lock, lease }, options, reader)
   }
 
   close(): void {
@@ -239,6 +223,15 @@ export function topicFrom(what: Watched): { readonly key: string } | { readonly 
   if (key === '') throw badRequest('key is empty: a key has 1 to 1024 bytes.')
   return { key }
 }
+
+const readerOfLock = (placeIn?: (state: LockState) => Partial<PlaceEvent>): EventReader<PlaceEvent> => ({
+  state(decree, body) {
+    const state = decode(readLockState, body, 'none')
+    return { event: { decree, holders: state.holders, ...placeIn?.(state) }, size: 0, more: null }
+  },
+  change: (decree, body) => ({ decree, holders: JSON.parse(textOf(body)) }),
+  seen: () => null,
+})
 
 function pageOfKey(key: string, decree: number, body: Uint8Array): Page {
   const { value, version } = decode(readGetAnswer, body, 'none')
