@@ -179,6 +179,8 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
 
   /** It is the priest that is to be removed, or another one, without which the new roll may have no majority. */
   private loseOneForGood({ remove }: Wish): void {
+    // It might be needed to outvote the wrong law.
+    if (this.world.plan.lawError !== null) return
     const { chance } = this
     const { hosts, faults } = this.site
     const dead = chance.happens(0.4) ? hosts.find(({ name }) => name === remove[0]) : chance.pick(this.inService)

@@ -70,6 +70,11 @@ test('a parliament that passes no decree during lasting faults is found: planted
   })
 })
 
+test('the operator loses no priest for good that may be needed to outvote a wrong law', async () => {
+  const plan = { lawError: expect.anything(), rollChanges: expect.anything() }
+  expect(await simulate({ seed: 91_001_130 })).toMatchObject({ ending: 'clean', plan })
+})
+
 // Two of three priests whose laws differ rightly hold their replies, so no progress is due while the third is away.
 test('a priest whose law goes wrong counts toward the minority that lasting faults may strike', async () => {
   const lines: string[] = []
