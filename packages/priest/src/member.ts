@@ -396,10 +396,16 @@ export class Member implements LoopListener, MemberFacts {
 
   private lawStateChanged(state: KeeperState): void {
     if (isHalted(state)) this.options.snapshots.lawHalted()
-    this.loop.post({ type: 'Law', answers: state === 'good', isHalted: isHalted(state) })
+    this.tellCoreOfLaw(state)
     this.ownLaw?.confirmations.forget()
     this.requestTable.lawStateChanged()
     this.store?.watches.lawStateChanged(releasedState(state))
+  }
+
+  /** A president whose law is disputed hands over too: it may not reach the priest that could end the dispute. */
+  private tellCoreOfLaw(state: KeeperState): void {
+    const answers = state === 'good' && !this.ownLaw?.wasDisputed
+    this.loop.post({ type: 'Law', answers, isHalted: isHalted(state) })
   }
 
   /** From here on older programs must neither open this ledger nor take part: they would go on wrongly. */
@@ -544,6 +550,7 @@ export class Member implements LoopListener, MemberFacts {
     if (this.isConnectedToPresident) this.reachedPresidentAt = now
     this.lawKeeper.tick(now)
     this.ownLaw?.tick()
+    if (this.ownLaw?.followDispute()) this.tellCoreOfLaw(this.lawKeeper.state)
     this.options.snapshots.tick(now)
     this.answerExpiry.tick(now)
     this.stallLog.tick(now, lateMs)

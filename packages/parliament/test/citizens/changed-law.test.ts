@@ -594,6 +594,24 @@ describe('two priests that differ while the third is away', () => {
     expect(await done(held)).toBe(70)
     await ready(['alpha', 'gamma'])
   })
+
+  test.each(['cut off from the president', 'empty'])('go on if it comes back %s', async (how) => {
+    const { island, citizen, commands, done, restart, ready, until, own } = await setUp()
+    restart(defineLaw({ ...Bank, commands: { ...Bank.commands, transfer: () => 0 } }), ['beta'])
+    await ready()
+    await done(citizen.preside('beta'))
+    island.host('gamma').kill()
+    await done(commands.transfer('ada', 'bob', 30))
+    await until(['alpha', 'beta'], (name) => own(name)?.isDisputed)
+    if (how === 'empty') island.host('gamma').wipe()
+    else {
+      island.hub.cut('beta', 'gamma')
+      island.hub.cut('gamma', 'beta')
+    }
+    restart(Bank, ['gamma'])
+    await ready(['alpha', 'gamma'])
+    expect(await done(citizenOf(island, ['alpha']).law<typeof Bank>().commands.transfer('ada', 'bob', 1))).toBe(69)
+  })
 })
 
 test('a priest that has lost its disk after an unnoticed edit is named by health, and a pause cures it', async () => {

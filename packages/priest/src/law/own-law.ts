@@ -39,7 +39,8 @@ export class OwnLaw {
   private readonly memoryLog: StoreLog | null
   private written: Agreed
   private loggedAt = 0
-  private wasDisputed = false
+  /** As of the last {@link followDispute}. */
+  wasDisputed = false
   private leaving: { readonly until: number; readonly leave: () => void } | null = null
 
   /** @param written what the ledger has, which holds the decrees up to `heldTo` */
@@ -143,7 +144,6 @@ export class OwnLaw {
     if (snapshot !== undefined) this.past.raiseBoundary({ number: pausedAt, snapshot: snapshot.digest })
     this.confirmations.tick()
     keeper.review()
-    this.logDispute()
     if (keeper.state !== 'good') return
     if (this.isLeaving) keeper.compareNow()
     this.memoryLog?.tick()
@@ -156,13 +156,15 @@ export class OwnLaw {
     )
   }
 
-  private logDispute(): void {
+  /** @returns whether a dispute has begun or ended since the last call, which is logged */
+  followDispute(): boolean {
     const { keeper, log } = this.parts
     const decree = keeper.disputedAt
-    if (this.wasDisputed === (decree !== null)) return
+    if (this.wasDisputed === (decree !== null)) return false
     this.wasDisputed = decree !== null
     if (decree !== null) log.warn({ event: 'law disputed', decree }, `holds its replies, since its law is ${DISPUTED}`)
     else if (keeper.state === 'good') log.info({ event: 'law confirmed' }, 'finds that a majority shares its results')
+    return true
   }
 
   turnEnds(): void {
