@@ -44,6 +44,11 @@ test('a priest that is killed again and again before a large value has arrived m
   expect((await runWith({ faults, strikesPresident: false, bytesPerMs: 150, valueBytes: 900_000 })).why).toBeNull()
 })
 
+test("a president whose disk hangs gives way in time although another's slow disk has just begun a page", async () => {
+  const plan = { gray: { faults: ['waiting for a hung disk'], strikesPresident: true } }
+  expect(await simulate({ seed: 91_002_800 })).toMatchObject({ why: null, plan })
+})
+
 test('plans have large values together with narrow links', () => {
   expect(plans.some(({ largeValues, links }) => largeValues !== null && links.bytesPerMs < 500)).toBe(true)
   expect(plans.some(({ gray }) => gray !== null && gray.valueBytes > 500_000 && gray.bytesPerMs < 250)).toBe(true)
