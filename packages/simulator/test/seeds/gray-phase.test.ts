@@ -49,6 +49,11 @@ test("a president whose disk hangs gives way in time although another's slow dis
   expect(await simulate({ seed: 91_002_800 })).toMatchObject({ why: null, plan })
 })
 
+test('a candidate waits for the vote of a slow disk that has promised, on a decree that it has taken over', async () => {
+  const plan = { alpha: 1, gray: { faults: ['out of disk space'], strikesPresident: true } }
+  expect(await simulate({ seed: 92_000_649 })).toMatchObject({ why: null, plan })
+})
+
 test('plans have large values together with narrow links', () => {
   expect(plans.some(({ largeValues, links }) => largeValues !== null && links.bytesPerMs < 500)).toBe(true)
   expect(plans.some(({ gray }) => gray !== null && gray.valueBytes > 500_000 && gray.bytesPerMs < 250)).toBe(true)

@@ -162,7 +162,7 @@ export class Office {
         Math.max(clock.phaseStartedAt, clock.rollChangedAt, progress.majorityUnstalledAt(rolls.current)),
       ),
       usualSyncMs: diskPace.usualMs,
-      paceMs: progress.paceMs(rolls.current),
+      paceMs: progress.paceMs(rolls.current, status === 'trying'),
       othersPaceMs: progress.othersPaceMs(rolls.current),
     }
   }

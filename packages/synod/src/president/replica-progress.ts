@@ -221,12 +221,14 @@ export class ReplicaProgress {
   /**
    * The longest sync within the quickest majority of the priests that are present, this one included. While they are no
    * majority, the ballot needs each of them.
+   * @param isTrying no beats are sent yet, so one that has promised is silent until its vote is synced
    */
-  paceMs(roll: Roll): number {
+  paceMs(roll: Roll, isTrying = false): number {
     const { me, diskPace } = this.context
     const times = [{ who: me, ms: diskPace.longestMs }]
     for (const seat of this.othersOn(roll))
-      if (this.isHeard(seat)) times.push({ who: seat, ms: this.syncMsOf(seat.name) })
+      if (this.isHeard(seat) || (isTrying && this.replicas.has(seat.name)))
+        times.push({ who: seat, ms: this.syncMsOf(seat.name) })
     return leastOfMajority(roll, times) ?? Math.max(...times.map(({ ms }) => ms))
   }
 
