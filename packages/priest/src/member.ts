@@ -138,6 +138,7 @@ export class Member implements LoopListener, MemberFacts {
   private readonly faultLog: FaultLog
   readonly diskSpace: DiskSpace
   readonly memoryCheck: MemoryCheck
+  private isDisputedSeat = false
   private expiredAt = 0
   /** As the core was last told. */
   private isWatched = false
@@ -402,9 +403,19 @@ export class Member implements LoopListener, MemberFacts {
     this.store?.watches.lawStateChanged(releasedState(state))
   }
 
-  /** A president whose law is disputed hands over too: it may not reach the priest that could end the dispute. */
+  /**
+   * A president whose law is disputed hands over, since it may not reach the priest that could end the dispute. A
+   * learner may be that priest, so a dispute must not keep it from its seat.
+   */
+  private followDispute(): void {
+    const isDisputed = this.ownLaw?.confirmations.isDisputed === true && !this.core.wantsSeat
+    if (isDisputed === this.isDisputedSeat) return
+    this.isDisputedSeat = isDisputed
+    this.tellCoreOfLaw(this.lawKeeper.state)
+  }
+
   private tellCoreOfLaw(state: KeeperState): void {
-    const answers = state === 'good' && !this.ownLaw?.wasDisputed
+    const answers = state === 'good' && !this.isDisputedSeat
     this.loop.post({ type: 'Law', answers, isHalted: isHalted(state) })
   }
 
@@ -550,7 +561,7 @@ export class Member implements LoopListener, MemberFacts {
     if (this.isConnectedToPresident) this.reachedPresidentAt = now
     this.lawKeeper.tick(now)
     this.ownLaw?.tick()
-    if (this.ownLaw?.followDispute()) this.tellCoreOfLaw(this.lawKeeper.state)
+    this.followDispute()
     this.options.snapshots.tick(now)
     this.answerExpiry.tick(now)
     this.stallLog.tick(now, lateMs)

@@ -39,8 +39,7 @@ export class OwnLaw {
   private readonly memoryLog: StoreLog | null
   private written: Agreed
   private loggedAt = 0
-  /** As of the last {@link followDispute}. */
-  wasDisputed = false
+  private wasDisputed = false
   private leaving: { readonly until: number; readonly leave: () => void } | null = null
 
   /** @param written what the ledger has, which holds the decrees up to `heldTo` */
@@ -144,6 +143,7 @@ export class OwnLaw {
     if (snapshot !== undefined) this.past.raiseBoundary({ number: pausedAt, snapshot: snapshot.digest })
     this.confirmations.tick()
     keeper.review()
+    this.logDispute()
     if (keeper.state !== 'good') return
     if (this.isLeaving) keeper.compareNow()
     this.memoryLog?.tick()
@@ -156,15 +156,13 @@ export class OwnLaw {
     )
   }
 
-  /** @returns whether a dispute has begun or ended since the last call, which is logged */
-  followDispute(): boolean {
+  private logDispute(): void {
     const { keeper, log } = this.parts
     const decree = keeper.disputedAt
-    if (this.wasDisputed === (decree !== null)) return false
+    if (this.wasDisputed === (decree !== null)) return
     this.wasDisputed = decree !== null
     if (decree !== null) log.warn({ event: 'law disputed', decree }, `holds its replies, since its law is ${DISPUTED}`)
     else if (keeper.state === 'good') log.info({ event: 'law confirmed' }, 'finds that a majority shares its results')
-    return true
   }
 
   turnEnds(): void {

@@ -75,6 +75,12 @@ test('the operator loses no priest for good that may be needed to outvote a wron
   expect(await simulate({ seed: 91_001_130 })).toMatchObject({ ending: 'clean', plan })
 })
 
+test('priests that have lost their ledgers are readmitted during a dispute that only they can end', async () => {
+  const lines: string[] = []
+  expect(await simulate({ seed: 92_000_189, onLine: (line) => lines.push(line) })).toMatchObject({ why: null })
+  expect(lines).toContainEqual(expect.stringMatching(/beta +holds its replies/))
+})
+
 // Two of three priests whose laws differ rightly hold their replies, so no progress is due while the third is away.
 test('a priest whose law goes wrong counts toward the minority that lasting faults may strike', async () => {
   const lines: string[] = []
