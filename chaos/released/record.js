@@ -41,6 +41,7 @@ try {
   const expected = await storeKeys()
   if (level >= 5) Object.assign(expected, await storeDefinedLaw(), await storeCharter())
   if (level >= 6) Object.assign(expected, await storeChangedLaw())
+  if (level >= 7) Object.assign(expected, await storeMigratedLaw())
   writeFileSync(join(data, 'expected.json'), JSON.stringify(expected, null, 2))
   pack(packages, `${release}-packages.tar.gz`)
   // Tests draw an authority of their own, since one that was stored would expire.
@@ -162,21 +163,37 @@ async function storeDefinedLaw() {
   })
 }
 
-/** An island whose law was edited in a pause, with calls of both laws in its ledgers, and a backup of it. */
-async function storeChangedLaw() {
-  const [before, after] = await Promise.all([import('./accounts-law.js'), import('./edited-accounts-law.js')])
-  await withIsland('changed-law', { law: before.default, history: 'all' }, async (citizen) => {
+/** Starts an island with one account, replaces its law by that of `file` in a pause, and ends it after `use`. */
+async function withNextLaw(island, file, use) {
+  const [before, after] = await Promise.all([import('./accounts-law.js'), import(file)])
+  await withIsland(island, { law: before.default, history: 'all' }, async (citizen) => {
     assert.equal(await citizen.law().commands.add('before', 7), 7)
     await citizen.pauseLaw()
   })
-  return await withIsland('changed-law', { law: after.default, history: 'all' }, async (citizen) => {
+  return await withIsland(island, { law: after.default, history: 'all' }, async (citizen) => {
     await citizen.resumeLaw()
+    return await use(citizen)
+  })
+}
+
+/** An island whose law was edited, with calls of both laws in its ledgers, and a backup of it. */
+function storeChangedLaw() {
+  return withNextLaw('changed-law', './edited-accounts-law.js', async (citizen) => {
     const { add, open } = citizen.law().commands
     assert.equal(await add('after', 7), 6)
     await writeFile(join(data, 'changed-law.backup'), citizen.backup())
     await open('opened')
     assert.equal(await add('after', 7), 12)
     return { 'changed-law.backup': { before: 7, after: 6 }, 'changed-law': { before: 7, after: 12, opened: 0 } }
+  })
+}
+
+/** An island whose state was migrated to revision 2, and a backup of it. */
+function storeMigratedLaw() {
+  return withNextLaw('migrated-law', './migrated-accounts-law.js', async (citizen) => {
+    await writeFile(join(data, 'migrated-law.backup'), citizen.backup())
+    assert.equal(await citizen.law().commands.add('after', 1), 100)
+    return { 'migrated-law.backup': { before: 700 }, 'migrated-law': { before: 700, after: 100 } }
   })
 }
 

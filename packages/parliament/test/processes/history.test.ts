@@ -51,6 +51,9 @@ test.each([
   ['0.5.0-data', 'level-6'],
   ['0.5.0-data', 'level-6.backup'],
   ['0.5.0-data', 'served'],
+  ['0.6.0-data', 'level-7'],
+  ['0.6.0-data', 'level-7.backup'],
+  ['0.6.0-data', 'served'],
 ])('%s: %s is read', async (archive, name) => {
   unpack(`${archive}.tar.gz`, terminal.folder)
   const expected = JSON.parse(readFileSync(terminal.path('expected.json'), 'utf8'))

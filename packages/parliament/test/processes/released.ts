@@ -17,7 +17,7 @@ export class Release {
   readonly citizen: string
   protected readonly folder = mkdtempSync(join(tmpdir(), 'released-'))
 
-  constructor(name: '2527c30' | '1718b970' | '86f9fde1' | '0.4.0' | '0.5.0') {
+  constructor(name: '2527c30' | '1718b970' | '86f9fde1' | '0.4.0' | '0.5.0' | '0.6.0') {
     // Packages that others have written come from this repository.
     symlinkSync(join(ROOT, 'node_modules'), join(this.folder, 'node_modules'))
     const packages = join(this.folder, name, 'node_modules/@paxon')

@@ -56,6 +56,7 @@ test.each([
   [4, '86f9fde1'],
   [5, '0.4.0'],
   [6, '0.5.0'],
+  [7, '0.6.0'],
 ])('an island of level %d that %s has stored is audited, and goes on', async (level, release) => {
   unpack(`${release}-data.tar.gz`, folder)
   renameSync(join(folder, `level-${level}`), island.dir)
@@ -71,6 +72,7 @@ test.each([
   ['86f9fde1', 'level-4.backup', 2],
   ['0.4.0', 'level-5.backup', 2],
   ['0.5.0', 'level-6.backup', 2],
+  ['0.6.0', 'level-7.backup', 2],
 ])('a backup of %s is restored', async (release, file, holders) => {
   unpack(`${release}-data.tar.gz`, folder)
   expect(await run('restore', join(folder, file), '--dir', island.dir)).toMatchObject({
@@ -80,9 +82,10 @@ test.each([
   await expectWhole(file)
 })
 
+const SINCE_LEVEL_5 = ['0.4.0', '0.5.0', '0.6.0']
 const lawIn = (file: string) => ['--law', resolve(__dirname, '../../../../chaos/released', file)]
 
-test.each(['0.4.0', '0.5.0'])('an island of %s with a law of defineLaw has its state', async (release) => {
+test.each(SINCE_LEVEL_5)('an island of %s with a law of defineLaw has its state', async (release) => {
   unpack(`${release}-data.tar.gz`, folder)
   renameSync(join(folder, 'defined-law'), island.dir)
   await island.raise(...lawIn('accounts-law.js'))
@@ -105,7 +108,16 @@ test.each(['changed-law', 'changed-law.backup'])('%s of 0.5.0 keeps the results 
     )
 })
 
-test.each(['0.4.0', '0.5.0'])('a charter of %s is served from its folder, with a new CA and port', async (release) => {
+test.each(['migrated-law', 'migrated-law.backup'])('%s of 0.6.0 is not migrated again', async (name) => {
+  unpack('0.6.0-data.tar.gz', folder)
+  if (name === 'migrated-law') renameSync(join(folder, name), island.dir)
+  else expect(await run('restore', join(folder, name), '--dir', island.dir)).toMatchObject({ code: 0 })
+  await island.raise(...lawIn('migrated-accounts-law.js'))
+  expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected(name) }])
+  expect((await run('call', 'add', 'before', '3', '--dir', island.dir)).said).toEqual([{ result: 1_000 }])
+})
+
+test.each(SINCE_LEVEL_5)('a charter of %s is served from its folder, with a new CA and port', async (release) => {
   unpack(`${release}-data.tar.gz`, folder)
   const [charter, other, host] = [join(folder, 'charter'), join(folder, 'other'), `127.0.0.1:${await freePort()}`]
   expect(await run('init', host, '--charter', other)).toMatchObject({ code: 0 })

@@ -193,6 +193,7 @@ describe.each([
   { name: '86f9fde1', level: 4 },
   { name: '0.4.0', level: 5 },
   { name: '0.5.0', level: 6 },
+  { name: '0.6.0', level: 7 },
 ] as const)('an island of $name with leases, locks and keys that expire', ({ name, level }) => {
   let release: Release
   let citizens: readonly CitizenProcess[] = []
