@@ -2,6 +2,7 @@ import { OwnSeat } from '@paxon/synod'
 import { RollHistory } from '../../../law/src/executor/roll-history.js'
 import { ReplicaProgress } from '../../../synod/src/president/replica-progress.js'
 import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
+import { SimulatedOperator } from '../../src/world/operator.js'
 
 /** Several seeds may have to run until one shows the bug. */
 jest.setTimeout(120_000)
@@ -59,9 +60,20 @@ test.each([
 
 describe('a planted bug in changes of the roll is found:', () => {
   test('the president does not wait for a majority of the new roll', async () => {
+    // Few seeds draw this: of three priests one is lost for good, and another is to be removed.
+    const operator = SimulatedOperator.prototype as unknown as { drawWish(): unknown }
+    jest.spyOn(operator, 'drawWish').mockImplementation(function (this: object) {
+      const [lost, removed] = Reflect.get(this, 'site').hosts
+      if (Reflect.get(this, 'isFinished') || !lost.isInService) return null
+      Reflect.get(this, 'destroy').call(this, lost)
+      return { add: [], remove: [removed.name] }
+    })
+    const hasThree = ({ priests, lawError }: Plan) => priests.length === 3 && lawError === null
+    const run = () => simulate({ seed: SEEDS.map(drawPlan).find(hasThree)?.seed ?? 0, changePlan: withManyChanges })
+    expect((await run()).why).toBeNull()
     const ready = { state: 'ready', lag: 0, beat: Number.POSITIVE_INFINITY } as const
     jest.spyOn(ReplicaProgress.prototype, 'readinessOf').mockReturnValue(ready)
-    expect(await firstComplaint()).toMatch(/^no decree passed/)
+    expect((await run()).why).toMatch(/^no decree passed/)
   })
 
   test('a removed priest takes its ledger for a replaced one, and puts it aside', async () => {
