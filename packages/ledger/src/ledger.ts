@@ -106,8 +106,12 @@ export interface Ledger {
   flush(): void
   /** When the sync under way began, by the clock given at the opening; null where none is under way. */
   readonly syncingSince: number | null
-  /** Called when all records up to `position` are durable. `tookMs`: since the sync began. */
-  onSynced: (position: number, batch: number, tookMs: number) => void
+  /**
+   * Called when all records up to `position` are durable.
+   * @param tookMs since the batch was begun
+   * @param syncs how many syncs in a row it has needed at least: a new page needs one for its file and one for its name
+   */
+  onSynced: (position: number, batch: number, tookMs: number, syncs: number) => void
   /**
    * Called when a write or sync has failed. Nothing after the last `onSynced` is durable, no more is written, and the
    * process must stop (exit code 74). Never called in the turn of the failure, since the first write may fail before

@@ -460,9 +460,9 @@ export class Priest {
   private start({ ledger, messenger, godClient }: Parts): void {
     this.knownBatches.remember(ledger.durableState.peerLedgers)
     logOpened(this.log, ledger.opened, this.port)
-    ledger.onSynced = (position, batch, tookMs) => {
+    ledger.onSynced = (position, batch, tookMs, syncs) => {
       this.counts.syncs.add(tookMs)
-      this.member?.loop.onSynced(position, batch, tookMs)
+      this.member?.loop.onSynced(position, batch, tookMs / syncs)
       godClient.onSynced(position)
     }
     ledger.onFailed = (error) =>

@@ -424,9 +424,10 @@ export class FileLedger implements Ledger {
     const since = this.syncingSince
     if (since === null) return
     invariant(position <= this.acceptedTo, 'a record that was ignored is never reported as synced')
+    const syncs = this.stage.kind === 'making page' ? 2 : 1
     this.stage = { kind: 'idle' }
     this.syncedHeldTo = heldToOf(this.state)
-    this.onSynced(position, this.link.batch, this.options.now() - since)
+    this.onSynced(position, this.link.batch, this.options.now() - since, syncs)
     this.flush()
     if (this.closers !== null) this.closeWhenIdle()
   }

@@ -63,10 +63,8 @@ export function whyResign(standing: Standing): ResignReason | null {
   // A new president has heard from the others only after an election time.
   const isSettled = presidedMs >= electionMs
   // An election costs the others two syncs. A disk that is usually as slow as theirs gets twice that, for its outliers.
-  // Their pace may be an outlier itself, so the second sync counts at most an election time more than its usual one.
-  const secondMs = Math.min(othersPaceMs, usualSyncMs + electionMs)
-  const bearableMs = othersPaceMs + secondMs + 2 * Math.min(usualSyncMs, othersPaceMs)
-  const isSlowest = isSettled && stalledMs >= Math.max(electionMs, bearableMs)
+  const isSlowest =
+    isSettled && stalledMs >= Math.max(electionMs, 2 * (othersPaceMs + Math.min(usualSyncMs, othersPaceMs)))
   if (isSlowest || lateMs >= electionMs) return 'its disk or its loop stalled'
   if (isSettled && !hasMajority) return 'no majority answers its beats'
   if (isStuck) return 'decrees are under way and none passes'

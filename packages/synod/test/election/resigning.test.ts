@@ -29,8 +29,6 @@ test.each<[Partial<Standing>, keyof Standing, number, string]>([
   [{}, 'lateMs', 600, STALLED],
   [{}, 'stalledMs', 600, STALLED],
   [{ othersPaceMs: 400 }, 'stalledMs', 800, STALLED],
-  [{ othersPaceMs: 1_700 }, 'stalledMs', 2_300, STALLED],
-  [{ othersPaceMs: 1_700, usualSyncMs: 1_700 }, 'stalledMs', 6_800, STALLED],
   [{ othersPaceMs: 400, usualSyncMs: 400 }, 'stalledMs', 1_600, STALLED],
   [{ othersPaceMs: 400, usualSyncMs: 5_000 }, 'stalledMs', 1_600, STALLED],
   [{ stalledMs: 5_000 }, 'presidedMs', 600, STALLED],
