@@ -93,12 +93,17 @@ test.each(SINCE_LEVEL_5)('an island of %s with a law of defineLaw has its state'
   expect((await run('call', 'add', 'in-ledger', '1', '--dir', island.dir)).said).toEqual([{ result: 9 }])
 })
 
-test.each(['changed-law', 'changed-law.backup'])('%s of 0.5.0 keeps the results of both its laws', async (name) => {
-  unpack('0.5.0-data.tar.gz', folder)
-  if (name === 'changed-law') renameSync(join(folder, name), island.dir)
+/** Starts a stored island or backup with this law. */
+async function expectBalances(release: string, name: string, law: string): Promise<void> {
+  unpack(`${release}-data.tar.gz`, folder)
+  if (!name.endsWith('.backup')) renameSync(join(folder, name), island.dir)
   else expect(await run('restore', join(folder, name), '--dir', island.dir)).toMatchObject({ code: 0 })
-  await island.raise(...lawIn('edited-accounts-law.js'))
+  await island.raise(...lawIn(law))
   expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected(name) }])
+}
+
+test.each(['changed-law', 'changed-law.backup'])('%s of 0.5.0 keeps the results of both its laws', async (name) => {
+  await expectBalances('0.5.0', name, 'edited-accounts-law.js')
   expect((await run('call', 'add', 'before', '3', '--dir', island.dir)).said).toEqual([{ result: 9 }])
   for (const priest of island.ready.priests)
     await island.becomes(
@@ -109,11 +114,7 @@ test.each(['changed-law', 'changed-law.backup'])('%s of 0.5.0 keeps the results 
 })
 
 test.each(['migrated-law', 'migrated-law.backup'])('%s of 0.6.0 is not migrated again', async (name) => {
-  unpack('0.6.0-data.tar.gz', folder)
-  if (name === 'migrated-law') renameSync(join(folder, name), island.dir)
-  else expect(await run('restore', join(folder, name), '--dir', island.dir)).toMatchObject({ code: 0 })
-  await island.raise(...lawIn('migrated-accounts-law.js'))
-  expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected(name) }])
+  await expectBalances('0.6.0', name, 'migrated-accounts-law.js')
   expect((await run('call', 'add', 'before', '3', '--dir', island.dir)).said).toEqual([{ result: 1_000 }])
 })
 
