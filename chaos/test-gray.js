@@ -18,8 +18,11 @@ const pausesAtMost = (seconds) => ({
 const BOUNDS = {
   // TCP alone would try again 11 s after the network is back.
   'outage=15': pausesAtMost(6),
-  // The value is on its way for 4 s.
-  'large-value-of-two=2': pausesAtMost(12),
+  // The value is on its way for 4 s. Its writer begins at the follower, from where it would cross the link twice.
+  'large-value-of-two=2': {
+    demand: 'the value must cross the link once, the lock must survive, and writes must not pause for more than 12 s',
+    holds: (result) => result.bytes < 2e6 && !result.isLockLost && pausesAtMost(12).holds(result),
+  },
   'disk-slow=500': { demand: `puts must come to take less than ${SLOW_MS} ms`, holds: ({ putMs }) => putMs < SLOW_MS },
   'disk-hangs-one-slow=400': pausesAtMost(6),
   'no-dial-out': {

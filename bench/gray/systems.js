@@ -16,7 +16,8 @@ import { PEER_PORT } from './hosts.js'
  * @typedef {import('./hosts.js').Host} Host
  * @typedef {object} System
  * @property {(key: string, value: string) => Promise<unknown>} put
- * @property {(key: string, value: string) => Promise<unknown>} putAside through another connection, to the president
+ * @property {(key: string, value: string) => Promise<unknown>} putAside through another connection
+ * @property {(host: Host) => void} [connectAside] where that begins, if its client can find the president itself
  * @property {(president: Host, member: Host) => void} [route] tells a client that finds no member itself which to use
  * @property {AbortSignal} [lock] the signal of a lock that a third client holds
  * @property {() => Promise<Host | undefined>} president
@@ -38,7 +39,8 @@ export async function startPaxon(hosts, folder, clone) {
   const at = (await served.ready()).map(({ url }) => url)
   const access = served.access()
   const { Citizen } = await libraryIn(clone)
-  const [writer, another, holder] = [1, 2, 3].map(() => new Citizen({ at, ...access }))
+  const [writer, holder] = [1, 2].map(() => new Citizen({ at, ...access }))
+  let another
   function through(host, use) {
     const citizen = new Citizen({ at: `wss://${addressOf(host)}`, learn: false, deadlineMs: PROBE_MS, ...access })
     return use(citizen).finally(() => citizen.close())
@@ -46,6 +48,9 @@ export async function startPaxon(hosts, folder, clone) {
   return {
     put: (key, value) => writer.put(key, value),
     putAside: (key, value) => another.put(key, value),
+    connectAside(host) {
+      another = new Citizen({ at: `wss://${addressOf(host)}`, ...access })
+    },
     lock: (await holder.acquire('gray')).signal,
     president: () => writer.status().then(({ president }) => hosts.find(({ name }) => name === president)),
     elections: served.elections,

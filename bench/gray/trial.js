@@ -22,7 +22,7 @@ async function runTrial({ fault: name, etcd, clone, limit, folder }) {
   if (fault.isOfDisks) await prepareDisks(hosts, folder)
   const system = etcd ? startEtcd(hosts, folder, etcd) : await startPaxon(hosts, folder, clone)
   await retry('The servers did not get ready', () => Promise.all(hosts.map(system.ready)))
-  await Promise.all([system.put('first', ''), system.putAside('first', '')])
+  await system.put('first', '')
   const writer = new Writer(system)
   await sleep(1_000)
 
@@ -30,6 +30,8 @@ async function runTrial({ fault: name, etcd, clone, limit, folder }) {
   const all = [president, ...hosts.filter((host) => host !== president).reverse()]
   const scene = { all, president, follower: all[1], last: all.at(-1), clients, writer, n: fault.n }
   system.route?.(president, president)
+  system.connectAside?.(scene.last)
+  await system.putAside('first', '')
   await fault.prepare?.(scene)
   if (!fault.usesPresident) system.route?.(president, scene.last)
   const figures = await measure(fault, scene, system, limit)

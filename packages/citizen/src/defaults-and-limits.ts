@@ -61,7 +61,10 @@ export const PROBE_MS = 200
 /** That time doubles after each false alarm, up to this many times its length, and halves after each calm time. */
 export const PATIENCE_FACTOR_MAX = 8
 export const CALM_MS = 60_000
-/** While a frame of more than this size may be on its way to a priest, the priest cannot answer. */
+/**
+ * While a frame of more than this size may be on its way to a priest, the priest cannot answer. More bytes of open
+ * writes go to the president, and so many bytes of an answer count as one more of BUSY_CALLS.
+ */
 export const LARGE_FRAME_BYTES = 64 * 1024
 /** How fast such a frame travels at least: 1 Mbit/s. */
 export const SLOW_BYTES_PER_MS = 125

@@ -207,6 +207,95 @@ describe('a citizen connects', () => {
   })
 })
 
+describe('bulk crosses the links between priests only once', () => {
+  const LARGE = 'x'.repeat(1_000_000)
+  const bytesAt = (priest: FakePriest) => priest.asked('petition').reduce((sum, { body }) => sum + body.length, 0)
+
+  async function atFollower() {
+    const scene = setUp({ priests: everyone, president: 'beta' })
+    forwardsTo(scene.alpha, scene.beta)
+    const citizen = scene.world.citizen({ at: scene.alpha.url })
+    await scene.world.until(citizen.put('a', '0'))
+    return { ...scene, citizen }
+  }
+
+  test.each([
+    ['a large write goes', [LARGE]],
+    ['a burst of writes goes', Array(100).fill('x'.repeat(10_000))],
+  ])('%s to the president, in the order of the calls', async (_, values) => {
+    const { world, alpha, beta, citizen } = await atFollower()
+    const written = await world.until(Promise.all(['1', ...values, '2'].map((value) => citizen.put('a', value))), 0)
+    const decrees = written.map(({ decree }) => decree)
+    expect(decrees).toEqual(decrees.toSorted((a, b) => a - b))
+    expect(bytesAt(alpha)).toBeLessThan(66_000)
+    expect([alpha.connections.size, beta.connections.size]).toEqual([0, 1])
+  })
+
+  test('a citizen stays there while it writes large values, and then returns', async () => {
+    const { world, alpha, beta, citizen } = await atFollower()
+    for (const value of [LARGE, LARGE, LARGE, '1', '2']) {
+      await world.until(citizen.put('a', value))
+      await world.pass(40_000)
+    }
+    expect([alpha.met, beta.met, beta.connections.size]).toEqual([2, 1, 0])
+  })
+
+  test('a renewal tells the citizen of a new president', async () => {
+    const { world, alpha, beta, gamma, citizen } = await atFollower()
+    await world.until(citizen.lease())
+    for (const priest of [alpha, gamma]) forwardsTo(priest, gamma)
+    await world.pass(10_000)
+    await world.until(citizen.put('a', LARGE))
+    expect([beta.met, gamma.asked('petition').length]).toEqual([0, 1])
+  })
+
+  test('a citizen does not move to a priest that no longer presides', async () => {
+    const { world, alpha, beta, citizen } = await atFollower()
+    for (const priest of [alpha, beta]) forwardsTo(priest, alpha)
+    await world.until(citizen.put('a', LARGE), 0)
+    expect([beta.met, bytesAt(beta)]).toEqual([1, 0])
+  })
+
+  test('a citizen that reads large values moves too', async () => {
+    const { world, beta, citizen } = await atFollower()
+    await world.until(world.citizen({ at: beta.url }).put('a', LARGE))
+    for (let n = 0; n < 2; n++) await world.until(citizen.get('a'))
+    expect(beta.asked('inquiry')).toHaveLength(1)
+  })
+
+  test.each([
+    [10_000, 500],
+    [300, 30],
+  ])('with a deadline of %d ms, a president out of reach costs %d ms, and only once', async (deadlineMs, ms) => {
+    const { world, beta, citizen } = await atFollower()
+    beta.script = () => null
+    await world.until(citizen.put('a', LARGE, { deadlineMs }), ms)
+    await world.pass(20_000)
+    await world.until(citizen.put('a', LARGE), 0)
+    expect(beta.met).toBe(2)
+  })
+
+  test('a president that could not be reached does not keep the citizen from the next one', async () => {
+    const { world, alpha, beta, gamma, citizen } = await atFollower()
+    beta.kill()
+    for (const priest of [alpha, gamma]) forwardsTo(priest, gamma)
+    await world.until(citizen.put('a', LARGE), 0)
+    await world.pass(500)
+    await world.until(citizen.put('a', LARGE), 0)
+    expect(gamma.asked('petition')).toHaveLength(1)
+  })
+
+  test('a large write does not lead back to a president that could not help', async () => {
+    const { world, alpha, beta } = setUp({ priests: everyone, president: 'beta' })
+    const citizen = world.citizen({ at: urls(beta, alpha) })
+    await world.until(citizen.put('a', '0'))
+    beta.script = (request) => (request.type === 'hello' ? beta.answer(request) : errorReply(request.id, 'BEHIND'))
+    await world.until(citizen.get('a', { level: 'local' }))
+    await world.until(citizen.put('a', LARGE), 0)
+    expect(beta.met).toBe(1)
+  })
+})
+
 describe('when nobody answers', () => {
   test('the pauses between rounds double from 20 to 500 ms, half of each random; an answer makes them short again', async () => {
     const { world, alpha, beta } = setUp()

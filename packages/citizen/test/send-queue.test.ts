@@ -65,7 +65,7 @@ test('the next petition is found at once, however many inquiries there were sinc
     hello,
     owner,
   )
-  const link = { isSwitching: false, isHandingOver: false, touch: { slackMs: 0 } }
+  const link = { isSwitching: false, isHandingOver: false, bulkAhead: () => 0, touch: { slackMs: 0 } }
   const queue = new SendQueue(timesFor(ROUND_TRIP_MS), link, () => {})
   queue.session = new OwnSession(1)
   const begin = performance.now()

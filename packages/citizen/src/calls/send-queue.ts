@@ -6,6 +6,7 @@ import {
   DECREE_TIMEOUTS,
   FRAME_FILL_BYTES,
   INQUIRIES_MAX,
+  LARGE_FRAME_BYTES,
   PETITION_BYTES_MAX,
   REQUEST_HEAD_BYTES,
 } from '../defaults-and-limits.js'
@@ -36,7 +37,9 @@ class Line {
   }
 }
 
-type LinkState = Pick<Link, 'isSwitching' | 'isHandingOver'> & { readonly touch: { readonly slackMs: number } }
+type LinkState = Pick<Link, 'isSwitching' | 'isHandingOver' | 'bulkAhead'> & {
+  readonly touch: { readonly slackMs: number }
+}
 
 /** Calls that need no session. */
 interface Queue {
@@ -74,7 +77,7 @@ export class SendQueue {
   readonly #times: Times
   readonly #wakeBy: (time: number) => void
 
-  /** @param wakeBy gets each time (ms of the clock) at which a call that was sent will need attention */
+  /** @param wakeBy gets each time (ms of the clock) at which a call will need attention */
   constructor(times: Times, link: LinkState, wakeBy: (time: number) => void) {
     this.#link = link
     this.#times = times
@@ -178,7 +181,7 @@ export class SendQueue {
         this.#waitedForRoom = this.#lastId
         break
       }
-      if (call.id > lastId) break
+      if (call.id > lastId || this.#awaitsPresident(call, connection, now)) break
       if (this.#isTooLate(call, now)) {
         this.retry(call, call.deadlineAt)
         continue
@@ -187,6 +190,14 @@ export class SendQueue {
       take(call)
     }
     return requests
+  }
+
+  #awaitsPresident(call: Call, connection: PriestConnection, now: number): boolean {
+    if (this.#petitionBytes + petitionBytes(call) <= LARGE_FRAME_BYTES) return false
+    const { startedAt, deadlineAt } = call
+    const until = Math.min(this.#link.bulkAhead(connection, now), startedAt + (deadlineAt - startedAt) / 10)
+    if (now < until) this.#wakeBy(until)
+    return now < until
   }
 
   get #isFullOfPetitions(): boolean {

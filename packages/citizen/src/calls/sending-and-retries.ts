@@ -13,7 +13,7 @@ import { Link, type LinkOwner } from '../connection/link.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import type { Confirmation } from '../connection/touch.js'
-import { CALLS_MAX } from '../defaults-and-limits.js'
+import { CALLS_MAX, LARGE_FRAME_BYTES } from '../defaults-and-limits.js'
 import {
   abortedError,
   behindError,
@@ -346,7 +346,7 @@ export class PendingCalls implements LinkOwner {
     if (call.needsMajority) {
       const now = this.#options.clock.now()
       this.link.touch.answered({ id, asOf: call.started, decree }, now)
-      this.link.served(connection, call.spareMs > 0 ? null : by, now)
+      this.link.served(connection, by, call.spareMs > 0 ? 0 : 1 + Math.floor(body.length / LARGE_FRAME_BYTES), now)
       if (operation.kind === 'session' || operation.kind === 'petition') this.#queue.decreed(call, now)
     }
     switch (operation.kind) {

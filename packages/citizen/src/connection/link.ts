@@ -56,10 +56,8 @@ export class Link implements PriestConnectionOwner {
   readonly #busy = { calls: 0, since: 0, at: 0 }
   /** The address that the citizen has left for the president, and returns to when it is no longer busy. */
   #home: string | null = null
-  /** What the current priest has said of itself and the others. */
-  #welcome: Welcome | null = null
-  /** The priest that was last known to preside, until a switch has passed it over. */
-  #president: string | null = null
+  /** The last such move that has failed, until that address answers. */
+  #missed: { readonly url: string; readonly at: number } | null = null
   /** The parliament of the last answer. */
   #keptTo: string | null = null
 
@@ -95,7 +93,7 @@ export class Link implements PriestConnectionOwner {
   /** Where the other priests may be. An address that is not this priest's alone gets two turns for each of them. */
   get elsewhere(): string[] {
     const { book } = this.#options
-    const [url = '', named] = [this.#current?.url, Object.values(this.#welcome?.priests ?? {})]
+    const [url = '', named] = [this.#current?.url, Object.values(this.#current?.welcome.priests ?? {})]
     const isOwn = named.filter((each) => book.dialledAs(each) === url).length === 1
     return [...book.all().filter((each) => each !== url), ...(isOwn ? [] : named.slice(1).flatMap(() => [url, url]))]
   }
@@ -158,8 +156,8 @@ export class Link implements PriestConnectionOwner {
    * it is next, another priest comes before it. That happens once, since it may also be the only one that can help.
    */
   #passOverPresident(from: PriestConnection, next: string): string {
-    if (this.#welcome === null || next !== this.#search.presidentUrl(from, this.#welcome, this.#president)) return next
-    this.#president = null
+    if (next !== this.#search.presidentUrl(from)) return next
+    from.president = null
     const other = this.#nextInSwitch(from)
     const url = other === null || other === from.url ? next : other
     this.#triedInSwitch = [url]
@@ -182,25 +180,38 @@ export class Link implements PriestConnectionOwner {
 
   /**
    * A majority has answered through this priest. A busy citizen moves to the president, and returns when it is calm.
-   * @param president null for what the library asks by itself, which does not make a citizen busy
+   * @param calls as how many it counts; 0 for what the library asks by itself, which a follower may answer
    */
-  served(connection: PriestConnection, president: string | null, now: number): void {
-    if (connection !== this.#current || this.#welcome === null) return
+  served(connection: PriestConnection, by: string, calls: number, now: number): void {
+    if (connection !== this.#current) return
     if (this.#reason === 'no president') this.#reason = 'needless'
+    if (calls > 0 || by !== connection.name) connection.president = by
+    this.#count(connection, calls, now)
+  }
+
+  /**
+   * Bulk makes a citizen busy before it is sent: forwarded, it would hold up all renewals on a narrow link twice.
+   * @returns until when it should wait for the president's welcome
+   */
+  bulkAhead(connection: PriestConnection, now: number): number {
+    this.#count(connection, BUSY_CALLS, now)
+    const isHopeful = this.#next !== null && this.#reason === 'nearer' && this.#next.url !== this.#missed?.url
+    return isHopeful ? this.#tryNearerAt + connection.welcomeMs : now
+  }
+
+  #count(connection: PriestConnection, calls: number, now: number): void {
+    const { learn, times } = this.#options
     const busy = this.#busy
-    if (president !== null) {
-      this.#president = president
-      connection.presides = president === connection.name
-      if (now - busy.since > this.#options.times.presidentRetryMs) Object.assign(busy, { calls: 0, since: now })
-      if (++busy.calls >= BUSY_CALLS) busy.at = now
-    }
-    if (!this.#options.learn || this.#next !== null || this.#previous !== null || now < this.#tryNearerAt) return
-    const isCalm = now - busy.at > CALM_MS
-    if (!isCalm && busy.calls < BUSY_CALLS) return
-    const url = isCalm ? this.#home : this.#search.presidentUrl(connection, this.#welcome, president)
+    if (now - busy.since > times.presidentRetryMs) Object.assign(busy, { calls: 0, since: now })
+    busy.calls += calls
+    const isBusy = calls > 0 && busy.calls >= BUSY_CALLS
+    if (isBusy) busy.at = now
+    if (!learn || this.#next !== null || this.#previous !== null || now < this.#tryNearerAt) return
+    const url = isBusy ? this.#search.presidentUrl(connection) : now - busy.at > CALM_MS ? this.#home : null
     if (url === null || url === connection.url) return
-    this.#home = isCalm ? null : (this.#home ?? connection.url)
-    this.#tryNearerAt = now + this.#options.times.switchEveryMs
+    if (url === this.#missed?.url && now < this.#missed.at + times.presidentRetryMs) return
+    this.#home = isBusy ? (this.#home ?? connection.url) : null
+    this.#tryNearerAt = now + times.switchEveryMs
     this.#reason = 'nearer'
     this.#next = this.#search.dialPresident(url, connection.parliament)
   }
@@ -227,16 +238,18 @@ export class Link implements PriestConnectionOwner {
     this.#search.found()
     const previous = this.#current
     this.#next = null
-    if (previous !== null && !this.#isBetter(welcome, previous)) {
+    if (connection.url === this.#missed?.url) this.#missed = null
+    if (previous !== null && !this.#isBetter(connection, previous)) {
       connection.close(CLOSE.GOING, 'stays with its priest')
       const isMajorityLeft = 2 * (1 + this.#triedInSwitch.length) < Object.keys(welcome.priests).length
       if ((welcome.name === previous.name || isMajorityLeft) && this.#isInTrouble) this.#connectNext()
       return this.#owner.ready()
     }
     this.#current = connection
-    this.#welcome = welcome
-    if (previous === null) this.#president = welcome.president
-    else {
+    if (previous !== null) {
+      // The new priest may still name a president that has just been left or passed over.
+      if (this.#isInTrouble && !connection.presides)
+        connection.president = previous.presides ? null : previous.president
       this.#previous = previous
       const { clock, times } = this.#options
       this.#keepPreviousUntil = clock.now() + times.firstTimeoutMs + (previous.isSilent ? 0 : times.graceMs)
@@ -247,21 +260,21 @@ export class Link implements PriestConnectionOwner {
       silent: () => this.#silent(connection),
       spoke: () => this.#spoke(connection),
     })
-    this.#search.learnFrom(connection, welcome)
+    this.#search.learnFrom(connection)
     this.#owner.ready()
   }
 
-  #isBetter({ name, president }: Welcome, current: PriestConnection): boolean {
+  #isBetter({ name, president }: PriestConnection, current: PriestConnection): boolean {
     if (current.isSilent) return true
     if (name === current.name || this.#reason === 'needless') return false
+    if (this.#reason === 'nearer' && this.#options.clock.now() - this.#busy.at <= CALM_MS) return president === name
     return this.#reason === 'unable' || president !== null
   }
 
   welcomedAgain(connection: PriestConnection, welcome: Welcome): void {
     const mismatch = this.#search.mismatch(connection, welcome)
     if (mismatch !== null) return this.#leaveWrongParliament(connection, mismatch)
-    if (connection === this.#current) this.#welcome = welcome
-    this.#search.learnFrom(connection, welcome)
+    this.#search.learnFrom(connection)
   }
 
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void {
@@ -302,7 +315,7 @@ export class Link implements PriestConnectionOwner {
       this.#next = null
       this.#search.failed(connection, why)
       if (this.#isInTrouble) this.#connectNext()
-      else this.#tryNearerAt = this.#options.clock.now() + this.#options.times.presidentRetryMs
+      else this.#missed = { url: connection.url, at: this.#options.clock.now() }
     } else if (connection === this.#current) {
       this.#current = null
       // Behind a balancer the dial to the president may never be answered, and the calls would wait for it.
@@ -329,7 +342,7 @@ export class Link implements PriestConnectionOwner {
           connection,
           wrongParliamentError(connection.url, connection.parliament, lastSeen.parliament),
         )
-    if (this.#current !== null && this.#welcome !== null) this.#search.learnFrom(this.#current, this.#welcome)
+    if (this.#current !== null) this.#search.learnFrom(this.#current)
   }
 
   /** A second link may have found the other parliament, while a priest of the old one hangs on a connection here. */

@@ -61,9 +61,11 @@ export class PriestConnection implements Probed {
   welcomeMs = 0
   /** The priest has answered something since the citizen last tried to leave it. */
   hasHelped = false
-  /** The priest's name, and whether it presided when that was last heard. */
   name = ''
-  presides = false
+  /** What the priest has last said of the others. */
+  welcome: Pick<Welcome, 'priests' | 'president'> = { priests: {}, president: null }
+  /** Who presided when that was last heard through this priest. */
+  president: string | null = null
   readonly #dialledAt: number
   readonly #clock: Clock
   readonly #hello: () => Hello
@@ -127,6 +129,10 @@ export class PriestConnection implements Probed {
   isOf(parliament: string | null): boolean {
     this.#parliament ??= parliament
     return parliament === null || parliament === this.#parliament
+  }
+
+  get presides(): boolean {
+    return this.president === this.name
   }
 
   /** Whether no call here waits for an answer. */
@@ -305,7 +311,11 @@ export class PriestConnection implements Probed {
   }
 
   #readReplies(replies: readonly CitizenReply[]): void {
-    for (const reply of replies) if (reply.type === 'welcome' && !this.#isOver) this.#owner.welcomedAgain(this, reply)
+    for (const reply of replies) {
+      if (reply.type !== 'welcome' || this.#isOver) continue
+      this.welcome = reply
+      this.#owner.welcomedAgain(this, reply)
+    }
     if (!this.#isOver) this.#owner.received(this, replies)
   }
 
@@ -329,7 +339,8 @@ export class PriestConnection implements Probed {
     this.#isWelcome = true
     this.version = welcome.version
     this.name = welcome.name
-    this.presides = welcome.president === welcome.name
+    this.welcome = welcome
+    this.president = welcome.president
     this.welcomeMs = this.#clock.now() - this.#dialledAt
     this.#stopConnecting()
     this.#owner.welcomed(this, welcome)

@@ -116,9 +116,9 @@ export class PriestSearch {
   }
 
   /** The address of the president, unless this connection leads there or may lead there. */
-  presidentUrl(from: PriestConnection, { name, priests }: Welcome, president: string | null): string | null {
+  presidentUrl(from: PriestConnection): string | null {
     const { book } = this.#options
-    const named = president === null || president === name ? undefined : priests[president]
+    const named = from.president === null || from.presides ? undefined : from.welcome.priests[from.president]
     const url = named === undefined ? undefined : book.dialledAs(named)
     // If several priests share one address, another connection to it could lead to any of them.
     return url === undefined || url === from.url || !book.knows(url) ? null : url
@@ -148,7 +148,7 @@ export class PriestSearch {
   }
 
   /** Takes over the addresses that a priest names, in its first welcome or a later one, once its parliament is known. */
-  learnFrom({ url, parliament }: PriestConnection, { priests, president }: Welcome): void {
+  learnFrom({ url, parliament, welcome: { priests, president } }: PriestConnection): void {
     const { learn, book } = this.#options
     if (!learn || parliament === null) return
     // The book keeps only the first ones, and a priest of an older release may name many that are gone.
