@@ -4,7 +4,8 @@ import { errorReply, FakeParliament, FakePriest, forwardsTo, onePriest } from '.
 import { World } from '../../../testing/citizen/world.js'
 import { Call, OwnSession } from '../src/calls/call.js'
 import { SendQueue } from '../src/calls/send-queue.js'
-import { type Hello, PriestConnection } from '../src/connection/priest-connection.js'
+import { LastSeen } from '../src/connection/last-seen.js'
+import { PriestConnection } from '../src/connection/priest-connection.js'
 import type { Citizen } from '../src/index.js'
 import { timesFor } from '../src/scaled-timeouts.js'
 
@@ -55,16 +56,10 @@ describe('OwnSession', () => {
 
 test('the next petition is found at once, however many inquiries there were since the last one', () => {
   const world = new World()
-  const hello = (): Hello => ({ type: 'hello', versions: [1, 1], parliament: null, seen: 0 })
-  const owner = { welcomed() {}, welcomedAgain() {}, received() {}, drained() {}, idle() {}, ended() {} }
-  const environment = { network: world.network(), clock: world }
-  const connection = new PriestConnection(
-    'ws://alpha:4701',
-    { connectMs: 400, welcomeMs: 400, record: 0 },
-    environment,
-    hello,
-    owner,
-  )
+  const owner = { welcomed() {}, received() {}, ended() {} }
+  const environment = { network: world.network(), clock: world, lastSeen: new LastSeen(null) }
+  const limits = { connectMs: 400, welcomeMs: 400, record: 0 }
+  const connection = new PriestConnection('ws://alpha:4701', null, limits, environment, owner)
   const link = { isSwitching: false, isHandingOver: false, bulkAhead: () => 0, touch: { slackMs: 0 } }
   const queue = new SendQueue(timesFor(ROUND_TRIP_MS), link, () => {})
   queue.session = new OwnSession(1)

@@ -25,7 +25,6 @@ import {
   noRoomError,
   olderReleaseError,
   overloadedError,
-  wrongParliamentError,
 } from '../errors.js'
 import { momentOf } from '../moment.js'
 import { retryPauseMs } from '../retry-backoff.js'
@@ -237,31 +236,16 @@ export class PendingCalls implements LinkOwner {
   }
 
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void {
-    const { lastSeen } = this.#options
-    // As a rule all answers of a frame name the same parliament, which is then checked once.
-    let admitted: string | null = null
     for (const reply of replies) {
-      switch (reply.type) {
-        case 'answer':
-          if (reply.parliament !== admitted) {
-            if (!connection.isOf(reply.parliament) || !lastSeen.admits(reply.parliament))
-              return this.#dropWrongParliament(connection, reply)
-            admitted = reply.parliament
-          }
-          this.#answered(connection, reply)
-          break
-        case 'error':
-          if (!this.watching?.received(connection, reply)) this.#refused(connection, reply)
-          break
-        case 'status':
-          this.#gotStatus(reply)
-          break
-        default:
-          // The first answer over a second link may have come from another parliament since the welcome.
-          if (!lastSeen.admits(connection.parliament))
-            return this.#dropWrongParliament(connection, { id: 0, parliament: connection.parliament })
-          this.watching?.received(connection, reply)
+      const why = connection.endIfForeign(reply.type === 'answer' ? reply.parliament : null)
+      if (why !== null) {
+        const call = reply.type === 'answer' ? this.#byId.get(reply.id) : undefined
+        if (call !== undefined) this.#fail(call, new ParliamentError(why.code, why.message, call.outcome))
+        return
       }
+      if (reply.type === 'answer') this.#answered(connection, reply)
+      else if (reply.type === 'status') this.#gotStatus(reply)
+      else if (!this.watching?.received(connection, reply) && reply.type === 'error') this.#refused(connection, reply)
     }
   }
 
@@ -349,29 +333,19 @@ export class PendingCalls implements LinkOwner {
       this.link.served(connection, by, call.spareMs > 0 ? 0 : 1 + Math.floor(body.length / LARGE_FRAME_BYTES), now)
       if (operation.kind === 'session' || operation.kind === 'petition') this.#queue.decreed(call, now)
     }
-    switch (operation.kind) {
-      case 'session':
-      case 'petition':
-      case 'save':
-      case 'saved':
-        this.#settle(call)
-        return callEnded(call, answer, operation.done(answer))
-      case 'roll':
-        this.#settle(call)
-        return callEnded(call, answer, operation.done({ decree, by, body, isRepeated: call.isDoubtful }))
-      case 'inquiry':
-        // `seen` is from when the call was made, since concurrent calls may be answered in any order.
-        if (decree >= operation.seen) {
-          this.#settle(call)
-          return callEnded(call, answer, operation.done(answer, connection))
-        }
-        this.#retryLater(call, behindError(by, decree, operation.seen))
-        this.link.switchFrom(connection, 'BEHIND')
-        return
-      case 'connect':
-      case 'status':
-        return
+    if (operation.kind === 'connect' || operation.kind === 'status') return
+    // `seen` is from when the call was made, since concurrent calls may be answered in any order.
+    if (operation.kind === 'inquiry' && decree < operation.seen) {
+      this.#retryLater(call, behindError(by, decree, operation.seen))
+      this.link.switchFrom(connection, 'BEHIND')
+      return
     }
+    this.#settle(call)
+    const error =
+      operation.kind === 'roll'
+        ? operation.done({ decree, by, body, isRepeated: call.isDoubtful })
+        : operation.done(answer, connection)
+    callEnded(call, answer, error)
   }
 
   #gotStatus({ id, status, decrees }: Reply<'status'>): void {
@@ -454,18 +428,6 @@ export class PendingCalls implements LinkOwner {
     // The law refuses all attempts alike. Any other error says nothing about the earlier ones.
     const isDoubtful = call.isWrite && call.isDoubtful && code !== 'REFUSED_BY_LAW'
     this.#fail(call, new ParliamentError(code, message, isDoubtful ? 'unknown' : 'none'))
-  }
-
-  /** The answer is from another parliament than earlier ones, so nothing on this connection can be trusted. */
-  #dropWrongParliament(
-    connection: PriestConnection,
-    { id, parliament }: { id: number; parliament: string | null },
-  ): void {
-    const ours = this.#options.lastSeen.parliament ?? connection.parliament
-    const why = wrongParliamentError(connection.url, parliament, ours)
-    const call = this.#byId.get(id)
-    if (call !== undefined) this.#fail(call, new ParliamentError(why.code, why.message, call.outcome))
-    this.link.drop(connection, why)
   }
 
   /** Sends a call again at once. The priest will not answer it, and may have handed it on. */

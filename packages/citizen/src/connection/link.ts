@@ -1,6 +1,6 @@
 import { type CitizenReply, CLOSE, type ErrorCode, type ParliamentError } from '@paxon/wire'
 import { BUSY_CALLS, CALM_MS } from '../defaults-and-limits.js'
-import { isSlowness, lateError, wrongParliamentError } from '../errors.js'
+import { isSlowness, lateError } from '../errors.js'
 import { Patience } from './frozen-priest-probe.js'
 import type { PriestConnection, PriestConnectionOwner, Welcome } from './priest-connection.js'
 import { PriestSearch, type SearchOptions } from './priest-search.js'
@@ -171,7 +171,8 @@ export class Link implements PriestConnectionOwner {
     this.#options.lastSeen.update(parliament, decree)
     if (this.#keptTo !== parliament) {
       this.#keptTo = parliament
-      this.#keepToParliament()
+      for (const earlier of [this.#current, this.#previous]) earlier?.endIfForeign()
+      if (this.#current !== null) this.#search.learnFrom(this.#current)
     }
     this.#search.helped()
     this.#hasLeftSilent = false
@@ -231,8 +232,6 @@ export class Link implements PriestConnectionOwner {
   }
 
   welcomed(connection: PriestConnection, welcome: Welcome): void {
-    const mismatch = this.#search.mismatch(connection, welcome)
-    if (mismatch !== null) return this.#leaveWrongParliament(connection, mismatch)
     const objection = this.#options.objectionTo?.(welcome)
     if (objection) return this.drop(connection, objection)
     this.#search.found()
@@ -271,9 +270,7 @@ export class Link implements PriestConnectionOwner {
     return this.#reason === 'unable' || president !== null
   }
 
-  welcomedAgain(connection: PriestConnection, welcome: Welcome): void {
-    const mismatch = this.#search.mismatch(connection, welcome)
-    if (mismatch !== null) return this.#leaveWrongParliament(connection, mismatch)
+  welcomedAgain(connection: PriestConnection): void {
     this.#search.learnFrom(connection)
   }
 
@@ -333,18 +330,6 @@ export class Link implements PriestConnectionOwner {
     this.#owner.ready()
   }
 
-  /** After the first answer: leaves priests that were reached before it and may belong to another parliament. */
-  #keepToParliament(): void {
-    const { lastSeen } = this.#options
-    for (const connection of [this.#current, this.#previous])
-      if (connection !== null && !lastSeen.admits(connection.parliament))
-        this.#leaveWrongParliament(
-          connection,
-          wrongParliamentError(connection.url, connection.parliament, lastSeen.parliament),
-        )
-    if (this.#current !== null) this.#search.learnFrom(this.#current)
-  }
-
   /** A second link may have found the other parliament, while a priest of the old one hangs on a connection here. */
   #replaced(why: ParliamentError): void {
     this.#keptTo = this.#home = null
@@ -352,11 +337,6 @@ export class Link implements PriestConnectionOwner {
     this.#owner.replaced(why)
     for (const connection of [this.#previous, this.#current, this.#next])
       if (connection !== null) this.drop(connection, why)
-  }
-
-  #leaveWrongParliament(connection: PriestConnection, why: ParliamentError): void {
-    connection.close(CLOSE.WRONG_PARLIAMENT, 'another parliament')
-    this.ended(connection, why)
   }
 
   /**

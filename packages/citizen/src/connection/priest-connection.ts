@@ -18,24 +18,25 @@ import {
   PEER_FRAME_BYTES_MAX,
 } from '@paxon/wire'
 import { FIRST_TIMEOUT_MS, LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from '../defaults-and-limits.js'
+import { wrongParliamentError } from '../errors.js'
 import { type Patience, Probe, type Probed, type ProbeOwner } from './frozen-priest-probe.js'
+import type { LastSeen } from './last-seen.js'
 
-export type Hello = Extract<CitizenRequest, { type: 'hello' }>
 export type Welcome = Extract<CitizenReply, { type: 'welcome' }>
 
 /** Why a connection has ended. `OVERLOADED`: the priest has as many clients as it may have. */
 type EndCode = 'UNREACHABLE' | 'OVERLOADED' | 'WRONG_PARLIAMENT' | 'WRONG_SECRET'
 
-/** Only `idle` is called from inside a method of the connection; the others are called when something arrives. */
+/** These are called when something arrives, and from inside `callEnded` and `endIfForeign`. */
 export interface PriestConnectionOwner {
   welcomed(connection: PriestConnection, welcome: Welcome): void
   /** The addresses or seats of the priests have changed. */
-  welcomedAgain(connection: PriestConnection, welcome: Welcome): void
+  welcomedAgain?(connection: PriestConnection): void
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void
   /** The connection takes frames again. */
-  drained(connection: PriestConnection): void
+  drained?(connection: PriestConnection): void
   /** The last call at this priest has ended. */
-  idle(connection: PriestConnection): void
+  idle?(connection: PriestConnection): void
   /** Called at most once, and not when the owner itself closed the connection. */
   ended(connection: PriestConnection, why: ParliamentError): void
 }
@@ -46,6 +47,7 @@ const PROBE_ID = Number.MAX_SAFE_INTEGER
 export interface Environment {
   readonly network: Network
   readonly clock: Clock
+  readonly lastSeen: LastSeen
 }
 
 /**
@@ -68,10 +70,10 @@ export class PriestConnection implements Probed {
   president: string | null = null
   readonly #dialledAt: number
   readonly #clock: Clock
-  readonly #hello: () => Hello
+  readonly #lastSeen: LastSeen
   readonly #owner: PriestConnectionOwner
   #connection: Connection | null = null
-  #parliament: string | null = null
+  #parliament: string | null
   /** Calls that wait for an answer here. */
   #callCount = 0
   #writeCount = 0
@@ -100,15 +102,16 @@ export class PriestConnection implements Probed {
   /** @param limits how long it may take to connect, and then to be welcomed */
   constructor(
     url: string,
+    parliament: string | null,
     { connectMs, welcomeMs, record }: Readonly<Record<'connectMs' | 'welcomeMs' | 'record', number>>,
-    { network, clock }: Environment,
-    hello: () => Hello,
+    { network, clock, lastSeen }: Environment,
     owner: PriestConnectionOwner,
   ) {
     this.url = url
     this.#clock = clock
     this.#dialledAt = clock.now()
-    this.#hello = hello
+    this.#parliament = parliament
+    this.#lastSeen = lastSeen
     this.#owner = owner
     // Each connection looks the host name up again.
     this.#stopConnecting = network.dial(
@@ -125,10 +128,20 @@ export class PriestConnection implements Probed {
     return this.#parliament
   }
 
-  /** Whether the priest still names the same parliament. Null names none, and always matches. */
-  isOf(parliament: string | null): boolean {
-    this.#parliament ??= parliament
-    return parliament === null || parliament === this.#parliament
+  /**
+   * Ends the connection unless its priest is of the citizen's parliament, which another link may have found meanwhile.
+   * @param named by what has just arrived; null if that names none
+   * @returns why it has ended, or null
+   */
+  endIfForeign(named: string | null = null): ParliamentError | null {
+    this.#parliament ??= named
+    const theirs = named ?? this.#parliament
+    if (theirs === this.#parliament && this.#lastSeen.admits(theirs)) return null
+    const why = wrongParliamentError(this.url, theirs, this.#lastSeen.parliament ?? this.#parliament)
+    if (this.#isOver) return why
+    this.close(CLOSE.WRONG_PARLIAMENT, 'another parliament')
+    this.#owner.ended(this, why)
+    return why
   }
 
   get presides(): boolean {
@@ -170,7 +183,7 @@ export class PriestConnection implements Probed {
     this.#callCount -= 1
     if (this.#callCount > 0) return
     this.#sendingUntil = Number.NEGATIVE_INFINITY
-    this.#owner.idle(this)
+    this.#owner.idle?.(this)
   }
 
   /** Until then a slow parliament may still answer a call here. At another priest its wait would begin again. */
@@ -288,9 +301,9 @@ export class PriestConnection implements Probed {
     this.#stopConnecting = limitExchange(this.#clock, welcomeMs, () =>
       this.#fail(CLOSE.LATE, `no welcome in ${welcomeMs} ms`),
     )
-    const hello = this.#hello()
-    this.#parliament = hello.parliament
-    this.send([hello])
+    const { parliament, decree: seen } = this.#lastSeen
+    this.#parliament = parliament ?? this.#parliament
+    this.send([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament: this.#parliament, seen }])
   }
 
   #read(frame: Uint8Array): void {
@@ -312,9 +325,9 @@ export class PriestConnection implements Probed {
 
   #readReplies(replies: readonly CitizenReply[]): void {
     for (const reply of replies) {
-      if (reply.type !== 'welcome' || this.#isOver) continue
+      if (reply.type !== 'welcome' || this.#isOver || this.endIfForeign(reply.parliament)) continue
       this.welcome = reply
-      this.#owner.welcomedAgain(this, reply)
+      this.#owner.welcomedAgain?.(this)
     }
     if (!this.#isOver) this.#owner.received(this, replies)
   }
@@ -336,6 +349,7 @@ export class PriestConnection implements Probed {
         CLOSE.VERSION,
         `it speaks version ${welcome.version}, this library ${CITIZEN_VERSIONS.join(' to ')}`,
       )
+    if (this.endIfForeign(welcome.parliament)) return
     this.#isWelcome = true
     this.version = welcome.version
     this.name = welcome.name
@@ -349,7 +363,7 @@ export class PriestConnection implements Probed {
 
   #drained(): void {
     this.#isWritable = true
-    if (!this.#isOver) this.#owner.drained(this)
+    if (!this.#isOver) this.#owner.drained?.(this)
   }
 
   #closed({ code, reason }: CloseReason): void {

@@ -1,18 +1,11 @@
 import { isOfTls } from '@paxon/messenger'
-import { CITIZEN_VERSIONS, type ErrorCode, type ParliamentError } from '@paxon/wire'
+import type { ErrorCode, ParliamentError } from '@paxon/wire'
 import { FULL_ROUNDS, LEARNT_MAX } from '../defaults-and-limits.js'
-import { fullError, wrongParliamentError } from '../errors.js'
+import { fullError } from '../errors.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { AddressBook } from './addresses.js'
-import type { LastSeen } from './last-seen.js'
-import {
-  type Environment,
-  type Hello,
-  PriestConnection,
-  type PriestConnectionOwner,
-  type Welcome,
-} from './priest-connection.js'
+import { type Environment, PriestConnection, type PriestConnectionOwner, type Welcome } from './priest-connection.js'
 
 /** What the calls and the watches of a citizen share. */
 export interface SearchOptions extends Environment {
@@ -24,7 +17,6 @@ export interface SearchOptions extends Environment {
   readonly book: AddressBook
   /** Whether addresses that priests name are used besides the given ones. */
   readonly learn: boolean
-  readonly lastSeen: LastSeen
   /** Whether to go on with another parliament where only that one answers. */
   readonly followRestore: boolean
   /** Why a priest is of no use for this link. */
@@ -129,15 +121,6 @@ export class PriestSearch {
     return this.#dial(url, parliament, this.#options.times.connectMsMax)
   }
 
-  /** Why the priest that has sent this welcome is of another parliament than the citizen; null if it is not. */
-  mismatch(connection: PriestConnection, { parliament }: Welcome): ParliamentError | null {
-    const { lastSeen } = this.#options
-    if (!connection.isOf(parliament)) return wrongParliamentError(connection.url, parliament, connection.parliament)
-    // Since the hello was sent, the first answer may have come from another parliament.
-    if (lastSeen.admits(connection.parliament)) return null
-    return wrongParliamentError(connection.url, connection.parliament, lastSeen.parliament)
-  }
-
   /** The priest that was dialled last has let the citizen in. */
   found(): void {
     const tookMs = this.#options.clock.now() - this.#dialledAt
@@ -236,18 +219,12 @@ export class PriestSearch {
 
   /** @param parliament the one that the priest must belong to; null for any, until the first answer has come */
   #dial(url: string, parliament: string | null, connectMs: number): PriestConnection {
-    const { lastSeen, clock, times } = this.#options
-    const hello = (): Hello => ({
-      type: 'hello',
-      versions: [CITIZEN_VERSIONS[0], CITIZEN_VERSIONS[1]],
-      parliament: lastSeen.parliament ?? parliament,
-      seen: lastSeen.decree,
-    })
+    const { clock, times } = this.#options
     this.#dialledAt = clock.now()
     // A priest that has answered the dial is there, and may only be busy.
     const welcomeMs = Math.max(connectMs, Math.min(times.welcomeMsMax, times.connectMsMin * 2 ** this.#failedRounds))
     const record = this.#dials.get(url) ?? Math.floor(this.#options.first * 2 ** 16)
     if (this.#options.book.isGiven(url)) this.#dials.set(url, record + 1)
-    return new PriestConnection(url, { connectMs, welcomeMs, record }, this.#options, hello, this.#owner)
+    return new PriestConnection(url, parliament, { connectMs, welcomeMs, record }, this.#options, this.#owner)
   }
 }

@@ -132,11 +132,10 @@ export class OtherPriests {
       // It has answered, so it may only lack a president.
       visit.cancelSilence = clock.after(times.deadlineMs, () => end('NO_PRESIDENT'))
     }
-    const nothing = () => {}
     const owner: PriestConnectionOwner = {
       welcomed: (_, { name, parliament, version }: Welcome) => {
         if (parliament === null) return end('UNFOUNDED')
-        if (!connection.isOf(parliament) || !lastSeen.admits(parliament) || version < WATCH_VERSION) return end()
+        if (version < WATCH_VERSION) return end()
         visit.name = name
         heard()
         for (const [id, search] of visit.searches) this.#ask(visit, id, search)
@@ -146,9 +145,6 @@ export class OtherPriests {
         for (const reply of replies) this.#receive(visit, reply)
       },
       ended: (_, { code }) => end(code === 'OVERLOADED' || visit.name !== null ? code : undefined),
-      welcomedAgain: nothing,
-      drained: nothing,
-      idle: nothing,
     }
     const dialler = new PriestSearch({ ...this.#options, first: chance() }, owner)
     const connection = dialler.dialPresident(url, lastSeen.parliament)
