@@ -672,7 +672,8 @@ export class Citizen {
   /**
    * Ends the citizen in order, at the end of a block with `await using`. The signals of locks and leases abort first,
    * and new calls then reject with `CLOSED`. Calls that have begun are finished, before it gives all locks back, ends
-   * all leases, and closes. It never rejects, and waits no longer than `deadlineMs` or 10 s.
+   * all leases, and closes. It does not wait for iterations, such as a backup, or for the work under a lock. It never
+   * rejects, and takes at most 10 s, or the citizen's `deadlineMs` if that is shorter.
    * @example await using client = await Citizen.connect(process.env.PARLIAMENT_URL)
    * await client.acquire('jobs/nightly')
    */
