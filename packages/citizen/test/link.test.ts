@@ -170,6 +170,14 @@ describe('a citizen connects', () => {
     expect(beta.connections.size).toBe(1)
   })
 
+  test("to the president's address only every 10 s if that leads to a follower", async () => {
+    const { world, alpha, beta, gamma } = setUp({ priests: { ...everyone, beta: everyone.gamma } })
+    for (const priest of [alpha, gamma]) forwardsTo(priest, beta)
+    const citizen = world.citizen({ at: alpha.url })
+    while (world.now() < 15_000) await world.keepBusy(citizen)
+    expect(gamma.met).toBe(2)
+  })
+
   test('only once where all priests share one address, whoever presides', async () => {
     const { world, alpha, beta } = setUp({ priests: { alpha: everyone.alpha, beta: everyone.alpha } })
     forwardsTo(alpha, beta)

@@ -137,6 +137,7 @@ export {
   readOperation,
   rowOfOperation,
 } from './operations/operations.js'
+export { hasMore, isPageOfLocks } from './operations/page-marks.js'
 export { PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from './operations/put-json-writer.js'
 export {
   EMPTY_QUESTION,

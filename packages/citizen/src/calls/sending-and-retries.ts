@@ -327,6 +327,8 @@ export class PendingCalls implements LinkOwner {
     const call = this.#byId.get(id)
     if (call === undefined) return
     const { operation } = call
+    if (operation.kind === 'inquiry' && operation.pages !== undefined && by === connection.name)
+      connection.gotOwnPage(body, 'keep' in operation.pages)
     if (call.needsMajority) {
       const now = this.#options.clock.now()
       this.link.touch.answered({ id, asOf: call.started, decree }, now)

@@ -56,7 +56,7 @@ export class Link implements PriestConnectionOwner {
   readonly #busy = { calls: 0, since: 0, at: 0 }
   /** The address that the citizen has left for the president, and returns to when it is no longer busy. */
   #home: string | null = null
-  /** The last such move that has failed, until that address answers. */
+  /** The last such move that has failed, until the citizen gets to that address. */
   #missed: { readonly url: string; readonly at: number } | null = null
   /** The parliament of the last answer. */
   #keptTo: string | null = null
@@ -209,7 +209,7 @@ export class Link implements PriestConnectionOwner {
     if (isBusy) busy.at = now
     if (!learn || this.#next !== null || this.#previous !== null || now < this.#tryNearerAt) return
     const url = isBusy ? this.#search.presidentUrl(connection) : now - busy.at > CALM_MS ? this.#home : null
-    if (url === null || url === connection.url) return
+    if (url === null || url === connection.url || now < connection.pagesUntil) return
     if (url === this.#missed?.url && now < this.#missed.at + times.presidentRetryMs) return
     this.#home = isBusy ? (this.#home ?? connection.url) : null
     this.#tryNearerAt = now + times.switchEveryMs
@@ -237,14 +237,15 @@ export class Link implements PriestConnectionOwner {
     this.#search.found()
     const previous = this.#current
     this.#next = null
-    if (connection.url === this.#missed?.url) this.#missed = null
     if (previous !== null && !this.#isBetter(connection, previous)) {
       connection.close(CLOSE.GOING, 'stays with its priest')
+      if (this.#reason === 'nearer') this.#missed = { url: connection.url, at: this.#options.clock.now() }
       const isMajorityLeft = 2 * (1 + this.#triedInSwitch.length) < Object.keys(welcome.priests).length
       if ((welcome.name === previous.name || isMajorityLeft) && this.#isInTrouble) this.#connectNext()
       return this.#owner.ready()
     }
     this.#current = connection
+    if (connection.url === this.#missed?.url) this.#missed = null
     if (previous !== null) {
       // The new priest may still name a president that has just been left or passed over.
       if (this.#isInTrouble && !connection.presides)

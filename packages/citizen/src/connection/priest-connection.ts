@@ -1,3 +1,4 @@
+import { hasMore } from '@paxon/law'
 import {
   type Clock,
   type CloseReason,
@@ -14,6 +15,7 @@ import {
   CLOSE,
   decodeReplies,
   encodeRequests,
+  KEEP_STATE_MS,
   ParliamentError,
   PEER_FRAME_BYTES_MAX,
 } from '@paxon/wire'
@@ -68,6 +70,8 @@ export class PriestConnection implements Probed {
   welcome: Pick<Welcome, 'priests' | 'president'> = { priests: {}, president: null }
   /** Who presided when that was last heard through this priest. */
   president: string | null = null
+  /** Until then more pages may be read of a state that this priest keeps. Any other would have to forward them. */
+  pagesUntil = Number.NEGATIVE_INFINITY
   readonly #dialledAt: number
   readonly #clock: Clock
   readonly #lastSeen: LastSeen
@@ -146,6 +150,11 @@ export class PriestConnection implements Probed {
 
   get presides(): boolean {
     return this.president === this.name
+  }
+
+  gotOwnPage(body: Uint8Array, isFirst: boolean): void {
+    if (hasMore(body)) this.pagesUntil = this.#clock.now() + KEEP_STATE_MS
+    else if (!isFirst) this.pagesUntil = Number.NEGATIVE_INFINITY
   }
 
   /** Whether no call here waits for an answer. */

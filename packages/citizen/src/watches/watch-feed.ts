@@ -158,6 +158,7 @@ export class WatchFeed implements Watching {
     if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return true
     const { follower } = followed
     this.#calls.link.answered(connection, reply.decree)
+    if (reply.type === 'state') connection.gotOwnPage(reply.body, true)
     if (follower.wantsConfirmations && (followed.reached === 'asked' || reply.type === 'state')) {
       followed.checked = null
       this.#calls.link.touch.wake(0)

@@ -140,3 +140,47 @@ test('a state of up to 1 MiB is one event, although it comes in parts', async ()
   expect(value).toMatchObject({ first: true, more: false, entries })
   expect(signal.aborted).toBe(false)
 })
+
+test.each<[string, (citizen: Citizen, write: () => Promise<unknown>, island: Island) => Promise<unknown>]>([
+  [
+    'a mirror',
+    (citizen, write, island) =>
+      Promise.all([
+        citizen.mirror({ prefix: 'k/' }).ready,
+        new Promise((resolve) => island.clock.after(50, () => resolve(write()))),
+      ]),
+  ],
+  [
+    'a list',
+    async (citizen, write) => {
+      for await (const { key } of citizen.list({ prefix: 'k/' }, { level: 'local' })) if (key === 'k/0') await write()
+    },
+  ],
+])('a client stays with the follower that keeps the pages of %s until it has read them', async (_, load) => {
+  const names = ['alpha', 'beta', 'gamma']
+  const island = await Island.founded(...names)
+  const { president, follower } = island
+  const entries = Array.from({ length: 300 }, (_, n) => [`k/${n}`, 'x'.repeat(10_000)] as const)
+  await settled(island, citizenOf(island, [president.name]).putAll(entries))
+  const citizen = citizenOf(island, [follower.name], { learn: true })
+  await settled(island, citizen.put('a', ''))
+  island.bytesPerMs = (from, to) => (names.includes(from) && names.includes(to) ? BYTES_PER_MS : 10_000)
+  const write = () => citizen.put('a', 'x'.repeat(70_000))
+  // Through the president, each megabyte would take 8 s.
+  await settled(island, load(citizen, write, island), 3_000)
+  await settled(island, write())
+  expect((await settled(island, citizen.status())).name).toBe(president.name)
+})
+
+test("a lock survives another client's large writes when the president freezes", async () => {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const { president } = island
+  const connect = () => citizenOf(island, [president.name], { learn: true })
+  const writer = connect()
+  const { signal } = await settled(island, connect().acquire('l'))
+  await settled(island, writer.put('a', ''))
+  president.freeze()
+  await settled(island, Promise.all([1, 2, 3].map(() => writer.put('a', 'x'.repeat(1e6)))))
+  await island.pass(10_000)
+  expect(signal.aborted).toBe(false)
+})

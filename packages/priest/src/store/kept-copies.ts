@@ -1,6 +1,5 @@
-import { type KeyValueLaw, readQuestion } from '@paxon/law'
+import { hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { utf8 } from '@paxon/wire'
 
 /** A state is kept for this time after the last page of it was asked for, ms. */
 export const COPY_MS = 60_000
@@ -19,18 +18,6 @@ interface Copy {
   /** Somebody has asked for a later page, and that was not the last one. */
   isReadOn: boolean
 }
-
-const LIST_BEGINS = utf8('{"entries":')
-const LOCKS_BEGIN = utf8('{"places":')
-const LIST_ENDS = utf8('"next":null}')
-
-const isAt = (bytes: Uint8Array, at: number, part: Uint8Array): boolean =>
-  at >= 0 && part.every((byte, i) => bytes[at + i] === byte)
-
-/** Whether this is the answer to a list of which there are more pages. */
-export const hasMore = (answer: Uint8Array): boolean =>
-  (isAt(answer, 0, LIST_BEGINS) || isAt(answer, 0, LOCKS_BEGIN)) &&
-  !isAt(answer, answer.length - LIST_ENDS.length, LIST_ENDS)
 
 function canAnswer({ hasLocks }: Copy, question: Uint8Array): boolean {
   const read = readQuestion(question)
@@ -66,7 +53,7 @@ export class KeptCopies {
     if (!hasMore(answer)) return
     const usedAt = this.clock.now()
     const copy = this.byNumber.get(number)
-    const hasLocks = isAt(answer, 0, LOCKS_BEGIN)
+    const hasLocks = isPageOfLocks(answer)
     if (copy !== undefined && (copy.hasLocks || !hasLocks)) copy.usedAt = usedAt
     else {
       if (copy === undefined && this.byNumber.size >= COPIES_MAX) this.dropOne()

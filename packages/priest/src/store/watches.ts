@@ -1,4 +1,4 @@
-import { type KeyValueLaw, memoryOf } from '@paxon/law'
+import { hasMore, type KeyValueLaw, memoryOf } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { LegislatorCore } from '@paxon/synod'
 import {
@@ -18,7 +18,7 @@ import { TURN_BYTES_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import { CatchUp, type Reader } from './catch-up.js'
 import type { ChangeHistory } from './change-history.js'
-import { hasMore, KeptCopies } from './kept-copies.js'
+import { KeptCopies } from './kept-copies.js'
 import { nameIn, questionFor, TopicIndex } from './topics.js'
 
 /** The connection of a citizen that watches. */

@@ -1,0 +1,16 @@
+import { encodeUtf8 } from '../encoding.js'
+
+// What the first and the last bytes of a page show, without the cost of parsing it.
+
+const LIST_BEGINS = encodeUtf8('{"entries":')
+const LOCKS_BEGIN = encodeUtf8('{"places":')
+const LIST_ENDS = encodeUtf8('"next":null}')
+
+const isAt = (bytes: Uint8Array, at: number, part: Uint8Array): boolean =>
+  at >= 0 && part.every((byte, i) => bytes[at + i] === byte)
+
+export const isPageOfLocks = (answer: Uint8Array): boolean => isAt(answer, 0, LOCKS_BEGIN)
+
+/** Whether this is the answer to a list of which there are more pages. */
+export const hasMore = (answer: Uint8Array): boolean =>
+  (isAt(answer, 0, LIST_BEGINS) || isPageOfLocks(answer)) && !isAt(answer, answer.length - LIST_ENDS.length, LIST_ENDS)
