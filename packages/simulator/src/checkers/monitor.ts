@@ -212,10 +212,11 @@ export class Monitor {
   }
 
   /**
-   * Notes what a ledger holds, for I1 to I7, before it is harmed. Only what was synced counts: the rest may be gone at
-   * the next start, and no message depended on it yet (seed 9217061).
+   * Notes what a ledger holds before it is harmed, since it may have the last copy of a decree. For I1 to I7 only what
+   * was synced counts: the rest may be gone at the next start, and no message depended on it yet (seed 9217061).
    */
-  recordLedger(disk: SimulatedDisk, folder: string): void {
+  recordLedger(disk: SimulatedDisk, folder: string, who: string): void {
+    this.checkLedger(disk, folder, who)
     this.invariants?.readLedger(disk.asSynced(), folder)
   }
 

@@ -399,7 +399,7 @@ export class PriestHost {
    * Shows the ledger to the checkers: before each harm, since it may hold less afterwards, and at the end of the run.
    */
   recordLedger(): void {
-    if (this.ledger.isUnharmed) this.world.monitor.recordLedger(this.disk, this.folder)
+    if (this.ledger.isUnharmed) this.world.monitor.recordLedger(this.disk, this.folder, this.name)
   }
 
   /**
@@ -417,8 +417,8 @@ export class PriestHost {
     const kept = header?.kept ?? null
     if (kept === null || kept.page === this.keptPage) return
     this.keptPage = kept.page
-    monitor.checkLedger(this.disk, this.folder, this.name)
-    this.recordLedger()
+    if (this.ledger.isUnharmed) this.recordLedger()
+    else monitor.checkLedger(this.disk, this.folder, this.name)
   }
 
   private ledgerRolledBack(): void {

@@ -1,0 +1,16 @@
+import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
+import { Island } from '../../../testing/priest/island.js'
+import { Monitor } from '../src/checkers/monitor.js'
+import { Verdict } from '../src/outcome.js'
+import { Trace } from '../src/world/trace.js'
+
+test('the checkers still know the decrees whose last copy was in a ledger that is harmed', async () => {
+  const island = await Island.founded('alpha')
+  const { decree } = await settled(island, citizenOf(island, ['alpha']).put('a', '1'))
+  await island.pass(2_000)
+  const [{ disk }, folder] = [island.president, 'island/alpha']
+  const monitor = new Monitor(new Verdict(() => {}), new Trace(null), { seed: 1 })
+  monitor.recordLedger(disk, folder, 'alpha')
+  disk.wipe(folder)
+  expect(monitor.rolls()?.number ?? 0).toBeGreaterThanOrEqual(decree)
+})
