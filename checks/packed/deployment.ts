@@ -56,7 +56,7 @@ export function followDeployment(sandbox: Sandbox, tarball: string, node: string
     for (const line of lines) {
       const [, host] = /# on (\S+), at every start$/.exec(line) ?? []
       if (host !== undefined) await startPriest(host, line)
-      else if (/# (?:once|every)\b/.test(line)) printed.push(await hosts.run(DESK, line))
+      else if (/# once\b/.test(line)) printed.push(await hosts.run(DESK, line))
       else throw new Error(`No comment says where and when this line runs: ${line}`)
       if (line.includes('copy ./charter to each machine'))
         for (const to of [A, B, C, D])
