@@ -23,6 +23,8 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
   modulePathIgnorePatterns: ['<rootDir>/dist/', '<rootDir>/packages/[a-z]+/dist/'],
 })
 
+const patient = { setupFilesAfterEnv: ['<rootDir>/testing/processes/jest-timeout.ts'] }
+
 const config: Config = {
   // Most tests wait for processes, disks and sockets now and then: one worker for each processor keeps them all busy.
   maxWorkers: '100%',
@@ -39,13 +41,13 @@ const config: Config = {
       '/checks/(?:packed|installed|newest-nodes|guides|openapi|workflows)[./]',
     ]),
     // Real processes, started and killed by the command line.
-    project('processes', 'packages/*/test/processes/**/*.test.ts'),
+    { ...project('processes', 'packages/*/test/processes/**/*.test.ts'), ...patient },
     // Many seeds of the simulator, bugs planted for it to find, and other tests that draw very many cases.
     project('seeds', 'packages/*/test/seeds/**/*.test.ts'),
     // Priests and laws in memory, with hundreds of MiB or many thousands of decrees.
     project('load', 'packages/*/test/load/**/*.test.ts'),
     // The chamber page in Chromium.
-    project('browser', 'packages/*/test/browser/**/*.test.ts'),
+    { ...project('browser', 'packages/*/test/browser/**/*.test.ts'), ...patient },
     // The packages as npm installs and publishes them, and a client that a tool from npm generates.
     project('packed', 'checks/{packed,installed,newest-nodes,guides,openapi,workflows}.test.ts'),
   ],

@@ -1,6 +1,8 @@
+// @ts-check
 import { once } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
+import { eventually } from '../eventually.js'
 
 /** @param {number} pid @param {NodeJS.Signals | 0} name @returns {boolean} whether the process exists */
 export function signal(pid, name) {
@@ -13,6 +15,24 @@ export function signal(pid, name) {
 
 /** @param {number} pid */
 export const isAlive = (pid) => signal(pid, 0)
+
+/**
+ * Whether a process lives and has this text among its arguments, since the system may have given its id to another one.
+ * @param {number} pid
+ * @param {string} text
+ */
+export function runsWith(pid, text) {
+  try {
+    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(text)
+  } catch {
+    return !existsSync('/proc/self/cmdline') && isAlive(pid)
+  }
+}
+
+/** Waits for the end of processes that are not children of this one. @param {readonly number[]} pids */
+export async function haveEnded(pids) {
+  await eventually(`the end of ${pids.join(', ')}`, () => !pids.some(isAlive))
+}
 
 /** The processor time of all threads of a process so far. It needs Linux. @param {number} pid */
 export const cpuMs = (pid) =>
@@ -28,7 +48,7 @@ export const residentBytes = (pid) =>
 export async function freePorts(count) {
   const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
   await Promise.all(servers.map((server) => once(server, 'listening')))
-  const ports = servers.map((server) => server.address().port)
+  const ports = servers.map((server) => /** @type {import('node:net').AddressInfo} */ (server.address()).port)
   await Promise.all(servers.map((server) => once(server.close(), 'close')))
   return ports
 }
