@@ -7,6 +7,7 @@ import type { PriestLoop } from '../loop.js'
 import type { AgreedPast } from './agreed-past.js'
 import { decodeDigests, encodeDigests } from './digest-comparison.js'
 import type { LawKeeper } from './law-keeper.js'
+import { tally } from './tally.js'
 
 export interface ConfirmationsOptions {
   readonly me: Birth
@@ -66,10 +67,8 @@ export class Confirmations {
     if (keeper.state !== 'good') return false
     // Older releases cannot be asked.
     if (keeper.level < TERMS_LEVEL) return !this.isDisputed
-    let lead = 0
-    for (const { birth, weight } of core.roll)
-      lead += birth === me || (this.sameTo.get(birth) ?? 0) >= number ? weight : -weight
-    return lead > 0 || number <= past.boundTo
+    const told = (birth: Birth) => (birth === me || (this.sameTo.get(birth) ?? 0) >= number ? 'same' : undefined)
+    return number <= past.boundTo || tally(core.roll, 'same', told).kind === 'agreed'
   }
 
   ask(number: number): void {

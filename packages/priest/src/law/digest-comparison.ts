@@ -2,6 +2,7 @@ import type { Birth, Brand, Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
 import { DIGESTS } from '../carrier.js'
 import type { LawGuard } from './law-state.js'
+import { keepLatest, tally } from './tally.js'
 
 /** 64 bits as 16 hex digits. */
 export type DigestText = Brand<string, 'DigestText'>
@@ -18,8 +19,6 @@ export interface Digest {
 
 /** How many a priest keeps of itself and of each peer, and sends at once. */
 export const DIGESTS_MAX = 16
-/** The most peers whose digests are kept: a whole roll, and some priests that were on an earlier one. */
-const PEERS_MAX = 64
 
 /** What the digests of a majority say about this priest's digest of the same number. */
 export type Comparison =
@@ -51,7 +50,6 @@ export class Digests {
   private ownDigests: Digest[] = []
   /** Numbers at which the whole roll agrees with this priest. Nothing that arrives later changes that. */
   private readonly settled = new Set<number>()
-  /** By birth; the peer that was silent for longest comes first. */
   private readonly received = new Map<Birth, readonly Digest[]>()
 
   /** The last digest that a majority shares with this priest, and the last one to which a seat has other answers. */
@@ -90,10 +88,7 @@ export class Digests {
 
   /** A peer sends all its digests at once; they replace those that it sent before. */
   receive(from: Birth, digests: readonly Digest[]): void {
-    this.received.delete(from)
-    this.received.set(from, digests)
-    const [oldest] = this.received.keys()
-    if (this.received.size > PEERS_MAX && oldest !== undefined) this.received.delete(oldest)
+    keepLatest(this.received, from, digests)
   }
 
   /** Compares with the majority. @returns the first number at which something is wrong; null when nothing is */
@@ -107,35 +102,27 @@ export class Digests {
   }
 
   private compareAt(own: Digest): Comparison {
-    const seats = this.options.roll()
-    const all = seats.reduce((sum, { weight }) => sum + weight, 0)
-    const isMajority = (weight: number) => 2 * weight > all
-    const known = seats.flatMap(({ birth, weight }) => {
-      const digest = this.digestOf(birth, own)
-      return digest === undefined ? [] : [{ birth, digest, weight }]
-    })
-    const sameDecrees = known.filter(({ digest }) => digest.decrees === own.decrees)
-    const isContested = sameDecrees.some(
-      ({ birth, digest }) => digest.answers !== own.answers && !this.isOutvoted(birth),
-    )
-    if (isContested) this.contestedAt = Math.max(this.contestedAt, own.number)
-    const decrees = heaviest(known, ({ digest }) => digest.decrees)
-    if (decrees === null || !isMajority(decrees.weight)) return NOTHING
-    if (decrees.digest.decrees !== own.decrees) return { kind: 'other decrees' }
-    const answers = heaviest(sameDecrees, ({ digest }) => digest.answers)
-    if (answers === null) return NOTHING
-    if (answers.weight === all && answers.digest.answers === own.answers) this.settled.add(own.number)
-    const guard = this.options.guard?.()
-    if (guard && own.number <= guard.boundTo) return NOTHING
-    if (isMajority(answers.weight)) {
-      const theirs = answers.digest
-      if (theirs.answers !== own.answers) return { kind: 'other answers', theirs }
-      this.sharedAt = Math.max(this.sharedAt, own.number)
-      guard?.bind(own)
-      return NOTHING
+    const roll = this.options.roll()
+    const contests = ({ birth }: Seat) => {
+      const theirs = this.digestOf(birth, own)
+      return theirs?.decrees === own.decrees && theirs.answers !== own.answers && !this.isOutvoted(birth)
     }
-    const unknown = known.reduce((left, { weight }) => left - weight, all)
-    return isMajority(answers.weight + unknown) ? NOTHING : { kind: 'no agreement' }
+    if (roll.some(contests)) this.contestedAt = Math.max(this.contestedAt, own.number)
+    const decrees = tally(roll, own.decrees, (birth) => this.digestOf(birth, own)?.decrees)
+    if (decrees.kind !== 'agreed') return decrees.kind === 'differs' ? { kind: 'other decrees' } : NOTHING
+    const answers = tally(roll, own.answers, (birth) => {
+      const theirs = this.digestOf(birth, own)
+      return theirs && (theirs.decrees === own.decrees ? theirs.answers : 'answers to other decrees')
+    })
+    if (answers.kind === 'agreed' && answers.isUnanimous) this.settled.add(own.number)
+    const guard = this.options.guard?.()
+    if (answers.kind === 'open' || (guard && own.number <= guard.boundTo)) return NOTHING
+    if (answers.kind === 'no majority') return { kind: 'no agreement' }
+    if (answers.kind === 'differs')
+      return { kind: 'other answers', theirs: { ...own, answers: digestText(answers.theirs) } }
+    this.sharedAt = Math.max(this.sharedAt, own.number)
+    guard?.bind(own)
+    return NOTHING
   }
 
   /** A law that is known to be wrong differs in each later digest too, which says nothing against ours. */
@@ -148,27 +135,6 @@ export class Digests {
     if (birth === this.options.me) return own
     return this.received.get(birth)?.find(({ number }) => number === own.number)
   }
-}
-
-interface Weighted {
-  readonly digest: Digest
-  readonly weight: number
-}
-
-/**
- * Adds up the weight of equal digests. @returns one of the heaviest group with the weight of all; null where there are
- * none
- */
-function heaviest(digests: readonly Weighted[], textOf: (one: Weighted) => DigestText): Weighted | null {
-  const sums = new Map<DigestText, Weighted>()
-  let most: Weighted | null = null
-  for (const one of digests) {
-    const text = textOf(one)
-    const sum = { digest: one.digest, weight: one.weight + (sums.get(text)?.weight ?? 0) }
-    sums.set(text, sum)
-    if (most === null || sum.weight > most.weight) most = sum
-  }
-  return most
 }
 
 const NUMBER_BYTES = 8

@@ -2,7 +2,8 @@ import type { SnapshotInfo } from '@paxon/ledger'
 import { birthOf, nameOf, type Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
 import fc from 'fast-check'
-import { type Judgement, SnapshotAgreement } from '../../src/snapshots/agreement.js'
+import type { Tally } from '../../src/law/tally.js'
+import { SnapshotAgreement } from '../../src/snapshots/agreement.js'
 import {
   decodeSnapshotPart,
   encodeSnapshotPart,
@@ -16,7 +17,7 @@ const rollOf = (size: number): Seat[] =>
 const snapshot = (digest: string, number = 7): SnapshotInfo => ({ number, digest, bytes: 9, agreed: false })
 
 /** What priest 0 finds, with the digest `a`, once the others have told theirs; null for one that has told nothing. */
-function judged(...others: (string | null)[]): Judgement {
+function judged(...others: (string | null)[]): Tally['kind'] {
   const agreement = new SnapshotAgreement(birth(0))
   for (const [i, digest] of others.entries())
     if (digest !== null) agreement.receive(birth(i + 1), [snapshot('x', 3), snapshot(digest)])
