@@ -11,7 +11,6 @@ import type { Ledger } from '@paxon/ledger'
 import type { Messenger } from '@paxon/messenger'
 import {
   type Bounds,
-  type Decree,
   type DurableState,
   type Effects,
   type Founding,
@@ -28,15 +27,16 @@ import { Attendance } from './attendance.js'
 import { CONFIRMATIONS, DIGESTS, SNAPSHOTS } from './carrier.js'
 import { DiskSpace } from './disk-space.js'
 import type { Environment } from './environment.js'
+import { AgreedPast } from './law/agreed-past.js'
 import { decodeDigests, encodeDigests } from './law/digest-comparison.js'
 import { LastDecrees } from './law/last-decrees.js'
+import { unguarded } from './law/law-guard.js'
 import { LawKeeper } from './law/law-keeper.js'
-import { isHalted, type KeeperState, releasedState } from './law/law-state.js'
 import { OwnLaw } from './law/own-law.js'
 import { ParliamentTime } from './law/parliament-time.js'
-import { replayLedger } from './law/replay.js'
-import { restoreLaw } from './law/restore-law.js'
+import { type LawParts, Replay } from './law/replay.js'
 import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll-conversions.js'
+import { NO_TROUBLE, verdictOn } from './law/verdict.js'
 import { FaultLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
 import { LostLedgerLog, logHold, logNotice, PresidentLog, StallLog } from './logging/notices-and-stalls-log.js'
@@ -114,6 +114,9 @@ const READER_MS = 10_000
 /** How often the deadlines of requests are checked, ms. */
 const EXPIRE_MS = 100
 
+/** How much of the ledger is read at once at the start. */
+const REPLAY_BYTES = 4 * 1024 * 1024
+
 /** A priest that belongs to a parliament. It connects its core, loop, law, store and request table. */
 export class Member implements LoopListener, MemberFacts {
   readonly core: LegislatorCore
@@ -161,55 +164,32 @@ export class Member implements LoopListener, MemberFacts {
    * is not called if the priest has left or stopped by then.
    */
   static enter(options: MemberOptions, done: (entered: Member | Error) => void): void {
-    const { ledger, snapshots, log, isWanted } = options
-    const { roll, alpha, format } = options.founding
-    const executor = new LawExecutor(options.law, { seats: roll, alpha, level: format }, options.latestLevel)
-    const { durableState } = ledger
-    let firstState: Uint8Array
+    const { durableState } = options.ledger
+    const upTo = heldToOf(durableState)
+    let law: MemberLaw
     try {
-      firstState = executor.snapshot()
+      law = lawOf(options, durableState)
     } catch (error) {
       return done(error instanceof Error ? error : new Error(String(error)))
     }
-    const upTo = heldToOf(durableState)
-    const lastDecrees = new LastDecrees(options.law.name)
-    const ofLaw = { ...options, me: ledger.opened.me.birth, executor, clock: options.environment.clock }
-    const ownLaw = executor.builtIn === null ? new OwnLaw(ofLaw, durableState.agreed, upTo) : null
-    const guard = ownLaw?.guard
-    snapshots.ownLaw = ownLaw
-    const history = ChangeHistory.of(options.law, ledger, log)
-    const onApplied = (number: number, decree: Decree, outcome: DecreeOutcome) => {
-      lastDecrees.add(number, decree, outcome)
-      history?.carriedOut(executor, decree, outcome)
-      snapshots.applied(number, decree, outcome, executor)
-    }
-    const replayed = (error: Error | null) =>
-      done(
-        error === null || (!options.wasBroken && ownLaw?.survives(error))
-          ? new Member(options, durableState, executor, firstState, lastDecrees, history, ownLaw)
-          : error,
-      )
-    restoreLaw({ ledger, executor, firstState, upTo, log }, (error) => {
-      if (!isWanted()) return
-      if (error !== null) return done(error)
-      guard?.restored()
-      replayLedger(ledger, executor, upTo, replayed, { isWanted, guard, onApplied })
-    })
+    new Replay(law, upTo, {
+      upTo: () => upTo,
+      readBytes: REPLAY_BYTES,
+      isWanted: options.isWanted,
+      onStuck: done,
+      onEnd: (error) => {
+        if (error !== null && (options.wasBroken || !law.past?.threwAtStart(error))) done(error)
+        else done(new Member(options, durableState, law))
+      },
+    }).goOn()
   }
 
   /**
    * @param durableState must not be kept, also not through a closure of `enter`: its votes would stay in memory after
    * their decrees have passed
    */
-  private constructor(
-    options: MemberOptions,
-    durableState: DurableState,
-    executor: LawExecutor,
-    firstState: Uint8Array,
-    lastDecrees: LastDecrees,
-    history: ChangeHistory | null,
-    ownLaw: OwnLaw | null,
-  ) {
+  private constructor(options: MemberOptions, durableState: DurableState, law: MemberLaw) {
+    const { executor, past, history, lastDecrees } = law
     const { founding, doubted, ledger, messenger, environment, timing, bounds, log, times } = options
     const { me, batch } = ledger.opened
     const { clock, chance, endOfTurn, endOfCall } = environment
@@ -240,20 +220,12 @@ export class Member implements LoopListener, MemberFacts {
     this.core = core
     this.messagebook = options.openBook(core, durableState)
     this.lawKeeper = new LawKeeper({
+      ...law,
       me: me.birth,
       lawName: options.law.name,
-      executor,
-      guard: ownLaw?.guard,
-      firstState,
-      ledger,
+      isOwn: past !== null,
       clock,
-      roll: () => this.core.roll,
-      log,
-      onCarriedOut: (number, decree, outcome) => {
-        lastDecrees.add(number, decree, outcome)
-        history?.carriedOut(executor, decree, outcome)
-        options.snapshots.applied(number, decree, outcome, executor)
-      },
+      core,
       onWrong: (mayBeEdited) => {
         history?.rewind()
         options.snapshots.lawWasWrong(mayBeEdited)
@@ -263,7 +235,7 @@ export class Member implements LoopListener, MemberFacts {
         this.onApplied(number, outcome)
         this.loop.appliedInRebuild(number, outcome)
       },
-      onState: (state) => this.lawStateChanged(state),
+      onVerdict: () => this.verdictChanged(),
       onDoubt: (why) => this.loop.post({ type: 'Doubt', why }),
       onBroken: options.onBroken,
     })
@@ -295,9 +267,9 @@ export class Member implements LoopListener, MemberFacts {
     })
     this.own = new OwnDecrees(core, this.lawKeeper, this.loop, () => this.time.dateNote(this.lawKeeper.level))
     const shared = { me: me.name, core, loop: this.loop, clock, time: this.time }
-    this.store = history && new Store({ ...shared, history, keeper: this.lawKeeper, own: this.own, log })
-    this.ownLaw = ownLaw
-    ownLaw?.join({ keeper: this.lawKeeper, core, loop: this.loop, own: this.own })
+    const ofLaw = { ...shared, keeper: this.lawKeeper, own: this.own, log }
+    this.store = history && new Store({ ...ofLaw, history })
+    this.ownLaw = past && new OwnLaw({ ...options, ...ofLaw, me: me.birth, executor, past }, durableState.agreed)
     this.requestTable = new RequestTable({
       ...shared,
       ownLaw: this.ownLaw,
@@ -395,28 +367,26 @@ export class Member implements LoopListener, MemberFacts {
     this.loop.schedule()
   }
 
-  private lawStateChanged(state: KeeperState): void {
-    if (isHalted(state)) this.options.snapshots.lawHalted()
-    this.tellCoreOfLaw(state)
+  private verdictChanged(): void {
+    if (this.lawKeeper.verdict.halt !== null) this.options.snapshots.lawHalted()
+    this.tellCoreOfLaw()
     this.ownLaw?.confirmations.forget()
-    this.requestTable.lawStateChanged()
-    this.store?.watches.lawStateChanged(releasedState(state))
+    this.requestTable.verdictChanged()
+    this.store?.watches.verdictChanged()
   }
 
-  /**
-   * A president whose law is disputed hands over, since it may not reach the priest that could end the dispute. A
-   * learner may be that priest, so a dispute must not keep it from its seat.
-   */
+  /** The core hears of a dispute and of its end only at a tick, since most end as soon as a third digest arrives. */
   private followDispute(): void {
-    const isDisputed = this.ownLaw?.confirmations.isDisputed === true && !this.core.wantsSeat
+    const { action, mayPreside } = this.lawKeeper.verdict
+    const isDisputed = action === 'hold' && !mayPreside
     if (isDisputed === this.isDisputedSeat) return
     this.isDisputedSeat = isDisputed
-    this.tellCoreOfLaw(this.lawKeeper.state)
+    this.tellCoreOfLaw()
   }
 
-  private tellCoreOfLaw(state: KeeperState): void {
-    const answers = state === 'good' && !this.isDisputedSeat
-    this.loop.post({ type: 'Law', answers, isHalted: isHalted(state) })
+  private tellCoreOfLaw(): void {
+    const { mayPreside, halt } = this.lawKeeper.verdict
+    this.loop.post({ type: 'Law', answers: mayPreside && !this.isDisputedSeat, isHalted: halt !== null })
   }
 
   /** From here on older programs must neither open this ledger nor take part: they would go on wrongly. */
@@ -582,7 +552,7 @@ export class Member implements LoopListener, MemberFacts {
   private get knowsRoll(): boolean {
     return (
       !this.isCatchingUp &&
-      !isHalted(this.lawKeeper.state) &&
+      this.lawKeeper.verdict.halt === null &&
       (this.core.presidentName !== null || !this.core.wantsSeat)
     )
   }
@@ -595,4 +565,30 @@ export class Member implements LoopListener, MemberFacts {
     this.remembered = { at: now, passedTo }
     this.loop.write([{ type: 'PeerLedgers', peers: this.options.knownBatches.peerLedgers }])
   }
+}
+
+/** What exists before a member does, since the law first carries out the decrees of the ledger. */
+interface MemberLaw extends LawParts {
+  /** Null with the built-in law. */
+  readonly past: AgreedPast | null
+  readonly history: ChangeHistory | null
+  readonly lastDecrees: LastDecrees
+}
+
+/** @throws if the law cannot give its first state */
+function lawOf({ law, founding, latestLevel, ledger, snapshots, log }: MemberOptions, state: DurableState): MemberLaw {
+  const { roll, alpha, format } = founding
+  const executor = new LawExecutor(law, { seats: roll, alpha, level: format }, latestLevel)
+  const firstState = executor.snapshot()
+  const past = executor.builtIn === null ? new AgreedPast(executor, state.agreed, heldToOf(state)) : null
+  const guard = past ?? unguarded(executor)
+  const history = ChangeHistory.of(law, ledger, log)
+  const lastDecrees = new LastDecrees(law.name)
+  const verdictAtStart = () => verdictOn({ ...NO_TROUBLE, halt: guard.halt, isChecked: guard.isChecked })
+  const onCarriedOut: LawParts['onCarriedOut'] = (number, decree, outcome) => {
+    lastDecrees.add(number, decree, outcome)
+    history?.carriedOut(executor, decree, outcome)
+    snapshots.applied(number, decree, outcome, executor, verdictAtStart)
+  }
+  return { executor, firstState, ledger, log, past, guard, history, lastDecrees, onCarriedOut }
 }

@@ -430,7 +430,7 @@ export class Priest {
       hereAs: (entry) => this.hereAs(entry),
       urls: () => Object.values(this.address),
       isInTouch: () =>
-        this.present && this.member?.lawKeeper.state === 'good' && this.member.core.presidentName !== null,
+        this.present && this.member?.lawKeeper.verdict.mayRead === true && this.member.core.presidentName !== null,
       ...httpLog(this.log, clock),
     }
   }

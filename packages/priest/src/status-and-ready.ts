@@ -2,7 +2,7 @@ import type { KeyValueLaw } from '@paxon/law'
 import { ballotJson, type LegislatorCore, type Name } from '@paxon/synod'
 import type { PriestStatus } from '@paxon/wire'
 import type { Environment } from './environment.js'
-import { DISPUTED } from './law/law-state.js'
+import { explained } from './law/verdict.js'
 import type { Member } from './member.js'
 
 export interface StatusFacts {
@@ -127,9 +127,8 @@ export function notReadyReason({ name, isOpen, openingText, present, member, noS
   if (!present) return `${name} is absent`
   if (member === null) return notMemberReason(name, openingText)
   const { core, isCatchingUp } = member
-  const { halt, state } = member.lawKeeper
-  if (state !== 'good') return `the law of ${name} is ${halt === null ? state : `halted: ${halt.why}`}`
-  if (member.ownLaw?.confirmations.isDisputed) return `the law of ${name} is ${DISPUTED}`
+  const { verdict } = member.lawKeeper
+  if (!verdict.isReady) return `the law of ${name} is ${explained(verdict)}`
   if (core.presidentName === null) return `${name} hears no president`
   if (!member.reachesPresident) return `${name} hears the president ${core.presidentName}, but cannot connect to it`
   const needsVote = !noSeat || core.roll.some((seat) => seat.name === name)

@@ -3,6 +3,7 @@ import { birthOf, nameOf } from '@paxon/synod'
 import { Bank } from '../../../testing/law/bank.js'
 import { Confirmations } from '../src/law/confirmations.js'
 import type { DigestText } from '../src/law/digest-comparison.js'
+import { NO_TROUBLE, verdictOn } from '../src/law/verdict.js'
 
 test('the question for a confirmation and its answer keep the bytes of feature level 6', () => {
   const beta = { name: nameOf('beta'), incarnation: 1, birth: birthOf('b'.repeat(16)), weight: 1 }
@@ -12,7 +13,7 @@ test('the question for a confirmation and its answer keep the bytes of feature l
   const confirmations = new Confirmations({
     me: birthOf('a'.repeat(16)),
     executor,
-    keeper: { state: 'good', level: 6, disputedAt: null },
+    keeper: { verdict: verdictOn(NO_TROUBLE), level: 6 },
     past: {
       boundTo: 0,
       digestAt: (number) => ({ number, decrees: 'd'.repeat(16) as DigestText, answers: 'e'.repeat(16) as DigestText }),

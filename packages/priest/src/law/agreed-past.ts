@@ -2,7 +2,7 @@ import { BrokenLawError, type DecreeOutcome, type LawExecutor, RevisionError, TE
 import type { Agreed, BindingDigest, Boundary, Decree } from '@paxon/synod'
 import { quoted } from '@paxon/wire'
 import { type Digest, digestText } from './digest-comparison.js'
-import type { Halt, LawGuard } from './law-state.js'
+import type { Halt, LawGuard } from './law-guard.js'
 
 /** The digests of so many decrees are kept. A priest that is killed has bound all but a few thousand. */
 const KEPT = 16_384
@@ -142,7 +142,8 @@ export class AgreedPast implements LawGuard {
    * @returns whether the law halts, so that the priest stays up to hear that
    */
   threwAtStart(error: Error): boolean {
-    if (error instanceof BrokenLawError && this.executor.level >= TERMS_LEVEL) this.thrown = error
+    const isRestored = Number.isFinite(this.base)
+    if (isRestored && error instanceof BrokenLawError && this.executor.level >= TERMS_LEVEL) this.thrown = error
     return this.thrown !== null
   }
 

@@ -18,7 +18,7 @@ import type { LawKeeper } from './law-keeper.js'
 export interface AmendmentsOptions {
   readonly me: Birth
   readonly executor: LawExecutor
-  readonly keeper: Pick<LawKeeper, 'state' | 'number'>
+  readonly keeper: Pick<LawKeeper, 'verdict' | 'number'>
   readonly past: Pick<AgreedPast, 'base' | 'replayedTo'>
   /** As this priest says it in its hellos. */
   readonly loadedAt: number
@@ -122,7 +122,7 @@ export class Amendments {
     const { executor, keeper, own } = this.options
     if (executor.level < TERMS_LEVEL) return true
     // Without terms, a call could reach a law that lacks its command.
-    if (keeper.state !== 'good') return this.commands === null || executor.terms.commands !== null
+    if (!keeper.verdict.mayRead) return this.commands === null || executor.terms.commands !== null
     if (this.proposedAs > keeper.number) return false
     const due = this.dueFor(waiting)
     if (due !== null && own.hasRoom) own.propose(this, due)

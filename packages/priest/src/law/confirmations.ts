@@ -11,8 +11,8 @@ import { tally } from './tally.js'
 
 export interface ConfirmationsOptions {
   readonly me: Birth
-  readonly executor: Pick<LawExecutor, 'terms' | 'number'>
-  readonly keeper: Pick<LawKeeper, 'state' | 'level' | 'disputedAt'>
+  readonly executor: Pick<LawExecutor, 'number'>
+  readonly keeper: Pick<LawKeeper, 'verdict' | 'level'>
   readonly past: Pick<AgreedPast, 'boundTo' | 'digestAt'>
   readonly core: Pick<LegislatorCore, 'roll'>
   readonly loop: Pick<PriestLoop, 'schedule'>
@@ -24,8 +24,7 @@ const ASKS = 0
 const TELLS = 1
 
 /**
- * A priest that has missed the last change of the law may still run the old one, and one whose answers are disputed may
- * be the one that is wrong. It finds out here up to which decree a majority has given the same answers, in one round
+ * A priest that holds its replies finds out here up to which decree a majority has given the same answers, in one round
  * trip. The usual comparison of digests takes up to a second.
  */
 export class Confirmations {
@@ -40,22 +39,6 @@ export class Confirmations {
     this.options = options
   }
 
-  get isUnproven(): boolean {
-    return this.options.executor.terms.witnesses?.includes(this.options.me) === false
-  }
-
-  get isDisputed(): boolean {
-    return this.options.keeper.disputedAt !== null
-  }
-
-  /** Whether the replies of this law have to wait until {@link covers} says yes. */
-  get areNeeded(): boolean {
-    const { revision, amendedAt } = this.options.executor.terms
-    // A trial does not show whether `migrate` is deterministic.
-    const mayHaveMigrated = revision > 1 && this.options.past.boundTo < amendedAt
-    return mayHaveMigrated || this.isUnproven || this.isDisputed
-  }
-
   /** Whether a peer waits for this law to get further. */
   get isAwaited(): boolean {
     return this.askers.size > 0
@@ -64,9 +47,9 @@ export class Confirmations {
   /** Whether a majority has given the answers of this law up to that decree. */
   covers(number: number): boolean {
     const { me, keeper, past, core } = this.options
-    if (keeper.state !== 'good') return false
+    if (!keeper.verdict.mayRead) return false
     // Older releases cannot be asked.
-    if (keeper.level < TERMS_LEVEL) return !this.isDisputed
+    if (keeper.level < TERMS_LEVEL) return keeper.verdict.why !== 'disputed'
     const told = (birth: Birth) => (birth === me || (this.sameTo.get(birth) ?? 0) >= number ? 'same' : undefined)
     return number <= past.boundTo || tally(core.roll, 'same', told).kind === 'agreed'
   }
@@ -112,7 +95,7 @@ export class Confirmations {
 
   private send(to: Name, kind: number, number: number): void {
     const { keeper, past, messenger } = this.options
-    const digest = keeper.state === 'good' && messenger.isConnected(to) ? past.digestAt(number) : null
+    const digest = keeper.verdict.mayRead && messenger.isConnected(to) ? past.digestAt(number) : null
     if (digest !== null) messenger.forward(to, Uint8Array.of(CONFIRMATIONS, kind, ...encodeDigests([digest])))
   }
 }

@@ -1,7 +1,7 @@
 import type { Birth, Brand, Seat } from '@paxon/synod'
 import { BadFrame } from '@paxon/wire'
 import { DIGESTS } from '../carrier.js'
-import type { LawGuard } from './law-state.js'
+import type { LawGuard } from './law-guard.js'
 import { keepLatest, tally } from './tally.js'
 
 /** 64 bits as 16 hex digits. */
@@ -65,10 +65,9 @@ export class Digests {
     return this.ownDigests
   }
 
-  /** The decree up to which a seat has given other answers, as long as no majority shares ours; otherwise null. */
-  get disputedAt(): number | null {
-    const { contestedAt, sharedAt, options } = this
-    return contestedAt > sharedAt && contestedAt > (options.guard?.()?.boundTo ?? 0) ? contestedAt : null
+  /** The decree up to which a seat has given other answers, as long as no majority shares ours; otherwise 0. */
+  get disputedAt(): number {
+    return this.contestedAt > this.sharedAt ? this.contestedAt : 0
   }
 
   /** Adds a digest of this priest; its number is higher than those before. */

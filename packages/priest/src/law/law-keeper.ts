@@ -7,56 +7,41 @@ import {
   TERMS_LEVEL,
   type Unanswered,
 } from '@paxon/law'
-import type { Ledger } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import {
   type Ballot,
   type BindingDigest,
   type Birth,
   type Decree,
+  type LegislatorCore,
   nameOf,
   type RollPlan,
-  type Seat,
 } from '@paxon/synod'
-import type { PriestStatus, RollState } from '@paxon/wire'
-import type { Log } from '../logging/log.js'
+import type { LawState, PriestStatus, RollState } from '@paxon/wire'
+import { beginSlice } from './apply-queue.js'
 import { type Digest, Digests, digestText } from './digest-comparison.js'
-import {
-  type Halt,
-  hasFailed,
-  isHalted,
-  type KeeperState,
-  type LawGuard,
-  releasedState,
-  unguarded,
-} from './law-state.js'
-import { LawRebuild } from './replay.js'
-import { errorOf, restoreLaw } from './restore-law.js'
+import type { Halt } from './law-guard.js'
+import { type LawParts, Replay } from './replay.js'
+import { errorOf } from './restore-law.js'
 import { rollPlanOf, rollStateOf } from './roll-conversions.js'
+import { type LawFacts, type Verdict, verdictOn } from './verdict.js'
 
-export interface LawKeeperOptions {
+export interface LawKeeperOptions extends LawParts {
   readonly me: Birth
   /** As the log calls the law. */
   readonly lawName: string
-  readonly executor: LawExecutor
-  /** A snapshot of the executor from before it applied any decree. */
-  readonly firstState: Uint8Array
-  /** Only a law of the user's own has one. */
-  readonly guard?: LawGuard | undefined
-  readonly ledger: Ledger
+  /** Whether it is a law of the user's own. */
+  readonly isOwn: boolean
   readonly clock: Clock
-  /** The roll in force. */
-  readonly roll: () => readonly Seat[]
-  readonly log: Log
+  readonly core: Pick<LegislatorCore, 'roll' | 'wantsSeat'>
   /** This priest's own digests have changed; all peers must get them. */
-  readonly onDigests: (digests: readonly Digest[]) => void
-  /** The law has carried out a decree: for the first time, or again while it is rebuilt. */
-  readonly onCarriedOut?: (number: number, decree: Decree, outcome: DecreeOutcome) => void
+  readonly onDigests: () => void
   /** The law is about to be rebuilt: what it has saved is wrong. @param mayBeEdited it contradicts the agreed past */
   readonly onWrong?: (mayBeEdited: boolean) => void
   /** The outcome of a decree that passed while the law was rebuilt. */
   readonly onApplied: (number: number, outcome: DecreeOutcome) => void
-  readonly onState: (state: KeeperState) => void
+  /** The verdict has changed, other than between `answer` and `hold`, or a rebuild begins. */
+  readonly onVerdict: () => void
   /** The decrees of this ledger are not those of a majority: this birth must not vote any more. */
   readonly onDoubt: (why: string) => void
   readonly onBroken: (error: Error) => void
@@ -71,6 +56,8 @@ const REST_MS = 100
  * parliament time pass in an instant.
  */
 const SECOND_MS_MIN = 500
+/** A rebuild reads less of the ledger at once than a start, since the priest goes on voting. */
+const REBUILD_BYTES = 1024 * 1024
 
 /**
  * Applies passed decrees to the law, and compares digests of the decrees and of the law's answers with the other
@@ -82,19 +69,22 @@ const SECOND_MS_MIN = 500
  * - If its answers differ again, or no majority agrees on any, the user's law is not deterministic, and answers nothing
  *   any more.
  *
- * A law of the user's own is also held to its agreed past. It counts as `rebuilding` until it has reproduced
- * that, and is halted if it cannot.
+ * A law of the user's own is also held to its agreed past, and is halted if it cannot reproduce that. verdict.ts says
+ * what follows from these findings.
  */
 export class LawKeeper {
-  /** The reason for the state `halted` or `waiting for a snapshot`. */
-  halt: Halt | null = null
-  private readonly guard: LawGuard
+  // These three findings are never taken back. The priest gets a new keeper when it opens its ledger again.
+  private halt: Halt | null = null
+  private isInDoubt = false
+  private isNotDeterministic = false
+  private isStopped = false
   /** The last decree of which a peer has sent digests. */
   private lastReceived = 0
   private readonly options: LawKeeperOptions
   private readonly digests: Digests
-  private rebuild: LawRebuild | null = null
-  private lawState: KeeperState = 'good'
+  private rebuild: Replay | null = null
+  /** As of the last `onVerdict`. */
+  private announced: LawState = 'good'
   /** It was rebuilt because its answers differed. If they differ again, it is not deterministic. */
   private wasRebuilt = false
   /** It was rebuilt because its state differed, and none of its snapshots has agreed with a majority since. */
@@ -119,17 +109,33 @@ export class LawKeeper {
 
   constructor(options: LawKeeperOptions) {
     this.options = options
-    this.guard = options.guard ?? unguarded(options.executor)
     this.digests = new Digests({
-      ...options,
-      guard: () => (this.level >= TERMS_LEVEL && this.lawState === 'good' ? this.guard : null),
+      me: options.me,
+      roll: () => options.core.roll,
+      guard: () => (this.level >= TERMS_LEVEL && this.verdict.mayRead ? options.guard : null),
     })
     this.requestedTo = this.reportedTo = options.executor.number
     this.membership = options.executor.membership
   }
 
-  get state(): KeeperState {
-    return this.lawState
+  get verdict(): Verdict {
+    return verdictOn(this.facts)
+  }
+
+  get facts(): LawFacts {
+    const { me, isOwn, executor, guard, core } = this.options
+    const { witnesses, revision, amendedAt } = executor.terms
+    return {
+      isInDoubt: this.isInDoubt,
+      isNotDeterministic: this.isNotDeterministic,
+      isRebuilding: this.rebuild !== null,
+      halt: this.halt,
+      isChecked: guard.isChecked,
+      isDisputed: isOwn && this.disputedAt > guard.boundTo,
+      isUnproven: isOwn && witnesses?.includes(me) === false,
+      mayHaveMigrated: isOwn && revision > 1 && amendedAt > guard.boundTo,
+      wantsSeat: isOwn && core.wantsSeat,
+    }
   }
 
   /** The last decree whose outcome is known. While the law is rebuilt, its executor is behind this. */
@@ -140,7 +146,7 @@ export class LawKeeper {
   /** For `parliament status`. */
   get status(): NonNullable<PriestStatus['law']> {
     const { decreesDigest, digest } = this.options.executor
-    return { state: releasedState(this.lawState), decrees: decreesDigest, answers: digest }
+    return { state: this.verdict.status, decrees: decreesDigest, answers: digest }
   }
 
   /** The feature level that the parliament has reached. */
@@ -172,12 +178,12 @@ export class LawKeeper {
 
   /** This priest's own digests at the last few numbers. */
   get ownDigests(): readonly Digest[] {
-    return this.guard.isChecked ? this.digests.own : []
+    return this.options.guard.isChecked ? this.digests.own : []
   }
 
   /** See {@link Digests.disputedAt}. */
-  get disputedAt(): number | null {
-    return this.lawState === 'good' ? this.digests.disputedAt : null
+  get disputedAt(): number {
+    return this.digests.disputedAt
   }
 
   /** Parliament time of the law, ms; never falls. */
@@ -187,7 +193,7 @@ export class LawKeeper {
 
   /** @returns null while the law is rebuilt: the outcome comes later, through `onApplied` */
   apply(number: number, decree: Decree): DecreeOutcome | null {
-    if (isHalted(this.lawState)) return null
+    if (this.halt !== null) return null
     this.requestedTo = number
     if (this.rebuild !== null) {
       this.timeBeforeRebuild = Math.max(this.timeBeforeRebuild, readTime(decree) ?? 0)
@@ -195,9 +201,10 @@ export class LawKeeper {
       return null
     }
     const before = this.options.executor.time
-    const outcome = this.carryOut(number, decree)
+    const outcome = this.options.guard.apply(number, decree)
+    if (outcome === null || this.announced !== 'good') this.review()
     if (outcome === null) return null
-    if (this.lawState === 'good' || this.lawState === 'rebuilding') this.options.onCarriedOut?.(number, decree, outcome)
+    if (this.verdict.action !== 'refuse') this.options.onCarriedOut(number, decree, outcome)
     const isAmended = this.options.executor.terms.amendedAt === number
     if (number % COMPARE_EVERY === 0 || isAmended || this.isSecondDue(before)) this.recordDigest()
     // The comparison may have shown that this outcome is wrong, and begun a rebuild.
@@ -206,42 +213,31 @@ export class LawKeeper {
     return outcome
   }
 
-  /** @returns null if the outcome contradicts the agreed past */
-  private carryOut(number: number, decree: Decree): DecreeOutcome | null {
-    const outcome = this.guard.apply(number, decree)
-    if (outcome === null || this.lawState !== 'good') this.review()
-    return outcome
-  }
-
   /**
    * Acts on what the agreed past says now.
    * @param isFresh the law was just built from the ledger, so a rebuild would not help
    */
   review(isFresh = this.wasRebuilt || this.rebuild !== null): void {
-    if (this.lawState === 'in doubt') return
-    const { halt, isChecked } = this.guard
+    if (this.isInDoubt) return
+    const { halt } = this.options.guard
     if (halt === null) {
-      const state = isChecked && this.rebuild === null ? 'good' : 'rebuilding'
-      if (this.lawState !== state && !hasFailed(this.lawState)) this.setState(state)
-    } else if (halt.kind === 'differs' && !isFresh && !hasFailed(this.lawState))
+      if (this.verdict.status !== this.announced) this.announce()
+    } else if (halt.kind === 'differs' && !isFresh && !this.verdict.hasFailed)
       this.beginRebuild(differsUpTo(halt.from.number), halt.from)
     else if (halt.kind !== this.halt?.kind) this.haltFor(halt)
   }
 
   private haltFor(halt: Halt): void {
-    const { lawName, log, onDigests } = this.options
+    const { lawName, log } = this.options
     const { kind, why } = halt
-    const waits = kind === 'needs a snapshot'
     const err = halt.kind === 'throws' ? (halt.error.cause ?? halt.error) : undefined
-    log[waits ? 'warn' : 'error'](
+    log[kind === 'needs a snapshot' ? 'warn' : 'error'](
       { event: 'law halted', law: lawName, kind, why, err },
       `halts the law ${lawName}: ${why}`,
     )
     this.halt = halt
-    this.rebuild?.stop()
-    this.digests.forgetOwn()
-    onDigests([])
-    this.setState(waits ? 'waiting for a snapshot' : 'halted')
+    this.withdrawDigests()
+    this.announce()
   }
 
   /** Sends the digests as of the last decree, without waiting until the law is idle. */
@@ -268,7 +264,7 @@ export class LawKeeper {
     return true
   }
 
-  /** Must not be called unless the state is `good`. */
+  /** Must not be called unless the verdict says `mayRead`. */
   inquire(question: Uint8Array, asker: string | null = null): Answered | Unanswered {
     return this.options.executor.inquire(question, asker)
   }
@@ -281,16 +277,16 @@ export class LawKeeper {
   }
 
   tick(now: number): void {
-    this.rebuild?.readOn()
+    this.rebuild?.goOn()
     const { number } = this.options.executor
     // That peer may be about to leave, and wait for ours.
-    if (this.options.guard && number === this.lastReceived) this.compareNow()
+    if (this.options.isOwn && number === this.lastReceived) this.compareNow()
     if (this.rebuild !== null || number !== this.idle.number) this.idle = { number, since: now }
     else if (number > this.lastRecorded && now - this.idle.since >= REST_MS) this.recordDigest()
   }
 
   stop(): void {
-    this.rebuild?.stop()
+    this.isStopped = true
   }
 
   /**
@@ -305,20 +301,20 @@ export class LawKeeper {
   }
 
   private recordDigest(): void {
-    if (this.lawState === 'in doubt' || isHalted(this.lawState) || !this.guard.isChecked) return
+    if (this.isInDoubt || this.halt !== null || !this.options.guard.isChecked) return
     this.lastRecorded = this.options.executor.number
     this.digests.record(digestOf(this.options.executor))
-    this.options.onDigests(this.digests.own)
+    this.options.onDigests()
     this.compareDigests()
   }
 
   private compareDigests(): void {
-    if (this.lawState === 'in doubt') return
+    if (this.isInDoubt) return
     const found = this.digests.compare()
     if (found === null) return
     const { number, comparison } = found
     if (comparison.kind === 'other decrees') return this.doubt(number)
-    if (this.lawState !== 'good') return
+    if (!this.verdict.mayRead) return
     if (comparison.kind === 'no agreement')
       return this.notDeterministic(`no majority agrees on its answers to decrees 1 to ${number}`)
     if (comparison.kind !== 'other answers') return
@@ -333,7 +329,7 @@ export class LawKeeper {
    * @returns whether the law is rebuilt
    */
   stateDiffers(why: string): boolean {
-    if (this.lawState !== 'good' || this.wasStateRebuilt) return false
+    if (!this.verdict.mayRead || this.wasStateRebuilt) return false
     this.wasStateRebuilt = true
     this.beginRebuild(why, null)
     return true
@@ -345,13 +341,11 @@ export class LawKeeper {
   }
 
   private doubt(number: number): void {
-    this.rebuild?.stop()
+    this.isInDoubt = true
+    this.announce()
+    this.withdrawDigests()
     // This text is written into the ledger.
-    const why = `its decrees up to ${number} are not those that a majority passed`
-    this.setState('in doubt')
-    this.digests.forgetOwn()
-    this.options.onDigests([])
-    this.options.onDoubt(why)
+    this.options.onDoubt(`its decrees up to ${number} are not those that a majority passed`)
   }
 
   private notDeterministic(why: string): void {
@@ -360,48 +354,36 @@ export class LawKeeper {
       { event: 'law not deterministic', law: lawName, why },
       `finds that the law ${lawName} is not deterministic: ${why}`,
     )
-    this.setState('not deterministic')
+    this.isNotDeterministic = true
+    this.announce()
   }
 
   /** @param theirs the digest of the majority that this law differed from; null where only its state did */
   private beginRebuild(why: string, theirs: BindingDigest | null): void {
-    const { executor, ledger, clock, lawName, log, firstState, onBroken } = this.options
-    const mayBeEdited = this.guard.halt?.kind === 'differs'
-    this.guard.rewind()
+    const { executor, guard, clock, lawName, log, firstState, onBroken } = this.options
+    const mayBeEdited = guard.halt?.kind === 'differs'
+    guard.rewind()
     log.error({ event: 'law rebuilt', law: lawName, why }, `rebuilds the law ${lawName} from the ledger: ${why}`)
     if (theirs !== null) this.wasRebuilt = true
     this.highestLevel = this.level
     this.timeBeforeRebuild = executor.time
-    this.setState('rebuilding')
-    this.digests.forgetOwn()
-    this.options.onDigests([])
-    this.options.onWrong?.(mayBeEdited)
-    this.rebuild = new LawRebuild({
-      ledger,
-      clock,
-      executor,
-      restore: (done) => {
-        // The heap has no room for the wrong state beside the one that is read.
-        executor.makeRoom(firstState)
-        restoreLaw({ ledger, executor, firstState, upTo: this.reportedTo, log }, (error) => {
-          if (error === null) {
-            this.guard.restored()
-            this.review()
-          }
-          done(error)
-        })
+    this.rebuild = new Replay(this.options, this.reportedTo, {
+      upTo: () => this.requestedTo,
+      readBytes: REBUILD_BYTES,
+      beginSlice: () => beginSlice(clock),
+      isWanted: () => !this.isStopped && !this.isInDoubt && this.halt === null,
+      onApplied: (number, outcome) => this.appliedInRebuild(number, outcome, theirs),
+      onEnd: (error) => {
+        const failure = error ?? errorOf(() => this.rebuildDone())
+        if (failure !== null) onBroken(failure)
       },
-      requestedTo: () => this.requestedTo,
-      apply: (number, decree) => {
-        const outcome = this.carryOut(number, decree)
-        if (outcome === null) return
-        this.options.onCarriedOut?.(number, decree, outcome)
-        this.appliedInRebuild(number, outcome, theirs)
-      },
-      onDone: () => this.rebuildDone(),
-      onBroken,
     })
-    this.rebuild.begin()
+    this.announce()
+    this.withdrawDigests()
+    this.options.onWrong?.(mayBeEdited)
+    // The heap has no room for the wrong state beside the one that is read.
+    executor.makeRoom(firstState)
+    this.rebuild.goOn()
   }
 
   private appliedInRebuild(number: number, outcome: DecreeOutcome, theirs: BindingDigest | null): void {
@@ -417,21 +399,26 @@ export class LawKeeper {
   }
 
   private rebuildDone(): void {
+    const { lawName, log, executor, guard } = this.options
+    if (guard.halt !== null) return this.haltFor(guard.halt)
     this.rebuild = null
-    if (this.lawState === 'rebuilding') {
-      const { lawName, log, executor } = this.options
+    if (!this.isNotDeterministic)
       log.info(
         { event: 'law is back', law: lawName },
         `has rebuilt the law ${lawName} up to decree ${executor.number}, and answers again`,
       )
-      if (this.guard.isChecked) this.setState('good')
-    }
+    this.review()
     this.recordDigest()
   }
 
-  private setState(state: KeeperState): void {
-    this.lawState = state
-    this.options.onState(state)
+  private withdrawDigests(): void {
+    this.digests.forgetOwn()
+    this.options.onDigests()
+  }
+
+  private announce(): void {
+    this.announced = this.verdict.status
+    this.options.onVerdict()
   }
 }
 

@@ -1,38 +1,32 @@
 import { FunctionsLaw, isBuiltInLaw, type Law, TERMS_LEVEL } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import type { Messenger } from '@paxon/messenger'
-import { type Agreed, invariant, type LegislatorCore } from '@paxon/synod'
+import type { Agreed, LegislatorCore } from '@paxon/synod'
 import { type PeerHello, type PriestStatus, SEALS_MAX } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 import { StoreLog } from '../logging/notices-and-stalls-log.js'
 import type { PriestLoop } from '../loop.js'
-import type { OwnDecrees } from '../own-decrees.js'
-import { AgreedPast } from './agreed-past.js'
+import type { AgreedPast } from './agreed-past.js'
 import { Amendments, type AmendmentsOptions, type Waiting } from './amendments.js'
 import { Confirmations } from './confirmations.js'
 import type { LawKeeper } from './law-keeper.js'
-import { DISPUTED, isHalted, type LawGuard } from './law-state.js'
+import { explained } from './verdict.js'
 
-export interface OwnLawOptions extends Pick<AmendmentsOptions, 'me' | 'executor' | 'loadedAt' | 'clock'> {
+export interface OwnLawOptions extends Omit<AmendmentsOptions, 'hellos'> {
   readonly ledger: Ledger
   readonly messenger: Pick<Messenger, 'incomingHellos' | 'reconnectAll' | 'forward' | 'isConnected'>
   readonly log: Log
-}
-
-/** The parts of a member, which exist once the law has carried out the decrees of the ledger. */
-interface MemberParts {
+  readonly past: AgreedPast
   readonly keeper: LawKeeper
   readonly core: LegislatorCore
   readonly loop: Pick<PriestLoop, 'write' | 'schedule'>
-  readonly own: OwnDecrees
 }
-
-type Parts = OwnLawOptions & MemberParts & { readonly amendments: Amendments; readonly confirmations: Confirmations }
 
 /** What a member does only for a law of the user's own. It joins the agreed past and the terms to ledger and peers. */
 export class OwnLaw {
+  readonly amendments: Amendments
+  readonly confirmations: Confirmations
   private readonly past: AgreedPast
-  private joined: Parts | null = null
   /** No write is proposed any more, since its answer would stay unbound. */
   private isLeaving = false
   private readonly options: OwnLawOptions
@@ -42,46 +36,21 @@ export class OwnLaw {
   private wasDisputed = false
   private leaving: { readonly until: number; readonly leave: () => void } | null = null
 
-  /** @param written what the ledger has, which holds the decrees up to `heldTo` */
-  constructor(options: OwnLawOptions, written: Agreed, heldTo: number) {
-    const { executor, log } = options
+  /** @param written what the ledger has */
+  constructor(options: OwnLawOptions, written: Agreed) {
+    const { executor, messenger, log } = options
     this.options = options
-    this.past = new AgreedPast(executor, written, heldTo)
+    this.past = options.past
     this.written = written
     this.memoryLog = executor.defined && new StoreLog(log, executor.defined)
-  }
-
-  join(member: MemberParts): void {
-    const parts = { ...this.options, ...member, past: this.past, hellos: () => this.options.messenger.incomingHellos }
-    this.joined = { ...parts, amendments: new Amendments(parts), confirmations: new Confirmations(parts) }
-  }
-
-  private get parts(): Parts {
-    invariant(this.joined !== null, 'a law takes part only after its member was made')
-    return this.joined
-  }
-
-  get guard(): LawGuard {
-    return this.past
-  }
-
-  get amendments(): Amendments {
-    return this.parts.amendments
-  }
-
-  get confirmations(): Confirmations {
-    return this.parts.confirmations
+    this.amendments = new Amendments({ ...options, hellos: () => messenger.incomingHellos })
+    this.confirmations = new Confirmations(options)
   }
 
   /** What a majority has shared, and the decree of the snapshot from which the law has started. */
   get known(): Agreed & { readonly base: number } {
     const { agreed, base } = this.past
     return { ...agreed, base: Number.isFinite(base) ? base : 0 }
-  }
-
-  /** The state of a halted law is never saved, and that of an unchecked one waits. */
-  get maySave(): boolean {
-    return this.past.isChecked && this.past.halt === null
   }
 
   /** The law can go on only from a snapshot that includes this decree. */
@@ -94,28 +63,23 @@ export class OwnLaw {
     return this.boundaryToCross ?? (this.past.halt && this.past.base + 1)
   }
 
-  /** @returns whether the law only halts for this error of its start */
-  survives(error: Error): boolean {
-    return this.past.threwAtStart(error)
-  }
-
   /** As president, proposes the terms that are due. @returns whether the waiting requests may be proposed */
   prepare(waiting: Waiting): boolean {
-    return !this.isLeaving && !isHalted(this.parts.keeper.state) && this.amendments.prepare(waiting)
+    return !this.isLeaving && this.options.keeper.verdict.halt === null && this.amendments.prepare(waiting)
   }
 
   get status(): NonNullable<PriestStatus['ownLaw']> {
-    const { executor, keeper } = this.parts
+    const { executor, keeper } = this.options
     const { defined, terms } = executor
     const { revision, obstacle } = this.amendments
     return {
       isPaused: this.amendments.isPaused,
-      halted: keeper.halt?.why ?? null,
+      halted: keeper.verdict.halt?.why ?? null,
       boundTo: this.past.boundTo,
-      ...(this.confirmations.isUnproven && { isUnproven: true }),
-      ...(this.confirmations.isDisputed && { isDisputed: true }),
+      ...(keeper.facts.isUnproven && { isUnproven: true }),
+      ...(keeper.verdict.why === 'disputed' && { isDisputed: true }),
       ...(Math.max(revision, terms.revision) > 1 && { revision, revisionInForce: terms.revision }),
-      ...(obstacle !== null && keeper.state === 'good' && { obstacle }),
+      ...(obstacle !== null && keeper.verdict.mayRead && { obstacle }),
       ...(defined && { commands: [...defined.commands], memory: defined.use }),
       ...(terms.commands && { inForce: [...terms.commands] }),
     }
@@ -123,8 +87,8 @@ export class OwnLaw {
 
   /** Calls back once the last answers are binding, so that the next start can check them, or after `ms`. */
   beforeLeaving(ms: number, leave: () => void): void {
-    const { clock, keeper, loop } = this.parts
-    if (keeper.level < TERMS_LEVEL || keeper.state !== 'good') return leave()
+    const { clock, keeper, loop } = this.options
+    if (keeper.level < TERMS_LEVEL || !keeper.verdict.mayRead) return leave()
     this.isLeaving = true
     this.leaving = { until: clock.now() + ms, leave }
     keeper.compareNow()
@@ -133,18 +97,18 @@ export class OwnLaw {
 
   peerMet({ ownLaw }: PeerHello): void {
     if (ownLaw !== undefined) this.past.told(ownLaw)
-    this.parts.keeper.review()
+    this.options.keeper.review()
   }
 
   tick(): void {
-    const { executor, ledger, keeper, log } = this.parts
+    const { executor, ledger, keeper, log } = this.options
     const { pausedAt, amendedAt, mode, commands, revision } = executor.terms
     const snapshot = ledger.snapshots.all.find(({ number, agreed }) => agreed && number >= pausedAt)
     if (snapshot !== undefined) this.past.raiseBoundary({ number: pausedAt, snapshot: snapshot.digest })
     this.confirmations.tick()
     keeper.review()
     this.logDispute()
-    if (keeper.state !== 'good') return
+    if (!keeper.verdict.mayRead) return
     if (this.isLeaving) keeper.compareNow()
     this.memoryLog?.tick()
     if (amendedAt <= this.loggedAt) return
@@ -157,16 +121,18 @@ export class OwnLaw {
   }
 
   private logDispute(): void {
-    const { keeper, log } = this.parts
-    const decree = keeper.disputedAt
-    if (this.wasDisputed === (decree !== null)) return
-    this.wasDisputed = decree !== null
-    if (decree !== null) log.warn({ event: 'law disputed', decree }, `holds its replies, since its law is ${DISPUTED}`)
-    else if (keeper.state === 'good') log.info({ event: 'law confirmed' }, 'finds that a majority shares its results')
+    const { keeper, log } = this.options
+    const { verdict, disputedAt: decree } = keeper
+    const isDisputed = verdict.why === 'disputed'
+    if (this.wasDisputed === isDisputed) return
+    this.wasDisputed = isDisputed
+    if (isDisputed)
+      log.warn({ event: 'law disputed', decree }, `holds its replies, since its law is ${explained(verdict)}`)
+    else if (verdict.mayRead) log.info({ event: 'law confirmed' }, 'finds that a majority shares its results')
   }
 
   turnEnds(): void {
-    const { core, clock } = this.parts
+    const { core, clock } = this.options
     if (core.presides) this.prepare([])
     this.confirmations.turnEnds()
     this.write()
@@ -179,7 +145,7 @@ export class OwnLaw {
   }
 
   private write(): void {
-    const { keeper, loop, messenger, ledger } = this.parts
+    const { keeper, loop, messenger, ledger } = this.options
     const { agreed } = this.past
     if (agreed === this.written || keeper.level < TERMS_LEVEL) return
     ledger.raiseFormat(TERMS_LEVEL)

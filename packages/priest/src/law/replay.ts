@@ -1,79 +1,32 @@
-import type { DecreeOutcome, LawExecutor } from '@paxon/law'
+import type { DecreeOutcome } from '@paxon/law'
 import { isTemporaryError, type Ledger } from '@paxon/ledger'
-import type { Clock } from '@paxon/messenger'
 import type { Decree } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { beginSlice } from './apply-queue.js'
-import { type LawGuard, unguarded } from './law-state.js'
+import type { LawGuard } from './law-guard.js'
+import { errorOf, type RestoreOptions, restoreLaw } from './restore-law.js'
 
-/** How much of the ledger is read at once at the start. */
-const REPLAY_BYTES = 4 * 1024 * 1024
+/** A law, with all that it is built from. */
+export interface LawParts extends Omit<RestoreOptions, 'upTo'> {
+  readonly ledger: Ledger
+  readonly guard: LawGuard
+  /** The law has carried out a decree, for the first time or again. */
+  readonly onCarriedOut: (number: number, decree: Decree, outcome: DecreeOutcome) => void
+}
 
 export interface ReplayOptions {
-  /** Asked before each page; once it is false nothing more is applied, and `done` is not called. */
-  readonly isWanted?: () => boolean
-  /** Once it halts the law, the replay is done. */
-  readonly guard?: LawGuard | undefined
-  readonly onApplied?: (number: number, decree: Decree, outcome: DecreeOutcome) => void
-}
-
-/**
- * At the start of a priest: applies the decrees of the ledger up to a number, page by page, so that the event loop
- * stays free for other work.
- */
-export function replayLedger(
-  ledger: Ledger,
-  executor: LawExecutor,
-  upTo: number,
-  done: (error: Error | null) => void,
-  options: ReplayOptions = {},
-): void {
-  const { isWanted = () => true, guard = unguarded(executor), onApplied } = options
-  if (!isWanted()) return
-  if (executor.number >= upTo || guard.halt !== null) return done(null)
-  ledger.read(executor.number, REPLAY_BYTES, (run, unreadable) => {
-    if (!isWanted()) return
-    if (unreadable !== null) return done(unreadable)
-    if (run.decrees.length === 0) {
-      const number = executor.number + 1
-      return done(
-        new ParliamentError(
-          'LEDGER_FAILED',
-          `decree ${number} is missing from the ledger, although its records say that it is there`,
-        ),
-      )
-    }
-    try {
-      for (const [i, decree] of run.decrees.entries()) {
-        const number = run.from + i
-        if (number !== executor.number + 1 || number > upTo) continue
-        const outcome = guard.apply(number, decree)
-        if (outcome === null) break
-        onApplied?.(number, decree, outcome)
-      }
-    } catch (error) {
-      return done(error instanceof Error ? error : new Error(String(error)))
-    }
-    replayLedger(ledger, executor, upTo, done, options)
-  })
-}
-
-export interface LawRebuildOptions {
-  readonly ledger: Ledger
-  readonly clock: Clock
-  readonly executor: LawExecutor
-  /** Puts the law back to an earlier state, from which it goes on. May call back in the same turn. */
-  readonly restore: (done: (error: Error | null) => void) => void
-  /**
-   * The last decree that the priest has asked the law to apply. The ledger may hold later ones that have passed; they
-   * must wait.
-   */
-  readonly requestedTo: () => number
-  readonly apply: (number: number, decree: Decree) => void
-  /** The law has caught up with `requestedTo`. */
-  readonly onDone: () => void
-  /** The law cannot be restored, the ledger cannot be read, or the law threw. */
-  readonly onBroken: (error: Error) => void
+  /** The last decree to carry out. The ledger may hold later ones that have passed; they must wait. */
+  readonly upTo: () => number
+  /** How much of the ledger is read at once. Between two reads the event loop does its other work. */
+  readonly readBytes: number
+  /** Limits for how long the law works after each read. */
+  readonly beginSlice?: () => () => boolean
+  /** Once it is false, nothing more is carried out or called back. */
+  readonly isWanted: () => boolean
+  readonly onApplied?: (number: number, outcome: DecreeOutcome) => void
+  /** It cannot go on for now, as with too many open files. `goOn` tries again. */
+  readonly onStuck?: (error: Error) => void
+  /** Without an error, the law has reached `upTo` or must halt. */
+  readonly onEnd: (error: Error | null) => void
 }
 
 interface PassedDecree {
@@ -81,8 +34,6 @@ interface PassedDecree {
   readonly decree: Decree
 }
 
-/** How much of the ledger is read at once during a rebuild. Between two reads the event loop does its other work. */
-const REBUILD_BYTES = 1024 * 1024
 /**
  * The most recent decrees are kept in memory too. The ledger returns a decree only after a record says that it has
  * passed, and that record is written with the next batch. What it cannot return yet is less than two windows of decrees
@@ -91,34 +42,27 @@ const REBUILD_BYTES = 1024 * 1024
 const RECENT_MAX = 16_384
 const RECENT_BYTES_MAX = 128 * 1024 * 1024
 
-/**
- * While a priest goes on voting: puts its law back to an earlier state, and brings it up to the last decree that has
- * passed.
- */
-export class LawRebuild {
-  private readonly options: LawRebuildOptions
+/** Restores a law from its last agreed snapshot and carries out the decrees that follow: at a start, or in a rebuild. */
+export class Replay {
+  private readonly law: LawParts
+  private readonly options: ReplayOptions
   private recent: PassedDecree[] = []
   private recentBytes = 0
-  /** The law is being restored, or a part of the ledger is being read. */
-  private isReading = false
-  private isRestored = false
-  private isStopped = false
+  /** What `goOn` does; null while the disk is being read, and after the end. */
+  private next: (() => void) | null
 
-  constructor(options: LawRebuildOptions) {
+  /** @param snapshotUpTo no snapshot of a later decree is used */
+  constructor(law: LawParts, snapshotUpTo: number, options: ReplayOptions) {
+    this.law = law
     this.options = options
+    this.next = () => this.restore(snapshotUpTo)
   }
 
-  begin(): void {
-    this.isReading = true
-    this.options.restore((error) => {
-      this.isReading = false
-      // After a temporary error, such as too little memory, the next tick tries again.
-      if (this.isStopped || isTemporaryError(error?.cause)) return
-      this.isRestored = error === null
-      if (error === null) return this.readOn()
-      this.stop()
-      this.options.onBroken(error)
-    })
+  /** Begins, or tries again if it is stuck. */
+  goOn(): void {
+    const { next } = this
+    this.next = null
+    if (this.options.isWanted()) next?.()
   }
 
   /** Another decree has passed; called in the order of the numbers. */
@@ -135,53 +79,60 @@ export class LawRebuild {
     this.keep(last.slice(tooMany + 1))
   }
 
-  /**
-   * Reads on in the ledger, unless a read is under way. Called regularly, since the ledger may have had nothing more to
-   * return before.
-   */
-  readOn(): void {
-    if (this.isReading || this.isStopped) return
-    if (!this.isRestored) return this.begin()
-    this.isReading = true
-    const { ledger, executor, clock } = this.options
-    ledger.read(executor.number, REBUILD_BYTES, (run, unreadable) => {
-      this.isReading = false
-      if (this.isStopped) return
-      try {
-        // After a temporary error, such as too many open files, the next tick tries again.
-        if (unreadable !== null && !isTemporaryError(unreadable.cause)) throw unreadable
-        const before = executor.number
-        const isOver = beginSlice(clock)
-        for (const [i, decree] of run.decrees.entries()) this.apply(run.from + i, decree, isOver)
-        for (const { number, decree } of this.recent) this.apply(number, decree, isOver)
-        if (this.isStopped) return
-        this.keep(this.recent.filter(({ number }) => number > executor.number))
-        if (executor.number >= this.options.requestedTo()) return this.done()
-        if (executor.number > before) this.readOn()
-      } catch (error) {
-        this.stop()
-        this.options.onBroken(error instanceof Error ? error : new Error(String(error)))
-      }
+  private restore(upTo: number): void {
+    restoreLaw({ ...this.law, upTo }, (error) => {
+      if (!this.options.isWanted()) return
+      if (error !== null && isTemporaryError(error.cause)) return this.stuck(error, () => this.restore(upTo))
+      if (error !== null) return this.options.onEnd(error)
+      this.law.guard.restored()
+      this.read()
     })
   }
 
-  stop(): void {
-    this.isStopped = true
+  private read(): void {
+    const { ledger, executor, guard } = this.law
+    const { upTo, readBytes, isWanted, onEnd } = this.options
+    const before = executor.number
+    if (before >= upTo() || guard.halt !== null) return onEnd(null)
+    ledger.read(before, readBytes, ({ from, decrees }, unreadable) => {
+      if (!isWanted()) return
+      if (unreadable !== null && !isTemporaryError(unreadable.cause)) return onEnd(unreadable)
+      const error = errorOf(() => this.carryOut(from, decrees))
+      if (error !== null) return onEnd(error)
+      if (!isWanted()) return
+      if (executor.number > before || guard.halt !== null) this.read()
+      else this.stuck(unreadable ?? missing(before + 1), () => this.read())
+    })
+  }
+
+  private carryOut(from: number, decrees: readonly Decree[]): void {
+    const { executor, guard, onCarriedOut } = this.law
+    const { upTo, beginSlice, isWanted, onApplied } = this.options
+    const isOver = beginSlice?.()
+    for (const { number, decree } of [...decrees.map((decree, i) => ({ number: from + i, decree })), ...this.recent]) {
+      if (number !== executor.number + 1) continue
+      if (number > upTo() || !isWanted() || isOver?.()) break
+      const outcome = guard.apply(number, decree)
+      if (outcome === null) break
+      onCarriedOut(number, decree, outcome)
+      onApplied?.(number, outcome)
+    }
+    this.keep(this.recent.filter(({ number }) => number > executor.number))
+  }
+
+  private stuck(error: Error, next: () => void): void {
+    this.next = next
+    this.options.onStuck?.(error)
   }
 
   private keep(recent: PassedDecree[]): void {
     this.recent = recent
     this.recentBytes = recent.reduce((sum, { decree }) => sum + decree.length, 0)
   }
-
-  private done(): void {
-    this.stop()
-    this.options.onDone()
-  }
-
-  private apply(number: number, decree: Decree, isOver: () => boolean): void {
-    const { executor, requestedTo, apply } = this.options
-    if (this.isStopped || number !== executor.number + 1 || number > requestedTo() || isOver()) return
-    apply(number, decree)
-  }
 }
+
+const missing = (number: number): ParliamentError =>
+  new ParliamentError(
+    'LEDGER_FAILED',
+    `decree ${number} is missing from the ledger, although its records say that it is there`,
+  )

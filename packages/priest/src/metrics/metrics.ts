@@ -36,7 +36,8 @@ export const metricsText = (facts: MetricsFacts): Promise<string> =>
   ])
 
 function ofParliament({ status, health, counts, member, certificateEndsAt: end }: MetricsFacts): Metric[] {
-  const { name, president, seats, law, roll } = status
+  const { name, president, seats, roll } = status
+  const verdict = member?.lawKeeper.verdict
   return [
     gauge('paxon_presides', member?.core.presides === true, 'Whether this priest is the president.'),
     gauge('paxon_has_president', president !== null, 'Whether it hears a president, or presides itself.'),
@@ -58,14 +59,10 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
     gauge('paxon_ready', health.notReady === null, 'Whether GET /ready answers 200.'),
     gauge('paxon_applied_decree', status.applied, 'The number of the last decree that its law has carried out.'),
     gauge('paxon_lag_decrees', status.lag, 'Decrees known to have passed that its law has not carried out.'),
-    gauge(
-      'paxon_law_answers',
-      law && law.state === 'good' && !status.ownLaw?.isDisputed,
-      'Whether its law may answer citizens.',
-    ),
+    gauge('paxon_law_answers', verdict?.isReady, 'Whether its law may answer citizens.'),
     gauge(
       'paxon_law_paused',
-      law?.state === 'good' ? member?.ownLaw?.amendments.holdsCommands === true : null,
+      verdict?.mayRead ? member?.ownLaw?.amendments.holdsCommands === true : null,
       'Whether a law of your own is paused, or waits for a migration.',
     ),
     gauge('paxon_feature_level', status.level, 'The feature level of the parliament.'),

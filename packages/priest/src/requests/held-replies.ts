@@ -1,6 +1,6 @@
 import type { DecreeOutcome } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
-import { DISPUTED } from '../law/law-state.js'
+import { explained } from '../law/verdict.js'
 import { tooManyWaiting } from '../request-limits.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import { becomesDecree, outcomeUnknown, type PendingRequest } from './request.js'
@@ -28,14 +28,10 @@ export class HeldReplies {
     this.open = open
   }
 
-  /** Whether a reply that the law makes now has to wait. */
-  get isNeeded(): boolean {
-    const { ownLaw, law } = this.options
-    return ownLaw?.confirmations.areNeeded === true && !ownLaw.confirmations.covers(law.number)
-  }
-
+  /** Sends the reply at once if its state is confirmed already. */
   add(request: PendingRequest, outcome: DecreeOutcome, send: () => void): void {
-    const { law, clock, limits, me } = this.options
+    const { law, clock, limits, me, ownLaw } = this.options
+    if (ownLaw?.confirmations.covers(law.number)) return send()
     if (this.bytes >= limits.waitingBytesMax || this.held.length >= limits.waitingMax)
       return this.open.fail(request, becomesDecree(request.message) ? this.unconfirmed(request) : tooManyWaiting(me))
     const bytes = request.bytes + (outcome.kind === 'answered' ? outcome.bytes.length : 0)
@@ -72,10 +68,11 @@ export class HeldReplies {
   }
 
   private unconfirmed({ message: asked }: PendingRequest): ParliamentError {
-    const { me, ownLaw } = this.options
-    const why = ownLaw?.confirmations.isDisputed
-      ? `the law of ${me} is ${DISPUTED}`
-      : `the law was changed, and no majority has confirmed the answer of ${me}: check that all priests run the current law`
+    const { me, law } = this.options
+    const why =
+      law.verdict.why === 'disputed'
+        ? `the law of ${me} is ${explained(law.verdict)}`
+        : `the law was changed, and no majority has confirmed the answer of ${me}: check that all priests run the current law`
     return becomesDecree(asked) ? outcomeUnknown(why) : new ParliamentError('NO_MAJORITY', why)
   }
 }

@@ -23,7 +23,7 @@ export interface RequestOptions {
   readonly core: LegislatorCore
   readonly loop: Pick<PriestLoop, 'step' | 'post' | 'schedule' | 'isLawBehind'>
   readonly times: Times
-  readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'state' | 'inquire'> & Partial<Pick<LawKeeper, 'halt'>>
+  readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'verdict' | 'inquire'>
   /** Missing with the built-in law. */
   readonly ownLaw?: Pick<OwnLaw, 'amendments' | 'confirmations' | 'prepare'> | null
   readonly store: Pick<Store, 'levelOf' | 'effectOf' | 'needsPreparing' | 'prepare' | 'copies'> | null

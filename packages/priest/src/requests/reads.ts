@@ -2,7 +2,6 @@ import type { Answered, Unanswered } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeMirrorPace, encodeRollAnswer } from '@paxon/wire'
-import { hasFailed, isRecovering } from '../law/law-state.js'
 import { repliesUnread, tooLate } from '../request-limits.js'
 import { isEmptyQuestion } from '../rights/rules.js'
 import type { HeldReplies } from './held-replies.js'
@@ -107,7 +106,7 @@ export class Reads {
     for (const request of this.local.remove()) {
       const { message: asked } = request
       const mayNotWait = asked.type === 'inquiry' && asked.level === 'local'
-      if (mayNotWait && (law.number < asked.seen || isRecovering(law.state))) this.failAsBehind(request)
+      if (mayNotWait && (law.number < asked.seen || law.verdict.action === 'wait')) this.failAsBehind(request)
       else this.answer(request, 0)
     }
   }
@@ -154,9 +153,10 @@ export class Reads {
     if (asked.type === 'inquiry' && asked.copy !== undefined)
       return this.askCopy(request, asked.body, asked.copy.decree, asked.copy.room)
     request.atLeast = Math.max(atLeast, asked.type === 'inquiry' ? asked.seen : 0)
-    if (law.state === 'in doubt') return this.failAsBehind(request)
-    if (hasFailed(law.state)) return open.fail(request, lawNotDeterministic(options, 'none'))
-    if (isRecovering(law.state) || law.number < request.atLeast) return this.waitingForLaw.push(request)
+    const { action, hasFailed } = law.verdict
+    if (hasFailed) return open.fail(request, lawNotDeterministic(options, 'none'))
+    if (action === 'refuse') return this.failAsBehind(request)
+    if (action === 'wait' || law.number < request.atLeast) return this.waitingForLaw.push(request)
     if (request.requester.isCongested) return open.fail(request, repliesUnread(me))
     if (asked.type === 'roll') {
       if (asked.preside !== undefined) options.loop.post({ type: 'Preside', name: asked.preside })
@@ -173,7 +173,7 @@ export class Reads {
     if (this.postpones(request)) return
     const answer = open.turn.timed(() => law.inquire(asked.body, request.owner))
     if (asked.keep === true && answer.kind === 'answered') store?.copies.keepFor(answer.bytes, law.number, law.time)
-    if (this.held.isNeeded) this.held.add(request, answer, () => this.reply(request, answer))
+    if (action === 'hold') this.held.add(request, answer, () => this.reply(request, answer))
     else this.reply(request, answer)
   }
 
@@ -224,7 +224,7 @@ export class Reads {
   failAsBehind(request: PendingRequest): void {
     const { core, me, law } = this.options
     const seen = request.message.type === 'inquiry' ? request.message.seen : 0
-    const isUnknown = law.state === 'good' && seen > core.knownTo
+    const isUnknown = law.verdict.mayRead && seen > core.knownTo
     this.open.fail(request, isUnknown ? parliamentBehind(me, core.knownTo, seen) : lawBehind(me, law, seen))
   }
 }

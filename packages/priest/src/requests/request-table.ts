@@ -1,7 +1,6 @@
 import { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL, TERMS_LEVEL } from '@paxon/law'
 import type { Name, Tag } from '@paxon/synod'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
-import { hasFailed, isHalted } from '../law/law-state.js'
 import { refusalBelow } from '../law/level-refusal.js'
 import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX, tooLate, tooManyBytes, tooManyWaiting } from '../request-limits.js'
 import { encodeForwardedRequests, type Life } from './forwarding.js'
@@ -85,7 +84,7 @@ export class RequestTable {
     const isFull = waiting >= limits.waitingMax || reads.bytes + writes.queue.bytes >= limits.waitingBytesMax
     return (
       bodyTooLarge(request) ??
-      (hasFailed(law.state) ? lawNotDeterministic(this.options, 'none') : null) ??
+      (law.verdict.hasFailed ? lawNotDeterministic(this.options, 'none') : null) ??
       this.refusalForOwner(request.owner) ??
       (asked.type === 'save' && asked.law !== undefined && !this.options.ownLaw ? noOwnLaw() : null) ??
       (law.level < LATEST_LEVEL ? refusalBelow(this.levelOf(asked), this.options) : null) ??
@@ -204,17 +203,17 @@ export class RequestTable {
   }
 
   /** The law may answer again, or may not any more. */
-  lawStateChanged(): void {
+  verdictChanged(): void {
     const { reads, writes } = this
     const { law, loop, me } = this.options
-    if (law.state !== 'good')
-      for (const { request } of this.held.remove()) this.giveUp(request, `the law of ${me} is ${law.state}`)
-    if (hasFailed(law.state))
+    if (!law.verdict.mayRead)
+      for (const { request } of this.held.remove()) this.giveUp(request, `the law of ${me} is ${law.verdict.why}`)
+    if (law.verdict.hasFailed)
       for (const queue of [writes.queue, reads.queue, reads.local])
         for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(this.options, 'none'))
     writes.overdue.clear()
     // A halted law never comes to the decrees that were proposed here.
-    for (const request of isHalted(law.state) ? this.open.byNumber.values() : [])
+    for (const request of law.verdict.halt ? this.open.byNumber.values() : [])
       this.giveUp(request, 'the law was halted')
     for (const request of reads.waitingForLaw.remove()) reads.answer(request, request.atLeast)
     loop.schedule()

@@ -216,10 +216,10 @@ export function lawThrew(lawName: string, { message }: Error): ParliamentError {
 /** The law of this priest may not answer, or not yet. @param seen the decree that the citizen has seen */
 export function lawBehind(
   me: Name,
-  { state, number }: Pick<LawKeeper, 'state' | 'number'>,
+  { verdict, number }: Pick<LawKeeper, 'verdict' | 'number'>,
   seen: number,
 ): ParliamentError {
-  if (state !== 'good') return new ParliamentError('BEHIND', `the law of ${me} is ${state}`)
+  if (!verdict.mayRead) return new ParliamentError('BEHIND', `the law of ${me} is ${verdict.why}`)
   return new ParliamentError(
     'BEHIND',
     `the law of ${me} is at decree ${number}, and you have seen or asked for decree ${seen}`,
@@ -248,11 +248,11 @@ export function parliamentWentBack(at: number, seen: number): ParliamentError {
 }
 
 export function lawNotDeterministic(
-  { me, lawName, law }: { readonly me: Name; readonly lawName: string; readonly law: Partial<Pick<LawKeeper, 'halt'>> },
+  { me, lawName, law }: { readonly me: Name; readonly lawName: string; readonly law: Pick<LawKeeper, 'verdict'> },
   outcome: Outcome,
 ): ParliamentError {
-  const what = law.halt
-    ? `${me} has halted the law ${lawName}: ${law.halt.why}`
+  const what = law.verdict.halt
+    ? `${me} has halted the law ${lawName}: ${law.verdict.halt.why}`
     : `the law ${lawName} is not deterministic: ${me} answers nothing from it any more. In a law of your own, correct the command or the migrate that ran last, keep the revision, and restart the priests`
   return new ParliamentError('LAW_NOT_DETERMINISTIC', what, outcome)
 }

@@ -2,7 +2,6 @@ import { type DecreeOutcome, encodeDated, isFarewell } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon/wire'
-import { hasFailed } from '../law/law-state.js'
 import { diskFull, tooLate } from '../request-limits.js'
 import type { Life } from './forwarding.js'
 import type { HeldReplies } from './held-replies.js'
@@ -183,10 +182,11 @@ export class Writes {
     if (request === undefined) return
     this.passed(request)
     const { me, law } = this.options
-    if (hasFailed(law.state)) return open.fail(request, lawNotDeterministic(this.options, 'unknown'))
-    if (law.state === 'in doubt')
+    const { action, hasFailed, holdsWrites } = law.verdict
+    if (hasFailed) return open.fail(request, lawNotDeterministic(this.options, 'unknown'))
+    if (action === 'refuse')
       return open.fail(request, outcomeUnknown(`the ledger of ${me} is in doubt; the decree may have passed`))
-    if (this.held.isNeeded && ('body' in request.message || isResume(request.message)))
+    if (holdsWrites && ('body' in request.message || isResume(request.message)))
       this.held.add(request, outcome, () => this.reply(request, number, outcome))
     else this.reply(request, number, outcome)
   }

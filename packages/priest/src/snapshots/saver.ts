@@ -22,8 +22,6 @@ export interface SnapshotSaverOptions {
   readonly store: SnapshotStore
   readonly clock: Clock
   readonly log: Log
-  /** While this is false, the last snapshot waits in memory for {@link SnapshotSaver.begin}. */
-  readonly mayWrite?: () => boolean
   readonly onSaved: (info: SnapshotInfo) => void
 }
 
@@ -39,7 +37,7 @@ export class SnapshotSaver {
   private readonly options: SnapshotSaverOptions
   private current: (Snapshot & { readonly writer: SnapshotWriter }) | null = null
   /** Begun once the current one is done. Of several only the last one is worth writing. */
-  private next: Snapshot | null = null
+  private next: (Snapshot & { readonly mayWrite: () => boolean }) | null = null
   private lastFailure: SaveFailure | null = null
 
   constructor(options: SnapshotSaverOptions) {
@@ -57,13 +55,19 @@ export class SnapshotSaver {
   /**
    * @param draw takes the state as of now. It is called at once
    * @param copied the built-in law, if that is what it takes a copy of
+   * @param mayWrite while it is false, the state waits in memory for a later `begin`
    */
-  save(number: number, draw: () => Iterable<Uint8Array>, copied: CopiedStore | null = null): void {
+  save(
+    number: number,
+    draw: () => Iterable<Uint8Array>,
+    copied: CopiedStore | null = null,
+    mayWrite = () => true,
+  ): void {
     const { store } = this.options
     const isThere = this.current?.number === number || store.all.some((info) => info.number === number)
     if (isThere) return
     try {
-      this.next = { number, pieces: new SnapshotPieces(draw(), copied) }
+      this.next = { number, pieces: new SnapshotPieces(draw(), copied), mayWrite }
     } catch (error) {
       return this.failed(number, error, true)
     }
@@ -90,7 +94,7 @@ export class SnapshotSaver {
 
   begin(): void {
     const { next } = this
-    if (this.current !== null || next === null || this.options.mayWrite?.() === false) return
+    if (this.current !== null || next === null || !next.mayWrite()) return
     this.next = null
     const { number, pieces } = next
     try {

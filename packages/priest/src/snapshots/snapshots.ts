@@ -4,6 +4,7 @@ import type { Clock } from '@paxon/messenger'
 import type { Agreed, Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { Carrier } from '../carrier.js'
+import type { Verdict } from '../law/verdict.js'
 import type { Log } from '../logging/log.js'
 import { roomBeside } from '../memory-budget.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -30,7 +31,8 @@ const RECORD_BYTES = 16
 /** What a member of a parliament knows. */
 export interface MemberFacts {
   readonly alpha: number
-  readonly lawKeeper: { readonly level: number }
+  readonly lawKeeper: { readonly level: number; readonly verdict: Verdict }
+  readonly ownLaw: OwnLawFacts | null
   readonly core: Pick<LegislatorCore, 'roll' | 'heldTo' | 'missingAfter'>
   /** Tells how much memory watches take. */
   readonly store: { readonly watches: { readonly bytes: number } } | null
@@ -39,7 +41,6 @@ export interface MemberFacts {
 /** What a law of the user's own asks of the snapshots; law/own-law.ts explains the fields. */
 interface OwnLawFacts {
   readonly known: Agreed
-  readonly maySave: boolean
   readonly boundaryToCross: number | null
   readonly startsAgainFrom: number | null
 }
@@ -84,8 +85,6 @@ const SLOW_BYTES_PER_MS = 1_000
  * the ledger.
  */
 export class Snapshots {
-  /** Set before a law of the user's own carries out any decree. */
-  ownLaw: OwnLawFacts | null = null
   private readonly options: SnapshotsOptions
   private readonly agreement: SnapshotAgreement
   private readonly saver: SnapshotSaver
@@ -123,7 +122,6 @@ export class Snapshots {
       store: ledger.snapshots,
       clock,
       log,
-      mayWrite: () => this.ownLaw?.maySave !== false,
       onSaved: () => this.changed(),
     })
     this.sender = new SnapshotSender({
@@ -174,12 +172,13 @@ export class Snapshots {
     return !this.saver.isSaving && bytes >= (ledger.snapshots.all.at(-1)?.bytes ?? 0)
   }
 
-  /** The law has carried out a decree; while it is rebuilt, once more. */
+  /** The law has carried out a decree; while it is rebuilt, once more. @param atStart counts until there is a member */
   applied(
     number: number,
     decree: Decree,
     outcome: DecreeOutcome,
     executor: Pick<LawExecutor, 'snapshotInPieces'>,
+    atStart: () => Verdict,
   ): void {
     if (number > this.countedTo) {
       this.countedTo = number
@@ -188,7 +187,10 @@ export class Snapshots {
       if (outcome.kind === 'save') this.since = { decrees: 0, bytes: 0 }
     }
     const { memory } = this.options
-    if (outcome.kind === 'save') this.saver.save(number, () => executor.snapshotInPieces(), memory)
+    if (outcome.kind === 'save') {
+      const mayWrite = () => (this.options.member()?.lawKeeper.verdict ?? atStart()).maySave
+      this.saver.save(number, () => executor.snapshotInPieces(), memory, mayWrite)
+    }
     if (memory !== null && this.saver.isSaving)
       this.saver.keepWithin(roomBeside(memory) - (this.options.member()?.store?.watches.bytes ?? 0))
   }
@@ -261,11 +263,12 @@ export class Snapshots {
 
   tick(now: number): void {
     this.sender.tick(now)
-    const from = this.ownLaw?.startsAgainFrom ?? null
+    const ownLaw = this.options.member()?.ownLaw
+    const from = ownLaw?.startsAgainFrom ?? null
     if (from !== null && this.options.ledger.snapshots.all.some(({ agreed, number }) => agreed && number >= from))
       return this.options.onReceived()
     // A peer may have named its snapshots before it could be reached, and does not name them again.
-    if (this.ownLaw?.boundaryToCross) this.receiver.begin()
+    if (ownLaw?.boundaryToCross) this.receiver.begin()
     this.saver.begin()
     this.cut()
     if (this.options.ledger.snapshots.all.some(({ agreed }) => !agreed)) this.compare()
@@ -315,7 +318,7 @@ export class Snapshots {
     const { ledger, member, messenger } = this.options
     const known = member()
     if (known === null) return ledger.opened.lacksSnapshot ? ledger.keptFrom - 1 : null
-    if (this.ownLaw?.boundaryToCross) return Math.max(this.ownLaw.boundaryToCross, ledger.keptFrom - 1)
+    if (known.ownLaw?.boundaryToCross) return Math.max(known.ownLaw.boundaryToCross, ledger.keptFrom - 1)
     const next = known.core.missingAfter + 1
     for (const [name, keptFrom] of this.keptFrom) if (keptFrom > next && messenger.isConnected(name)) return next
     return null
@@ -338,7 +341,7 @@ export class Snapshots {
       const { number, agreed } = info
       if (agreed || this.agreeing.has(number)) continue
       // The priests that have shared the snapshot of a boundary may be away.
-      const isOfBoundary = info.digest === this.ownLaw?.known.boundary?.snapshot
+      const isOfBoundary = info.digest === known.ownLaw?.known.boundary?.snapshot
       const judgement = isOfBoundary ? 'agreed' : this.agreement.judge(info, known.core.roll)
       if (judgement === 'agreed') {
         // The record that its decrees have passed may not be written yet. If the priest were killed now, the next

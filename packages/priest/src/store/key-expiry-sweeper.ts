@@ -6,7 +6,7 @@ import { numberOf, type OwnDecrees, type Proposer } from '../own-decrees.js'
 
 export interface SweeperOptions {
   readonly core: Pick<LegislatorCore, 'refusesForDiskSpace'>
-  readonly keeper: Pick<LawKeeper, 'state' | 'namedBallot' | 'isSwept'>
+  readonly keeper: Pick<LawKeeper, 'verdict' | 'namedBallot' | 'isSwept'>
   readonly time: Pick<ParliamentTime, 'now'>
   readonly own: OwnDecrees
 }
@@ -70,7 +70,7 @@ export class Sweeper implements Proposer {
   private propose(ballot: Ballot): void {
     const { core, keeper, time, own } = this.options
     // On full disks the keys wait, since sweeps would use up the room that is kept for elections.
-    if (keeper.state !== 'good' || !own.hasRoom || core.refusesForDiskSpace || own.goAboveNamed()) return
+    if (!keeper.verdict.mayRead || !own.hasRoom || core.refusesForDiskSpace || own.goAboveNamed()) return
     this.proposedAt = time.now()
     own.propose(this, { kind: 'sweep', time: this.proposedAt, ballot: numberOf(ballot) })
   }

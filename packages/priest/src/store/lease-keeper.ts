@@ -10,7 +10,7 @@ import { LeaseTimes } from './lease-times.js'
 export type LeasesOfLaw = Pick<KeyValueLaw, 'leasesFrom' | 'hasLease' | 'isUnfinished'>
 
 export interface LeaseKeeperOptions {
-  readonly keeper: Pick<LawKeeper, 'state' | 'number' | 'namedBallot'>
+  readonly keeper: Pick<LawKeeper, 'verdict' | 'number' | 'namedBallot'>
   readonly clock: Clock
   readonly own: OwnDecrees
 }
@@ -94,7 +94,7 @@ export class LeaseKeeper implements Proposer {
     // A renewal of leases that have all ended need not wait. A lease has the number of its decree, so one with a higher
     // number than the law's last decree may still begin.
     const hasEnded = (lease: number) => lease <= keeper.number && !this.law.hasLease(lease)
-    if (keeper.state === 'good' && leases.every(hasEnded)) return true
+    if (keeper.verdict.mayRead && leases.every(hasEnded)) return true
     if (!this.isNamed) return false
     const { underWay } = this
     return underWay === null || !leases.some((lease) => underWay.leases.has(lease))
@@ -118,7 +118,7 @@ export class LeaseKeeper implements Proposer {
     const { law } = this
     const { keeper, own } = this.options
     // The law that was wrong may have lacked a lease that the rebuilt one has.
-    if (keeper.state !== 'good') return this.forgetLeases()
+    if (!keeper.verdict.mayRead) return this.forgetLeases()
     this.followBallot()
     if (this.ballot === null) return
     this.addNew()

@@ -119,7 +119,7 @@ export class Store {
 
   tick(now: number): void {
     this.watches.tick(now)
-    if (this.options.keeper.state === 'good') this.log.tick()
+    if (this.options.keeper.verdict.mayRead) this.log.tick()
   }
 }
 

@@ -7,12 +7,10 @@ import {
   type CitizenReply,
   type CitizenRequest,
   EVENT_ROOM_BYTES,
-  type LawState,
   ParliamentError,
   WINDOW_BYTES,
 } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
-import { hasFailed } from '../law/law-state.js'
 import { roomBeside, shareOf } from '../memory-budget.js'
 import { TURN_BYTES_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
@@ -37,7 +35,7 @@ export interface WatchesOptions {
   readonly me: string
   readonly clock: Clock
   /** The last decree that the law has applied, and whether its answers may be given. */
-  readonly keeper: Pick<LawKeeper, 'number' | 'state' | 'inquire'>
+  readonly keeper: Pick<LawKeeper, 'number' | 'verdict' | 'inquire'>
   readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind'>
   readonly history: Pick<ChangeHistory, 'last' | 'agreedTo' | 'bytesAfter' | 'read' | 'keepTail'>
 }
@@ -118,7 +116,7 @@ export class Watches {
     this.catchUp = new CatchUp<Watch>({
       history,
       clock,
-      applied: () => (keeper.state === 'good' ? keeper.number : null),
+      applied: () => (keeper.verdict.mayRead ? keeper.number : null),
       hasRoom,
       isCongested: ({ watcher }) => (watcher.window ?? 1) <= 0,
       send,
@@ -247,7 +245,7 @@ export class Watches {
 
   /** Called at the end of each turn, before its replies leave. */
   turnEnds(): void {
-    if (this.waiting.size > 0 && this.options.keeper.state === 'good') this.beginWaiting()
+    if (this.waiting.size > 0 && this.options.keeper.verdict.mayRead) this.beginWaiting()
     this.turn.eventBytes = 0
     this.turn.lastBody = NO_BYTES
   }
@@ -271,9 +269,9 @@ export class Watches {
    * While the law is rebuilt, what it has told since its last agreed snapshot may be wrong, so the state follows. If
    * it will not answer any more, citizens have to ask another priest.
    */
-  lawStateChanged(state: LawState): void {
+  verdictChanged(): void {
     this.copies.clear()
-    if (state === 'rebuilding') {
+    if (this.options.keeper.verdict.action === 'wait') {
       this.catchUp.reset()
       const { agreedTo } = this.options.history
       const isRight = (watch: Watch) => this.catchUp.readers.has(watch) && (watch.after ?? 0) <= agreedTo
@@ -281,8 +279,9 @@ export class Watches {
         if (!this.waiting.has(watch)) this.fallBehind(watch, isRight(watch) ? watch.after : null)
       return
     }
-    if (state === 'good') return this.catchUp.wake()
-    this.endAll(this.refusalForState() ?? new ParliamentError('BEHIND', `the law of ${this.options.me} is ${state}`))
+    const refusal = this.refusalForState()
+    if (refusal === null) this.catchUp.wake()
+    else this.endAll(refusal)
   }
 
   /** Called regularly. */
@@ -295,7 +294,7 @@ export class Watches {
     if (now - this.seenAt < SEEN_MS_MIN) return
     if (now - this.seenAt < SEEN_MS && history.bytesAfter(this.seenDecree) <= FAR_BYTES) return
     // A president resigns without a majority. So a priest that hears one, and lacks no decree, has missed no change.
-    if (keeper.state !== 'good' || core.presidentName === null || core.isBehind) return
+    if (!keeper.verdict.mayRead || core.presidentName === null || core.isBehind) return
     this.seenAt = now
     const behind = this.reviewBehind()
     // While no decree passes, it would tell those nothing that the answers to their mirrors have not.
@@ -359,9 +358,9 @@ export class Watches {
 
   private refusalForState(): ParliamentError | null {
     const { me, keeper } = this.options
-    if (keeper.state === 'good') return null
-    const code = hasFailed(keeper.state) ? 'LAW_NOT_DETERMINISTIC' : 'BEHIND'
-    return new ParliamentError(code, `the law of ${me} is ${keeper.state}`, 'none')
+    if (keeper.verdict.mayRead) return null
+    const code = keeper.verdict.hasFailed ? 'LAW_NOT_DETERMINISTIC' : 'BEHIND'
+    return new ParliamentError(code, `the law of ${me} is ${keeper.verdict.why}`, 'none')
   }
 
   private *all(): Iterable<Watch> {

@@ -5,9 +5,10 @@ import { ParliamentError } from '@paxon/wire'
 import fc from 'fast-check'
 import { bufferBytes } from '../../../../testing/memory.js'
 import { digestText } from '../../src/law/digest-comparison.js'
+import { unguarded } from '../../src/law/law-guard.js'
 import { LawKeeper } from '../../src/law/law-keeper.js'
 import { ParliamentTime } from '../../src/law/parliament-time.js'
-import { replayLedger } from '../../src/law/replay.js'
+import { type LawParts, Replay } from '../../src/law/replay.js'
 import { silentLog } from '../../src/logging/log.js'
 import { stopReasonOf } from '../../src/stopping.js'
 import { simulatedLedger } from '../simulated-ledger.js'
@@ -36,6 +37,15 @@ class TwistedLaw extends KeyValueLaw {
   }
 }
 
+const partsOf = (executor: LawExecutor, ledger: Ledger): LawParts => ({
+  executor,
+  firstState: executor.snapshot(),
+  guard: unguarded(executor),
+  ledger,
+  log: silentLog,
+  onCarriedOut: () => {},
+})
+
 /** The law keeper of alpha, whose ledger holds these passed decrees. */
 class Bench {
   readonly law = new TwistedLaw()
@@ -62,12 +72,10 @@ class Bench {
     this.keeper = new LawKeeper({
       me: ALPHA.birth,
       lawName: 'key-value',
-      executor: this.executor,
-      firstState: this.executor.snapshot(),
-      ledger,
+      ...partsOf(this.executor, ledger),
+      isOwn: false,
       clock: { now: () => this.nowMs, after: () => () => {} },
-      roll: () => ROLL,
-      log: silentLog,
+      core: { roll: ROLL, wantsSeat: false },
       onDigests: () => {
         this.digestsTold += 1
       },
@@ -75,7 +83,7 @@ class Bench {
         this.told.push(number)
         this.nowMs += this.rulingMs
       },
-      onState: () => {},
+      onVerdict: () => {},
       onDoubt: () => {},
       onBroken: (error) => this.broken.push(error),
     })
@@ -125,9 +133,9 @@ function rebuilding(decrees: readonly Decree[]): Bench {
 test('a rebuild does not apply a decree before its turn has come', () => {
   const bench = rebuilding([question, question, question])
   // Decree 3 has passed and is in the ledger, but the law was not asked to apply it yet.
-  expect(bench.keeper.state).toBe('rebuilding')
+  expect(bench.keeper.verdict.why).toBe('rebuilding')
   bench.call()
-  expect(bench.keeper.state).toBe('good')
+  expect(bench.keeper.verdict.why).toBe('good')
   expect(bench.told).toEqual([1, 2])
   bench.apply(3)
   expect(bench.told).toEqual([1, 2, 3])
@@ -174,7 +182,7 @@ test.each(['EMFILE', 'ENFILE', 'ENOMEM'])(
     bench.keeper.tick(10_000)
     bench.call()
     expect(bench.broken).toEqual([])
-    expect(bench.keeper.state).toBe('good')
+    expect(bench.keeper.verdict.why).toBe('good')
   },
 )
 
@@ -190,12 +198,12 @@ test('if there is no memory left to read the snapshot from which a rebuild start
   snapshots.read = (_number, _offset, _maxBytes, done) =>
     done(null, new ParliamentError('LEDGER_FAILED', 'ENOMEM', 'none', { cause }))
   bench.beginRebuild()
-  expect(bench.keeper.state).toBe('rebuilding')
+  expect(bench.keeper.verdict.why).toBe('rebuilding')
   Reflect.deleteProperty(snapshots, 'read')
   bench.keeper.tick(10_000)
   bench.call()
   expect(bench.broken).toEqual([])
-  expect(bench.keeper.state).toBe('good')
+  expect(bench.keeper.verdict.why).toBe('good')
 })
 
 test('a law that throws stops the priest with INVARIANT_BROKEN and the stack of the error', () => {
@@ -213,7 +221,9 @@ test('replay: if the ledger does not return a decree that it should hold, that i
   const ends: unknown[] = []
   const attempt = (error: ParliamentError | null): void => {
     ledger.read = (after, _, done) => done({ from: after + 1, decrees: [] }, error)
-    replayLedger(ledger, new LawExecutor(new KeyValueLaw()), 3, (end) => ends.push(end))
+    const onEnd = (end: Error | null) => ends.push(end)
+    const options = { upTo: () => 3, readBytes: MIB, isWanted: () => true, onStuck: onEnd, onEnd }
+    new Replay(partsOf(new LawExecutor(new KeyValueLaw()), ledger), 3, options).goOn()
   }
   attempt(unreadable)
   attempt(null)
@@ -225,7 +235,7 @@ test('the outcomes of decrees that pass during a rebuild are reported once, in t
   bench.apply(3)
   expect(bench.told).toEqual([1, 2])
   bench.call()
-  expect(bench.keeper.state).toBe('good')
+  expect(bench.keeper.verdict.why).toBe('good')
   expect(bench.told).toEqual([1, 2, 3])
   expect(bench.keeper.number).toBe(3)
 })
@@ -270,13 +280,13 @@ test('a decree that was applied during a rebuild is not kept any longer', () => 
   bench.call()
   expect(bench.executor.number).toBe(59)
   expect(before - bufferBytes()).toBeGreaterThan(50 * MIB)
-  expect(bench.keeper.state).toBe('rebuilding')
+  expect(bench.keeper.verdict.why).toBe('rebuilding')
 })
 
 test('parliament time is never behind a decree that has passed, also during a rebuild', () => {
   const bench = rebuilding([question, question])
   bench.apply(3, encodeEnvelope({ kind: 'inquire', time: 9_000, uniqueId: 0, body: getQuestion('k') }))
-  expect(bench.keeper.state).toBe('rebuilding')
+  expect(bench.keeper.verdict.why).toBe('rebuilding')
   expect(bench.keeper.time).toBe(9_000)
 })
 

@@ -3,6 +3,7 @@ import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
 import type { CitizenReply, Topic } from '@paxon/wire'
 import { memoryInUse } from '../../../../testing/memory.js'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
 import type { Stretch } from '../../src/store/change-history.js'
 import { FAR_CITIZENS_MAX, Watches } from '../../src/store/watches.js'
 
@@ -16,7 +17,7 @@ function setUp() {
   const clock = new ManualClock()
   const keeper = {
     number: 0,
-    state: 'good' as const,
+    verdict: verdictOn(NO_TROUBLE),
     inquire: (question: Uint8Array) => ({ kind: 'answered', number: 0, bytes: law.query(question) }) as const,
   }
   const past: { number: number; changes: KeyChange[] }[] = []

@@ -12,6 +12,7 @@ import { ManualClock } from '@paxon/messenger'
 import { type Event, type LegislatorCore, type Name, nameOf } from '@paxon/synod'
 import type { CitizenReply, Level } from '@paxon/wire'
 import { ParliamentTime } from '../../src/law/parliament-time.js'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
 import { REQUEST_LIMITS, type RequestLimits } from '../../src/request-limits.js'
 import type { Requester } from '../../src/requester.js'
 import { decodeForwarded, lifeOf } from '../../src/requests/forwarding.js'
@@ -197,7 +198,7 @@ export const inquiry = (
 
 /** A law that may always answer. */
 class GoodLaw {
-  readonly state = 'good'
+  readonly verdict = verdictOn(NO_TROUBLE)
   private readonly executor: LawExecutor
 
   constructor(executor: LawExecutor) {

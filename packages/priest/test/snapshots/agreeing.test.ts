@@ -1,6 +1,7 @@
 import type { Ledger, SnapshotInfo } from '@paxon/ledger'
 import { ManualClock } from '@paxon/messenger'
 import { birthOf, NOTHING_IN_TRANSIT, nameOf } from '@paxon/synod'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
 import { silentLog } from '../../src/logging/log.js'
 import { timesFor } from '../../src/scaled-timeouts.js'
 import { encodeSnapshotPart } from '../../src/snapshots/snapshot-messages.js'
@@ -45,7 +46,8 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     hasKeys: false,
     member: () => ({
       alpha: 16,
-      lawKeeper: { level: 3 },
+      lawKeeper: { level: 3, verdict: verdictOn(NO_TROUBLE) },
+      ownLaw: null,
       core: { roll: seats, heldTo: 200, missingAfter: 200 },
       store: null,
     }),

@@ -1,7 +1,7 @@
 import { decodeEnvelope, type Envelope, EXPIRED_MAX } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { type Ballot, nameOf } from '@paxon/synod'
-import type { LawState } from '@paxon/wire'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
 import { OwnDecrees } from '../../src/own-decrees.js'
 import { LeaseKeeper, type LeasesOfLaw } from '../../src/store/lease-keeper.js'
 
@@ -31,7 +31,7 @@ class Bench {
   readonly clock = new ManualClock()
   readonly core = { presides: true, presidingBallot: ballot(1) as Ballot | null, petitionRoom: 10 }
   readonly leases = new TestLeases()
-  readonly law = { state: 'good' as LawState, number: 100, namedBallot: null as Ballot | null }
+  readonly law = { verdict: verdictOn(NO_TROUBLE), number: 100, namedBallot: null as Ballot | null }
   /** The ballots that the core was told to go above. */
   readonly above: Ballot[] = []
   /** What was proposed and has not passed. */
@@ -238,11 +238,11 @@ test('an end that an earlier ballot has proposed holds no renewal up', () => {
 
 test('a lease that only the rebuilt law knows ends too', () => {
   const bench = Bench.named(8)
-  bench.law.state = 'rebuilding'
+  bench.law.verdict = verdictOn({ ...NO_TROUBLE, isRebuilding: true })
   bench.turn()
   bench.leases.ttls.clear()
   for (const lease of [7, 8]) bench.leases.ttls.set(lease, TTL_MS)
-  bench.law.state = 'good'
+  bench.law.verdict = verdictOn(NO_TROUBLE)
   bench.run(TTL_MS + TURN_MS)
   expect(bench.passes()).toEqual([7, 8])
 })
@@ -264,11 +264,11 @@ describe('no lease ends early', () => {
   test('while the law is rebuilt and knows no lease', () => {
     const bench = Bench.named(7)
     bench.run(TTL_MS / 2)
-    bench.law.state = 'rebuilding'
+    bench.law.verdict = verdictOn({ ...NO_TROUBLE, isRebuilding: true })
     bench.leases.ttls.clear()
     bench.run(TTL_MS)
     expect(bench.keeper.renew([7])).toBe(true)
-    bench.law.state = 'good'
+    bench.law.verdict = verdictOn(NO_TROUBLE)
     bench.leases.ttls.set(7, TTL_MS)
     bench.run(TTL_MS / 2)
     expect(bench.proposed).toEqual([])

@@ -13,7 +13,7 @@ test.each([2, 9, 13])('seed %i keeps every answer through deploys, edits and rol
 
 test.each([
   ['never halt their laws', () => jest.spyOn(AgreedPast.prototype, 'halt', 'get').mockReturnValue(null)],
-  ['answer in a dispute', () => jest.spyOn(Confirmations.prototype, 'areNeeded', 'get').mockReturnValue(false)],
+  ['answer in a dispute', () => jest.spyOn(Confirmations.prototype, 'covers').mockReturnValue(true)],
 ])('priests that %s are found', async (_, plant) => {
   plant()
   let ending = 'clean'

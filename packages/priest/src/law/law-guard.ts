@@ -1,26 +1,5 @@
 import type { DecreeOutcome, LawExecutor } from '@paxon/law'
 import type { BindingDigest, Decree } from '@paxon/synod'
-import type { LawState } from '@paxon/wire'
-
-/** Whether answers of the law may be given to citizens, and if not, why. */
-export type KeeperState = LawState | 'halted' | 'waiting for a snapshot'
-
-/** The law carries out nothing more. Only a new start or a snapshot ends that. */
-export const isHalted = (state: KeeperState): boolean => state === 'halted' || state === 'waiting for a snapshot'
-
-/** The law will answer again by itself, so requests may wait for it. */
-export const isRecovering = (state: KeeperState): boolean =>
-  state === 'rebuilding' || state === 'waiting for a snapshot'
-
-/** The law answers nothing until a person has acted. */
-export const hasFailed = (state: KeeperState): boolean => state === 'halted' || state === 'not deterministic'
-
-/** Released clients read only these values in a status. */
-export const releasedState = (state: KeeperState): LawState =>
-  state === 'halted' ? 'not deterministic' : state === 'waiting for a snapshot' ? 'rebuilding' : state
-
-export const DISPUTED =
-  'disputed: its results differ from those of another priest, and no majority agrees on either. Start the priests that are absent, and check that all run the same deterministic law on the same Node'
 
 /** Why a law must not go on. The text says what to do. */
 export type Halt =
