@@ -75,6 +75,7 @@ import {
   type RollStatus,
   type RollWish,
 } from './roll-requests.js'
+import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror } from './watches/mirror.js'
 import type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
@@ -459,6 +460,17 @@ export class Citizen {
    */
   watch(what: Watched, options?: WatchOptions): AsyncIterableIterator<WatchEvent, undefined> {
     return this.#parts.watches.watch(what, options)
+  }
+
+  /**
+   * Yields the past changes of a key, or of all keys with a prefix, the oldest first, with who made them and when. It
+   * includes each write that was complete at the call, and `reach()` says how far back the priest's history goes.
+   * @throws ParliamentError in the loop: `STATE_GONE` if changes leave the history before they are read; `BAD_REQUEST`
+   * at a priest before 0.7
+   * @example for await (const { time, who, value } of citizen.history({ key: 'colour' })) console.log(time, who, value)
+   */
+  history(what: Watched, options?: HistoryOptions): KeyHistory {
+    return this.#parts.watches.history(what, options)
   }
 
   /**

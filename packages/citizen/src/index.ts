@@ -26,6 +26,7 @@ export { type RanOnce, ResultNotKept, type RunOnceOptions } from './locks/run-on
 export type { WebLock, WebLockInfo, WebLockOptions, WebLocks } from './locks/web-locks.js'
 export type { CallOptions, CitizenOptions, InquiryOptions, PriestHere, UrlOptions } from './options.js'
 export type { ChangeRollOptions, RollStatus, RollWish } from './roll-requests.js'
+export type { HistoryChange, HistoryOptions, HistoryReach, KeyHistory } from './watches/history.js'
 export type { Mirror, MirrorChange } from './watches/mirror.js'
 export type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 export type { WatchEvent } from './watches/watch-event.js'

@@ -11,6 +11,8 @@ export const HTTP_LIMITS = {
   bodiesBytesMax: 32 * MIB,
   /** Answers that all callers together have not read. */
   unreadBytesMax: 64 * MIB,
+  /** Readings of the history. Each keeps up to 2 MiB of changes for a slow reader. */
+  historiesMax: 32,
   /** A stream ends when the priest has heard no president for so long. */
   outOfTouchMs: 2_000,
   /** How long a priest that leaves waits for open requests. */

@@ -199,6 +199,30 @@ const OF_KEYS: readonly Route[] = [
       return streams.serve(request, citizen, what as Watched, { after, deadlineMs })
     },
   ),
+  byUrl(
+    {
+      method: 'GET',
+      path: '/v1/history',
+      id: 'history',
+      summary:
+        'Gives a line of JSON for each past change of one key or one prefix. The last line says how far back they reach.',
+      takes: z.strictObject({
+        key: key.optional(),
+        prefix: z.string().optional(),
+        after: decree.optional().describe('Only the changes after this decree.'),
+        ...ofCall,
+      }),
+      gives: s.historyLine,
+      answerType: LINES_TYPE,
+    },
+    ({ citizen, request, streams }, given) => {
+      const { after, deadlineMs, ...what } = given ?? {}
+      return streams.writeHistory(
+        request,
+        citizen.history(what as Watched, { after, deadlineMs, signal: request.signal }),
+      )
+    },
+  ),
 ]
 
 const OF_LOCKS: readonly Route[] = [

@@ -115,3 +115,22 @@ export const watchLine = z.union([
   z.object({ kind: z.literal('seen'), decree, cursor }),
   errorLine,
 ])
+
+export const historyLine = z.union([
+  z.object({
+    kind: z.literal('change'),
+    decree,
+    time: z.string().nullable().describe('When it was proposed, in ISO 8601.'),
+    who: z.string().nullable().describe('The entry of the rights that made it.'),
+    operation: z.string(),
+    key,
+    value: value.nullable(),
+  }),
+  z.object({
+    kind: z.literal('end'),
+    from: decree.describe('The oldest decree whose changes the priest knows.'),
+    to: decree,
+    since: z.string().nullable().describe('The date at which its history begins, in ISO 8601.'),
+  }),
+  errorLine,
+])

@@ -1,4 +1,4 @@
-import type { Citizen, Page, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
+import type { Citizen, KeyHistory, Page, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@paxon/wire'
 import type { HttpLimits } from './limits.js'
@@ -16,6 +16,7 @@ export class Streams {
   private readonly host: HttpHost
   private readonly limits: HttpLimits
   private readonly open = new Set<OpenRequest>()
+  private histories = 0
   private cancelLook: () => void = () => {}
 
   constructor(host: HttpHost, limits: HttpLimits) {
@@ -51,6 +52,30 @@ export class Streams {
     } finally {
       this.open.delete(request)
       if (this.open.size === 0) this.cancelLook()
+    }
+  }
+
+  /** The status is sent with the first line, so that a reading that is refused has that of its error. */
+  async writeHistory(request: OpenRequest, history: KeyHistory): Promise<void> {
+    if (this.histories >= this.limits.historiesMax)
+      throw new ParliamentError(
+        'OVERLOADED',
+        `${this.histories} histories are being read: try again, or ask another priest.`,
+      )
+    this.histories += 1
+    try {
+      let hasBegun = false
+      const write = (line: object) => {
+        if (!hasBegun) request.beginStream(false)
+        hasBegun = true
+        return request.writeLine(line)
+      }
+      if (!request.isHead)
+        for await (const change of history) if (!write({ kind: 'change', ...change })) await request.drained()
+      write({ kind: 'end', ...(await history.reach()) })
+      request.endStream()
+    } finally {
+      this.histories -= 1
     }
   }
 

@@ -1,4 +1,5 @@
 export * from './backup-file.js'
+export { type Cause, causeOf } from './cause.js'
 export {
   asErrno,
   type Disk,

@@ -247,7 +247,7 @@ function refuseUnknownFlags(
 /** yargs can demand arguments, but does not find those behind `--`. */
 function refuseWrongCount(args: readonly string[], command: Command, path: string): void {
   const [, ...names] = command.usage.split(' ')
-  const missing = names.slice(args.length).filter((name) => name.startsWith('<'))
+  const missing = names.filter((name) => name.startsWith('<')).slice(args.length)
   if (missing.length > 0)
     throw wrongUse(`${missing.join(' and ')} ${missing.length === 1 ? 'is' : 'are'} missing`, path)
   if (args.length <= mostArguments(command)) return

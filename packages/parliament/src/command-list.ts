@@ -204,7 +204,7 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/audit.js')).audit,
   },
   {
-    usage: 'history <folder> <key>',
+    usage: 'history [folder] <key>',
     describe: 'print who changed a key, when, and to what',
     load: async () => (await import('./commands/history-and-export.js')).history,
   },

@@ -28,6 +28,8 @@ export interface Command<S extends Settings = Settings> {
   readonly program?: string
   /** Describes each of the arguments in `usage`, in their order. */
   readonly args?: Readonly<Record<string, string>>
+  /** The settings that these arguments make needless. Their variables and files are not read. */
+  needless?(args: readonly string[]): Settings
   /** Command lines without `parliament`, and what they do. */
   readonly examples: readonly (readonly [call: string, what: string])[]
   /** @returns the exit code. @throws ParliamentError */

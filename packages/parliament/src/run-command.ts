@@ -24,8 +24,13 @@ export async function runCommand(
   const reader = file === undefined ? null : await import('./settings/config-file.js')
   const config = (await reader?.readConfig(String(file), command.settings)) ?? null
   const sources = { flags, env: process.env, config }
-  const resolved = resolveSettings(command.settings, sources)
-  for (const [name, { check, supply }] of Object.entries(command.settings)) {
+  const needless = command.needless?.(args) ?? {}
+  const unused = Object.keys(needless).find((name) => flags[name] !== undefined)
+  if (unused !== undefined)
+    throw new ParliamentError('USAGE', `--${unused} has no effect with these arguments: leave it out`)
+  const settings = Object.entries(command.settings).filter(([name]) => !(name in needless))
+  const resolved = resolveSettings(Object.fromEntries(settings), sources)
+  for (const [name, { check, supply }] of settings) {
     const value = resolved.values[name] ?? null
     if (value === null) continue
     for (const warning of (await check?.(value, resolved)) ?? []) warn(warning)

@@ -42,10 +42,10 @@ const LINES: readonly StatusLine[] = [PRESENT, UNREACHABLE, { ...PRESENT, name: 
 test('the table on a terminal', () => {
   expect(statusTable(LINES, false).join('\n')).toBe(
     `
-       url                               role        president  ballot   passed  applied  lag  level  kept from  history from  snapshot  store   ledger    memory   pid
-alpha  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    1      1        101             -      1000    12%  3.0 MiB  80.0 MiB  4242
+       url                               role        president  ballot   passed  applied  lag  level  kept from  history from  snapshot  store   ledger    memory   pid  history since
+alpha  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    1      1        101             -      1000    12%  3.0 MiB  80.0 MiB  4242  -
 beta   ws://127.0.0.1:4702  unreachable
-gamma  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    0      1        101             -      1000    12%  3.0 MiB  80.0 MiB  4242
+gamma  ws://127.0.0.1:4701  present      legislator  gamma      3:gamma    1200     1199    0      1        101             -      1000    12%  3.0 MiB  80.0 MiB  4242  -
 `.slice(1, -1),
   )
 })
@@ -95,7 +95,7 @@ gamma  present      legislator  gamma      3:gamma    1200     1199    0    12%
     return { columns, fits: Math.max(...lengths) < columns }
   })
   expect(widths.filter(({ columns, fits }) => !fits && columns > 30)).toEqual([])
-  expect(statusTable(LINES, false, 168)).toEqual(statusTable(LINES, false))
+  expect(statusTable(LINES, false, 183)).toEqual(statusTable(LINES, false))
 })
 
 test('80 columns have room for numbers of 16 digits, and long reasons stand below the table', () => {

@@ -40,6 +40,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     ...facts,
     ...snapshots,
     ...(member?.store && { historyFrom: member.store.history.from }),
+    ...(member?.store?.history.since ? { historySince: member.store.history.since } : {}),
     state: core?.state ?? (openingText === null ? 'learner' : 'catching up'),
     role: core !== undefined && core.learnerReason === null ? 'legislator' : 'learner',
     why: core === undefined ? notMemberReason('it', openingText) : learnerReason(core),

@@ -143,6 +143,11 @@ const requestSchema = () =>
        * priest sends as fast as the network takes it, and sends the state where that is cheaper.
        */
       room: numberSchema.optional(),
+      /**
+       * Makes it a reading of the history, which ends at this decree. Its events also have their causes, and without
+       * `after` it begins at the oldest one. A priest before 0.7 ignores this, and names no `reach`.
+       */
+      upTo: numberSchema.optional(),
     }),
     /**
      * From version 4 on. The reader of a watch has room for so many more bytes. There is no reply. From the first one
@@ -264,6 +269,8 @@ const makeStatusSchema = () =>
     keptFrom: numberSchema.optional(),
     /** The oldest decree whose changes this priest can tell. Only a priest with keys names it, from 0.6 on. */
     historyFrom: numberSchema.optional(),
+    /** The first date in that history, in ISO 8601. It is missing while none is known, and before 0.7. */
+    historySince: z.string().optional(),
     snapshot: object({ decree: numberSchema, bytes: numberSchema, state: z.enum(SNAPSHOT_STATES) })
       .nullable()
       .optional(),
@@ -367,7 +374,13 @@ const replySchema = () =>
       decrees: z.array(z.tuple([numberSchema, z.string()])).optional(),
     }),
     /** A watch begins after this decree, as its citizen has asked. One that is behind is also told its progress so. */
-    object({ type: z.literal('watching'), id: numberSchema, decree: numberSchema }),
+    object({
+      type: z.literal('watching'),
+      id: numberSchema,
+      decree: numberSchema,
+      /** In the first reply to a reading of the history: `historyFrom` and `historySince` of the status. */
+      reach: object({ from: numberSchema, since: z.string().nullable() }).optional(),
+    }),
     /**
      * What a watch is about, as of this decree: the law's answer to the question for it. The first reply to a watch
      * without `after`. Later it means that changes were left out; with `lacks`, that another priest may have them.

@@ -1,12 +1,34 @@
 import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
 import { BrokenLawError, type Change, KeyValueLaw, LawExecutor, NewerLevelError, type StoredKey } from '@paxon/law'
-import { type BackupHead, type Disk, isFileError, type LedgerReading, readSnapshot, snapshotsIn } from '@paxon/ledger'
+import {
+  type BackupHead,
+  type Cause,
+  causeOf,
+  type Disk,
+  isFileError,
+  type LedgerReading,
+  readSnapshot,
+  snapshotsIn,
+} from '@paxon/ledger'
 import type { Founding } from '@paxon/synod'
 import { definedOf, ParliamentError } from '@paxon/wire'
 import { look, openArchive } from '../folders.js'
-import { causeOf, type PastChange } from './cause.js'
 import { type Deletion, Deletions } from './deletions.js'
+
+/** What a decree did to a key. */
+export interface PastChange extends Cause {
+  readonly decree: number
+  readonly key: string
+  /** Null for a deletion. */
+  readonly value: string | null
+  /** The time that the key had left after this change, if it has a time to live. */
+  readonly ttlMs?: number
+  /** The lease with which the key ends, if it has one. */
+  readonly lease?: number
+  /** What the change has replaced, if that was written before the history begins. */
+  readonly previous?: { readonly value: string; readonly version: number }
+}
 
 /** A step of the reading ends after so many decrees or bytes, which bounds the memory of its changes. */
 const STEP_DECREES = 256
@@ -128,7 +150,7 @@ export class PastStore {
         const outcome = this.executor.apply(number, decree)
         if (outcome.kind === 'save') this.compareWithSnapshot()
         this.deletions.carriedOut(number, decree, outcome)
-        let cause: ReturnType<typeof causeOf> | undefined
+        let cause: Cause | undefined
         for (const change of changed.splice(0)) {
           if (!('key' in change && isWanted?.(change.key))) continue
           cause ??= causeOf(decree, this.executor.level)

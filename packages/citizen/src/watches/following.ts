@@ -352,7 +352,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
 
 const NOTHING = (): void => {}
 
-const notPassed = (after: number, latest: number): ParliamentError =>
+export const notPassed = (after: number, latest: number): ParliamentError =>
   badRequest(`after is ${after}, and the parliament has only come to decree ${latest}: it must have passed.`)
 
 export function notServed(ms: number, last: ParliamentError | null): ParliamentError {

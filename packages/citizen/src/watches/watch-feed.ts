@@ -166,6 +166,7 @@ export class WatchFeed implements Watching {
     const lacks = isLacking(follower, reply, followed.reached !== 'asked', connection.version)
     followed.reached = reply.decree
     if (lacks) follower.received({ type: 'watching', id: reply.id, decree: follower.after ?? 0 }, '')
+    if (!this.#ids.has(follower)) return true
     if (lacks && this.#others.take(follower, this.#calls.link.elsewhere)) this.#forget(follower)
     else follower.received(lacks && reply.type === 'state' ? { ...reply, lacks } : reply, connection.name)
     return true

@@ -7,6 +7,7 @@ import { type Entry, type ListInquiry, type Page, pageOf, readPage } from '../ke
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
+import { type HistoryOptions, historyOf, type KeyHistory } from './history.js'
 import { type Confirmed, KeyMirror, type KeysEvent, type Mirror, type MirrorEvent } from './mirror.js'
 import type { WatchEvent } from './watch-event.js'
 import type { WatchFeed } from './watch-feed.js'
@@ -67,6 +68,23 @@ export class OpenWatches {
     const topic = topicFrom(what)
     checkCall('watch', options, { after: true, ...OF_EVERY_CALL })
     return this.#follow(topic, options, this.#readerOfKeys(topic), true)
+  }
+
+  history(what: Watched, options: HistoryOptions = {}): KeyHistory {
+    const topic = topicFrom(what)
+    checkCall('history', options, { after: true, ...OF_EVERY_CALL })
+    const { after, signal } = options
+    if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
+      throw badRequest(`after is ${nameValue(after)}: it must be the number of a decree.`)
+    const { clock, feed, inquiry } = this.#options
+    const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
+    const latest = () =>
+      inquiry(
+        () => EMPTY_QUESTION,
+        { signal, deadlineMs },
+        ({ decree }) => decree,
+      )
+    return historyOf({ topic, after, signal, deadlineMs, clock, feed, latest, open: this.#followings })
   }
 
   /** @param convert makes typed values of the texts */

@@ -113,6 +113,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   lag: null,
   keptFrom: null,
   historyFrom: null,
+  historySince: null,
   snapshot: null,
   store: null,
   ownLaw: null,

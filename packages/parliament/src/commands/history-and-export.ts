@@ -1,49 +1,92 @@
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { type PastChange, PastStore } from '@paxon/archive'
 import { BackupSource } from '@paxon/god'
 import { withoutControls } from '@paxon/law'
 import { NodeDisk } from '@paxon/ledger'
-import { ParliamentError, quoted } from '@paxon/wire'
+import { ParliamentError, quoted, shellWord } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { counted, EXIT, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
-import { flag, type Settings, value } from '../settings/settings.js'
+import { asCitizen, citizenSettings } from '../settings/priests.js'
+import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import { keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
+const historySettings = {
+  prefix: { ...flag('show all keys that begin with <key>'), isFlagOnly: true },
+  ...citizenSettings,
+} satisfies Settings
+
 export const history = command({
-  usage: 'history <folder> <key>',
+  usage: 'history [folder] <key>',
   describe:
-    "print each change of a key: decree, time, who, operation, key and value. It only reads a priest's folder, so the priest may be running",
-  settings: { prefix: { ...flag('show all keys that begin with <key>'), isFlagOnly: true } } satisfies Settings,
-  args: { folder: 'the folder of a priest, DIR/NAME', key: 'the key, UTF-8' },
+    "print each change of a key: decree, time, who, operation, key and value. It asks a priest, or reads a priest's folder if you name one",
+  settings: historySettings,
+  args: { folder: 'the folder of a priest, DIR/NAME, which may be running', key: 'the key, UTF-8' },
+  needless: (args) => (args.length > 1 ? citizenSettings : {}),
   examples: [
-    ['history island/alpha flags/dark', 'a line for each change, the oldest first'],
-    ['history island/alpha flags/ --prefix --json', 'for all keys with a prefix; "value" is null for a deletion'],
+    ['history flags/dark', 'a line for each change, the oldest first'],
+    ['history flags/ --prefix --json', 'for all keys with a prefix; "value" is null for a deletion'],
+    ['history island/alpha flags/dark', 'without a majority, and with the value from before the history'],
   ],
-  run: async ({ values, args: { folder = '', key: given = '' }, json }) => {
+  run: async ({ values, all, json }) => {
+    const [given = '', folder] = all.toReversed()
     const key = keyArgument(given)
     if (key === '' && !values.prefix)
       throw new ParliamentError('USAGE', 'the key is empty: name one, or add --prefix for all keys')
-    if (isFile(folder))
-      throw new ParliamentError(
-        'USAGE',
-        `${folder} is a file: name the folder of a priest. A backup has no history, but "parliament export" prints its keys`,
-      )
-    const store = openFolder(folder)
-    const isWanted = (each: string) => (values.prefix ? each.startsWith(key) : each === key)
+    if (folder === undefined && !values.prefix && existsSync(`${key}/ledger`) && existsSync(`${key}/lock`))
+      throw new ParliamentError('USAGE', `${key} is the folder of a priest: name a key after it`)
     let count = 0
-    const remarks: string[] = []
-    for (const changes of withProgress(store, store.to, isWanted)) {
+    const print: Printer = (changes) => {
       count += changes.length
-      await printLines([changes.map((change) => (json ? JSON.stringify(change) : lineOf(change))).join('\n')])
-      if (!json && remarks.length <= REMARKS_MAX) remarks.push(...changes.flatMap(remarksOn))
+      return printLines([changes.map((change) => (json ? JSON.stringify(change) : lineOf(change))).join('\n')])
     }
-    for (const remark of remarks.slice(0, REMARKS_MAX)) printNote(withoutControls(remark))
-    if (remarks.length > REMARKS_MAX) printNote('more changes have a TTL, a lease or an older value: --json shows all')
+    const known =
+      folder === undefined
+        ? await printFromPriest(values, key, print)
+        : await printFromFolder(folder, (each) => (values.prefix ? each.startsWith(key) : each === key), print, json)
     const hint = count === 0 && !values.prefix ? '; add --prefix for the keys that begin with this one' : ''
-    printNote(`${knownIn(folder, store)}; found ${counted(count, 'change')}${soughtIfNone(count, key)}${hint}`)
+    printNote(`${known}; found ${counted(count, 'change')}${soughtIfNone(count, key)}${hint}`)
     return EXIT.DONE
   },
 })
+
+type Printer = (changes: readonly PastChange[]) => Promise<void>
+
+/** @returns which decrees were read */
+const printFromPriest = (values: Values<typeof historySettings>, key: string, print: Printer): Promise<string> =>
+  asCitizen(values, async (citizen, signal) => {
+    const changes = citizen.history(values.prefix ? { prefix: key } : { key }, { signal })
+    for await (const change of changes) await print([change])
+    const { from, to, since } = await changes.reach()
+    if (from > 1)
+      printNote(
+        `for a value that was written before decree ${from} and replaced since, run "parliament history DIR/NAME ${withoutControls(shellWord(key))}${values.prefix ? ' --prefix' : ''}" on a priest's machine`,
+      )
+    if (from > to) return `the history begins after decree ${from - 1}`
+    return `the history has decrees ${from} to ${to}${since === null ? '' : `, since ${since}`}`
+  })
+
+/** @returns which decrees were read */
+async function printFromFolder(
+  folder: string,
+  isWanted: (key: string) => boolean,
+  print: Printer,
+  json: boolean,
+): Promise<string> {
+  if (isFile(folder))
+    throw new ParliamentError(
+      'USAGE',
+      `${folder} is a file: name the folder of a priest. A backup has no history, but "parliament export" prints its keys`,
+    )
+  const store = openFolder(folder)
+  const remarks: string[] = []
+  for (const changes of withProgress(store, store.to, isWanted)) {
+    await print(changes)
+    if (!json && remarks.length <= REMARKS_MAX) remarks.push(...changes.flatMap(remarksOn))
+  }
+  for (const remark of remarks.slice(0, REMARKS_MAX)) printNote(withoutControls(remark))
+  if (remarks.length > REMARKS_MAX) printNote('more changes have a TTL, a lease or an older value: --json shows all')
+  return knownIn(folder, store)
+}
 
 const exportSettings = {
   before: value<number | null>('print the keys just before this decree', wholeNumber(1, Number.MAX_SAFE_INTEGER), {

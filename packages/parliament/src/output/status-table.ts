@@ -24,6 +24,7 @@ const HEADS = [
   'ledger',
   'memory',
   'pid',
+  'history since',
 ]
 /** Columns with numbers are aligned to the right. */
 const RIGHT_ALIGNED: ReadonlySet<string> = new Set([
@@ -56,6 +57,7 @@ const OPTIONAL = [
   'snapshot',
   'kept from',
   'history from',
+  'history since',
 ]
 
 /**
@@ -223,6 +225,7 @@ function cellsOf(line: StatusLine, role: string): string[] {
     megabytes(line.ledgerBytes),
     megabytes(line.rss),
     `${line.pid}`,
+    line.historySince?.replace(/\.\d+Z$/, 'Z') ?? '-',
   ]
 }
 

@@ -4,7 +4,7 @@ import type { Citizen, Entry } from '@paxon/citizen'
 import { DATES_LEVEL, KeyValueLaw, leaseBody } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
-import { drawer, type Host } from '../../../../testing/priest/host.js'
+import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { putAbsent } from '../../src/importing/put-absent.js'
 
@@ -23,6 +23,12 @@ function storeOf({ disk, name }: Host, beforeAccess: (path: string) => void = ()
   return PastStore.ofFolder(view, `island/${name}`)
 }
 const changesIn = (store: PastStore) => [...store.advance(store.to, () => true)].flat()
+
+async function collect<T>(all: AsyncIterable<T>): Promise<T[]> {
+  const got: T[] = []
+  for await (const each of all) got.push(each)
+  return got
+}
 
 /** A lease that nobody renews. */
 const shortLease = async (citizen: Citizen) => (await citizen.propose(leaseBody(2_000))).decree
@@ -112,6 +118,14 @@ test.each([1, 2, 3, 4])('seed %d: the history is what a watch saw, and each stat
         expect(event?.kind).not.toBe('state')
         for (const { key, value, version } of event?.kind === 'change' ? event.changes : [])
           expect({ decree: version, key, value }).toEqual(expected[at++])
+      }
+      const inFolder = changesIn(storeOf(host)).map(({ previous, ttlMs, lease, ...six }) => six)
+      const key = `k/${round % 3}/Π`
+      for (const what of [{ prefix: 'k/' }, { key }]) {
+        const told = await settled(island, collect(late.history(what)))
+        expect(told.filter(({ decree }) => decree <= to)).toEqual(
+          inFolder.filter((each) => 'prefix' in what || each.key === key),
+        )
       }
       late.close()
       for (const [at, listed] of [...lists].filter(([at]) => at >= from - 1)) {
@@ -268,4 +282,73 @@ test('an import of absent keys loses no concurrent increment, and says when it e
   expect(await failure(island, putAbsent(importer, tooMany))).toEqual(said('REFUSED_BY_LAW', 'none'))
   importer.close()
   rival.close()
+})
+
+describe('a reading of the history at a priest', () => {
+  async function filled(count: number, options: HostOptions = {}, names = ['alpha']) {
+    const island = await Island.foundedWith(options, ...names)
+    for (const name of names) island.host(name).date = () => island.clock.now()
+    const citizen = citizenOf(island, names)
+    const soon = <T>(call: Promise<T>) => settled(island, call)
+    const decrees: number[] = []
+    const write = async (more: number, bytes = 50_000) => {
+      for (let i = 0; i < more; i++) decrees.push((await soon(citizen.put('k', 'x'.repeat(bytes)))).decree)
+    }
+    await write(count)
+    /** Reads one change, and the rest after `meanwhile`. @returns their decrees, or the error */
+    async function interrupted(meanwhile: () => unknown, signal?: AbortSignal) {
+      const history = citizen.history({ key: 'k' }, { signal })
+      const { value: first } = await soon(history[Symbol.asyncIterator]().next())
+      await meanwhile()
+      return failure(
+        island,
+        collect(history).then((rest) => [first, ...rest].map(({ decree }) => decree)),
+      )
+    }
+    return { island, alpha: island.host('alpha'), citizen, soon, write, decrees, interrupted }
+  }
+  const SHORT = { history: 4_000_000, snapshotIntervals: { decrees: 20 } }
+
+  test('of a new parliament is empty, and leaves no watch open', async () => {
+    const { alpha, citizen, soon } = await filled(0)
+    const history = citizen.history({ prefix: '' })
+    expect(await soon(history.reach())).toMatchObject({ from: 1, since: null })
+    expect(await soon(collect(history))).toEqual([])
+    expect(await alpha.priest.metrics()).toMatch(/^paxon_watches 0$/m)
+  })
+
+  test('says when it begins, as the status and the metric do, also after a cut', async () => {
+    const { island, alpha, citizen, soon, decrees } = await filled(200, SHORT)
+    await island.pass(500)
+    const history = citizen.history({ key: 'k' })
+    const changes = await soon(collect(history))
+    const { from, since } = await history.reach()
+    expect(from).toBeGreaterThan(1)
+    expect(changes.map(({ decree }) => decree)).toEqual(decrees.filter((decree) => decree >= from))
+    expect([since, alpha.status.historySince]).toEqual([changes[0]?.time, since])
+    expect(await alpha.priest.metrics()).toContain(`paxon_history_oldest_seconds ${Date.parse(`${since}`) / 1_000}`)
+    const after = (after = 0) => failure(island, collect(citizen.history({ key: 'k' }, { after })))
+    expect(await after(decrees.at(-2))).toEqual(changes.slice(-1))
+    expect([await after(1), await after(1e6)]).toEqual([said('STATE_GONE', 'none'), said('BAD_REQUEST', 'none')])
+  })
+
+  test('goes on at another priest, waits for a slow reader, and ends where it was called', async () => {
+    const { island, alpha, write, decrees, interrupted } = await filled(40, {}, ALL)
+    const got = await interrupted(async () => {
+      alpha.kill()
+      await write(2)
+      await island.pass(11_000)
+    })
+    expect(got).toEqual(decrees.slice(0, 40))
+  })
+
+  test('never ends early without an error', async () => {
+    const { island, alpha, citizen, write, interrupted } = await filled(40, SHORT)
+    const stop = new AbortController()
+    expect(await interrupted(() => stop.abort(), stop.signal)).toEqual(said('ABORTED', 'none'))
+    expect(await interrupted(() => write(200))).toEqual(said('STATE_GONE', 'none'))
+    expect(await interrupted(() => alpha.kill())).toEqual(said('UNREACHABLE', 'none'))
+    await settled(island, alpha.start(SHORT))
+    expect(await interrupted(() => citizen.close())).toEqual(said('CLOSED', 'none'))
+  })
 })

@@ -27,6 +27,7 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
   const island = await Island.foundedWith({ tls: { ...tls, allowPlain: true } }, ...NAMES)
   const { president, follower } = island
   for (const name of NAMES) island.host(name).disk.capacityBytes = 2 ** 30
+  president.date = () => 1_000
   await island.pass(1_000)
   const series = Object.keys(await scrape(follower))
   const citizen = citizenOf(island, [follower.name])
@@ -72,7 +73,9 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
   const text = await follower.priest.metrics()
   expect(samplesOf(text)).toMatchObject({ paxon_citizens: 1, paxon_watches: 1, paxon_memory_limit_bytes: 2 ** 20 })
   expect(text).not.toContain('private')
-  expect(new Set(Object.keys(samplesOf(text)))).toEqual(new Set([...series, 'paxon_memory_limit_bytes']))
+  expect(new Set(Object.keys(samplesOf(text)))).toEqual(
+    new Set([...series, 'paxon_memory_limit_bytes', 'paxon_history_oldest_seconds']),
+  )
 
   const page = readFileSync(join(__dirname, '../../../../docs/reference/METRICS.md'), 'utf8')
   const listed = [...page.matchAll(/^\| (`(?:paxon|process|nodejs)_.*?) \|/gm)].flatMap(([, cell = '']) =>

@@ -130,6 +130,10 @@ const LIBRARY: Readonly<
   freeLock: [['a holder', 'to write', (c) => c.freeLock('a/l', { token: 1, lease: 1 })]],
   acquire: [['without waiting', 'to write', async (c) => (await c.acquire('a/l', { waitMs: 0 }))?.release()]],
   leaders: [['of a lock', 'to read', (c) => first(c.leaders('a/l'))]],
+  history: [
+    ['a key', 'to read', (c) => c.history({ key: 'a/k' }).reach()],
+    ['a wider prefix', 'all keys', (c) => c.history({ prefix: 'a' }).reach()],
+  ],
   watchLock: [['a name', 'to read', (c) => first(c.watchLock('a/l'))]],
   lockStatus: atEachLevel((c, options) => c.lockStatus('a/l', options)),
   propose: [
@@ -216,6 +220,11 @@ const HTTP: Readonly<Record<string, readonly (readonly [needs: keyof typeof ALLO
     ['all keys', {}],
   ],
   watch: [
+    ['to read', '?key=a/k'],
+    ['to read', '?prefix=a/&after=0'],
+    ['all keys', '?prefix=a'],
+  ],
+  history: [
     ['to read', '?key=a/k'],
     ['to read', '?prefix=a/&after=0'],
     ['all keys', '?prefix=a'],

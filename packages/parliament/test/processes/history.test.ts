@@ -124,6 +124,9 @@ describe('with stored data', () => {
     for (const words of ['level-5/alpha --before 1', 'level-5/alpha --before 9999999', 'level-5.backup --before 2'])
       expect(await run(`export ${words}`)).toMatchObject(refusal(2, /backup.*--history/))
     expect(await run('history defined-law/alpha x')).toMatchObject(refusal(2, /law of your own/))
+    expect(await run('history level-5/alpha x --at ws://127.0.0.1:1')).toMatchObject(refusal(2, /--at/))
+    const env = { PARLIAMENT_CHARTER: 'nowhere' }
+    expect(await terminal.run(['history', 'level-5/alpha', 'x'], { env })).toMatchObject({ code: 0 })
     expect(await run('history level-5.backup x')).toMatchObject(refusal(2, /export/))
     expect(await run('export level-5')).toMatchObject(refusal(2, /level-5\/alpha/))
     expect(await run('export nowhere')).toMatchObject(refusal(2, /nowhere/))
@@ -155,6 +158,7 @@ test('history tells a TTL, and export warns of a deletion that it splits', async
     expect((await run(`export island/alpha K1 --before ${before}`)).stderr).toContain(`--before ${last - 2} `)
   for (const words of [`K --before ${last - 2}`, `K --before ${last + 1}`, `other --before ${last}`])
     expect((await run(`export island/alpha ${words}`)).stderr).not.toContain('warning')
+  expect(await run('history island/alpha')).toMatchObject(refusal(2, /name a key/))
   expect(await json('history island/alpha session')).toMatchObject([{ ttlMs: 60_000 }])
   expect((await run('history island/alpha session')).stderr).toContain('60000 ms')
 })

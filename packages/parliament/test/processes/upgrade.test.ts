@@ -228,6 +228,11 @@ describe.each([
     for (const each of citizens) each.order('work')
   })
 
+  test('refuses to read the history at the older priest', async () => {
+    const at = island.ready.priests[0]?.url ?? ''
+    expect(await run('history', 'counter', '--at', at)).toMatchObject({ code: 2 })
+  })
+
   test('has the latest level and every acknowledged write once all are upgraded', async () => {
     await restart('alpha', PROGRAM)
     await untilRaised()

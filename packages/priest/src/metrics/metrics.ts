@@ -93,6 +93,11 @@ function ofCitizens({ status, counts, member, citizens }: MetricsFacts): Metric[
     gauge('paxon_watches', member && (member.store?.watches.size ?? 0), 'Watches that it serves.'),
     gauge('paxon_watches_behind', member?.store?.watches.behindCount, 'Watches that have not been sent all changes.'),
     gauge('paxon_history_oldest_decree', status.historyFrom, 'The oldest decree whose changes it can tell.'),
+    gauge(
+      'paxon_history_oldest_seconds',
+      status.historySince === undefined ? null : Date.parse(status.historySince) / 1_000,
+      'The date at which its history begins, Unix time.',
+    ),
     gauge('paxon_leases', law?.leaseCount, 'Leases that have not ended.'),
     gauge('paxon_locks', law?.lockCount.locks, 'Locks that somebody holds or waits for.'),
     gauge('paxon_lock_waiters', law?.lockCount.waiters, 'Places in the queues of all locks.'),

@@ -2,13 +2,15 @@ import type { Clock } from '@paxon/messenger'
 import type { Topic } from '@paxon/wire'
 import { TURN_MS_MAX } from '../request-limits.js'
 import type { ChangeHistory, Stretch } from './change-history.js'
-import { concerns, encodeChanges } from './topics.js'
+import { concerns, encodeChanges, encodeWithCause } from './topics.js'
 
 /** A watch that is behind. */
 export interface Reader {
   readonly topic: Topic
   /** It has been sent all changes up to this decree. Null: it waits for the state. */
   after: number | null
+  /** Where a reading of the history ends; undefined for a watch that goes on. */
+  readonly upTo: number | undefined
 }
 
 export interface CatchUpOptions<R> {
@@ -22,6 +24,8 @@ export interface CatchUpOptions<R> {
   readonly send: (reader: R, decree: number, body: Uint8Array) => void
   /** Sends the state, and moves the reader to its decree. @returns its bytes */
   readonly sendState: (reader: R) => number
+  /** A reading of the history has got further, perhaps to its end. */
+  readonly advanced: (reader: R, after: number) => void
   /** This priest does not have the changes that the reader needs next. */
   readonly lacks: (reader: R) => void
 }
@@ -168,18 +172,22 @@ export class CatchUp<R extends Reader> {
     const { stretch, bodies = [] } = this.round ?? {}
     if (!stretch || after < stretch.after || after >= stretch.to) return
     const isOwn = concerns(reader.topic)
-    const unsent = stretch.changed.find(({ number, changes }, at) => {
-      if (number <= after || !changes.some(isOwn)) return false
+    const isReading = reader.upTo !== undefined
+    const to = Math.min(stretch.to, reader.upTo ?? stretch.to)
+    const encode = isReading ? encodeWithCause : encodeChanges
+    const unsent = stretch.changed.find(({ number, decree, changes }, at) => {
+      if (number <= after || number > to || !changes.some(isOwn)) return false
       if (this.options.isCongested(reader)) return true
-      const isWhole = changes.every(isOwn)
-      const body = (isWhole ? bodies[at] : undefined) ?? encodeChanges(changes.filter(isOwn))
-      if (isWhole) bodies[at] = body
+      const isShared = !isReading && changes.every(isOwn)
+      const body = (isShared ? bodies[at] : undefined) ?? encode(changes.filter(isOwn), decree)
+      if (isShared) bodies[at] = body
       this.sentBytes += REPLY_BYTES + body.length
       this.options.send(reader, number, body)
       return false
     })
-    reader.after = unsent === undefined ? stretch.to : unsent.number - 1
+    reader.after = unsent === undefined ? to : unsent.number - 1
     this.behind.delete(reader)
     this.behind.add(reader)
+    if (isReading) this.options.advanced(reader, reader.after)
   }
 }

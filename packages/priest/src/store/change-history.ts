@@ -12,12 +12,17 @@ import {
 import { isTemporaryError, type Ledger, type NotedLaw } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
 import type { Log } from '../logging/log.js'
+import { FirstDate } from './first-date.js'
 
 /** What the decrees after `after`, up to `to`, have changed. Decrees that have changed no key are left out. */
 export interface Stretch {
   readonly after: number
   readonly to: number
-  readonly changed: readonly { readonly number: number; readonly changes: readonly KeyChange[] }[]
+  readonly changed: readonly {
+    readonly number: number
+    readonly decree: Decree
+    readonly changes: readonly KeyChange[]
+  }[]
 }
 
 /** A stretch is made of about so many bytes of decrees and notes. */
@@ -46,6 +51,7 @@ export class ChangeHistory {
   private tail: { after: number; bytes: number; readonly decrees: Decree[] } | null = null
   private lastDecree: Decree | null = null
   private to = 0
+  private firstDate = new FirstDate(1)
 
   /** Null for a law that has no keys. */
   static of(law: Law, ledger: Ledger, log: Log): ChangeHistory | null {
@@ -74,6 +80,19 @@ export class ChangeHistory {
     return Math.max(this.ledger.historyFrom, this.ledger.notes.from)
   }
 
+  /** The date at which the history begins; null if it is not known. It lags by a moment after a cut. */
+  get since(): string | null {
+    return this.firstDate.date
+  }
+
+  /** Looks for {@link since}, if the history begins elsewhere by now. @returns whether that search is over */
+  findDate(applied: number): boolean {
+    const { from } = this
+    if (from !== this.firstDate.from) this.firstDate = new FirstDate(from)
+    this.firstDate.search(this.ledger, applied)
+    return !this.firstDate.isOpen(applied)
+  }
+
   /** A majority has saved the same state as this law as of this decree. */
   get agreedTo(): number {
     return this.ledger.snapshots.all.findLast(({ agreed }) => agreed)?.number ?? 0
@@ -91,6 +110,7 @@ export class ChangeHistory {
     this.changes = NO_CHANGES
     this.lastDecree = decree.length <= LAST_DECREE_BYTES_MAX ? decree : null
     this.to = law.number
+    this.firstDate.offer(law.number, decree)
     const { tail } = this
     if (tail === null) return
     tail.decrees.push(decree)
@@ -154,8 +174,8 @@ function stretchOf(after: number, decrees: readonly Decree[], notes: readonly Ui
   for (const note of notes) {
     const decree = decrees[number++ - after]
     const changes = decree && changesByNote(note, decree, number)
-    if (!changes) return null
-    if (changes.length > 0) changed.push({ number, changes })
+    if (!decree || !changes) return null
+    if (changes.length > 0) changed.push({ number, decree, changes })
   }
   return { after, to: number, changed }
 }

@@ -119,6 +119,7 @@ export class Store {
 
   tick(now: number): void {
     this.watches.tick(now)
+    this.history.findDate(this.options.keeper.number)
     if (this.options.keeper.verdict.mayRead) this.log.tick()
   }
 }

@@ -1,4 +1,5 @@
 import { type Change, getQuestion, type KeyChange, type LockChange, listQuestion, lockQuestion } from '@paxon/law'
+import { causeOf } from '@paxon/ledger'
 import { type Topic, utf8 } from '@paxon/wire'
 
 /** What the law is asked for the state of a topic. @throws RangeError if its text is over a limit */
@@ -22,6 +23,10 @@ export function encodeChanges(changes: readonly Change[]): Uint8Array {
   }
   return utf8(JSON.stringify((changes as readonly KeyChange[]).map(({ key, value, version }) => [key, value, version])))
 }
+
+/** The same in a reading of the history: `[cause, changes]`. */
+export const encodeWithCause = (changes: readonly KeyChange[], decree: Uint8Array): Uint8Array =>
+  utf8(JSON.stringify([causeOf(decree), changes.map(({ key, value }) => [key, value])]))
 
 /** Those who are interested in one topic. Most topics have one, and a set would take more memory than its watch. */
 type Group<T> = T | Set<T>

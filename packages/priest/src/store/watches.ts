@@ -37,9 +37,13 @@ export interface WatchesOptions {
   /** The last decree that the law has applied, and whether its answers may be given. */
   readonly keeper: Pick<LawKeeper, 'number' | 'verdict' | 'inquire'>
   readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind'>
-  readonly history: Pick<ChangeHistory, 'last' | 'agreedTo' | 'bytesAfter' | 'read' | 'keepTail'>
+  readonly history: Pick<
+    ChangeHistory,
+    'last' | 'agreedTo' | 'bytesAfter' | 'read' | 'keepTail' | 'from' | 'since' | 'findDate'
+  >
 }
 
+type Reach = Extract<CitizenReply, { type: 'watching' }>['reach']
 type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
 
 /** `after` counts only until the watch is up to date. From then on it gets each change as the law makes it. */
@@ -121,6 +125,7 @@ export class Watches {
       isCongested: ({ watcher }) => (watcher.window ?? 1) <= 0,
       send,
       sendState: (watch) => this.sendState(watch),
+      advanced: (watch, after) => this.tellProgress(watch, after),
       lacks: (watch) => {
         watch.after = null
         watch.lacks = true
@@ -166,8 +171,10 @@ export class Watches {
 
   watch(watcher: Watcher, request: WatchRequest): void {
     const { me } = this.options
-    const { id, topic, after, seen, room = null } = request
+    const { id, topic, after, seen, upTo, room = null } = request
     const refuse = (error: ParliamentError) => watcher.push(errorReply(id, error))
+    if (upTo !== undefined && (room === null || 'lock' in topic))
+      return refuse(new ParliamentError('BAD_REQUEST', 'a reading of the history is about keys, and names its room'))
     let question: Uint8Array
     try {
       question = questionFor(topic)
@@ -186,9 +193,9 @@ export class Watches {
       return refuse(new ParliamentError('OVERLOADED', `${me} serves ${this.count} watches already: ask another priest`))
     if (
       room !== null &&
-      after !== null &&
+      (after !== null || upTo !== undefined) &&
       !this.far.has(watcher) &&
-      this.options.history.bytesAfter(after) > FAR_BYTES
+      this.options.history.bytesAfter(after ?? 0) > FAR_BYTES
     ) {
       if (this.far.size >= FAR_CITIZENS_MAX)
         return refuse(
@@ -202,7 +209,7 @@ export class Watches {
     // An id that is used twice replaces the first watch.
     this.unwatch(watcher, id)
     this.law.tellsLocks = true
-    const watch: Watch = { id, topic, after, seen, watcher, room, lacks: false }
+    const watch: Watch = { id, topic, after, upTo, seen, watcher, room, lacks: false }
     this.byWatcher.set(watcher, own)
     own.set(id, watch)
     this.count += 1
@@ -255,14 +262,34 @@ export class Watches {
     const { number } = this.options.keeper
     const { size } = this.waiting
     for (const watch of this.waiting) {
-      const { id, topic, after, seen } = watch
-      if (number < Math.max(after ?? 0, seen)) continue
-      this.waiting.delete(watch)
-      this.index.add(topic, watch)
-      if (after !== number) this.fallBehind(watch, after)
-      if (watch.after !== null) watch.watcher.push({ type: 'watching', id, decree: watch.after })
+      const { after, upTo, seen } = watch
+      if (number < Math.max(after ?? 0, upTo ?? 0, seen)) continue
+      if (upTo === undefined) this.beginWatch(watch)
+      else if (this.options.history.findDate(upTo)) this.beginReading(watch, upTo)
     }
     if (this.waiting.size < size) this.catchUp.step()
+  }
+
+  private beginWatch(watch: Watch): void {
+    const { id, topic, after } = watch
+    this.waiting.delete(watch)
+    this.index.add(topic, watch)
+    if (after !== this.options.keeper.number) this.fallBehind(watch, after)
+    if (watch.after !== null) watch.watcher.push({ type: 'watching', id, decree: watch.after })
+  }
+
+  /** A reading of the history is behind until it ends, so it needs no place in the index. */
+  private beginReading(watch: Watch, upTo: number): void {
+    const { from, since } = this.options.history
+    const after = watch.after ?? Math.min(from - 1, upTo)
+    this.waiting.delete(watch)
+    this.fallBehind(watch, after)
+    this.tellProgress(watch, after, { from, since })
+  }
+
+  private tellProgress({ watcher, id, upTo = 0 }: Watch, decree: number, reach?: Reach): void {
+    watcher.push({ type: 'watching', id, decree, ...(reach && { reach }) })
+    if (decree >= upTo) this.unwatch(watcher, id)
   }
 
   /**
@@ -404,6 +431,11 @@ export class Watches {
   private sendState(watch: Watch): number {
     const { keeper } = this.options
     const { id, topic, lacks } = watch
+    if (watch.upTo !== undefined) {
+      watch.watcher.push({ type: 'state', id, decree: keeper.number, ...(lacks && { lacks }), body: NO_BYTES })
+      this.unwatch(watch.watcher, id)
+      return 0
+    }
     watch.after = keeper.number
     const question = questionFor(topic)
     const answer = keeper.inquire(question)

@@ -20,10 +20,13 @@ function setUp() {
     verdict: verdictOn(NO_TROUBLE),
     inquire: (question: Uint8Array) => ({ kind: 'answered', number: 0, bytes: law.query(question) }) as const,
   }
-  const past: { number: number; changes: KeyChange[] }[] = []
+  const past: { number: number; decree: Uint8Array; changes: KeyChange[] }[] = []
   const history = {
     last: [] as readonly Change[],
     agreedTo: 0,
+    from: 1,
+    since: null,
+    findDate: () => true,
     reads: 0,
     backlogBytes: 0,
     bytesAfter: () => history.backlogBytes,
@@ -47,7 +50,7 @@ function setUp() {
     keeper.number += 1
     law.apply(putBody(key, value), keeper.number)
     const changes = [{ key, value, version: keeper.number }]
-    past.push({ number: keeper.number, changes })
+    past.push({ decree: new Uint8Array(0), number: keeper.number, changes })
     history.last = changes
     watches.applied(keeper.number)
   }

@@ -1,7 +1,7 @@
 import { decodeEnvelope, readDate, readOperation, STEP_NAMES } from '@paxon/law'
 
 /** When a decree was proposed, by whom, and what it was. */
-interface Cause {
+export interface Cause {
   /** In ISO 8601, by the clock of the president that proposed it; null where the decree has no date. */
   readonly time: string | null
   /** The entry of the rights; null for the parliament's own secret, and for what a president does by itself. */
@@ -10,22 +10,8 @@ interface Cause {
   readonly operation: string
 }
 
-/** What a decree did to a key. */
-export interface PastChange extends Cause {
-  readonly decree: number
-  readonly key: string
-  /** Null for a deletion. */
-  readonly value: string | null
-  /** The time that the key had left after this change, if it has a time to live. */
-  readonly ttlMs?: number
-  /** The lease with which the key ends, if it has one. */
-  readonly lease?: number
-  /** What the change has replaced, if that was written before the history begins. */
-  readonly previous?: { readonly value: string; readonly version: number }
-}
-
 /** @param decree one that has changed a key */
-export function causeOf(decree: Uint8Array, level: number): Cause {
+export function causeOf(decree: Uint8Array, level?: number): Cause {
   const date = readDate(decree)
   const time = date === null ? null : new Date(date).toISOString()
   const envelope = decodeEnvelope(decree)
@@ -34,9 +20,10 @@ export function causeOf(decree: Uint8Array, level: number): Cause {
   return { time, who: envelope.owner ?? null, operation: operationIn(envelope.body, level) }
 }
 
-function operationIn(body: Uint8Array, level: number): string {
+function operationIn(body: Uint8Array, level?: number): string {
   const operation = readOperation(body, level)
-  if (typeof operation === 'string') throw new RangeError(`a decree that was refused has changed a key: ${operation}`)
+  // A subclass of the store may have operations of its own.
+  if (typeof operation === 'string') return 'other'
   if (!('then' in operation)) return operation.op === 'end' ? 'leaseEnd' : operation.op
   // Clients send `increment`, `deletePrefix` and a put with a TTL as a transaction of that one step.
   const [step = {}] = operation.if.length === 0 && operation.then.length === 1 ? operation.then : []

@@ -1,0 +1,37 @@
+import { HttpIsland, refused } from '../../../testing/http/http-island.js'
+
+let island: HttpIsland
+afterEach(() => island.stop())
+
+test('the history has a line for each change, and a last one with its reach', async () => {
+  island = await HttpIsland.start({ limits: { historiesMax: 1 } })
+  const citizen = island.citizen()
+  const [put, deleted] = [await citizen.put('a/k', '1'), await citizen.delete('a/k')]
+  const lines = async (query: string) =>
+    (await island.ask(`/v1/history?${query}`)).text
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+  const change = { kind: 'change', time: expect.stringMatching(/Z$/), who: null, key: 'a/k' }
+  const all = [
+    { ...change, decree: put.decree, operation: 'put', value: '1' },
+    { ...change, decree: deleted.decree, operation: 'delete', value: null },
+    { kind: 'end', from: 1, to: deleted.decree, since: change.time },
+  ]
+  expect(await lines('prefix=a/')).toEqual(all)
+  expect(await lines(`key=a/k&after=${put.decree}`)).toEqual(all.slice(1))
+  expect(await lines('key=other')).toEqual(all.slice(2))
+  for (const query of ['', 'key=a&after=99'])
+    expect(await island.ask(`/v1/history?${query}`)).toMatchObject(refused(400, 'BAD_REQUEST'))
+})
+
+test('a reader that stalls keeps its place among the few that are served, until it leaves', async () => {
+  island = await HttpIsland.start({ limits: { historiesMax: 1 } })
+  const citizen = island.citizen()
+  for (let i = 0; i < 20; i++) await citizen.put('k', 'x'.repeat(1_000_000))
+  const stalled = await island.open('/v1/history?key=k')
+  expect(await island.ask('/v1/history?key=other')).toMatchObject(refused(503, 'OVERLOADED'))
+  await stalled.body?.cancel()
+  await island.metricBecomes('paxon_watches', 0)
+  expect((await island.ask('/v1/history?key=other')).status).toBe(200)
+})

@@ -1,0 +1,49 @@
+import { readDate } from '@paxon/law'
+import { isTemporaryError, type Ledger } from '@paxon/ledger'
+import type { Decree } from '@paxon/synod'
+
+const READ_BYTES = 16 * 1024
+/** The search ends after so many bytes, since a ledger from before feature level 6 has no dates. */
+const SEARCH_BYTES_MAX = 1024 * 1024
+
+/** Finds the first date in a history. Olive-days and some other decrees have none. */
+export class FirstDate {
+  /** The first decree of that history. */
+  readonly from: number
+  /** In ISO 8601; null while none was found. */
+  date: string | null = null
+  private searchedTo: number
+  private bytesLeft = SEARCH_BYTES_MAX
+  private isReading = false
+
+  constructor(from: number) {
+    this.from = from
+    this.searchedTo = from - 1
+  }
+
+  /** Whether the decrees up to this one may still give the date. */
+  isOpen(to: number): boolean {
+    return this.date === null && this.bytesLeft > 0 && this.searchedTo < to
+  }
+
+  offer(number: number, decree: Decree): void {
+    if (number !== this.searchedTo + 1 || !this.isOpen(number)) return
+    const ms = readDate(decree)
+    this.date = ms === null ? null : new Date(ms).toISOString()
+    this.searchedTo = number
+    this.bytesLeft -= decree.length
+  }
+
+  /** Reads on, as far as the ledger gives the decrees now. */
+  search(ledger: Pick<Ledger, 'read'>, to: number): void {
+    if (this.isReading || !this.isOpen(to)) return
+    this.isReading = true
+    const after = this.searchedTo
+    ledger.read(after, READ_BYTES, ({ decrees }, error) => {
+      this.isReading = false
+      if (error !== null && !isTemporaryError(error.cause)) this.bytesLeft = 0
+      for (const [i, decree] of decrees.entries()) this.offer(after + 1 + i, decree)
+      if (decrees.length > 0) this.search(ledger, to)
+    })
+  }
+}
