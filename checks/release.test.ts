@@ -12,7 +12,7 @@ const workspaces = Object.keys(JSON.parse(read('packages/floors.json')).packages
 
 describe('scripts/set-version.js', () => {
   const paths = [
-    ...['scripts/set-version.js', 'packages/floors.json', 'package-lock.json'],
+    ...['scripts/set-version.js', 'packages/floors.json', 'package-lock.json', 'packages/wire/src/release.ts'],
     ...['.', ...workspaces].flatMap((folder) => [join(folder, 'package.json'), join(folder, 'README.md')]),
     ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).flatMap((name) =>
       name.endsWith('.md') ? [`docs/${name}`] : [],

@@ -8,6 +8,8 @@ import { fileURLToPath } from 'node:url'
  */
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
 
+/** Priests tell this version in their status. */
+const RELEASE = 'packages/wire/src/release.ts'
 const NUMBER = '(?:0|[1-9]\\d*)'
 const VERSION = `${NUMBER}\\.${NUMBER}\\.${NUMBER}`
 /** Pages show the version in the name of a tarball, and as the output of `--version`. */
@@ -32,6 +34,7 @@ const texts = [
     lock.version = version
     for (const folder of folders) setInManifest(lock.packages[folder])
   }),
+  { path: RELEASE, text: read(RELEASE).replace(new RegExp(VERSION), version) },
   ...pages.map((path) => ({ path, text: read(path).replace(SHOWN, version) })),
 ]
 for (const { path, text } of texts) {

@@ -67,7 +67,7 @@ services:
     user: "0:0"
     cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
     working_dir: /here
-    environment: { PARLIAMENT_CHARTER: /here/charter }
+    environment: { PARLIAMENT_CHARTER: /here/charter, PARLIAMENT_COMPOSE: "true" }
     volumes: [".:/here", "data:/data", "backups:/backups"]
 
 volumes:

@@ -61,6 +61,7 @@ describe('addressesFrom', () => {
     ['', 'No address was given: name at least one priest, such as ws://127.0.0.1:4701.'],
     ['alpha:4701', 'The address "alpha:4701" does not begin with ws://: write it as ws://host:port.'],
     ['http://alpha:4701', 'The address "http://alpha:4701" does not begin with ws://: write it as ws://host:port.'],
+    ['https://alpha:4701', 'The address "https://alpha:4701" does not begin with wss://: write it as wss://host:port.'],
     ['ws://', 'The address "ws://" cannot be read: write it as ws://host:port, the port from 1 to 65535.'],
     [
       'ws://alpha:70000',

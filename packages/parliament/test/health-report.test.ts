@@ -1,6 +1,17 @@
-import { nameOf } from '@paxon/synod'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { DISK_RESERVE_BYTES } from '@paxon/ledger'
+import { LAW_IS_BEHIND, nameOf } from '@paxon/synod'
+import {
+  DISK_WARN_BYTES,
+  type Evidence,
+  isAtWork,
+  judgeHealth,
+  PROBLEM_SECTIONS,
+  type Problem,
+  type Trial,
+} from '@paxon/wire'
 import { type StatusLine, untoldLine } from '../src/commands/ask-all-priests.js'
-import { DISK_WARN_BYTES, judgeHealth, type Trial } from '../src/commands/health.js'
 
 const PARLIAMENT = 'a'.repeat(32)
 const NAMES = ['alpha', 'beta', 'gamma'].map(nameOf)
@@ -48,7 +59,7 @@ test.each<[string, StatusLine[], string]>([
   ['has little room', [line('gamma', { diskFreeBytes: DISK_WARN_BYTES - 1 })], 'disk'],
   ['has no room for a snapshot', [line('gamma', { snapshot: { decree: 5, bytes: 1, state: 'agreed' } })], 'disk'],
 ])('a parliament is degraded if a priest with a seat %s', (_, lines, problem) => {
-  expect(judgeHealth(PASSED, [alpha, beta, ...lines])).toMatchObject({
+  expect(judgeHealth([alpha, beta, ...lines], { trial: PASSED })).toMatchObject({
     health: 'degraded',
     problems: [{ problem, priest: 'gamma' }],
     text: expect.stringContaining('gamma'),
@@ -57,7 +68,7 @@ test.each<[string, StatusLine[], string]>([
 
 test('a priest that answers is cut off if the president does not hear it', () => {
   const seats = NAMES.map((name) => ({ name, present: name !== 'gamma' }))
-  expect(judgeHealth(PASSED, [alpha, line('beta', { seats }), gamma])).toMatchObject({
+  expect(judgeHealth([alpha, line('beta', { seats }), gamma], { trial: PASSED })).toMatchObject({
     present: 2,
     problems: [{ problem: 'cut off', priest: 'gamma' }],
   })
@@ -70,14 +81,14 @@ test.each([
 ])('a change of the roll is told as %s, and is no problem', (rollChange, more) => {
   const seats = NAMES.map((name) => ({ name, incarnation: 1, since: 1 }))
   const roll = { seats, wanted: NAMES, changedAt: 5, isSettled: true, former: [], ...more }
-  const report = judgeHealth(PASSED, [alpha, line('beta', { roll }), gamma])
+  const report = judgeHealth([alpha, line('beta', { roll }), gamma], { trial: PASSED })
   expect(report).toMatchObject({ health: 'healthy', rollChange })
   expect(report.text.includes('roll')).toBe(rollChange !== null)
 })
 
 test('priests without a seat count neither way', () => {
   const learners = [line('delta', { role: 'learner', state: 'learner', applied: 1 }), dead('epsilon')]
-  expect(judgeHealth(PASSED, [alpha, beta, gamma, ...learners])).toMatchObject({
+  expect(judgeHealth([alpha, beta, gamma, ...learners], { trial: PASSED })).toMatchObject({
     health: 'healthy',
     seats: 3,
     present: 3,
@@ -86,17 +97,21 @@ test('priests without a seat count neither way', () => {
 
 test('of an older release, every priest that is known has a seat', () => {
   const older = [alpha, beta].map(({ seats: _, diskFreeBytes: __, ...rest }) => rest)
-  expect(judgeHealth(PASSED, [...older, dead('gamma')])).toMatchObject({ health: 'degraded', seats: 3, present: 2 })
+  expect(judgeHealth([...older, dead('gamma')], { trial: PASSED })).toMatchObject({
+    health: 'degraded',
+    seats: 3,
+    present: 2,
+  })
 })
 
 test('without a decree it is unavailable however the priests look, and the line has the reason', () => {
   const refused: Trial = { passed: false, code: 'DISK_FULL', why: 'as told' }
-  expect(judgeHealth(refused, [alpha, beta, gamma])).toMatchObject({
+  expect(judgeHealth([alpha, beta, gamma], { trial: refused })).toMatchObject({
     health: 'unavailable',
     code: 'DISK_FULL',
     text: expect.stringContaining('as told'),
   })
-  const { text } = judgeHealth({ ...refused, code: 'NO_PRESIDENT' }, [alpha, dead('beta'), dead('gamma')])
+  const { text } = judgeHealth([alpha, dead('beta'), dead('gamma')], { trial: { ...refused, code: 'NO_PRESIDENT' } })
   expect(text).toMatch(/1 of 3.* 2.*beta.*gamma/)
 })
 
@@ -105,5 +120,129 @@ test.each([
   [5, /risen to 5 .* alpha$/],
 ])('a hold on the feature level is explained at level %d, and is no problem', (level, text) => {
   const lines = NAMES.map((name) => line(name, { level, latestLevel: 5, ...(name === 'alpha' && { holdLevel: 4 }) }))
-  expect(judgeHealth(PASSED, lines)).toMatchObject({ health: 'healthy', text: expect.stringMatching(text) })
+  expect(judgeHealth(lines, { trial: PASSED })).toMatchObject({ health: 'healthy', text: expect.stringMatching(text) })
 })
+
+const all = (more: Partial<Told>) => NAMES.map((name) => line(name, more))
+const hears = (...names: string[]) => ({ seats: NAMES.map((name) => ({ name, present: names.includes(name) })) })
+const LEADERLESS = { president: null, ballot: null }
+const VOTELESS = { ...LEADERLESS, role: 'learner', state: 'learner', why: 'damaged' } as const
+const ALONE = { ...VOTELESS, seats: [{ name: nameOf('alpha'), present: false }] }
+const store = (usedPercent: number) => ({
+  store: { keys: 1, usedBytes: usedPercent * 10_240, limitBytes: 1_024_000, usedPercent },
+})
+
+/** Beta has the only seat, and gamma runs beside it. */
+function rollOfOne(ofGamma: Partial<Told>, ofRoll: Partial<NonNullable<Told['roll']>> = {}): Told[] {
+  const { name } = beta
+  const roll = {
+    seats: [{ name, incarnation: 1, since: 1 }],
+    wanted: [name],
+    changedAt: 0,
+    isSettled: true,
+    former: [],
+  }
+  const known = { seats: [{ name, present: true }], roll: { ...roll, ...ofRoll } }
+  return [line('beta', known), line('gamma', { ...known, role: 'learner', state: 'learner', ...ofGamma })]
+}
+const FOUNDERS = { trial: PASSED, founders: NAMES }
+
+test.each<[string, StatusLine[], Evidence, code: string | null, problems: string[], isAtWork: boolean]>([
+  ['all is well', all({}), {}, null, [], true],
+  ['a founder has no seat', rollOfOne({ noSeat: false }), FOUNDERS, null, ['no seat'], false],
+  ['a founder wants no seat', rollOfOne({ noSeat: true }), FOUNDERS, null, [], true],
+  ['a founder is too old to tell', rollOfOne({}), FOUNDERS, null, [], true],
+  ['a founder is wanted', rollOfOne({ noSeat: false }, { wanted: NAMES }), FOUNDERS, null, [], true],
+  [
+    'a founder was removed',
+    rollOfOne({ noSeat: false }, { former: [{ name: gamma.name, until: 5 }] }),
+    FOUNDERS,
+    null,
+    [],
+    true,
+  ],
+  ['a newcomer has no seat', rollOfOne({ noSeat: false }), { founders: ['beta'] }, null, [], true],
+  ['all seem to lag', all({ applied: 9 }), { trial: PASSED }, null, ['load'], false],
+  ['one lacks a decree that is due', [alpha, beta, line('gamma', { held: 3 })], { due: 4 }, null, ['lags'], false],
+  ['the only ledger is damaged', [line('alpha', ALONE)], {}, 'NO_MAJORITY', ['lost', 'no vote'], false],
+  ['the only law is behind', [line('alpha', { ...ALONE, why: LAW_IS_BEHIND })], {}, 'NO_MAJORITY', ['no vote'], false],
+  [
+    'a silent priest may have a later roll',
+    [line('alpha', ALONE), dead('beta')],
+    {},
+    'NO_MAJORITY',
+    ['no vote'],
+    false,
+  ],
+  [
+    'two ledgers are lost',
+    [dead('alpha'), ...all({ ...VOTELESS, ...hears() }).slice(1)],
+    {},
+    'NO_MAJORITY',
+    ['lost', 'absent', 'no vote', 'no vote'],
+    false,
+  ],
+  [
+    'one ledger is lost',
+    [line('gamma', { ...VOTELESS, ...hears() })],
+    {},
+    'NO_MAJORITY',
+    ['absent', 'absent', 'no vote'],
+    false,
+  ],
+  ['nobody answers', [dead('alpha')], {}, 'UNREACHABLE', ['absent'], false],
+  ['only the observer misses two', [alpha], {}, null, ['absent', 'absent'], false],
+  ['all are cut off', NAMES.map((name) => line(name, { ...LEADERLESS, ...hears(name) })), {}, 'NO_MAJORITY', [], false],
+  ['they elect', all(LEADERLESS), {}, 'NO_PRESIDENT', [], false],
+  [
+    'the disks are full',
+    all({ diskFreeBytes: DISK_RESERVE_BYTES - 1 }),
+    {},
+    'DISK_FULL',
+    ['disk', 'disk', 'disk'],
+    false,
+  ],
+  ['the disks are nearly full', all({ diskFreeBytes: DISK_RESERVE_BYTES }), {}, null, ['disk', 'disk', 'disk'], false],
+  ['the store is nearly full', all(store(99)), {}, null, ['store'], true],
+  ['the store is full', all(store(100)), { trial: PASSED }, 'REFUSED_BY_LAW', ['store'], true],
+  ['a heap is small', [alpha, beta, line('gamma', { safeLimitBytes: 1 })], {}, null, ['memory'], true],
+  ['a file is unusable', [alpha, beta, line('gamma', { unusableFiles: true })], {}, null, ['files'], false],
+])('the verdict if %s', (_, lines, evidence, ...expected) => {
+  const report = judgeHealth(lines, evidence)
+  expect([report.code, report.problems.map(({ problem }) => problem), isAtWork(report)]).toEqual(expected)
+})
+
+test('the line names the room that is left, the cure, and a founder that neither runs nor has a seat', () => {
+  expect(judgeHealth(all(store(99))).text).toContain('10 KiB')
+  expect(judgeHealth([line('alpha', ALONE)]).text).toMatch(/parliament refound.*no vote$/)
+  expect(judgeHealth(rollOfOne({}), FOUNDERS).text).toMatch(/charter.*alpha/)
+})
+
+/** Null: MONITORING says why there is none. */
+const ALERTS: Record<Problem['problem'], string | null> = {
+  absent: 'PaxonPriestDown',
+  'cut off': 'PaxonSeatAbsent',
+  'no vote': 'PaxonPriestNotReady',
+  lags: 'PaxonPriestNotReady',
+  lost: 'PaxonNoPresident',
+  'no seat': null,
+  load: 'PaxonRefusingLoad',
+  law: 'PaxonLawSilent',
+  disk: 'PaxonDiskNearlyFull',
+  store: 'PaxonStoreNearlyFull',
+  memory: 'PaxonMemoryTooSmall',
+  files: 'PaxonFilesUnusable',
+}
+
+test.each(Object.keys(ALERTS) as Problem['problem'][])(
+  '"%s" has a section of the runbook, which its alert names',
+  (kind) => {
+    const read = (path: string) => readFileSync(join(__dirname, '../../..', path), 'utf8')
+    const section = PROBLEM_SECTIONS[kind]
+    expect(read('docs/operations/RUNBOOK.md').toLowerCase()).toContain(`\n## ${section.replaceAll('-', ' ')}\n`)
+    const rule = read('deploy/monitoring/alerts.yml')
+      .split('- alert: ')
+      .find((text) => text.startsWith(`${ALERTS[kind]}\n`))
+    expect(ALERTS[kind] === null ? read('docs/operations/MONITORING.md') : rule).toContain(`RUNBOOK.md#${section}`)
+  },
+)

@@ -1,16 +1,9 @@
 import { nameOf } from '@paxon/synod'
+import { standingOf } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
 import { type StatusAnswer, type StatusLine, survey, untoldLine } from '../src/commands/ask-all-priests.js'
 import { isNodeTooOld, wantsColours } from '../src/output/print-and-exit-codes.js'
-import { standingOf } from '../src/output/roll-standing.js'
-import {
-  changeText,
-  disputeText,
-  fullStoreText,
-  redrawn,
-  releaseText,
-  statusTable,
-} from '../src/output/status-table.js'
+import { changeText, disputeText, problemTexts, redrawn, releaseText, statusTable } from '../src/output/status-table.js'
 import type { PriestAddresses } from '../src/settings/priests.js'
 
 const PRESENT: StatusLine = {
@@ -138,9 +131,9 @@ test('it warns of a store that is 80% full at the priest that has got furthest',
     store: { keys: 1, usedBytes: usedPercent * 2 ** 20, limitBytes: 100 * 2 ** 20, usedPercent },
   })
   const older = { ...PRESENT, applied: 9, store: undefined }
-  expect(fullStoreText([at(1, 99), at(2, 79), UNREACHABLE])).toBeNull()
-  expect(fullStoreText([at(1, 5), at(2, 80), older])).toMatch(/80% .*80\.0 MiB of 100\.0 MiB/)
-  expect(fullStoreText([older, UNREACHABLE])).toBeNull()
+  expect(problemTexts([at(1, 99), at(2, 79), UNREACHABLE]).join()).not.toContain('store')
+  expect(problemTexts([at(1, 5), at(2, 80), older]).join()).toMatch(/80% .*20 MiB.*#a-full-store/)
+  expect(problemTexts([older, UNREACHABLE]).join()).not.toContain('store')
 })
 
 test('the URL of a priest is never left out if its name is not known', () => {

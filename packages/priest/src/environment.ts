@@ -2,8 +2,10 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
+import { resourceLimits } from 'node:worker_threads'
 import { type Disk, NodeDisk } from '@paxon/ledger'
 import { type Clock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
+import { oldGenerationBytes } from './old-generation.js'
 
 /** Everything outside of a priest that it uses. The simulator provides its own. */
 export interface Environment {
@@ -24,7 +26,7 @@ export interface Environment {
   readonly endOfCall: (call: () => void) => void
   /** Bytes of memory that the process holds; never throws. */
   readonly residentBytes: () => number
-  /** The size of the heap at which the process ends, if there is one. */
+  /** How much data the heap can keep before the process ends, if there is a limit. */
   readonly heapLimitBytes?: number
   /** The memory of the process's container, or else of its machine. */
   readonly memoryBytes?: number
@@ -63,6 +65,18 @@ function openFilesMax(): number {
   }
 }
 
+function memoryLimits(): Pick<Environment, 'heapLimitBytes' | 'memoryBytes'> {
+  // Without a container, Node gives 0, undefined or 2^64, depending on its version.
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY)
+  const heapLimitBytes = oldGenerationBytes({
+    limitBytes: getHeapStatistics().heap_size_limit,
+    memoryBytes,
+    flags: [process.env.NODE_OPTIONS, ...process.execArgv].join(' '),
+    workerMiB: resourceLimits.maxOldGenerationSizeMb,
+  })
+  return { heapLimitBytes, memoryBytes }
+}
+
 export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Environment => ({
   clock: systemClock,
   date: () => Date.now(),
@@ -73,9 +87,7 @@ export const nodeEnvironment = (network: Network = new WebSocketNetwork()): Envi
   endOfTurn: (call) => setImmediate(call),
   endOfCall: (call) => queueMicrotask(call),
   residentBytes: residentBytesReader(),
-  heapLimitBytes: getHeapStatistics().heap_size_limit,
-  // Without a container, Node gives 0, undefined or 2^64, depending on its version.
-  memoryBytes: Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY),
+  ...memoryLimits(),
   openFilesMax: openFilesMax(),
   pid: process.pid,
 })

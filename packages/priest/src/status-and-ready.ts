@@ -1,6 +1,6 @@
 import type { KeyValueLaw } from '@paxon/law'
 import { ballotJson, type LegislatorCore, type Name } from '@paxon/synod'
-import type { PriestStatus } from '@paxon/wire'
+import { type PriestStatus, RELEASE } from '@paxon/wire'
 import type { Environment } from './environment.js'
 import { explained } from './law/verdict.js'
 import type { Member } from './member.js'
@@ -23,6 +23,8 @@ export interface StatusFacts {
   /** Null where the priest has no secret. */
   readonly onOtherSecrets: number | null
   readonly unusableFiles?: boolean
+  readonly noSeat?: boolean
+  readonly certificateEndsAt?: number
   readonly environment: Environment
 }
 
@@ -59,6 +61,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     rss: environment.residentBytes(),
     ...(environment.heapLimitBytes === undefined ? {} : { heapLimitBytes: environment.heapLimitBytes }),
     ...member?.memoryCheck.status,
+    release: RELEASE,
     pid: environment.pid,
   }
 }

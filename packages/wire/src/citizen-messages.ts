@@ -309,10 +309,16 @@ const makeStatusSchema = () =>
     entry: z.string().optional(),
     ledgerBytes: numberSchema,
     rss: numberSchema,
-    /** The size of the heap at which its process ends. Older releases do not name it. */
+    /** How much data its heap can keep before the process ends. Older releases do not name it. */
     heapLimitBytes: numberSchema.optional(),
     /** The largest store that its heap and container can hold. Named only while the store's limit is above that. */
     safeLimitBytes: numberSchema.optional(),
+    /** The version of its program. Priests before 0.7 tell neither this nor the next two. */
+    release: z.string().optional(),
+    /** Whether it is meant to stay a learner. */
+    noSeat: z.boolean().optional(),
+    /** When its certificate or an authority ends, as Unix time in ms. Only a priest with TLS names it. */
+    certificateEndsAt: z.number().optional(),
     pid: z.number().int(),
   })
 

@@ -26,7 +26,9 @@ export function addressesFrom(list: string | readonly string[]): readonly string
 function addressFrom(text: string): string {
   const shown = hideCredentials(text)
   const scheme = /^wss?:\/\//i.exec(text)
-  if (scheme === null) throw wrong(`The address "${shown}" does not begin with ws://: write it as ws://host:port.`)
+  const meant = /^https:/i.test(text) ? 'wss://' : 'ws://'
+  if (scheme === null)
+    throw wrong(`The address "${shown}" does not begin with ${meant}: write it as ${meant}host:port.`)
   let url: URL
   try {
     url = new URL(text)

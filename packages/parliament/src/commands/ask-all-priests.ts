@@ -128,6 +128,9 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   rss: null,
   heapLimitBytes: null,
   safeLimitBytes: null,
+  release: null,
+  noSeat: null,
+  certificateEndsAt: null,
   pid: null,
 })
 

@@ -5,7 +5,7 @@ import { writeCharter } from '../charter/write-charter.js'
 import { command } from '../define-command.js'
 import { serveLines } from '../output/how-to-start.js'
 import { EXIT, print, warn } from '../output/print-and-exit-codes.js'
-import { charterPath } from '../settings/charter.js'
+import { charterPath, compose } from '../settings/charter.js'
 import { secretFile, secretFrom } from '../settings/shared-flags.js'
 
 const CHARTER = 'charter'
@@ -16,6 +16,7 @@ export const init = command({
   settings: {
     charter: { ...charterPath, describe: 'the folder to write', defaultText: `./${CHARTER}` },
     'secret-file': { ...secretFile, describe: 'keep the secret of a parliament that runs', defaultText: 'a new one' },
+    compose,
   },
   args: { host: 'where each founder will run: HOST, or NAME=HOST:PORT; by default alpha, beta… at port 4701' },
   examples: [
@@ -43,15 +44,19 @@ export const init = command({
       warn(
         `yarn and pnpm may publish the secrets in ${charter}, because of "files" in ${manifest}: move the charter out of that package`,
       )
+    const forCompose = `The priests are ${founders.map(({ name }) => name).join(', ')}. Copy the charter to each machine, and go on with docs/operations/COMPOSE.md#install.`
+    const steps = [
+      'Copy it to each machine, and start the priest there, with the same line at every start:',
+      ...serveLines({ dir: charter, founders }),
+      'Then found the parliament, once and from anywhere:',
+      `  parliament found --charter ${shellWord(charter)}`,
+    ]
     print(
       json,
       { charter, founders: founders.map(({ name, url }) => ({ name, url })) },
       [
         `The charter is in ${charter}. It has the secret and the authority's key, so keep it private.`,
-        'Copy it to each machine, and start the priest there, with the same line at every start:',
-        ...serveLines({ dir: charter, founders }),
-        'Then found the parliament, once and from anywhere:',
-        `  parliament found --charter ${shellWord(charter)}`,
+        ...(values.compose ? [forCompose] : steps),
       ].join('\n'),
     )
     return EXIT.DONE

@@ -6,7 +6,7 @@ import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
-import { restoredCharter } from '../settings/charter.js'
+import { compose, restoredCharter } from '../settings/charter.js'
 import { lawFrom } from '../settings/law-module.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
@@ -19,6 +19,7 @@ const settings = {
   dir: islandDir,
   priests: priestNames,
   'end-leases': endLeases,
+  compose,
   law: value<string | null>('the module with the law of the old parliament', path, {
     env: 'PARLIAMENT_LAW',
     defaultText: 'keys and values',
@@ -75,7 +76,7 @@ export const refound = command({
             `${name} of the old parliament could not be asked: make sure that it does not run before you start the new one.`,
         ),
         ...oldLeasesText(leases),
-        howToStart(refounded, dir, values.law, charter),
+        howToStart(refounded, dir, values.law, charter, values.compose),
       ].join('\n'),
     )
     warnOfOtherRoll(refounded, charter)

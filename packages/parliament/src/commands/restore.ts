@@ -7,7 +7,7 @@ import { latestBackupIn } from '../output/choose-backup.js'
 import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { counted, EXIT, print } from '../output/print-and-exit-codes.js'
-import { restoredCharter } from '../settings/charter.js'
+import { compose, restoredCharter } from '../settings/charter.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import type { Settings } from '../settings/settings.js'
 
@@ -16,6 +16,7 @@ const settings = {
   dir: islandDir,
   priests: priestNames,
   'end-leases': endLeases,
+  compose,
 } satisfies Settings
 
 export const restore = command({
@@ -59,7 +60,7 @@ export const restore = command({
         `The backup${latest === null ? '' : ' with the highest decree'} is ${latest ?? (file === '-' ? 'on stdin' : file)}: ${facts.filter(Boolean).join(', ')}.`,
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...oldLeasesText(leases),
-        howToStart(restored, dir, null, charter),
+        howToStart(restored, dir, null, charter, values.compose),
       ].join('\n'),
     )
     warnOfOtherRoll(restored, charter)

@@ -1,15 +1,14 @@
 import type { Name } from '@paxon/synod'
-import { ParliamentError } from '@paxon/wire'
+import { holdTexts, ParliamentError, standingOf } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { lawTexts } from '../output/law-lines.js'
 import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-codes.js'
-import { holdTexts, standingOf } from '../output/roll-standing.js'
 import {
   changeText,
   disputeText,
-  fullStoreText,
   otherSecretsText,
   prefixTexts,
+  problemTexts,
   redrawn,
   releaseText,
   statusTable,
@@ -18,7 +17,7 @@ import { wrap } from '../output/wrap.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { followSecret } from '../reloading/client-secret.js'
 import { timesOf } from '../scaled-timeouts.js'
-import { charter } from '../settings/charter.js'
+import { charter, founderNames } from '../settings/charter.js'
 import { at, dir, priestAddresses, sayGuessed } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { countdown, roundTrip, secretFile } from '../settings/shared-flags.js'
@@ -68,6 +67,7 @@ export const status = command({
     if (values.watch) tlsFiles.follow(warningsOnStderr, (tls) => access.network.set(tls))
     if (values.watch)
       await followSecret(values['secret-file'], access.secret ?? null, (secret) => Object.assign(access, { secret }))
+    const founders = await founderNames(values)
     const times = timesOf(values)
     const answerMs = values.watch ? times.watchedStatusMs : times.statusMs
     const redraws = !json && process.stdout.isTTY && values.watch
@@ -88,11 +88,10 @@ export const status = command({
         releaseText(lines),
         ...holdTexts(lines).map((text) => `The ${text}.`),
         disputeText(lines),
-        fullStoreText(lines),
         ...prefixTexts(lines),
         ...lawTexts(lines),
         otherSecretsText(lines),
-        ...lines.map(unresolvedText),
+        ...problemTexts(lines, founders),
       ].filter((note) => note !== null)
       if (json) for (const line of lines) print(json, { ...line, standing: standingOf(line, lines) }, '')
       else {
@@ -116,6 +115,3 @@ function pidOf(priest: Name, lines: readonly StatusLine[]): number {
   const count = pid === undefined ? 'no' : 'more than one'
   throw new ParliamentError('UNREACHABLE', `${count} priest named ${priest} answers: leave out --pid to see them all`)
 }
-
-const unresolvedText = (line: StatusLine): string | null =>
-  line.pid === null && line.unresolved ? `${line.name ?? line.url} was not asked, since ${line.unresolved}.` : null

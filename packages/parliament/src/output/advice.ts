@@ -8,5 +8,6 @@ export const forCommandLine = (message: string): string =>
       option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
     )
     .replace('requires TLS, so', '$& give --charter, or')
+    .replace('wss:// or https://', 'wss://')
     .replace('give god another port', '$& with --port of "up" or --listen of "god"')
     .replace('propose() and inquire()', '"parliament decree propose" and "parliament inquire --raw"')

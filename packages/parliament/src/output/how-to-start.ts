@@ -19,11 +19,13 @@ export function howToStart(
   dir: string,
   lawFile: string | null,
   charter: Charter | null,
+  isCompose = false,
 ): string {
   const lawFlag = law.name === KeyValueLaw.NAME ? '' : ` --law ${lawFile === null ? 'FILE' : shellWord(lawFile)}`
   const numbers = `Its decrees have numbers above ${decree}.`
   if (charter === null)
     return `${numbers} Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
+  if (isCompose) return `${numbers} Nothing has changed yet: go on with docs/operations/COMPOSE.md#put-it-in-place.`
   return [
     `${numbers}${ownerAdvice(dir)}`,
     `To replace the old parliament, stop all its priests, and copy ${dir} to each machine.`,

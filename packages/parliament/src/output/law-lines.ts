@@ -1,12 +1,5 @@
-import { type PriestStatus, STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
+import { showInvisible } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
-
-/** Why the law of a priest gives no answers, in a word or two; null if it does. */
-export function lawTrouble({ law, ownLaw }: Pick<PriestStatus, 'law' | 'ownLaw'>): string | null {
-  if (ownLaw?.halted) return 'halted'
-  if (ownLaw?.isDisputed) return 'disputed'
-  return law === null || law.state === 'good' ? null : law.state
-}
 
 /** What `status` says below its table about a law of the user's own. */
 export function lawTexts(lines: readonly StatusLine[]): string[] {
@@ -37,8 +30,6 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
   if (memory !== undefined) {
     const { usedBytes, limitBytes, usedPercent } = memory
     texts.push(`The state of the law takes ${megabytes(usedBytes)} of ${megabytes(limitBytes)} (${usedPercent}%).`)
-    if (usedPercent >= STORE_WARN_PERCENT)
-      texts.push('At 100% commands that add to it are refused: raise the limit with "parliament decree limit".')
   }
   return texts.map((text) => showInvisible(text))
 }

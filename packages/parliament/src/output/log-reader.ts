@@ -57,9 +57,14 @@ function timedLines(lines: readonly string[]): LogLine[] {
 /** Escape sequences at the beginning of a line: some versions of Docker Compose write them even into pipes. */
 const ESCAPES = new RegExp(`^(?:${String.fromCharCode(27)}\\[[0-9;]*[A-Za-z])+`)
 
+/** What `docker compose logs` and `kubectl logs --prefix` put before a line, perhaps with colours and a timestamp. */
+const PREFIX = /^(?:[\w.-]{1,200} {1,200}\||\[pod\/|\d{4}-\d\d-\d\dT)[^{]{0,300}(?=\{"(?:level|time)")/
+
 export function parseLogLine(line: string): LogLine {
-  const text = line.replace(ESCAPES, '')
-  const json = objectIn(text)
+  const whole = line.replace(ESCAPES, '')
+  const bare = whole.replace(PREFIX, '')
+  const json = objectIn(bare)
+  const text = json === null ? whole : bare
   return { text, time: typeof json?.time === 'number' ? json.time : 0, isObject: json !== null }
 }
 

@@ -1,9 +1,7 @@
 import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
-import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
+import { changeOf, judgeHealth, lawTrouble, rollOf, showInvisible, standingOf } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
-import { lawTrouble } from './law-lines.js'
-import { changeOf, rollOf, standingOf } from './roll-standing.js'
 import { wrap } from './wrap.js'
 
 const HEADS = [
@@ -182,12 +180,12 @@ export const prefixTexts = (lines: readonly StatusLine[]): string[] =>
 
 const sizeText = (bytes: number): string => (bytes < 2 ** 20 ? `${(bytes / 2 ** 10).toFixed(1)} KiB` : megabytes(bytes))
 
-/** Says that the store is nearly full; null while it has room. */
-export function fullStoreText(lines: readonly StatusLine[]): string | null {
-  const store = latestStoreOf(lines)
-  if (!store || store.usedPercent < STORE_WARN_PERCENT) return null
-  const bytes = store.limitBytes === null ? '' : ` (${megabytes(store.usedBytes)} of ${megabytes(store.limitBytes)})`
-  return `The store is ${store.usedPercent}% full${bytes}. At 100% writes and locks are refused: delete keys, or raise the limit with "parliament decree limit".`
+/** The verdict, with a line for each problem. There is none if all is well, or if several parliaments answer. */
+export function problemTexts(lines: readonly StatusLine[], founders?: readonly string[]): string[] {
+  if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size > 1) return []
+  const { summary, runbook, problems } = judgeHealth(lines, { founders })
+  const all = runbook === null ? problems : [{ text: summary, runbook }, ...problems]
+  return all.map((each) => withoutControls(`Problem: ${each.text} (${each.runbook}).`))
 }
 
 /** Says where an old secret is still in use, while the secret is being changed; null where none is. */

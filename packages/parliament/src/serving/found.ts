@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { addressesFrom } from '@paxon/citizen'
 import { type Access, commandGod, type PriestAnswer } from '@paxon/god'
 import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, type TlsTrust } from '@paxon/messenger'
-import { badRequest, checkMs, nameValue, ParliamentError, roundTripFrom, stretch } from '@paxon/wire'
+import { badRequest, checkMs, nameValue, ParliamentError, type Problem, roundTripFrom, stretch } from '@paxon/wire'
 import { readCharter } from '../charter/charter.js'
 import type { Founder } from '../charter/hosts.js'
 import { askStatus, statusIn } from '../commands/ask-all-priests.js'
@@ -92,9 +92,12 @@ export async function found(options: FoundOptions): Promise<Founded> {
       if (obstacle === null && wasDone && leftMs() <= PAUSE_MS) throw lostParliament()
       wasDone = obstacle === null
     } else {
-      const reached = answers.filter(({ welcome }) => welcome?.parliament === parliament).map(({ url }) => url)
+      const reached = answers.filter(({ welcome }) => welcome !== null).map(({ url }) => url)
       const addresses = { urls: reached, names: new Map(), guessed: false, folder: null, parliament }
-      const { code, problems, text } = await examine(addresses, access, countdown(statusMs))
+      const names = founders.map(({ name }) => name)
+      const { code, problems, text } = await examine(addresses, access, countdown(statusMs), names)
+      const unseated = problems.filter(({ problem }) => problem === 'no seat')
+      if (unseated.length > 0) throw otherRoll(parliament, unseated)
       // Waiting brings no memory, and the limit can be lowered only after the founding.
       if (code === null && problems.every(({ problem }) => problem === 'memory')) return { parliament, isNew, text }
       const what = isNew ? 'was founded' : 'exists, so nothing was founded'
@@ -195,6 +198,12 @@ function lastWord({ code, message }: ParliamentError, mayHaveBegun: boolean): Pa
     `nothing was founded, since all founders must take part, and time ran out while ${message}: see that "parliament serve" runs there and can be reached, and try again`,
   )
 }
+
+const otherRoll = (parliament: string, problems: readonly Problem[]): ParliamentError =>
+  new ParliamentError(
+    'USAGE',
+    `nothing was founded, since a data folder already has parliament ${parliament}, perhaps from an earlier trial; ${problems.map(({ text }) => text).join('; ')}. To keep its data, run "parliament roll add ${problems.map(({ priest }) => priest).join(' ')}". To start empty, see ${problems[0]?.runbook}`,
+  )
 
 const lostParliament = (): ParliamentError =>
   new ParliamentError(

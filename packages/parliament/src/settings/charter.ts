@@ -1,6 +1,6 @@
 import { withTls } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import { orNull, type Resolved, type Setting, type Settings, value } from './settings.js'
+import { flag, orNull, type Resolved, type Setting, type Settings, value } from './settings.js'
 import { mayMix } from './shared-flags.js'
 import { keyTtl, secretPath } from './value-parsers.js'
 
@@ -40,6 +40,15 @@ export const charter: Setting<string | null> = {
     }
   },
 }
+
+/** The priests that the charter means to have seats; none where the command has no charter. */
+export async function founderNames({ charter }: { readonly charter: string | null }): Promise<string[]> {
+  if (charter === null) return []
+  return (await import('../charter/charter.js')).readCharter(charter).founders.map(({ name }) => name)
+}
+
+/** `--compose` of commands that print the next steps. deploy/compose/compose.yml sets its variable. */
+export const compose: Setting<boolean> = { ...flag('print the next steps for Docker Compose'), env: 'PARLIAMENT_COMPOSE' }
 
 /** `--charter` of commands that write a new island. */
 export const restoredCharter = { ...charterDir, describe: 'a charter, whose founders are its priests' }

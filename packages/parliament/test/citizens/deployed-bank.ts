@@ -1,10 +1,10 @@
 import { restore } from '@paxon/god'
 import { type DefinedLaw, defineLaw } from '@paxon/law'
+import { judgeHealth } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Bank } from '../../../../testing/law/bank.js'
 import type { HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
-import { judgeHealth } from '../../src/commands/health.js'
 
 export const NAMES = ['alpha', 'beta', 'gamma']
 export const Gift = defineLaw({ ...Bank, commands: { ...Bank.commands, gift: Bank.commands.deposit } })
@@ -41,7 +41,7 @@ export async function setUp(law: DefinedLaw = Bank, names = NAMES, options: Host
     },
     health(some = names) {
       const lines = some.map((name) => ({ ...island.host(name).status, absent: false, parliament: null }))
-      return judgeHealth({ passed: true, decree: 0, parliament: '' }, lines)
+      return judgeHealth(lines, { trial: { passed: true, decree: 0, parliament: '' } })
     },
     /** Starts alpha of another parliament from a backup of this one. */
     async restored(next: DefinedLaw) {

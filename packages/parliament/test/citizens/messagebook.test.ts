@@ -1,9 +1,9 @@
 import fs, { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { DISK_WARN_BYTES } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
-import { DISK_WARN_BYTES } from '../../src/commands/health.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'paxon-book-'))
 afterAll(() => rmSync(folder, { recursive: true }))

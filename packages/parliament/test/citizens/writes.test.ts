@@ -1,6 +1,6 @@
+import { judgeHealth } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
-import { judgeHealth } from '../../src/commands/health.js'
 
 afterEach(() => jest.restoreAllMocks())
 
@@ -30,8 +30,9 @@ test.each([
   void host.start()
   await island.until(() => host.status.president !== null)
   const problems = () =>
-    judgeHealth({ passed: true, decree: 0, parliament: '' }, [{ ...host.status, parliament: null, absent: false }])
-      .problems
+    judgeHealth([{ ...host.status, parliament: null, absent: false }], {
+      trial: { passed: true, decree: 0, parliament: '' },
+    }).problems
   expect(host.status.safeLimitBytes).toBe(safeMiB * 2 ** 20)
   expect(problems()).toMatchObject([{ problem: 'memory', priest: 'alpha' }])
   await settled(island, citizenOf(island, ['alpha']).limitMemory(safeMiB * 2 ** 20))

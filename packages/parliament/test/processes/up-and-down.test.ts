@@ -139,6 +139,8 @@ describe('an island of three real processes', () => {
         ledgerBytes: expect.any(Number),
         rss: expect.any(Number),
         heapLimitBytes: expect.any(Number),
+        release: expect.stringMatching(/^\d+\.\d+\.\d+$/),
+        noSeat: false,
         pid,
         parliament: first.parliament,
       })),

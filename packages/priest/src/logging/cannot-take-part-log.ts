@@ -132,6 +132,8 @@ function tooFarAway(roundTripMs: number, expectedMs: number): Obstacle {
 }
 
 const NO_CONNECTION = 'no connection: down, cut off, or further away than --round-trip says'
+const CANNOT_HEAL =
+  'Only a majority can give a vote back. If "parliament health" says that waiting does not help, use "parliament refound" or "parliament restore"'
 
 function noMajority({ present, seats, majority, absent }: RollCall): Obstacle {
   const count = `no majority, only ${present} of ${seats} present and ${majority} needed`
@@ -139,7 +141,8 @@ function noMajority({ present, seats, majority, absent }: RollCall): Obstacle {
     const names = absent.filter((absence) => absence.why === why).map(({ name }) => name)
     return `${names.join(', ')} (${why === 'unreachable' ? NO_CONNECTION : ABSENCES[why]})`
   })
-  const text = `${count}; it misses ${missed.join('; ')}`
+  const canVote = seats - absent.filter(({ why }) => why === 'no vote').length
+  const text = `${count}; it misses ${missed.join('; ')}${canVote < majority ? `. ${CANNOT_HEAL}` : ''}`
   return absent.some(({ why }) => why === 'another secret')
     ? { fields: { why: 'another secret' }, text: `${text}. Give all priests the same --secret-file` }
     : { fields: { why: 'no majority' }, text }

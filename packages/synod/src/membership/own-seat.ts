@@ -10,7 +10,7 @@ const IS_REPLACED = 'another ledger has its seat'
 const IS_REMOVED = 'it was removed from the roll'
 const NAME_HAS_NO_SEAT = 'its name is not on the roll'
 export const IS_WANTED_AGAIN = 'it was removed from the roll, and its name is wanted again'
-const LAW_IS_BEHIND = 'its law is behind the decree that gave it its seat'
+export const LAW_IS_BEHIND = 'its law is behind the decree that gave it its seat'
 
 /**
  * Whether this birth may vote. The law must have given it a seat (section 3.3.6), and its ledger must be in no doubt: a

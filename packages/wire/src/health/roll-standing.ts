@@ -1,8 +1,8 @@
 import { FIRST_LEVEL } from '@paxon/law'
-import { isChangeWaiting, type RollState } from '@paxon/wire'
-import type { StatusLine } from '../commands/ask-all-priests.js'
+import { isChangeWaiting, type RollState } from '../roll-state.js'
+import { type Sighting, type Told, toldIn } from './sightings.js'
 
-// What the statuses of several priests say of the roll and of its hold on the feature level, for `status` and `health`.
+// What the statuses of several priests say of the roll and of its hold on the feature level.
 
 /** `still needed`: it was removed by a change that is not settled. `no seat`: it only learns, and is not wanted. */
 export type Standing = 'seat' | 'to be added' | 'to be removed' | 'still needed' | 'removed' | 'no seat'
@@ -11,13 +11,14 @@ export type Standing = 'seat' | 'to be added' | 'to be removed' | 'still needed'
  * The roll as the priest knows it that has got furthest: one that was cut off may not know of its own removal. Null
  * where none tells it, and where priests of several parliaments answer.
  */
-export function rollOf(lines: readonly StatusLine[]): RollState | null {
+export function rollOf(all: readonly Sighting[]): RollState | null {
+  const lines = toldIn(all)
   if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size > 1) return null
-  return lines.filter(({ roll }) => roll).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))[0]?.roll ?? null
+  return lines.find(({ roll }) => roll)?.roll ?? null
 }
 
 /** Null where the name or the roll is not known. */
-export function standingOf({ name }: StatusLine, all: readonly StatusLine[]): Standing | null {
+export function standingOf({ name }: Pick<Sighting, 'name'>, all: readonly Sighting[]): Standing | null {
   const roll = rollOf(all)
   if (name === null || roll === null) return null
   const isWanted = roll.wanted.some((wanted) => wanted === name)
@@ -29,9 +30,10 @@ export function standingOf({ name }: StatusLine, all: readonly StatusLine[]): St
 }
 
 /** What `--hold-level` does to the parliament, as parts of sentences; none where it has no effect. */
-export function holdTexts(lines: readonly StatusLine[]): string[] {
+export function holdTexts(all: readonly Sighting[]): string[] {
+  const lines = all.filter((one) => one.pid !== null)
   const level = Math.max(...lines.map((line) => line.level ?? FIRST_LEVEL))
-  const namesOf = (some: readonly StatusLine[]) => some.map(({ name }) => name).join(', ')
+  const namesOf = (some: readonly Told[]) => some.map(({ name }) => name).join(', ')
   const late = lines.filter(({ holdLevel }) => (holdLevel ?? level) < level)
   const holding = lines.filter(
     (line) => line.holdLevel === level && level < (line.latestLevel ?? level) && line.role === 'legislator',

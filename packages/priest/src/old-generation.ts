@@ -1,0 +1,34 @@
+const MIB = 2 ** 20
+/** The largest semi-space that a supported Node chooses by itself, MiB. The young generation has three of them. */
+const SEMI_SPACE_MIB = 64
+
+export interface HeapFacts {
+  /** V8's `heap_size_limit`, which is that of both generations together. */
+  readonly limitBytes: number
+  /** Of the container, or else of the machine. */
+  readonly memoryBytes: number
+  /** NODE_OPTIONS, and then Node's own arguments. */
+  readonly flags: string
+  /** The limit of a worker thread. */
+  readonly workerMiB?: number | undefined
+}
+
+/**
+ * The part of the heap that can keep data. The young generation keeps none, and has up to 192 MiB on Node 24. V8 tells
+ * only the sum, so this takes the first setting that explains it: a program may have changed NODE_OPTIONS since its start.
+ */
+export function oldGenerationBytes({ limitBytes, memoryBytes, flags, workerMiB = 0 }: HeapFacts): number {
+  const given = [...flags.replaceAll('_', '-').matchAll(/--max-([a-z-]{1,30})[= ]"?([\d.]+)/g)]
+  const flag = (name: string) => Number(given.findLast((match) => match[1] === name)?.[2] ?? 0)
+  const youngMax = 3 * MIB * 2 ** Math.ceil(Math.log2(flag('semi-space-size') || SEMI_SPACE_MIB))
+  const byDefault = (mostMiB: number) => Math.min(Math.max(memoryBytes / 2, 256 * MIB), mostMiB * MIB)
+  const settings = [
+    (flag('old-space-size-percentage') * memoryBytes) / 100,
+    flag('old-space-size') * MIB,
+    workerMiB * MIB,
+    byDefault(2_048),
+    byDefault(4_096),
+  ]
+  const explains = (bytes: number) => bytes > 0 && bytes < limitBytes && limitBytes - bytes <= youngMax + MIB
+  return Math.floor(settings.find(explains) ?? limitBytes - Math.min(youngMax, limitBytes / 4))
+}

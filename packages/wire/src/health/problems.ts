@@ -1,0 +1,148 @@
+import { LAW_IS_BEHIND } from '@paxon/synod'
+import { type PriestStatus, STORE_WARN_PERCENT } from '../citizen-messages.js'
+import { rollOf, standingOf } from './roll-standing.js'
+import { type Sighting, type Told, toldIn } from './sightings.js'
+
+/** The section of the runbook for each kind of problem. */
+export const PROBLEM_SECTIONS = {
+  absent: 'a-priest-is-down',
+  'cut off': 'a-priest-is-down',
+  'no vote': 'a-priest-is-not-ready',
+  lags: 'a-priest-is-not-ready',
+  lost: 'no-majority',
+  'no seat': 'a-founder-has-no-seat',
+  load: 'too-much-load',
+  law: 'a-law-differs',
+  disk: 'a-full-disk',
+  store: 'a-full-store',
+  memory: 'too-little-memory',
+  files: 'an-unusable-charter',
+} as const
+
+export interface Problem {
+  readonly problem: keyof typeof PROBLEM_SECTIONS
+  /** Null for a problem of the whole parliament, and where only an address is known. */
+  readonly priest: string | null
+  readonly text: string
+  /** The page and section with the steps, as the alerts name it. */
+  readonly runbook: string
+}
+
+export const runbookAt = (section: string): string => `docs/operations/RUNBOOK.md#${section}`
+
+export const problem = (kind: Problem['problem'], priest: string | null, text: string): Problem => ({
+  problem: kind,
+  priest,
+  text,
+  runbook: runbookAt(PROBLEM_SECTIONS[kind]),
+})
+
+const MIB = 2 ** 20
+/** A disk is nearly full with less than this besides the room for the next snapshot. The alert has the same number. */
+export const DISK_WARN_BYTES = 268_435_456
+
+/** Why a seat does not count for a majority; null if it does. */
+export function absenceOf(seat: Sighting, isCutOff: (seat: Told) => boolean): Problem | null {
+  const { name, url } = seat
+  if (seat.absent) return problem('absent', name, `${name ?? url} was made absent`)
+  if (seat.pid === null && seat.unresolved)
+    return problem('absent', name, `${name ?? url} was not asked, since ${seat.unresolved}`)
+  if (seat.pid === null) return problem('absent', name, `${name ?? 'the priest'} does not answer${url && ` at ${url}`}`)
+  if (seat.role !== 'legislator' || seat.state !== 'legislator')
+    return problem('no vote', name, `${name} has no vote yet`)
+  return isCutOff(seat) ? problem('cut off', name, `${name} is cut off from the president`) : null
+}
+
+/**
+ * The seats whose ledgers have lost their votes, if the others are too few to give them back; otherwise none. A new
+ * ledger knows only the first roll, so nothing is certain while a priest outside of that roll is silent.
+ */
+export function lostForGood(seats: readonly Sighting[], all: readonly Sighting[]): Told[] {
+  const mayHeal = all.some((one) =>
+    one.pid === null ? !seats.includes(one) : one.president !== null || isOpening(one),
+  )
+  const lost = toldIn(seats).filter((one) => one.role === 'learner' && one.seats && !one.why?.includes(LAW_IS_BEHIND))
+  return !mayHeal && 2 * lost.length >= seats.length ? lost : []
+}
+
+const isOpening = ({ state, seats }: Told): boolean => state === 'catching up' && seats === undefined
+
+export function lostProblem(lost: readonly Told[]): Problem {
+  const names = lost.map(({ name }) => name).sort()
+  const what = names.length === 1 ? `ledger of ${names[0]} is` : `ledgers of ${names.join(', ')} are`
+  const text = `the ${what} lost or damaged, and no majority is left to give a vote back, so waiting does not help: make a new parliament with "parliament refound" or "parliament restore"`
+  return problem('lost', null, text)
+}
+
+/** A priest before 0.7 does not tell whether it has `--no-seat`, so it is not judged. */
+export const founderProblems = (founders: readonly string[], all: readonly Sighting[]): Problem[] =>
+  all
+    .filter((one) => one.pid !== null && one.noSeat === false && founders.includes(one.name))
+    .filter((one) => standingOf(one, all) === 'no seat')
+    .map(({ name }) => {
+      const seats = rollOf(all)?.seats.map((seat) => seat.name)
+      const text = `${name} is a founder in the charter, but has no seat: the roll has only ${seats?.join(', ')}`
+      return problem('no seat', name, text)
+    })
+
+/** The last decree that a priest has both synced and carried out. Its law goes on while its disk hangs. */
+export const progressOf = ({ applied, held = applied }: PriestStatus): number => Math.min(applied, held)
+
+/**
+ * A majority has synced each decree that has passed. If it seems to lag, the cause is that all are slow.
+ * @param late those whose status is older than the decree
+ */
+export function lagProblems(voters: readonly Told[], seats: number, decree: number, late: readonly string[]) {
+  const behind = voters.filter((one) => lawTrouble(one) === null && progressOf(one) < decree)
+  if (2 * behind.length > seats) {
+    const text = `decree ${decree} has passed, but most priests were too slow to confirm it in time, as under heavy load`
+    return [problem('load', null, text)]
+  }
+  return behind.map((one) => {
+    const how = late.includes(one.name) ? 'is too slow to answer' : `lags, at decree ${progressOf(one)} of ${decree}`
+    return problem('lags', one.name, `${one.name} ${how}`)
+  })
+}
+
+export function machineProblems({ name, diskFreeBytes, snapshot, safeLimitBytes, unusableFiles }: Told): Problem[] {
+  const problems: Problem[] = []
+  if (diskFreeBytes !== undefined && diskFreeBytes < DISK_WARN_BYTES + (snapshot?.bytes ?? 0))
+    problems.push(problem('disk', name, `the disk of ${name} has ${Math.floor(diskFreeBytes / MIB)} MiB left`))
+  if (safeLimitBytes !== undefined) {
+    const text = `${name} has memory for a store of only ${safeLimitBytes / MIB} MiB: see "memory too small" in its log`
+    problems.push(problem('memory', name, text))
+  }
+  if (unusableFiles)
+    problems.push(problem('files', name, `${name} could not start again: see "files unusable" in its log`))
+  return problems
+}
+
+/** Why the law of a priest gives no answers, in a word or two; null if it does. */
+export function lawTrouble({ law, ownLaw }: Pick<PriestStatus, 'law' | 'ownLaw'>): string | null {
+  if (ownLaw?.halted) return 'halted'
+  if (ownLaw?.isDisputed) return 'disputed'
+  return law === null || law.state === 'good' ? null : law.state
+}
+
+/** A halt is also told of a priest without a vote, since it is why that priest gets none. */
+export function lawProblems(priest: Told): Problem[] {
+  const trouble = lawTrouble(priest)
+  const counts = trouble === 'halted' || (trouble !== null && priest.state === 'legislator')
+  const why = trouble === 'disputed' ? ', since its results differ from those of another priest' : ''
+  return counts ? [problem('law', priest.name, `the law of ${priest.name} is ${trouble}${why}`)] : []
+}
+
+/** A store at 99% already refuses a large value, so this says how much still fits. */
+export function storeProblems(store: PriestStatus['store']): Problem[] {
+  if (store === undefined || store.usedPercent < STORE_WARN_PERCENT) return []
+  const { usedPercent, usedBytes, limitBytes } = store
+  const room =
+    limitBytes === null || usedPercent >= 100 ? '' : `, and only ${sizeText(limitBytes - usedBytes)} more fit`
+  return [problem('store', null, `the store is ${usedPercent}% full${room}`)]
+}
+
+/** It rounds down, so that it promises no room that is not there. */
+function sizeText(bytes: number): string {
+  if (bytes >= 2 * MIB) return `${Math.floor(bytes / MIB)} MiB`
+  return bytes >= 2_048 ? `${Math.floor(bytes / 1_024)} KiB` : `${bytes} bytes`
+}
