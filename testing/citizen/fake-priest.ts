@@ -149,7 +149,8 @@ export const serving: Script = (request, priest) => {
   if (request.type !== 'watch') return priest.answer(request)
   const lock = Buffer.from('{"time":0,"permits":null,"holders":[],"waiting":[]}')
   const body = 'lock' in request.topic ? lock : Buffer.from('{"value":null,"version":null}')
-  return { type: 'state', id: request.id, decree: 1, body }
+  // It stays behind for a mirror. A watch would ask again until its state is recent.
+  return { type: 'state', id: request.id, decree: request.room ? Math.max(1, request.seen) : 1, body }
 }
 
 /** The same for a priest of an earlier release. */

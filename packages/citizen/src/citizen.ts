@@ -79,6 +79,7 @@ import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror } from './watches/mirror.js'
 import type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
+import { yielding, yieldingItems } from './yielding.js'
 
 /**
  * A client of a parliament, for Node and browsers. Share one among all parts of a program. It needs to reach one
@@ -222,7 +223,7 @@ export class Citizen {
    * @example const { ok, value } = await citizen.cas('leader', { ifAbsent: true, to: 'ada' })
    */
   cas(key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
-    return cas(this.#calls, key, change, options)
+    return yielding(this.#parts.clock, cas(this.#calls, key, change, options))
   }
 
   /**
@@ -321,7 +322,7 @@ export class Citizen {
    */
   async lease(options?: LeaseOptions): Promise<Lease> {
     const { ttlMs, limits } = leaseWishFrom(this.#calls.times(), options)
-    return await this.#parts.leases.begin(ttlMs, limits)
+    return await yielding(this.#parts.clock, this.#parts.leases.begin(ttlMs, limits))
   }
 
   /**
@@ -338,7 +339,7 @@ export class Citizen {
    * })
    */
   lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T> {
-    return this.#parts.locks.lock(name, work, options)
+    return yielding(this.#parts.clock, this.#parts.locks.lock(name, work, options))
   }
 
   /**
@@ -364,7 +365,7 @@ export class Citizen {
   acquire(name: string, options?: LockOptions & { readonly waitMs?: undefined }): Promise<HeldLock>
   acquire(name: string, options?: LockOptions): Promise<HeldLock | null>
   acquire(name: string, options?: LockOptions): Promise<HeldLock | null> {
-    return this.#parts.locks.acquire(name, options)
+    return yielding(this.#parts.clock, this.#parts.locks.acquire(name, options))
   }
 
   /**
@@ -394,7 +395,7 @@ export class Citizen {
    * @example const { holders } = await citizen.lockStatus('jobs/nightly')
    */
   lockStatus(name: string, options?: InquiryOptions): Promise<LockStatus> {
-    return lockStatus(this.#calls, name, options)
+    return yielding(this.#parts.clock, lockStatus(this.#calls, name, options))
   }
 
   /**
@@ -406,7 +407,7 @@ export class Citizen {
     what?: { readonly prefix?: string | undefined },
     options?: CallOptions,
   ): AsyncIterableIterator<ListedLock, undefined> {
-    return listLocks(this.#calls.list, what, options)
+    return yieldingItems(this.#parts.clock, listLocks(this.#calls.list, what, options))
   }
 
   /**
@@ -431,7 +432,7 @@ export class Citizen {
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry, undefined>
   list(what: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry, undefined> {
-    return list(this.#calls.list, what, options)
+    return yieldingItems(this.#parts.clock, list(this.#calls.list, what, options))
   }
 
   /**
@@ -444,12 +445,13 @@ export class Citizen {
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what: KeyRange, options?: PageOptions): Promise<Page>
   page(what: KeyRange, options?: PageOptions): Promise<Page> {
-    return page(this.#calls.list, what, options)
+    return yielding(this.#parts.clock, page(this.#calls.list, what, options))
   }
 
   /**
-   * Follows a key, or all keys with a prefix. First comes the state, then each change once and in order, however
-   * slowly you read. The state comes again if no priest that can be reached has the changes in its history, after a
+   * Follows a key, or all keys with a prefix. First comes the state, as recent as a {@link get} unless it is
+   * `unconfirmed`. Each change follows once and in order, however slowly you read.
+   * The state comes again if no priest that can be reached has the changes in its history, after a
    * restore, or if a priest had to rebuild its law. Without a majority a watch is only silent, while a {@link mirror}
    * notices. `break`, `signal` and {@link close} end the loop.
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest serves the watch before the deadline; `BAD_REQUEST`
@@ -587,7 +589,7 @@ export class Citizen {
    */
   async roll(options?: CallOptions): Promise<RollStatus> {
     checkCall('roll', options)
-    return await this.#calls.aboutRoll(options).read()
+    return await this.#parts.end.admit(() => this.#calls.aboutRoll(options).read())
   }
 
   /**
@@ -690,14 +692,14 @@ export class Citizen {
    * await client.acquire('jobs/nightly')
    */
   [Symbol.asyncDispose](): Promise<void> {
-    const { calls, leases, watches, search, clock, end } = this.#parts
+    const { calls, leases, watches, search, end } = this.#parts
     const deadlineMs = Math.min(calls.deadlineMs(), calls.times().deadlineMs)
     leases.abortAll(closedError('none'))
     if (this.#disposed !== null) return this.#disposed
     watches.close()
     this.#calls = new Caller(search, deadlineMs)
     this.#calls.close()
-    this.#disposed = end.run(calls.pending, leases, clock, deadlineMs).then(() => this.close())
+    this.#disposed = end.run(calls.pending, leases, deadlineMs).then(() => this.close())
     return this.#disposed
   }
 }

@@ -80,3 +80,6 @@ export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 
 /** A mirror is in touch while a majority has confirmed that it has everything that had passed this long ago, ms. */
 export const IN_TOUCH_MS = 5_000
+
+/** A watch waits this long, or half of its deadline, for a majority to confirm its first state, ms. */
+export const UNCONFIRMED_AFTER_MS = 3_000

@@ -2,6 +2,7 @@ import type { Clock } from '@paxon/messenger'
 import type { PendingCalls } from './calls/sending-and-retries.js'
 import { closedError } from './errors.js'
 import type { LeaseRenewer } from './locks/lease-renewer.js'
+import { yielding } from './yielding.js'
 
 /** Calls that have begun get this part of the time. The rest is kept for ending the leases. */
 const FOR_CALLS = 3 / 4
@@ -9,18 +10,27 @@ const FOR_CALLS = 3 / 4
 /** The end of a citizen by `await using`. It knows the calls of several steps, between which nothing may be pending. */
 export class OrderlyEnd {
   readonly #begun = new Set<Promise<unknown>>()
+  readonly #clock: Clock
   #isEnding = false
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
 
   /** Makes a call of the program, unless the end has begun. The end then waits for all of its steps. */
   admit<T>(call: () => Promise<T>): Promise<T> {
-    if (this.#isEnding) return Promise.reject(closedError('none'))
-    const result = call()
+    if (this.#isEnding) return yielding(this.#clock, Promise.reject(closedError('none')))
+    const result = new Promise<T>((resolve) => resolve(call()))
     this.#begun.add(result)
-    return result.finally(() => this.#begun.delete(result))
+    return result.finally(() => {
+      this.#begun.delete(result)
+      return this.#clock.eventLoop?.pause()
+    })
   }
 
   /** Finishes the calls while the leases are still renewed, and then ends those. It never rejects. */
-  async run(calls: PendingCalls, leases: LeaseRenewer, clock: Clock, deadlineMs: number): Promise<void> {
+  async run(calls: PendingCalls, leases: LeaseRenewer, deadlineMs: number): Promise<void> {
+    const clock = this.#clock
     this.#isEnding = true
     const deadlineAt = clock.now() + deadlineMs
     await new Promise<void>((resolve) => {

@@ -66,7 +66,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen })
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
   const locks = new LockTaker(calls, clock, leases, watches)
-  const end = new OrderlyEnd()
+  const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
   return { calls, end, named, search, clock, tls, leases, locks, turns: new Turns(), chance, watches, randomHex }
 }
@@ -90,6 +90,7 @@ export const handedLeasesOf = ({ calls, clock, watches }: Parts): HandedLeases =
 /** One timer serves many calls, so it must not keep the async context of the call that has set it. */
 const withTimersInBackground = (clock: Clock): Clock => ({
   now: () => clock.now(),
+  eventLoop: clock.eventLoop,
   ...(clock.wallNow && { wallNow: clock.wallNow.bind(clock) }),
   after: (ms, call) => inBackground(() => clock.after(ms, call)),
 })

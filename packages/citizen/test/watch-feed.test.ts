@@ -151,7 +151,7 @@ test('the first call of a citizen shows no earlier state than what it was told b
   const got = citizen.get('a', { level: 'local' })
   got.catch(() => {})
   await world.pass(10)
-  expect(priests[0]?.asked('inquiry')[0]).toMatchObject({ seen: 10, hasSeen: true })
+  expect(priests[0]?.asked('inquiry').at(-1)).toMatchObject({ seen: 10, hasSeen: true })
   citizen.close()
 })
 

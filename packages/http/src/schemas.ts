@@ -105,6 +105,7 @@ export const watchLine = z.union([
     entries: listOf(z.object({ key, value, version })),
     first: z.boolean().describe('A state begins: forget what you knew.'),
     more: z.boolean().describe('More of this state follows.'),
+    unconfirmed: z.literal(true).optional().describe('The majority was lost while the stream began.'),
   }),
   z.object({
     kind: z.literal('change'),

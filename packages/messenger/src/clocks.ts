@@ -1,3 +1,4 @@
+import { type EventLoop, eventLoop } from './event-loop.js'
 import { realTime, type Time } from './real-time.js'
 
 /**
@@ -18,6 +19,8 @@ export interface Clock {
    * function cancels the timer.
    */
   after(ms: number, call: () => void): () => void
+  /** @internal A simulated clock has none, since its time stands still while a program computes. */
+  readonly eventLoop?: EventLoop | undefined
 }
 
 /** The longest delay that setTimeout takes. For a longer one it would fire at once. */
@@ -31,6 +34,7 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1
 export const systemClock: Clock = {
   now: () => realTime().performance.now(),
   wallNow: () => realTime().Date.now(),
+  eventLoop,
 
   after(ms, call) {
     const time = realTime()

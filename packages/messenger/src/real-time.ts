@@ -11,7 +11,8 @@ const bound = <N extends Name>(name: N) => globalThis[name]?.bind(globalThis) as
 /** Those of `node:test` are bound methods of its class. */
 const isMockedByNode = () => setTimeout.name === 'bound #createTimer'
 
-const atLoad: Time | null =
+/** The real timers and clocks; null if they were faked before this file was loaded. */
+export const atLoad: Time | null =
   fakeClock() || isMockedByNode()
     ? null
     : {

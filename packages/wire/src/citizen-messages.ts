@@ -148,6 +148,8 @@ const requestSchema = () =>
        * `after` it begins at the oldest one. A priest before 0.7 ignores this, and names no `reach`.
        */
       upTo: numberSchema.optional(),
+      /** No majority has confirmed `seen`, so a priest without a vote refuses. Priests before 0.7 ignore it. */
+      unconfirmed: z.literal(true).optional(),
     }),
     /**
      * From version 4 on. The reader of a watch has room for so many more bytes. There is no reply. From the first one

@@ -1,3 +1,4 @@
+import type { Clock } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { type BackupCalls, readBackup } from '../backup.js'
 import type { Touch } from '../connection/touch.js'
@@ -9,6 +10,7 @@ import { type CallOptions, checkCall, deadlineFrom, type InquiryOptions, levelFr
 import { type LawMode, setLawMode } from '../pause-law.js'
 import { RollCall } from '../roll-requests.js'
 import type { Times } from '../scaled-timeouts.js'
+import { newCall } from '../yielding.js'
 import type { Answer, Operation, RollReply, RollRequest } from './call.js'
 import type { LawCalls } from './law-calls.js'
 import { type CallLimits, PendingCalls } from './sending-and-retries.js'
@@ -27,12 +29,14 @@ export interface Glance {
  */
 export class Caller implements LawCalls {
   readonly #environment: Environment
+  readonly clock: Clock
   readonly pending: PendingCalls
   readonly #defaultLimits: CallLimits
   readonly #backups = new Set<PendingCalls>()
 
   constructor(environment: Environment, deadlineMs: number, failFast = false) {
     this.#environment = environment
+    this.clock = environment.clock
     this.pending = new PendingCalls(environment)
     this.#defaultLimits = { deadlineMs, failFast }
   }
@@ -58,7 +62,7 @@ export class Caller implements LawCalls {
     options: CallOptions | undefined,
     read: (answer: Answer) => T,
   ): Promise<T> =>
-    new Promise((resolve, fail) => {
+    newCall(this.clock, (resolve, fail) => {
       const body = checkedBytes(build())
       const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
       this.pending.add({ kind: 'petition', body, done }, this.#limits(options), fail)
@@ -70,7 +74,7 @@ export class Caller implements LawCalls {
     read: (answer: Answer) => T,
     pages?: Extract<Operation, { kind: 'inquiry' }>['pages'],
   ): Promise<T> =>
-    new Promise((resolve, fail) => {
+    newCall(this.clock, (resolve, fail) => {
       const question = checkedBytes(build())
       const limits = this.#limits(options)
       let level = levelFrom(options)
@@ -106,16 +110,18 @@ export class Caller implements LawCalls {
   }
 
   connect(options: CallOptions): Promise<void> {
-    return new Promise((done, fail) => this.pending.add({ kind: 'connect', done }, this.#limits(options), fail))
+    return newCall(this.clock, (done, fail) => this.pending.add({ kind: 'connect', done }, this.#limits(options), fail))
   }
 
   status(options?: CallOptions): Promise<PriestStatus> {
     const seen = this.#environment.lastSeen.decree
-    return new Promise((done, fail) => this.pending.add({ kind: 'status', seen, done }, this.#limits(options), fail))
+    return newCall(this.clock, (done, fail) =>
+      this.pending.add({ kind: 'status', seen, done }, this.#limits(options), fail),
+    )
   }
 
   glance(options: CallOptions): Promise<Glance> {
-    return new Promise((resolve, fail) =>
+    return newCall(this.clock, (resolve, fail) =>
       this.pending.add(
         { kind: 'status', decrees: true, done: (status, decrees) => resolve({ status, decrees }) },
         this.#limits(options),
@@ -128,10 +134,10 @@ export class Caller implements LawCalls {
     const { signal, deadlineMs } = this.#limits(options)
     this.checkTouch(options)
     const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
-      new Promise<RollReply>((done, fail) => {
+      newCall<RollReply>(this.clock, (done, fail) => {
         this.pending.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
       })
-    return new RollCall(ask, this.#environment.clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)
+    return new RollCall(ask, this.clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)
   }
 
   /** Its pieces have a link of their own, so that no renewal waits behind them. */
@@ -158,7 +164,7 @@ export class Caller implements LawCalls {
         return this.status({ signal: options?.signal, deadlineMs: options?.deadlineMs })
       },
       call: (build, leastMs = 0) =>
-        new Promise((done, fail) => {
+        newCall(this.clock, (done, fail) => {
           const deadlineMs = options?.deadlineMs ?? Math.max(leastMs, this.#defaultLimits.deadlineMs)
           pending.add(build(done), this.#limits({ ...options, deadlineMs }), fail)
         }),

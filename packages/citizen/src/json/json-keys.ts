@@ -41,6 +41,7 @@ import type { OrderlyEnd } from '../orderly-end.js'
 import type { Mirror } from '../watches/mirror.js'
 import { converted, type OpenWatches, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
+import { yieldingItems } from '../yielding.js'
 import {
   andThen,
   type Decoded,
@@ -222,7 +223,7 @@ export class JsonKeys<Input, Output = Input> {
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined> {
-    return this.#entries(list(this.#list, this.#range(what), options))
+    return this.#entries(yieldingItems(this.#parts.clock, list(this.#list, this.#range(what), options)))
   }
 
   /** Reads one page of that list. */
@@ -281,23 +282,19 @@ export class JsonKeys<Input, Output = Input> {
     options: Options | undefined,
     send: (checked: Checked, rest: Options | undefined) => Promise<Result>,
   ): Promise<Result> {
-    try {
-      return this.#parts.end.admit(() => {
-        const checked = check()
-        const before = this.#sending
-        if (before === null && !isThenable(checked)) return send(checked, options)
-        const sent = this.#after(Promise.all([checked, before]), options).then(({ ready: [value], rest }) => ({
-          result: send(value, rest),
-        }))
-        const sending = Promise.allSettled([before, sent]).then(() => {
-          if (this.#sending === sending) this.#sending = null
-        })
-        this.#sending = sending
-        return sent.then(({ result }) => result)
+    return this.#parts.end.admit(() => {
+      const checked = check()
+      const before = this.#sending
+      if (before === null && !isThenable(checked)) return send(checked, options)
+      const sent = this.#after(Promise.all([checked, before]), options).then(({ ready: [value], rest }) => ({
+        result: send(value, rest),
+      }))
+      const sending = Promise.allSettled([before, sent]).then(() => {
+        if (this.#sending === sending) this.#sending = null
       })
-    } catch (error) {
-      return Promise.reject(error)
-    }
+      this.#sending = sending
+      return sent.then(({ result }) => result)
+    })
   }
 
   /** Waits within the limits of a call, and gives its options with what is left of them. */

@@ -2,6 +2,7 @@ import type { Clock } from '@paxon/messenger'
 import { nameValue, quoted } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
 import type { Times } from '../scaled-timeouts.js'
+import { yielding } from '../yielding.js'
 import { CallOrder, type Turn } from './call-order.js'
 import { type LockMode, wishFrom } from './lock-option-checks.js'
 import type { ListedLock, LockWaiter } from './lock-status.js'
@@ -91,9 +92,10 @@ export class WebLockManager implements WebLocks {
   }
 
   request<T>(...args: readonly unknown[]): Promise<Awaited<T>> {
-    return new Promise((resolve, reject) => {
+    const request = new Promise<Awaited<T>>((resolve, reject) => {
       this.#run(requestFrom(args), reject).then((result) => resolve(result as Awaited<T>), reject)
     })
+    return yielding(this.#options.clock, request)
   }
 
   async query(what?: { readonly prefix?: string | undefined }): ReturnType<WebLocks['query']> {

@@ -14,6 +14,7 @@ import type { LastSeen } from '../connection/last-seen.js'
 import { WATCH_LAG_BYTES_MAX, WATCH_ROOM_BYTES } from '../defaults-and-limits.js'
 import { isFinal } from '../errors.js'
 import type { Moment } from '../moment.js'
+import { FirstState } from './first-state.js'
 import type { Follower } from './follower.js'
 import type { WatchFeed } from './watch-feed.js'
 
@@ -37,6 +38,8 @@ export interface EventReader<E> {
   seen(decree: number): E | null
   /** If this is given, a majority confirms regularly that the events before lack nothing. */
   confirmed?(asOf: Moment): E
+  /** If this is given, a majority confirms the first state. It marks one for which no majority has answered. */
+  unconfirmed?(state: E): E
 }
 
 export interface FollowingOptions<E> {
@@ -50,7 +53,7 @@ export interface FollowingOptions<E> {
   readonly clock: Clock
   readonly feed: WatchFeed
   /** Asks a majority for the last decree. Rejects with `WRONG_PARLIAMENT` if the citizen has seen a later one. */
-  readonly latest: () => Promise<number>
+  readonly latest: (signal?: AbortSignal) => Promise<number>
   readonly lastSeen: LastSeen
   /** Called when the first event is asked for, and when it has ended. */
   readonly onBegun: () => void
@@ -96,6 +99,16 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
   /** Raised whenever what was fetched or is being fetched has become outdated. */
   #generation = 0
   #state: 'new' | 'following' | 'paused' | 'over' = 'new'
+  /** Null once the first event may be given, and where it needs no confirmation. */
+  #first: FirstState | null
+  /** The decree of the last state that has arrived. */
+  #stateDecree = 0
+  /** The last request was one that only a voting priest serves. */
+  #hasAskedVoter = false
+  /** The pieces of the present state are marked as unconfirmed. */
+  #isUnconfirmed = false
+  /** Nothing is given while the event loop takes its turn. */
+  #isYielding = false
   #error: unknown = null
   readonly #waiting: Waiting<E>[] = []
   #stopListening: () => void = () => {}
@@ -107,6 +120,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.wantsEachChange = options.wantsEachChange
     this.#after = options.place.decree
     this.#parliament = options.place.parliament
+    this.#first = options.reader.unconfirmed ? new FirstState(options, () => this.#give()) : null
   }
 
   get after(): number | null {
@@ -119,8 +133,9 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
 
   next(): Promise<IteratorResult<E, undefined>> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ resolve, reject })
       if (this.#state === 'new') this.#begin()
+      this.#waiting.push({ resolve, reject })
+      if (this.#queue.length > 0 || this.#more !== null || this.#state === 'over') this.#yield()
       this.#give()
     })
   }
@@ -141,6 +156,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#forgetEvents()
     this.#stopListening()
     this.#stopDeadline()
+    this.#first?.stop()
     this.#options.feed.leave(this)
     this.#options.onEnded()
     this.#give()
@@ -156,12 +172,17 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     const after = this.#isOf(parliament) ? this.#after : null
     this.#granted = Math.max(0, WATCH_ROOM_BYTES - this.#bytes)
     const room = this.wantsEachChange && { room: this.#granted }
-    return { type: 'watch', id, topic: this.topic, after, seen: this.#options.lastSeen.decree, ...room }
+    this.#hasAskedVoter = this.#first?.isUnconfirmed === true
+    const voter = this.#hasAskedVoter && { unconfirmed: true as const }
+    return { type: 'watch', id, topic: this.topic, after, seen: this.#options.lastSeen.decree, ...room, ...voter }
   }
 
   received(reply: CitizenReply, by: string): void {
     if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return
-    if (reply.type !== 'event') this.#stopDeadline()
+    if (this.#waiting.length > 0) this.#options.clock.eventLoop?.turned()
+    if (reply.type === 'state') this.#stateDecree = reply.decree
+    if (this.#first === null ? reply.type !== 'event' : reply.type === 'watching' && this.#queue.length === 0)
+      this.#stopDeadline()
     this.#parliament = null
     this.#after = reply.decree
     try {
@@ -250,6 +271,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#stopDeadline = clock.after(deadlineMs, () => this.fail(notServed(deadlineMs, feed.lastError)))
     if ((this.after ?? 0) > lastSeen.decree) this.delayed()
     inBackground(() => feed.follow(this))
+    if (this.after === null && this.#state === 'following') this.#first?.ask()
   }
 
   /** A priest would wait for ever for an `after` that never passes, as after a restore. So a majority is asked. */
@@ -282,9 +304,35 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#stateSize = 0
   }
 
+  /** A backlog needs no I/O, so without this no timer would run and no lease be renewed until it is worked off. */
+  #yield(): void {
+    const pause = this.#options.clock.eventLoop?.pause()
+    if (pause === undefined) return
+    this.#isYielding = true
+    void pause.then(() => {
+      this.#isYielding = false
+      this.#give()
+    })
+  }
+
+  /** Whether the first event may be given. If it is a state that may be old, a newer one is asked for. */
+  #admitsFirst(first: FirstState): boolean {
+    if (this.#queue[0]?.kind === 'state') {
+      first.ask()
+      const verdict = first.judge(this.#stateDecree, this.#hasAskedVoter)
+      if (verdict === 'ask again') this.#askForState()
+      if (verdict === 'ask again' || verdict === 'wait') return false
+      this.#isUnconfirmed = verdict === 'unconfirmed'
+    }
+    first.stop()
+    this.#first = null
+    this.#stopDeadline()
+    return true
+  }
+
   /** Gives events to those who wait for them. */
   #give(): void {
-    while (this.#waiting.length > 0) {
+    while (this.#waiting.length > 0 && !this.#isYielding) {
       if (this.#state === 'over') {
         const { resolve, reject } = this.#waiting.shift() as Waiting<E>
         const error = this.#error
@@ -294,12 +342,16 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
         continue
       }
       if (this.#more !== null) return this.#fetch(this.#more)
+      if (this.#first !== null && this.#queue.length > 0 && !this.#admitsFirst(this.#first)) return
       const next = this.#queue.shift()
       if (next === undefined) return this.#resume()
       this.#bytes -= next.bytes
       this.#more = next.more
       this.#grant()
-      if (next.event !== null) this.#waiting.shift()?.resolve({ done: false, value: next.event })
+      if (next.event === null) continue
+      const marked = this.#isUnconfirmed ? this.#options.reader.unconfirmed?.(next.event) : undefined
+      this.#isUnconfirmed &&= next.more !== null
+      this.#waiting.shift()?.resolve({ done: false, value: marked ?? next.event })
     }
   }
 
@@ -343,6 +395,10 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     const { code } = error as Partial<ParliamentError>
     if (code !== undefined && code !== 'STATE_GONE' && isFinal(code)) return this.fail(error)
     this.#readsAhead = this.wantsEachChange
+    this.#askForState()
+  }
+
+  #askForState(): void {
     this.#state = 'following'
     this.#parliament = null
     this.startOver()

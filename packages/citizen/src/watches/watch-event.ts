@@ -13,6 +13,8 @@ export type WatchEvent<Value = string, Change = KeyChange> =
       readonly first: boolean
       /** More of this state follows. */
       readonly more: boolean
+      /** No majority has confirmed this first state in time, so it may be old. The changes since then follow. */
+      readonly unconfirmed?: true
     }
   /** All that one decree has changed. The `value` of a deleted key is null. */
   | { readonly kind: 'change'; readonly decree: number; readonly cursor: string; readonly changes: readonly Change[] }

@@ -3,6 +3,7 @@ import type { Clock } from '@paxon/messenger'
 import { badRequest, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import type { LastSeen } from '../connection/last-seen.js'
+import { vital } from '../deadline.js'
 import { type Entry, type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -34,6 +35,8 @@ export interface WatchOptions {
 export interface LockEvent {
   readonly decree: number
   readonly holders: readonly Pick<Holder, 'lease' | 'token' | 'value'>[]
+  /** No majority has confirmed this first state. */
+  readonly unconfirmed?: true
 }
 
 /** The same for one who waits. Unless the priest is of an older release, `holders` has no other than its own lease. */
@@ -67,7 +70,7 @@ export class OpenWatches {
   watch(what: Watched, options: WatchOptions = {}): AsyncIterableIterator<WatchEvent, undefined> {
     const topic = topicFrom(what)
     checkCall('watch', options, { after: true, ...OF_EVERY_CALL })
-    return this.#follow(topic, options, this.#readerOfKeys(topic), true)
+    return this.#follow<WatchEvent>(topic, options, { ...this.#readerOfKeys(topic), unconfirmed }, true)
   }
 
   history(what: Watched, options: HistoryOptions = {}): KeyHistory {
@@ -121,7 +124,7 @@ export class OpenWatches {
   }
 
   watchLock(name: string, options: Pick<WatchOptions, 'signal'> = {}): AsyncIterableIterator<LockEvent, undefined> {
-    return this.#follow({ lock: name }, options, readerOfLock())
+    return this.#follow<LockEvent>({ lock: name }, options, { ...readerOfLock(), unconfirmed })
   }
 
   /** Tells of the place of one lease in a lock: how it is now, and when the lock is granted to it. */
@@ -153,10 +156,10 @@ export class OpenWatches {
       deadlineMs: this.#options.deadlineMs(deadlineMs),
       clock: this.#options.clock,
       feed: this.#options.feed,
-      latest: () =>
+      latest: (ending) =>
         this.#options.inquiry(
           () => EMPTY_QUESTION,
-          { failFast: false },
+          vital({ signal: ending, deadlineMs: ending && deadlineMs }, this.#options.times.inTouchMs),
           ({ decree }) => decree,
         ),
       lastSeen: this.#options.lastSeen,
@@ -241,6 +244,8 @@ export function topicFrom(what: Watched): { readonly key: string } | { readonly 
   if (key === '') throw badRequest('key is empty: a key has 1 to 1024 bytes.')
   return { key }
 }
+
+const unconfirmed = <E>(state: E): E => ({ ...state, unconfirmed: true })
 
 const readerOfLock = (placeIn?: (state: LockState) => Partial<PlaceEvent>): EventReader<PlaceEvent> => ({
   state(decree, body) {

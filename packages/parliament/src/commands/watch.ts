@@ -64,7 +64,7 @@ function afterFrom(text: string): number | string {
 
 function* linesOf(event: WatchEvent, key: string): Iterable<string> {
   if (event.kind === 'state') {
-    const since = `as of decree ${event.decree}`
+    const since = `as of decree ${event.decree}${event.unconfirmed ? ', which no majority has confirmed' : ''}`
     if (event.first && event.entries.length === 0) yield `${withoutControls(key)} is absent\t(${since})`
     for (const { key: each, value: text, version } of event.entries)
       yield `${withoutControls(each)} = ${withoutControls(text)}\t(${since}, version ${version})`
@@ -118,9 +118,10 @@ async function runForEach(
 /** Adds a piece to the JSON of a whole state. That stays in parts, since it may be longer than a string can be. */
 function addState(
   parts: Buffer[],
-  { decree, cursor, entries, first, more }: WatchEvent & { readonly kind: 'state' },
+  { decree, cursor, entries, first, more, unconfirmed }: WatchEvent & { readonly kind: 'state' },
 ): void {
-  if (first) parts.push(Buffer.from(`{"kind":"state","decree":${decree},"entries":[`))
+  if (first)
+    parts.push(Buffer.from(`{"kind":"state","decree":${decree},${unconfirmed ? '"unconfirmed":true,' : ''}"entries":[`))
   if (entries.length > 0) parts.push(Buffer.from((parts.length > 1 ? ',' : '') + JSON.stringify(entries).slice(1, -1)))
   if (!more) parts.push(Buffer.from(`],"first":true,"more":false,"cursor":"${cursor}"}\n`))
 }

@@ -46,6 +46,7 @@ class Joined {
   /** There is something to tell, and no piece of a state is missing. */
   isWhole = false
   private isState = false
+  private isUnconfirmed = false
   private decree = 0
   private cursor = ''
   private readonly last = new Map<string, KeyChange>()
@@ -54,6 +55,7 @@ class Joined {
     if (event.kind === 'seen') return
     if (event.kind === 'state' && event.first) {
       this.isState = true
+      this.isUnconfirmed = event.unconfirmed === true
       this.last.clear()
     }
     for (const change of event.kind === 'state' ? event.entries : event.changes) {
@@ -80,6 +82,7 @@ class Joined {
         entries: entries.slice(at, end),
         first: at === 0,
         more: end < entries.length,
+        ...(this.isUnconfirmed && { unconfirmed: true }),
       }
     }
   }

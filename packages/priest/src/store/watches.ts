@@ -36,7 +36,7 @@ export interface WatchesOptions {
   readonly clock: Clock
   /** The last decree that the law has applied, and whether its answers may be given. */
   readonly keeper: Pick<LawKeeper, 'number' | 'verdict' | 'inquire'>
-  readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind'>
+  readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind' | 'state' | 'passedTo'>
   readonly history: Pick<
     ChangeHistory,
     'last' | 'agreedTo' | 'bytesAfter' | 'read' | 'keepTail' | 'from' | 'since' | 'findDate'
@@ -170,8 +170,9 @@ export class Watches {
   }
 
   watch(watcher: Watcher, request: WatchRequest): void {
-    const { me } = this.options
-    const { id, topic, after, seen, upTo, room = null } = request
+    const { me, core } = this.options
+    const { id, topic, after, upTo, unconfirmed, room = null } = request
+    const seen = unconfirmed ? Math.max(request.seen, core.passedTo) : request.seen
     const refuse = (error: ParliamentError) => watcher.push(errorReply(id, error))
     if (upTo !== undefined && (room === null || 'lock' in topic))
       return refuse(new ParliamentError('BAD_REQUEST', 'a reading of the history is about keys, and names its room'))
@@ -184,6 +185,8 @@ export class Watches {
     }
     const refusal = this.refusalForState() ?? this.refusalForLevel(question)
     if (refusal !== null) return refuse(refusal)
+    if (unconfirmed && core.state !== 'legislator')
+      return refuse(new ParliamentError('BEHIND', `no majority answers, and ${me} has no vote, so it may lack any key`))
     const own = this.byWatcher.get(watcher) ?? new Map<number, Watch>()
     if (own.size >= WATCHES_OF_CITIZEN_MAX)
       return refuse(

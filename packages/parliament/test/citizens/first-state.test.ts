@@ -1,0 +1,77 @@
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
+
+const NAMES = ['alpha', 'beta', 'gamma']
+
+/** One priest lacks a key and a lock, since it is cut off from the others. */
+async function withOneBehind({ isWiped = false } = {}) {
+  const island = await Island.founded(...NAMES)
+  const behind = island.follower
+  const others = NAMES.filter((name) => name !== behind.name)
+  await island.pass(500)
+  for (const name of others) {
+    island.hub.cut(name, behind.name)
+    island.hub.cut(behind.name, name)
+  }
+  if (isWiped) {
+    behind.kill()
+    behind.wipe()
+    void behind.start()
+  }
+  const writer = citizenOf(island, others)
+  await settled(island, writer.put('a', '1'))
+  await settled(island, writer.acquire('l', { value: 'ada' }))
+  await island.pass(500)
+  return { island, behind, others, reader: citizenOf(island, [behind.name, ...others]) }
+}
+
+test.each([false, true])('the first state has all that had passed (new disk: %s)', async (isWiped) => {
+  const { island, reader } = await withOneBehind({ isWiped })
+  const [keys, leader] = await settled(
+    island,
+    Promise.all([reader.watch({ key: 'a' }).next(), reader.leaders('l').next()]),
+  )
+  expect(keys.value).toMatchObject({ kind: 'state', entries: [{ key: 'a' }] })
+  expect(keys.value).not.toHaveProperty('unconfirmed')
+  expect(leader.value).toEqual({ value: 'ada', token: expect.any(Number) })
+})
+
+test('so has a state that comes in place of the changes after a cursor', async () => {
+  const { island, reader } = await withOneBehind()
+  const other = await Island.founded('delta')
+  const foreign = await settled(other, citizenOf(other, ['delta']).watch({ key: 'a' }).next())
+  const after = foreign.value?.cursor.replace(/[0-9a-f]{8}/, 'abcdef01')
+  expect((await settled(island, reader.watch({ key: 'a' }, { after }).next())).value).toMatchObject({
+    entries: [{ key: 'a' }],
+  })
+})
+
+test.each([
+  [2_000, 1_000],
+  [20_000, 3_000],
+])('without a majority, a deadline of %i ms gives an unconfirmed state after %i ms', async (deadlineMs, ms) => {
+  const { island, behind } = await withOneBehind()
+  const begunAt = island.clock.now()
+  const { value } = await settled(island, citizenOf(island, [behind.name]).watch({ key: 'a' }, { deadlineMs }).next())
+  expect(value).toMatchObject({ kind: 'state', entries: [], unconfirmed: true })
+  expect(island.clock.now() - begunAt).toBeCloseTo(ms, -2)
+})
+
+test('only a priest with a vote gives an unconfirmed state', async () => {
+  const { island, behind, reader } = await withOneBehind({ isWiped: true })
+  island.president.kill()
+  const { value } = await settled(island, reader.watch({ key: 'a' }).next())
+  expect(value).toMatchObject({ entries: [{ key: 'a' }], unconfirmed: true })
+  const alone = citizenOf(island, [behind.name]).watch({ key: 'a' }, { deadlineMs: 2_000 })
+  expect(await failure(island, alone.next())).toEqual(said('UNREACHABLE', 'none'))
+})
+
+test('a write that is made just after the watch has begun comes as a change', async () => {
+  const island = await Island.founded(...NAMES)
+  island.delayMs = () => 2
+  const citizen = citizenOf(island, [island.president.name])
+  await settled(island, citizen.put('b', ''))
+  const events = citizen.watch({ key: 'a' })
+  const [first] = await settled(island, Promise.all([events.next(), citizen.put('a', '1')]))
+  expect(first.value).toMatchObject({ entries: [] })
+})
