@@ -10,6 +10,8 @@ import {
   withoutPresident,
 } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
+import { Link } from '../src/connection/link.js'
+import type { PriestConnection, Welcome } from '../src/connection/priest-connection.js'
 
 function setUp(options: FakePriestOptions = {}) {
   const world = new World()
@@ -741,4 +743,30 @@ test('two of five priests that are cut off together cost one timeout', async () 
   const { world, alpha, beta } = setUp({ priests, president: 'gamma' })
   for (const priest of [alpha, beta]) Object.assign(priest, { president: null, script: withoutPresident(world) })
   expect(await world.until(world.citizen({ at: alpha.url }).get('a'), SOON_MS)).toMatchObject({ by: 'gamma' })
+})
+
+describe('a broken assertion drops the connections and warns, and the call goes on', () => {
+  afterEach(() => jest.restoreAllMocks())
+
+  test.each<[string, (link: Link, ended: PriestConnection, welcome: Welcome) => void]>([
+    ['a welcome without a dial', (link, ended, welcome) => link.welcomed(ended, welcome)],
+    ['replies from a connection that has ended', (link, ended) => link.received(ended, [])],
+    ['a call that waits at such a connection', (link, ended) => link.overdue(ended, 0)],
+  ])('%s', async (_, breakRule) => {
+    const warn = jest.spyOn(process, 'emitWarning').mockImplementation()
+    const { mock } = jest.spyOn(Link.prototype, 'welcomed')
+    const { world, alpha, beta, gamma } = setUp()
+    const citizen = world.citizen({ at: urls(alpha, beta, gamma) })
+    await world.until(citizen.put('a', '1'))
+    alpha.kill()
+    await world.until(citizen.put('a', '2'))
+    beta.script = () => null
+    const call = citizen.put('a', '3')
+    await world.pass(10)
+    expect([beta.connections.size, warn.mock.calls]).toEqual([1, []])
+    breakRule(mock.contexts[0], ...(mock.calls[0] as [PriestConnection, Welcome]))
+    await world.until(call)
+    expect([beta.connections.size, gamma.met, world.now()]).toEqual([0, 1, 10])
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('settled'), { code: 'PAXON_LINK_RESET' }]])
+  })
 })

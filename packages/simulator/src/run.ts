@@ -86,7 +86,9 @@ export const simulateDeploys = (options: RunOptions): Promise<Outcome> =>
 async function outcomeOf(run: SeedRun, kind: 'run' | 'runDeploys'): Promise<Outcome> {
   const crash = (error: unknown) =>
     run.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
-  process.on('unhandledRejection', crash)
+  // A client only warns of a broken assertion.
+  const warned = (warning: NodeJS.ErrnoException) => warning.code === 'PAXON_LINK_RESET' && crash(warning)
+  process.on('unhandledRejection', crash).on('warning', warned)
   const allowRealTime = forbidRealTime()
   try {
     await run[kind]()
@@ -97,7 +99,7 @@ async function outcomeOf(run: SeedRun, kind: 'run' | 'runDeploys'): Promise<Outc
   }
   // Node reports unhandled rejections at the end of the turn of the event loop, and the whole run is a single turn.
   await new Promise((resolve) => setImmediate(resolve))
-  process.off('unhandledRejection', crash)
+  process.off('unhandledRejection', crash).off('warning', warned)
   return run.outcome()
 }
 

@@ -19,7 +19,6 @@ import {
   behindError,
   closedError,
   isFinal,
-  isLocal,
   isSameEverywhere,
   lateError,
   noRoomError,
@@ -339,7 +338,7 @@ export class PendingCalls implements LinkOwner {
     // `seen` is from when the call was made, since concurrent calls may be answered in any order.
     if (operation.kind === 'inquiry' && decree < operation.seen) {
       this.#retryLater(call, behindError(by, decree, operation.seen))
-      this.link.switchFrom(connection, 'BEHIND')
+      this.link.refused(connection, 'BEHIND', { needsMajority: call.needsMajority })
       return
     }
     this.#settle(call)
@@ -354,15 +353,15 @@ export class PendingCalls implements LinkOwner {
     const call = this.#byId.get(id)
     if (call?.operation.kind !== 'status') return
     const { done, seen = 0 } = call.operation
-    if (status.applied < seen && this.#awaitsDecree(call))
+    if (status.applied < seen && this.#isNew(call))
       return this.#retryLater(call, behindError(status.name, status.applied, seen))
     this.#settle(call)
     done(status, decrees)
     callEnded(call, { by: status.name })
   }
 
-  /** A follower passes an answer on a moment before it has that decree itself. That is no reason to leave it. */
-  #awaitsDecree({ startedAt, deadlineAt }: Call): boolean {
+  /** Whether the call was made so recently that a follower may still lack the decree of the answer before it. */
+  #isNew({ startedAt, deadlineAt }: Call): boolean {
     const waitedMs = this.#options.clock.now() - startedAt
     return waitedMs < Math.min(this.#options.times.probeMs, (deadlineAt - startedAt) / 10)
   }
@@ -376,10 +375,9 @@ export class PendingCalls implements LinkOwner {
       state !== null &&
       outcome === 'unknown' &&
       clock.now() - state.sentAt < 0.8 * (state.overdueAt - times.graceMs - state.sentAt)
-    // The priest has lost its president, and will probably hear of the next one as soon as any other.
-    const isElection = isEarly && code === 'OUTCOME_UNKNOWN' && call?.attempts === 1 && !connection.presides
-    const isBrief = isElection || (code === 'BEHIND' && call !== undefined && this.#awaitsDecree(call))
-    const isLeaving = isLocal(code) && !isBrief && this.link.switchFrom(connection, code, call?.needsMajority ?? true)
+    const isNew = call !== undefined && this.#isNew(call)
+    const seen = { needsMajority: call?.needsMajority ?? true, failedEarly: isEarly && call?.attempts === 1, isNew }
+    const isLeaving = this.link.refused(connection, code, seen)
     if (isLeaving && code === 'NO_PRESIDENT') this.#takeAlong(connection, id)
     // The call has ended, or the error is about an earlier attempt. That attempt has made the call doubtful already.
     if (call === undefined || call.state !== state) return
@@ -390,7 +388,8 @@ export class PendingCalls implements LinkOwner {
     if (outcome === 'unknown') call.isDoubtful = true
     if (isFinal(code)) return this.#failFinally(call, error)
     if (outcome === 'none') this.#queue.refused(call)
-    if (isEarly || isBrief || code === 'NO_PRESIDENT' || isSameEverywhere(code)) call.attemptsNotSlow += 1
+    if (isEarly || (isNew && code === 'BEHIND') || code === 'NO_PRESIDENT' || isSameEverywhere(code))
+      call.attemptsNotSlow += 1
     this.#retryLater(call, error)
   }
 
@@ -482,8 +481,7 @@ export class PendingCalls implements LinkOwner {
       if (call.deadlineAt <= now) this.#expire(call)
       else if (call.state.at === 'priest' && call.overdueAt <= now) this.#overdue(call, call.state.connection, now)
     }
-    const { current } = this.link
-    if (current !== null && current.replyDueAt <= now) this.link.drop(current, lateError(current.url))
+    this.link.readTo(now)
     for (const call of this.#byId.values()) this.#alarm.setBy(call.nextCheckAt(now))
     this.#sendSoon()
   }
@@ -505,9 +503,9 @@ export class PendingCalls implements LinkOwner {
   }
 
   #overdue(call: Call, connection: PriestConnection, now: number): void {
-    // If nothing at all arrived lately, the priest will not answer other calls either. Else only this answer was lost.
-    if (now - connection.heardAt > this.#options.times.graceMs) this.link.drop(connection, lateError(connection.url))
-    else this.#retryUnanswered(call, lateError(connection.url))
+    this.link.overdue(connection, now)
+    // If the link has dropped the connection, `lost` has queued the call again.
+    if (call.state.at === 'priest') this.#retryUnanswered(call, lateError(connection.url))
   }
 }
 

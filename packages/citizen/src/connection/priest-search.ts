@@ -97,10 +97,36 @@ export class PriestSearch {
     connection.hasHelped = false
   }
 
-  /** Gives each address another turn, except these. */
-  tryAgain(except: readonly string[]): void {
+  /**
+   * Where to go first from a priest that cannot help.
+   * @param lacksPresident then the president has probably failed, and trying it would take a timeout. If it is next,
+   * another priest comes before it. That happens once, since it may also be the only one that can help
+   */
+  firstInsteadOf(from: PriestConnection, lacksPresident: boolean): string {
+    this.leave(from)
+    const url = this.nextInsteadOf(from, []) ?? from.url
+    if (!lacksPresident || url !== this.presidentUrl(from)) return url
+    from.president = null
+    const other = this.nextInsteadOf(from, [url])
+    return other === null || other === from.url ? url : other
+  }
+
+  /** Each other address has one turn, and then the present one, which may be a balancer or have several records. */
+  nextInsteadOf(from: PriestConnection, tried: readonly string[]): string | null {
+    const url = this.next()
+    if (url !== null) return url
     this.#tried.clear()
-    for (const url of except) this.#tried.add(url)
+    for (const each of [from.url, ...tried]) this.#tried.add(each)
+    return this.next() ?? (tried.includes(from.url) ? null : from.url)
+  }
+
+  /** All other addresses. A shared one leads to any priest by chance, so it gets two turns for each of the others. */
+  elsewhere(from: PriestConnection | null): string[] {
+    const { book } = this.#options
+    const others = book.all().filter((each) => each !== from?.url)
+    const named = Object.values(from?.welcome.priests ?? {})
+    const isShared = from !== null && named.filter((each) => book.dialledAs(each) === from.url).length !== 1
+    return isShared ? [...others, ...named.slice(1).flatMap(() => [from.url, from.url])] : others
   }
 
   dial(url: string, slackMs = 0): PriestConnection {

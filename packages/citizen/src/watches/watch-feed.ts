@@ -233,7 +233,7 @@ export class WatchFeed implements Watching {
     const { clock, times } = this.#options
     followed.reached = 'unasked'
     this.#refusal = why
-    this.#calls.link.switchFrom(connection, why.code)
+    this.#calls.link.watchRefused(connection, why.code)
     this.#alarm.setBy(clock.now() + times.switchEveryMs)
   }
 
