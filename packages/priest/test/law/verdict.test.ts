@@ -1,35 +1,43 @@
-import type { Halt } from '../../src/law/law-guard.js'
 import { type LawFacts, NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
 
-const halt: Halt = { kind: 'lacks a command', why: '' }
-const behindBoundary: Halt = { kind: 'needs a snapshot', why: '' }
+const FACTS: Record<string, Partial<LawFacts>> = {
+  unproven: { isUnproven: true },
+  migrated: { mayHaveMigrated: true },
+  dispute: { isDisputed: true },
+  learner: { wantsSeat: true },
+  rebuild: { isRebuilding: true },
+  unchecked: { isChecked: false },
+  boundary: { halt: { kind: 'needs a snapshot', why: '' } },
+  halt: { halt: { kind: 'lacks a command', why: '' } },
+  random: { isNotDeterministic: true },
+  doubt: { isInDoubt: true },
+}
 
-// biome-ignore format: it is a table
-const CASES: [facts: Partial<LawFacts>, action: string, why: string, status: string, whatIsTrue: string][] = [
-  [{},                                                 'answer', 'good',                   'good',              'mayRead isReady mayPreside maySave'],
-  [{ isUnproven: true },                               'hold',   'unconfirmed',            'good',              'holdsWrites mayRead isReady mayPreside maySave'],
-  [{ mayHaveMigrated: true },                          'hold',   'unconfirmed',            'good',              'holdsWrites mayRead isReady mayPreside maySave'],
-  [{ isDisputed: true },                               'hold',   'disputed',               'good',              'holdsWrites mayRead maySave'],
-  [{ isDisputed: true, isUnproven: true },             'hold',   'disputed',               'good',              'holdsWrites mayRead maySave'],
-  [{ isDisputed: true, wantsSeat: true },              'hold',   'disputed',               'good',              'holdsWrites mayRead mayPreside maySave'],
-  [{ isRebuilding: true },                             'wait',   'rebuilding',             'rebuilding',        'maySave'],
-  [{ isRebuilding: true, wantsSeat: true },            'wait',   'rebuilding',             'rebuilding',        'maySave'],
-  [{ isRebuilding: true, isUnproven: true },           'wait',   'rebuilding',             'rebuilding',        'holdsWrites maySave'],
-  [{ isRebuilding: true, mayHaveMigrated: true },      'wait',   'rebuilding',             'rebuilding',        'holdsWrites maySave'],
-  [{ isChecked: false },                               'wait',   'rebuilding',             'rebuilding',        ''],
-  [{ halt: behindBoundary },                           'wait',   'waiting for a snapshot', 'rebuilding',        ''],
-  [{ halt: behindBoundary, isNotDeterministic: true }, 'wait',   'waiting for a snapshot', 'rebuilding',        ''],
-  [{ halt },                                           'refuse', 'halted',                 'not deterministic', 'hasFailed'],
-  [{ halt, isRebuilding: true, isChecked: false },     'refuse', 'halted',                 'not deterministic', 'hasFailed'],
-  [{ isNotDeterministic: true, isDisputed: true },     'refuse', 'not deterministic',      'not deterministic', 'maySave hasFailed'],
-  [{ isNotDeterministic: true, isRebuilding: true },   'refuse', 'not deterministic',      'not deterministic', 'maySave hasFailed'],
-  [{ isInDoubt: true },                                'refuse', 'in doubt',               'in doubt',          'maySave'],
-  [{ isInDoubt: true, isNotDeterministic: true },      'refuse', 'in doubt',               'in doubt',          'maySave'],
-]
+const TABLE = `
+facts            | action | why                    | status            | what is true
+nothing          | answer | good                   | good              | mayRead isReady mayPreside maySave
+unproven         | hold   | unconfirmed            | good              | holdsWrites mayRead isReady mayPreside maySave
+migrated         | hold   | unconfirmed            | good              | holdsWrites mayRead isReady mayPreside maySave
+dispute          | hold   | disputed               | good              | holdsWrites mayRead maySave
+dispute unproven | hold   | disputed               | good              | holdsWrites mayRead maySave
+dispute learner  | hold   | disputed               | good              | holdsWrites mayRead mayPreside maySave
+rebuild          | wait   | rebuilding             | rebuilding        | maySave
+rebuild learner  | wait   | rebuilding             | rebuilding        | maySave
+rebuild unproven | wait   | rebuilding             | rebuilding        | holdsWrites maySave
+rebuild migrated | wait   | rebuilding             | rebuilding        | holdsWrites maySave
+unchecked        | wait   | rebuilding             | rebuilding        |
+boundary         | wait   | waiting for a snapshot | rebuilding        |
+boundary random  | wait   | waiting for a snapshot | rebuilding        |
+halt             | refuse | halted                 | not deterministic | hasFailed
+halt unchecked   | refuse | halted                 | not deterministic | hasFailed
+random dispute   | refuse | not deterministic      | not deterministic | maySave hasFailed
+random rebuild   | refuse | not deterministic      | not deterministic | maySave hasFailed
+doubt            | refuse | in doubt               | in doubt          | maySave
+doubt random     | refuse | in doubt               | in doubt          | maySave`
 
-test.each(CASES)('%j: %s, since the law is %s', (facts, action, why, status, whatIsTrue) => {
-  const verdict = verdictOn({ ...NO_TROUBLE, ...facts })
-  expect(verdict).toMatchObject({ action, why, status })
+test.each(TABLE.split('\n').slice(2))('%s', (row) => {
+  const [facts = '', ...expected] = row.split('|').map((cell) => cell.trim())
+  const verdict = verdictOn(Object.assign({}, NO_TROUBLE, ...facts.split(' ').map((name) => FACTS[name])))
   const flags = Object.entries(verdict).flatMap(([name, value]) => (value === true ? [name] : []))
-  expect(flags.join(' ')).toBe(whatIsTrue)
+  expect([verdict.action, verdict.why, verdict.status, flags.join(' ')]).toEqual(expected)
 })
