@@ -20,4 +20,12 @@ export {
   type RightsEntry,
   type Secrets,
 } from './rights/secrets.js'
-export { EXIT_INVARIANT, EXIT_LEDGER, MemoryNote, type Stopped, type StoppedNote, stoppedFile } from './stopping.js'
+export {
+  EXIT_INVARIANT,
+  EXIT_LEDGER,
+  MemoryNote,
+  type Stopped,
+  StoppedBeforeError,
+  type StoppedNote,
+  stoppedFile,
+} from './stopping.js'

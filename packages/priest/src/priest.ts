@@ -57,10 +57,9 @@ import {
   EXIT_INVARIANT,
   EXIT_LEDGER,
   EXIT_USAGE,
-  type Stopped,
+  StoppedBeforeError,
   type StoppedNote,
   type StopReason,
-  stoppedError,
   stoppedFile,
   stopReasonAtEntry,
   stopReasonOf,
@@ -274,10 +273,9 @@ export class Priest {
     if (this.state !== 'new') throw new ParliamentError('USAGE', `${this.name} has entered already`)
     this.state = 'opening'
     let ledger: Ledger | null = null
-    let stopped: Stopped | null = null
     try {
-      stopped = this.note.read()
-      if (stopped !== null && this.options.resume !== true) throw stoppedError(stopped)
+      const stopped = this.note.read()
+      if (stopped !== null && this.options.resume !== true) throw new StoppedBeforeError(stopped)
       this.wasBroken = stopped?.exit === EXIT_INVARIANT
       await this.listener.open()
       ledger = await openLedgerOf(this.name, this.options, this.environment, this.isOpening)
@@ -286,7 +284,7 @@ export class Priest {
       this.state = 'ended'
       this.cancelLeaveTimeout()
       // A priest that was refused because of its note keeps the note as it is.
-      const reason = stopped !== null && this.options.resume !== true ? null : stopReasonAtEntry(error)
+      const reason = error instanceof StoppedBeforeError ? null : stopReasonAtEntry(error)
       if (reason !== null) this.leaveNote(reason)
       await new Promise<void>((resolve) => this.closeConnections(resolve))
       ledger?.abandon()

@@ -139,10 +139,10 @@ function parse(bytes: Uint8Array): Stopped {
   return UNREADABLE
 }
 
-export function stoppedError(stopped: Stopped): ParliamentError {
-  const code = stopped.exit === EXIT_LEDGER ? 'LEDGER_FAILED' : 'INVARIANT_BROKEN'
-  return new ParliamentError(
-    code,
-    `this priest stopped before: ${stopped.why}; find out why, then start it with the option \`resume\``,
-  )
+/** A note has kept the priest from starting. Unlike the error that stopped it, this one says what to do. */
+export class StoppedBeforeError extends ParliamentError {
+  constructor({ exit, why }: Stopped) {
+    const code = exit === EXIT_LEDGER ? 'LEDGER_FAILED' : 'INVARIANT_BROKEN'
+    super(code, `this priest stopped before: ${why}; find out why, then start it with the option \`resume\``)
+  }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Island } from '../../../testing/priest/island.js'
 import { EXIT_INVARIANT, EXIT_LEDGER, nodeEnvironment, Priest } from '../src/index.js'
-import { stoppedError, stoppedFile } from '../src/stopping.js'
+import { StoppedBeforeError, stoppedFile } from '../src/stopping.js'
 
 test('a priest that leaves while it opens a long ledger releases its folder at once', async () => {
   const island = new Island('alpha')
@@ -267,8 +267,8 @@ describe('STOPPED.json', () => {
   })
 
   test('makes the next start fail with the code that belongs to its exit code', () => {
-    expect(stoppedError({ exit: EXIT_LEDGER, why: 'the disk' })).toMatchObject({ code: 'LEDGER_FAILED' })
-    expect(stoppedError({ exit: EXIT_INVARIANT, why: 'B2' })).toMatchObject({
+    expect(new StoppedBeforeError({ exit: EXIT_LEDGER, why: 'the disk' })).toMatchObject({ code: 'LEDGER_FAILED' })
+    expect(new StoppedBeforeError({ exit: EXIT_INVARIANT, why: 'B2' })).toMatchObject({
       code: 'INVARIANT_BROKEN',
       message: expect.stringMatching(/B2.*`resume`/),
     })

@@ -2,7 +2,16 @@ import { resolve } from 'node:path'
 import { httpDoor } from '@paxon/http'
 import { isDefinedLaw } from '@paxon/law'
 import { isTemporaryError } from '@paxon/ledger'
-import { EXIT_INVARIANT, EXIT_LEDGER, Leftovers, type Log, Priest, type StoppedNote, stoppedFile } from '@paxon/priest'
+import {
+  EXIT_INVARIANT,
+  EXIT_LEDGER,
+  Leftovers,
+  type Log,
+  Priest,
+  StoppedBeforeError,
+  type StoppedNote,
+  stoppedFile,
+} from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
 import { afterPausing } from '../ending-note.js'
@@ -112,8 +121,8 @@ export async function runPriest(
   } catch (error) {
     const code = exitCodeOf(error)
     if (code === null) throw asUsageError(error)
-    const why = forCommandLine(messageOf(error))
-    log.fatal({ event: 'ended', exit: code }, `ends: ${why}${why.includes('--resume') ? '' : `: ${adviceFor(code)}`}`)
+    const advice = error instanceof StoppedBeforeError ? '' : `: ${adviceFor(code)}`
+    log.fatal({ event: 'ended', exit: code }, `ends: ${forCommandLine(messageOf(error))}${advice}`)
     return code
   } finally {
     flush()
