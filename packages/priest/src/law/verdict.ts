@@ -67,8 +67,9 @@ export function verdictOn(facts: LawFacts): Verdict {
   return {
     action,
     why,
-    // A rebuild comes to new decrees only after it has passed the one at which the law differed.
-    holdsWrites: action === 'hold' || (action === 'wait' && (facts.isUnproven || facts.mayHaveMigrated)),
+    // A rebuild alone holds none: it comes to new decrees only after it has passed the one at which the law differed.
+    holdsWrites:
+      action === 'hold' || (action === 'wait' && (!facts.isChecked || facts.isUnproven || facts.mayHaveMigrated)),
     mayRead,
     isReady,
     // A disputed president may not reach the priest that could end the dispute. A learner may be that priest.

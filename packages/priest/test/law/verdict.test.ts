@@ -25,7 +25,7 @@ rebuild          | wait   | rebuilding             | rebuilding        | maySave
 rebuild learner  | wait   | rebuilding             | rebuilding        | maySave
 rebuild unproven | wait   | rebuilding             | rebuilding        | holdsWrites maySave
 rebuild migrated | wait   | rebuilding             | rebuilding        | holdsWrites maySave
-unchecked        | wait   | rebuilding             | rebuilding        |
+unchecked        | wait   | rebuilding             | rebuilding        | holdsWrites
 boundary         | wait   | waiting for a snapshot | rebuilding        |
 boundary random  | wait   | waiting for a snapshot | rebuilding        |
 halt             | refuse | halted                 | not deterministic | hasFailed

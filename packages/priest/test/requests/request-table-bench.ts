@@ -55,6 +55,7 @@ export class Bench {
   readonly clock = new ManualClock()
   private readonly law = new KeyValueLaw()
   readonly executor = new LawExecutor(this.law)
+  readonly keeper = new GoodLaw(this.executor)
   readonly copies = new KeptCopies(this.law, this.clock, () => Number.POSITIVE_INFINITY)
   readonly core = {
     presides: false,
@@ -90,7 +91,7 @@ export class Bench {
       parliament: PARLIAMENT,
       life: lifeOf(life),
       core: this.core as unknown as LegislatorCore,
-      law: new GoodLaw(this.executor),
+      law: this.keeper,
       roll: () => {
         throw new Error('this bench has no roll')
       },
@@ -196,9 +197,9 @@ export const inquiry = (
   body: new Uint8Array(bytes),
 })
 
-/** A law that may always answer. */
+/** A law that answers, unless a test changes its verdict. */
 class GoodLaw {
-  readonly verdict = verdictOn(NO_TROUBLE)
+  verdict = verdictOn(NO_TROUBLE)
   private readonly executor: LawExecutor
 
   constructor(executor: LawExecutor) {

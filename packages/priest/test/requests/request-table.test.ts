@@ -9,6 +9,7 @@ import {
 } from '@paxon/law'
 import { BrokenInvariantError, nameOf } from '@paxon/synod'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
+import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
 import { FORWARDED_BYTES_MAX } from '../../src/request-limits.js'
 import {
   BETA,
@@ -34,6 +35,22 @@ test('a petition is proposed as soon as this priest presides, and answered when 
   bench.pass(5_000)
   bench.requestTable.end()
   expect(bench.citizen.told).toHaveLength(1)
+})
+
+test('the result of a write does not leave a law that has yet to reproduce its agreed past', () => {
+  const bench = new Bench()
+  bench.ask(petition(7))
+  bench.presidesNow()
+  bench.requestTable.writes.proposed(1, 1)
+  // The law lags, and a peer's hello names a binding digest of a later decree.
+  bench.keeper.verdict = verdictOn({ ...NO_TROUBLE, isChecked: false })
+  bench.requestTable.verdictChanged()
+  bench.applied(1, { kind: 'answered', number: 1, bytes: NO_BYTES })
+  expect(bench.citizen.told).toEqual([])
+  // The law fails to reproduce that digest.
+  bench.keeper.verdict = verdictOn({ ...NO_TROUBLE, isChecked: false, isRebuilding: true })
+  bench.requestTable.verdictChanged()
+  expect(bench.citizen.told).toEqual(['7 OUTCOME_UNKNOWN unknown'])
 })
 
 test('no more petitions are given to the core than it has room for', () => {
