@@ -1,19 +1,18 @@
 import { Citizen } from 'paxon/client'
-import { consume } from './consume.js'
+
+/** Its writes pass together with the cursor, so each change is recorded once. */
+async function record(changes, tx) {
+  const { value: trail } = await tx.get('trail/text')
+  const steps = changes.map(({ value }) => value ?? 'deleted')
+  tx.put('trail/text', [trail ?? [], steps].flat().join(', '))
+}
 
 /** Runs one instance of the service until the key has a value that is accepted. */
 async function serveUntil(at, key, isDone) {
   const citizen = await Citizen.connect({ at })
   const stop = new AbortController()
-  const consuming = consume(citizen, {
-    name: 'trail/cursor',
-    prefix: 'parcels/',
-    async handle(changes) {
-      const { value: trail } = await citizen.get('trail/text')
-      const steps = changes.map(({ value }) => value ?? 'deleted')
-      return [{ put: 'trail/text', value: [trail ?? [], steps].flat().join(', ') }]
-    },
-    onGap: (decree) => console.log(`changes up to decree ${decree} are lost`),
+  const consuming = citizen.consume('trail/cursor', { prefix: 'parcels/' }, record, {
+    onGap: ({ decree }) => console.log(`changes up to decree ${decree} are lost`),
     signal: stop.signal,
   })
   for await (const { entries, changes } of citizen.watch({ key }))

@@ -1,13 +1,12 @@
 import { Citizen } from 'paxon/client'
-import { register } from './register.js'
 
 async function main(at) {
   const [client, ada, bob] = await Promise.all([1, 2, 3].map(() => Citizen.connect({ at })))
-  const [never, leaving] = [1, 2].map(() => new AbortController())
+  const leaving = new AbortController()
   const nodes = client.json('nodes/').mirror()
   const steps = [
-    () => register(ada, 'ada', 'http://10.0.0.1', never.signal),
-    () => register(bob, 'bob', 'http://10.0.0.2', leaving.signal),
+    () => ada.json('nodes/').register('ada', 'http://10.0.0.1', { ttlMs: 2_000 }),
+    () => bob.json('nodes/').register('bob', 'http://10.0.0.2', { signal: leaving.signal }),
     // Ada dies without a word. Its lease ends two seconds later.
     () => ada.close(),
     // Bob says goodbye.
@@ -16,9 +15,7 @@ async function main(at) {
   ]
   nodes.onChange(() => {
     console.log('services:', [...nodes.keys()].join(' and ') || 'none')
-    steps
-      .shift()?.()
-      ?.catch(({ code }) => console.log(`a service has ended: ${code}`))
+    steps.shift()?.()
   })
   await nodes.ready
   await nodes.done

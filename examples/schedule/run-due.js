@@ -5,7 +5,7 @@ export async function runDue(citizen, { name, everyMs, offsetMs = 0 }, work, now
   if (held === null) return // Another instance is at work.
 
   const firstAfter = (time) => (Math.floor((time - offsetMs) / everyMs) + 1) * everyMs + offsetMs
-  const saveProgress = (time) => citizen.atomically((tx) => tx.put(key, new Date(time).toISOString()), { lock: held })
+  const saveProgress = (time) => citizen.put(key, new Date(time).toISOString(), { lock: held })
   try {
     const { value: doneUntil } = await citizen.get(key)
     if (doneUntil === null) return await saveProgress(now) // The job is new, so it has missed nothing.

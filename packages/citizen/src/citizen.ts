@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { DefinedLaw } from '@paxon/law'
+import type { DefinedLaw, KeyChange } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
 import type { ParliamentError, PriestStatus } from '@paxon/wire'
 import { Caller, type Glance } from './calls/caller.js'
@@ -9,6 +9,7 @@ import type { StandardSchema } from './json/json-codec.js'
 import { JsonKeys, type JsonOptions } from './json/json-keys.js'
 import { type AtomicallyOptions, atomically } from './keys/atomically.js'
 import type { Tx } from './keys/attempt.js'
+import type { WriteOptions } from './keys/fence.js'
 import { deleteKey, get } from './keys/get-and-delete.js'
 import {
   type Entry,
@@ -41,8 +42,14 @@ import {
 } from './keys/put-cas-increment.js'
 import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
-import { type Change, type Updated, update } from './keys/updates.js'
+import { type Change, type Updated, type UpdateOptions, update } from './keys/updates.js'
+import { type ConsumeOptions, consume } from './lasting/consume.js'
+import { type LeadOptions, lead } from './lasting/lead.js'
+import { type Registration, register } from './lasting/register.js'
+import type { LastingOptions } from './lasting/retry-loop.js'
 import type { HandedLeases } from './locks/handed-leases.js'
+import type { HeldLock } from './locks/held-lock.js'
+import type { Leader } from './locks/leaders.js'
 import { type Lease, type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.js'
 import type { LockOptions } from './locks/lock-option-checks.js'
 import {
@@ -54,9 +61,9 @@ import {
   lockStatus,
   type WhoseLock,
 } from './locks/lock-status.js'
-import type { HeldLock, Leader } from './locks/locks.js'
 import { type OnceWork, type RanOnce, type RunOnceOptions, runOnce } from './locks/run-once.js'
 import type { WebLocks } from './locks/web-locks.js'
+import { type HeldLocks, underLock, underLocks, type Work } from './locks/work-under-locks.js'
 import {
   type CallOptions,
   type CitizenOptions,
@@ -187,7 +194,7 @@ export class Citizen {
    * @throws ParliamentError as {@link put}
    * @example const { deleted } = await citizen.delete('colour')
    */
-  delete(key: string, options?: CallOptions): Promise<Deleted> {
+  delete(key: string, options?: WriteOptions): Promise<Deleted> {
     return deleteKey(this.#calls, key, options)
   }
 
@@ -209,7 +216,7 @@ export class Citizen {
    * @throws ParliamentError as {@link put}. If some keys are deleted by then, the outcome is `unknown`: call it again.
    * @example const { deleted } = await citizen.deletePrefix('flags/')
    */
-  deletePrefix(prefix: string, options?: CallOptions): Promise<PrefixDeleted> {
+  deletePrefix(prefix: string, options?: WriteOptions): Promise<PrefixDeleted> {
     return this.#parts.end.admit(() => deletePrefix(this.#calls, prefix, options))
   }
 
@@ -254,11 +261,11 @@ export class Citizen {
    * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. It may
    * be asynchronous. It may be called several times, so it should have no other effect.
    * @param options with `lease` the key is deleted when that lease ends, and is written even if its value is the same.
-   * A write without it takes the key's lease away.
+   * A write with neither `lease` nor `keepLease` takes the key's lease away.
    * @throws ParliamentError as {@link put}; `OVERLOADED` if other updates of the key left no room for this one in time
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
    */
-  update(key: string, change: Change, options?: PutOptions): Promise<Updated> {
+  update(key: string, change: Change, options?: UpdateOptions): Promise<Updated> {
     return this.#parts.end.admit(() => update(this.#parts, key, change, options))
   }
 
@@ -298,6 +305,7 @@ export class Citizen {
   /**
    * Changes and reads several keys in one decree, so nobody sees a part of it. If all conditions in `if` hold, the
    * steps in `then` are carried out, otherwise those in `else`. The three lists may have 128 entries together.
+   * @param options with `lock`, `else` may only read
    * @throws ParliamentError `LEASE_ENDED` if a key was to get a lease that has ended, and then nothing has changed;
    * others as {@link put}
    * @example const { ok } = await citizen.transact({
@@ -307,7 +315,7 @@ export class Citizen {
    */
   transact<const Then extends readonly TransactStep[], const Else extends readonly TransactStep[] = readonly []>(
     request: TransactRequest<Then, Else>,
-    options?: CallOptions,
+    options?: WriteOptions,
   ): Promise<Transacted<Then, Else>> {
     return transact(this.#calls, request, options)
   }
@@ -329,6 +337,7 @@ export class Citizen {
    * Waits for a lock, runs `work`, and gives the lock back in every case. A program cannot take a lock twice: the
    * second call waits for the first. A program that stands still may lose the lock without knowing it. So send `token`
    * along with what you write elsewhere, and pass `signal` on to what takes long. docs/programs/LOCKS.md says more.
+   * With a list of up to 100 names, in any order, `work` begins once all are held, and `waitMs` covers the whole.
    * @param options `deadlineMs` limits each request, and neither the waiting nor the work; `signal` ends the waiting
    * @returns what `work` returned
    * @throws ParliamentError `LOCKED` if others held the lock for `waitMs`; `LEASE_ENDED` if the lock was lost before
@@ -338,8 +347,59 @@ export class Citizen {
    *   await fetch(`https://example.org/report?token=${token}`, { method: 'POST', signal })
    * })
    */
-  lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T> {
-    return yielding(this.#parts.clock, this.#parts.locks.lock(name, work, options))
+  lock<T>(names: readonly string[], work: (held: HeldLocks) => T | Promise<T>, options?: LockOptions): Promise<T>
+  lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T>
+  lock<T>(name: string | readonly string[], work: Work<never, T>, options?: LockOptions): Promise<T> {
+    const working = Array.isArray(name)
+      ? underLocks(this.#parts, name, work as Work<HeldLocks, T>, options)
+      : underLock(this.#parts, name as string, work as Work<HeldLock, T>, options)
+    return yielding(this.#parts.clock, working)
+  }
+
+  /**
+   * Stands for election, and runs `work` whenever this program leads. After a loss it waits until `work` has ended, and
+   * stands again, through any outage. If `work` returns or throws while it still leads, it resigns and settles likewise.
+   * @param options `signal` also aborts `lock.signal`. The lock is then kept until `work` has ended.
+   * @returns what `work` returned; undefined after `signal` or the end of the citizen
+   * @throws ParliamentError only if it cannot heal, such as `FORBIDDEN` or `WRONG_SECRET`
+   * @example await citizen.lead('scheduler', (lock) => citizen.put('plan', 'ready', { lock }), { value: 'ada' })
+   */
+  lead<T>(name: string, work: (lock: HeldLock) => T | Promise<T>, options?: LeadOptions): Promise<T | undefined> {
+    return yielding(this.#parts.clock, lead(this.#parts, name, work, options))
+  }
+
+  /**
+   * Keeps a key there for as long as this program lives, and writes it again after a lost lease. Only the first write
+   * replaces the value of another program. If another one writes the key later, this one waits until it is absent.
+   * @returns once the key is written, however long an outage lasts
+   * @throws ParliamentError `ABORTED` or `CLOSED` if it is ended before that; others as {@link lead}
+   * @example const registration = await citizen.register('nodes/a', 'http://10.0.0.1')
+   * await registration.end()
+   */
+  register(key: string, value: string, options?: LastingOptions): Promise<Registration> {
+    return yielding(this.#parts.clock, register(this.#parts, key, value, options))
+  }
+
+  /**
+   * Handles each change of some keys exactly once, in one instance at a time, until `signal` aborts or the citizen ends.
+   * The very first call begins with the changes after the present state.
+   * @param name of the lock, and of the key that has the cursor. It must lie outside of `what`, as must all writes.
+   * @param handle gets the changes that wait, the oldest first. It reads and writes as in {@link atomically}, and its
+   * writes pass together with the cursor. It may run again, so its other effects happen at least once.
+   * @throws ParliamentError `STATE_GONE` for a gap without `onGap`; `BAD_REQUEST` or `TOO_LARGE` if one change needs
+   * more than 125 reads and writes, or more than a decree or a deadline; others as {@link lead}. It also rejects with
+   * what `handle` or `onGap` throws. The cursor then stays.
+   * @example await citizen.consume('counter', { prefix: 'orders/' }, async (changes, tx) => {
+   *   tx.put('count', String(Number((await tx.get('count')).value) + changes.length))
+   * }, { signal: AbortSignal.timeout(1_000) })
+   */
+  consume(
+    name: string,
+    what: Watched,
+    handle: (changes: readonly KeyChange[], tx: Tx) => unknown,
+    options?: ConsumeOptions,
+  ): Promise<void> {
+    return yielding(this.#parts.clock, consume(this.#parts, name, what, handle, options))
   }
 
   /**
@@ -380,13 +440,14 @@ export class Citizen {
 
   /**
    * Follows who holds a lock, for example who leads: first the present holder, then each new one, and null while there
-   * is none. To stand for election, call {@link lock} with a `value` that says who you are.
+   * is none. It also yields null once this citizen has lost its own lock. Any other leader may be stale while
+   * {@link inTouch} is false. To stand for election, call {@link lead}.
    * @param options `signal` ends the loop without an error
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest answers before the deadline
    * @example for await (const leader of citizen.leaders('scheduler')) console.log(leader?.value ?? 'nobody')
    */
   leaders(name: string, options?: CallOptions): AsyncIterableIterator<Leader | null> {
-    return this.#parts.locks.leaders(name, options)
+    return this.#parts.locks.leaders.follow(name, options)
   }
 
   /**
@@ -680,7 +741,7 @@ export class Citizen {
     this.#parts.leases.close(closedError('none'))
     this.#parts.watches.close()
     this.#parts.calls.close()
-    this.#parts.end.hurry()
+    this.#parts.end.close()
   }
 
   /**

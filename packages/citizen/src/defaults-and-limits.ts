@@ -83,3 +83,6 @@ export const IN_TOUCH_MS = 5_000
 
 /** A watch waits this long, or half of its deadline, for a majority to confirm its first state, ms. */
 export const UNCONFIRMED_AFTER_MS = 3_000
+
+/** The most locks in one call of `lock`. Each is a condition of a fenced write, so some room must be left there. */
+export const LOCKS_AT_ONCE_MAX = 100

@@ -226,6 +226,10 @@ export function checkSignal(signal: AbortSignal | undefined): void {
     throw badRequest(`signal is ${nameValue(signal)}: give the signal of an AbortController, or leave it out.`)
 }
 
+export function checkFunction(name: string, given: unknown): void {
+  if (typeof given !== 'function') throw badRequest(`${name} is ${nameValue(given)}: it must be a function.`)
+}
+
 /** Checks a deadline. @throws ParliamentError BAD_REQUEST */
 export const deadlineFrom = (deadlineMs: number): number => checkMs('deadlineMs', deadlineMs, DEADLINE_MS_MAX)
 

@@ -11,6 +11,9 @@ const FOR_CALLS = 3 / 4
 export class OrderlyEnd {
   readonly #begun = new Set<Promise<unknown>>()
   readonly #clock: Clock
+  readonly #ending = new AbortController()
+  /** Aborts when the citizen is closed, or its orderly end begins. */
+  readonly signal: AbortSignal = this.#ending.signal
   #isEnding = false
 
   constructor(clock: Clock) {
@@ -32,14 +35,15 @@ export class OrderlyEnd {
   async run(calls: PendingCalls, leases: LeaseRenewer, deadlineMs: number): Promise<void> {
     const clock = this.#clock
     this.#isEnding = true
+    this.#ending.abort(closedError('none'))
     const deadlineAt = clock.now() + deadlineMs
     await new Promise<void>((resolve) => {
       const stopTimer = clock.after(FOR_CALLS * deadlineMs, resolve)
-      this.hurry = () => {
+      this.#hurry = () => {
         stopTimer()
         resolve()
       }
-      void Promise.allSettled(this.#begun).then(() => calls.whenSettled(this.hurry))
+      void Promise.allSettled(this.#begun).then(() => calls.whenSettled(this.#hurry))
     })
     // Writes keep their order, so one that is stuck would hold up the ends of the leases.
     calls.failAll()
@@ -47,6 +51,11 @@ export class OrderlyEnd {
     await calls.giveUpAnswers(deadlineAt - clock.now())
   }
 
+  close(): void {
+    this.#ending.abort(closedError('none'))
+    this.#hurry()
+  }
+
   /** Waits no longer for the calls that have begun. */
-  hurry = (): void => {}
+  #hurry = (): void => {}
 }

@@ -169,3 +169,10 @@ test('when an older priest skips to the state, another is asked first, and unrea
   expect(beta.asked('watch')).toMatchObject([{ after: 2 }])
   for (const kind of ['change', 'state']) expect((await world.until(events.next())).value).toMatchObject({ kind })
 })
+
+test('a watch that catches up tells how far it has got', async () => {
+  const { world, citizen } = setUp(['alpha'], (request, ...rest) =>
+    request.type === 'watch' ? { type: 'watching', id: request.id, decree: 1 } : serving(request, ...rest),
+  )
+  expect((await world.until(citizen.watch(key, { after: 0 }).next())).value).toMatchObject({ kind: 'seen', decree: 1 })
+})

@@ -4,6 +4,7 @@ import { type BackupCalls, readBackup } from '../backup.js'
 import type { Touch } from '../connection/touch.js'
 import { isVital, spareMsOf, wholeMsOf } from '../deadline.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
+import { refuseFence } from '../keys/fence.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { Inquired, Proposed } from '../keys/results.js'
 import { type CallOptions, checkCall, deadlineFrom, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
@@ -94,6 +95,7 @@ export class Caller implements LawCalls {
     // The answer is copied: it is a view of the whole frame, which would stay in memory with it.
     const read = ({ decree, body: answer }: Answer) => ({ decree, answer: answer.slice() })
     const copy = () => {
+      refuseFence('propose', options, 'put the condition "held" into the decree')
       checkCall('propose', options)
       return copyOf(body)
     }

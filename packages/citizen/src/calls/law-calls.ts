@@ -8,6 +8,7 @@ import {
   STEP_NAMES,
   VALUE_BYTES_MAX,
 } from '@paxon/law'
+import type { Clock } from '@paxon/messenger'
 import { badRequest, checkMs, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
@@ -18,6 +19,7 @@ import type { Answer } from './call.js'
 
 /** What the calls in other files use of a citizen. Both reject like every call, also when `build` or `read` throws. */
 export interface LawCalls {
+  readonly clock: Clock
   petition<T>(build: () => Uint8Array, options: CallOptions | undefined, read: (answer: Answer) => T): Promise<T>
   inquiry<T>(build: () => Uint8Array, options: InquiryOptions | undefined, read: (answer: Answer) => T): Promise<T>
   /** The deadline of a call that was given this one, for calls that ask several times. */

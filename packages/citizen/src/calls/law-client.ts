@@ -15,6 +15,7 @@ import { badRequest, type Outcome, ParliamentError, quoted } from '@paxon/wire'
 import { AddressBook } from '../connection/addresses.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { limitsIn, stepOf } from '../deadline.js'
+import { refuseFence } from '../keys/fence.js'
 import { type CallOptions, checkCall, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
 import type { OrderlyEnd } from '../orderly-end.js'
 import type { Answer } from './call.js'
@@ -53,6 +54,7 @@ export class NamedCalls {
   }
 
   client(given: InquiryOptions | undefined): { readonly commands: object; readonly questions: object } {
+    refuseFence('A law of your own', given, 'pass the token to the command')
     checkCall('law', given, OF_INQUIRY)
     levelFrom(given)
     const options = { ...given }

@@ -4,6 +4,7 @@ import type { Caller } from '../calls/caller.js'
 import { checkKeys, checkText, type Stored } from '../calls/law-calls.js'
 import { type AtomicallyOptions, atomically } from '../keys/atomically.js'
 import { Attempt, type Tx } from '../keys/attempt.js'
+import type { WriteOptions } from '../keys/fence.js'
 import { deleteKey, get } from '../keys/get-and-delete.js'
 import {
   type Entry,
@@ -35,11 +36,12 @@ import {
 } from '../keys/put-cas-increment.js'
 import type { Deleted, Got, Put } from '../keys/results.js'
 import { isThenable, TimeBudget } from '../keys/time-budget.js'
-import { checkChange, type Updated, type UpdateParts, update } from '../keys/updates.js'
+import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update } from '../keys/updates.js'
+import { type RegisterParts, type Registration, register } from '../lasting/register.js'
+import type { LastingOptions } from '../lasting/retry-loop.js'
 import { type CallOptions, checkSignal, type InquiryOptions } from '../options.js'
-import type { OrderlyEnd } from '../orderly-end.js'
 import type { Mirror } from '../watches/mirror.js'
-import { converted, type OpenWatches, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
+import { converted, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { yieldingItems } from '../yielding.js'
 import {
@@ -63,7 +65,7 @@ export interface JsonOptions {
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }
 
-type JsonParts = UpdateParts & { readonly calls: Caller; readonly end: OrderlyEnd; readonly watches: OpenWatches }
+type JsonParts = UpdateParts & RegisterParts & { readonly calls: Caller }
 
 /**
  * The keys of one prefix with typed values, from {@link Citizen.json}. The calls are those of a citizen, and their keys
@@ -126,13 +128,13 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   /** Deletes a key, whatever it has. */
-  delete(key: string, options?: CallOptions): Promise<Deleted> {
-    const send = (whole: string, rest?: CallOptions) => deleteKey(this.#parts.calls, whole, rest)
+  delete(key: string, options?: WriteOptions): Promise<Deleted> {
+    const send = (whole: string, rest?: WriteOptions) => deleteKey(this.#parts.calls, whole, rest)
     return this.#inOrder(() => this.#whole(key), options, send)
   }
 
   /** Deletes the keys that begin with a text, which must not be empty. */
-  deletePrefix(prefix: string, options?: CallOptions): Promise<PrefixDeleted> {
+  deletePrefix(prefix: string, options?: WriteOptions): Promise<PrefixDeleted> {
     const send = (whole: string) => deletePrefix(this.#parts.calls, whole, options)
     return this.#inOrder(() => this.#whole(prefix, 'prefix'), options, send)
   }
@@ -177,9 +179,9 @@ export class JsonKeys<Input, Output = Input> {
   update(
     key: string,
     change: (old: Output | null, exists: boolean) => Input | null | Promise<Input | null>,
-    options?: PutOptions,
+    options?: UpdateOptions,
   ): Promise<Updated<Output>> {
-    const send = async (whole: string, rest?: PutOptions) => {
+    const send = async (whole: string, rest?: UpdateOptions) => {
       checkChange(change)
       let last = null as Decoded<Output> | null
       const changeText = async (text: string | null) => {
@@ -195,6 +197,18 @@ export class JsonKeys<Input, Output = Input> {
       return (last === null ? updated : { ...updated, value: last.value }) as Updated<Output>
     }
     return this.#inOrder(() => this.#whole(key), options, send)
+  }
+
+  /** {@link Citizen.register} with a typed value. */
+  async register(key: string, value: Input, options?: LastingOptions): Promise<Registration<Input>> {
+    const write = <T>(typed: Input, send: (text: string) => Promise<T>) =>
+      this.#inOrder(
+        () => this.#codec.encode(this.#whole(key), typed),
+        undefined,
+        ({ text }) => send(text),
+      )
+    const plain = await write(value, (text) => register(this.#parts, this.#whole(key), text, options))
+    return { ...plain, set: (next) => write(next, plain.set) }
   }
 
   /** {@link Citizen.atomically} with these keys alone. */

@@ -1,32 +1,26 @@
-import { badRequest, type ErrorCode, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, type ErrorCode, nameValue, type OptionNames, ParliamentError } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
-import { lockStatus } from '../locks/lock-status.js'
-import type { HeldLock } from '../locks/locks.js'
-import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
-import { Attempt, type Ending, type Tx } from './attempt.js'
+import { checkCall, OF_EVERY_CALL } from '../options.js'
+import { Attempt, type Ending } from './attempt.js'
+import { checkHeld, type Fence, fenceIn, type WriteOptions } from './fence.js'
 import { TimeBudget } from './time-budget.js'
 import { type TransactStep, transact } from './transactions.js'
 import type { KeyState, Turn } from './turns.js'
 import { readState, type UpdateParts } from './updates.js'
 
 /** Options of `atomically`. */
-export interface AtomicallyOptions extends CallOptions {
-  /** The call only succeeds while this lock is held with this token. It counts as one of the reads. */
-  readonly lock?: Pick<HeldLock, 'name' | 'token'> | undefined
-}
+export interface AtomicallyOptions extends WriteOptions {}
 
 const OF_ATOMICALLY: OptionNames<AtomicallyOptions> = { lock: true, ...OF_EVERY_CALL }
 /** These refuse a transaction before its conditions are looked at, so reads that never were true may be the cause. */
 const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
 
 type States = ReadonlyMap<string, KeyState>
-/** The condition for the lock, if there is one. */
-type Fence = readonly { readonly held: string; readonly token: number }[]
 
 /** Runs a function until all that it has read is still true when its writes pass. */
 export async function atomically<T>(
   parts: UpdateParts,
-  work: (tx: Tx) => T | Promise<T>,
+  work: (tx: Attempt) => T | Promise<T>,
   options?: AtomicallyOptions,
 ): Promise<T> {
   if (typeof work !== 'function')
@@ -51,7 +45,7 @@ class AtomicCall {
     this.#budget = new TimeBudget(parts, options)
   }
 
-  async run<T>(work: (tx: Tx) => T | Promise<T>): Promise<Ending<T>> {
+  async run<T>(work: (tx: Attempt) => T | Promise<T>): Promise<Ending<T>> {
     try {
       for (;;) {
         const { attempt, ending } = await this.#attempt(work)
@@ -71,7 +65,7 @@ class AtomicCall {
     }
   }
 
-  async #attempt<T>(work: (tx: Tx) => T | Promise<T>): Promise<{ attempt: Attempt; ending: Ending<T> }> {
+  async #attempt<T>(work: (tx: Attempt) => T | Promise<T>): Promise<{ attempt: Attempt; ending: Ending<T> }> {
     const underWay = new Set<Promise<unknown>>()
     const attempt = new Attempt(async (key) => {
       const known = this.#known.get(key)
@@ -139,11 +133,7 @@ class AtomicCall {
   }
 
   async #prepareRetry(reads: States): Promise<void> {
-    for (const { held, token } of this.#fence) {
-      const { holders } = await lockStatus(this.#parts.calls, held, this.#budget.rest())
-      if (!holders.some((holder) => holder.token === token))
-        throw new ParliamentError('LEASE_ENDED', `The lock ${quoted(held)} is not held any more. Nothing was written.`)
-    }
+    await checkHeld(this.#parts.calls, this.#fence, this.#budget.rest())
     await this.#readAnew(reads)
     const changed = changedKeys(reads, this.#known)
     const [key = reads.keys().next().value ?? ''] = changed
@@ -192,9 +182,5 @@ function fenceFrom(options: AtomicallyOptions | undefined): Fence {
   if (['token', 'fence', 'held'].some((name) => name in Object(options)))
     throw badRequest('To fence atomically by a lock, give it as { lock: held }.')
   checkCall('atomically', options, OF_ATOMICALLY)
-  const lock = options?.lock
-  if (lock === undefined) return []
-  if (typeof lock?.name === 'string' && Number.isSafeInteger(lock.token))
-    return [{ held: lock.name, token: lock.token }]
-  throw badRequest(`lock is ${nameValue(lock)}: it must be a lock that is held, with its name and token.`)
+  return fenceIn(options)
 }

@@ -2,6 +2,7 @@ import { putBody, TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
+import { refuseFence } from './fence.js'
 import { isThenable } from './time-budget.js'
 import type { TransactStep } from './transactions.js'
 import type { KeyState } from './turns.js'
@@ -47,7 +48,7 @@ export class Attempt implements Tx {
   }
 
   /** It never rejects. */
-  async run<T>(work: (tx: Tx) => T | Promise<T>): Promise<Ending<T>> {
+  async run<T>(work: (tx: this) => T | Promise<T>): Promise<Ending<T>> {
     try {
       const result = await work(this)
       this.end()
@@ -106,6 +107,7 @@ export class Attempt implements Tx {
     }
     const check = isThenable(value) ? Promise.resolve(value).then(stepWith) : null
     check?.catch(() => {})
+    refuseFence('A put of atomically', options, 'give { lock } to atomically itself')
     checkOptionsOf('put of atomically', options, OF_PUT, { refusesConditions: true })
     const step = stepWith(isThenable(value) ? '' : value)
     this.#admit(key, this.writes)

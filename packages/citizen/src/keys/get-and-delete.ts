@@ -1,7 +1,9 @@
 import { deleteBody, getQuestion, readDeleteAnswer, readGetAnswer } from '@paxon/law'
 import { decode, encode, type LawCalls, storedIn } from '../calls/law-calls.js'
-import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { isFenced, OF_WRITE, type WriteOptions } from './fence.js'
 import type { Deleted, Got } from './results.js'
+import { bodyOfStep, resultOfStep } from './transactions.js'
 
 export function get(calls: LawCalls, key: string, options?: InquiryOptions): Promise<Got> {
   const question = () => {
@@ -14,12 +16,15 @@ export function get(calls: LawCalls, key: string, options?: InquiryOptions): Pro
   })
 }
 
-export function deleteKey(calls: LawCalls, key: string, options?: CallOptions): Promise<Deleted> {
+export function deleteKey(calls: LawCalls, key: string, options?: WriteOptions): Promise<Deleted> {
+  let isStep = false
   const body = () => {
-    checkCall('delete', options)
-    return encode(() => deleteBody(key), { key })
+    checkCall('delete', options, OF_WRITE)
+    isStep = isFenced(options)
+    return isStep ? bodyOfStep({ delete: key }, { key }, options) : encode(() => deleteBody(key), { key })
   }
   return calls.petition(body, options, ({ decree, body: answer }) => {
-    return { decree, deleted: decode(readDeleteAnswer, answer, 'unknown').deleted }
+    const { deleted } = isStep ? resultOfStep<'delete'>(answer, options) : decode(readDeleteAnswer, answer, 'unknown')
+    return { decree, deleted }
   })
 }

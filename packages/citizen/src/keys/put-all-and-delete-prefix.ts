@@ -2,15 +2,15 @@ import { putBody, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
 import { checkKeys, checkText, encode, type LawCalls } from '../calls/law-calls.js'
-import { limitsIn } from '../deadline.js'
-import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { checkCall } from '../options.js'
+import { fencedLimitsIn, OF_WRITE, refuseFence, type WriteOptions } from './fence.js'
 import { transact } from './transactions.js'
 
 // The calls that change more keys than one decree can. Each of their decrees has the whole deadline, since no time fits
 // both ten keys and a million.
 
 /** Options of `putAll`. */
-export interface PutAllOptions extends CallOptions {
+export interface PutAllOptions extends WriteOptions {
   /** Called after each write, with the number of keys that are written so far. */
   readonly onProgress?: ((written: number) => void) | undefined
 }
@@ -31,13 +31,13 @@ export interface PrefixDeleted {
   readonly deleted: number
 }
 
-const OF_PUT_ALL: OptionNames<PutAllOptions> = { ...OF_EVERY_CALL, onProgress: 'rare' }
+const OF_PUT_ALL: OptionNames<PutAllOptions> = { ...OF_WRITE, onProgress: 'rare' }
 
 /** `putAll` begins no further write while this much is under way, so that the citizen has room for other calls. */
 const WRITES_AT_ONCE = UNACKED_ANSWERS_MAX / 2
 const CHARS_AT_ONCE = 1024 * 1024
 
-type Put = (key: string, value: string, options: CallOptions | undefined) => Promise<{ readonly decree: number }>
+type Put = (key: string, value: string, options: WriteOptions | undefined) => Promise<{ readonly decree: number }>
 
 /** Checks all entries, and writes many at a time. After a failure it waits for the writes that have begun. */
 export async function putAll(
@@ -50,7 +50,7 @@ export async function putAll(
   if (typeof onProgress !== 'function')
     throw badRequest(`onProgress is ${nameValue(onProgress)}: it must be a function.`)
   const all = checkedEntries(entries)
-  const limits = limitsIn(options)
+  const limits = fencedLimitsIn(options)
   const failures: unknown[] = []
   const underWay = { writes: 0, chars: 0 }
   const result = { decree: 0, written: 0 }
@@ -97,6 +97,7 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
   for (const entry of entries) {
     if (!Array.isArray(entry)) throw badRequest(`Entry ${at} is ${nameValue(entry)}: it must be [key, value].`)
     const [key, value, more]: readonly [string, Value, ...unknown[]] = entry
+    refuseFence('An entry of putAll', more, 'give { lock } among the options of putAll')
     if (typeof more === 'object' && more !== null && !Array.isArray(more))
       checkOptionsOf('an entry of putAll', more, {}, { refusesConditions: true })
     checkText(`The key of entry ${at++}`, key, true)
@@ -121,8 +122,8 @@ function checkedEntries(entries: Iterable<readonly [string, string]>): ReadonlyM
 }
 
 /** Deletes keys with a prefix until a decree leaves none. */
-export async function deletePrefix(calls: LawCalls, prefix: string, options?: CallOptions): Promise<PrefixDeleted> {
-  checkCall('deletePrefix', options)
+export async function deletePrefix(calls: LawCalls, prefix: string, options?: WriteOptions): Promise<PrefixDeleted> {
+  checkCall('deletePrefix', options, OF_WRITE)
   checkText('prefix', prefix)
   checkKeys('the prefix', { prefix }, ['prefix'])
   if (prefix === '')
@@ -131,7 +132,11 @@ export async function deletePrefix(calls: LawCalls, prefix: string, options?: Ca
   let deleted = 0
   try {
     for (;;) {
-      const { decree, results } = await transact<typeof steps, typeof steps>(calls, { then: steps }, limitsIn(options))
+      const { decree, results } = await transact<typeof steps, typeof steps>(
+        calls,
+        { then: steps },
+        fencedLimitsIn(options),
+      )
       deleted += results[0].deleted
       if (!results[0].more) return { decree, deleted }
     }

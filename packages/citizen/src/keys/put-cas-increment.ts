@@ -6,23 +6,20 @@ import {
   putBody,
   readCasAnswer,
   readPutAnswer,
-  readTransactAnswer,
-  type TransactOperation,
-  transactBody,
 } from '@paxon/law'
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom, storedIn } from '../calls/law-calls.js'
-import { limitsIn } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
-import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { checkCall } from '../options.js'
+import { fencedLimitsIn, isFenced, OF_WRITE, refuseFence, type WriteOptions } from './fence.js'
 import type { Put } from './results.js'
-import { transact } from './transactions.js'
+import { bodyOfStep, resultOfStep, transact } from './transactions.js'
 
 // The calls that write one key, with a lease, a time to live, or neither.
 
 /** Options of `put`, `cas` and `update`. */
-export interface PutOptions extends CallOptions {
+export interface PutOptions extends WriteOptions {
   /** The key is deleted when this lease ends: what `lease` has resolved with, or its id. */
   readonly lease?: Lease | number | undefined
 }
@@ -46,7 +43,7 @@ export type CasChange<Value = string> = { readonly to: Value } & (
   KeyTtl
 
 /** Options of `increment`. */
-export interface IncrementOptions extends CallOptions {
+export interface IncrementOptions extends WriteOptions {
   /** A whole number, also a negative one. Default 1. */
   readonly by?: number | undefined
   /** If this call creates the key, it is deleted after this time. Later calls do not move that. */
@@ -73,9 +70,9 @@ export type Swapped<Value = string> = {
   | ({ readonly ok: false } & Stored<Value>)
 )
 
-const OF_WRITE: OptionNames<PutOptions> = { lease: true, ...OF_EVERY_CALL }
-const OF_EXPIRING_PUT: OptionNames<PutOptions & KeyTtl> = { ...OF_WRITE, ttlMs: 'rare' }
-const OF_INCREMENT: OptionNames<IncrementOptions> = { by: true, ttlMs: true, ...OF_EVERY_CALL }
+export const OF_PUT: OptionNames<PutOptions> = { lease: true, ...OF_WRITE }
+const OF_EXPIRING_PUT: OptionNames<PutOptions & KeyTtl> = { ...OF_PUT, ttlMs: 'rare' }
+const OF_INCREMENT: OptionNames<IncrementOptions> = { by: true, ttlMs: true, ...OF_WRITE }
 const OF_CHANGE = { to: true, if: true, ifVersion: true, ifAbsent: true, lease: 'rare' } as const
 const OF_EXPIRING_CHANGE = { ...OF_CHANGE, ttlMs: 'rare' } as const
 
@@ -99,18 +96,22 @@ function putWith(key: string, value: string, options?: PutOptions & KeyTtl): Uin
   if (options === undefined) return encode(() => putBody(key, value), { key, value })
   if (expires(options)) {
     checkCall('put', options, OF_EXPIRING_PUT)
-    return bodyOf({ put: key, value, ttlMs: keyTtlFrom('ttlMs', options.ttlMs) }, { key, value })
+    return bodyOfStep({ put: key, value, ttlMs: keyTtlFrom('ttlMs', options.ttlMs) }, { key, value }, options)
   }
   const ttl = TTL_NAMES.find((name) => Reflect.get(Object(options), name) !== undefined)
   if (ttl !== undefined && options.lease === undefined)
     throw badRequest(`A put has no "${ttl}": write ttlMs, with a time in ms.`)
   const lease = leaseFor('put', options)
+  if (isFenced(options)) return bodyOfStep({ put: key, value, ...(lease && { lease }) }, { key, value }, options)
   return encode(() => putBody(key, value, lease), { key, value })
 }
 
 /** The version in the answer to {@link putWith}. @throws ParliamentError if the law has refused it */
 const versionIn = (answer: Uint8Array, options: (PutOptions & KeyTtl) | undefined): number =>
-  (expires(options) ? resultIn(answer) : decode(readPutAnswer, answer, 'unknown')).version
+  (expires(options) || isFenced(options)
+    ? resultOfStep<'put'>(answer, options)
+    : decode(readPutAnswer, answer, 'unknown')
+  ).version
 
 /** Adds to a counter. @throws ParliamentError in its promise */
 export function increment(calls: LawCalls, key: string, options?: IncrementOptions): Promise<Incremented> {
@@ -120,23 +121,20 @@ export function increment(calls: LawCalls, key: string, options?: IncrementOptio
     checkCall('increment', options, OF_INCREMENT)
     const { by = 1, ttlMs } = options ?? {}
     const step = { increment: key, by: stepFrom('by', by) }
-    return bodyOf(ttlMs === undefined ? step : { ...step, ttlMs: keyTtlFrom('ttlMs', ttlMs) }, { key })
+    return bodyOfStep(ttlMs === undefined ? step : { ...step, ttlMs: keyTtlFrom('ttlMs', ttlMs) }, { key }, options)
   }
-  return calls.petition(body, options, ({ decree, body: answer }) => ({ decree, ...resultIn(answer) }))
+  return calls.petition(body, options, ({ decree, body: answer }) => ({
+    decree,
+    ...resultOfStep<'increment'>(answer, options),
+  }))
 }
-
-/** The law has times to live and increments only as steps of transactions. */
-const bodyOf = (step: TransactOperation, texts: Readonly<Record<string, string>>): Uint8Array =>
-  encode(() => transactBody({ then: [step] }), texts)
-
-const resultIn = (answer: Uint8Array) => decode(readTransactAnswer, answer, 'unknown').results[0] as IncrementResult
 
 /**
  * Checks the options of a write, and returns the id of its lease. A `ttlMs` among them has no effect, since programs
  * hand over the options of their locks, and would lose keys.
  */
-export function leaseFor(call: string, options: PutOptions | undefined): number | undefined {
-  checkCall(call, options, OF_WRITE, { advice: ADVICE })
+export function leaseFor(call: string, options: PutOptions | undefined, names = OF_PUT): number | undefined {
+  checkCall(call, options, names, { advice: ADVICE })
   return options?.lease === undefined ? undefined : leaseId('lease', options.lease)
 }
 
@@ -144,6 +142,7 @@ export function leaseFor(call: string, options: PutOptions | undefined): number 
 export async function cas(calls: LawCalls, key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
   const names = (change?.lease ?? options?.lease) === undefined ? OF_EXPIRING_CHANGE : OF_CHANGE
   const rules = { what: 'the new value and condition of cas', advice: ADVICE, refusesConditions: true }
+  refuseFence('The second argument of cas', change, 'give { lock } as the third')
   checkOptionsOf('the second argument of cas', change, names, rules)
   const {
     to,
@@ -157,7 +156,7 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
   const body = encode(() => casBody(key, condition), value === undefined ? { key, to } : { key, to, if: value })
   const lease = leaseOfCas(change, options)
   const ttlMs = lease === undefined && change.ttlMs !== undefined ? keyTtlFrom('ttlMs', change.ttlMs) : undefined
-  if (lease === undefined && ttlMs === undefined)
+  if (lease === undefined && ttlMs === undefined && !isFenced(options))
     return await calls.petition(
       () => body,
       options,
@@ -166,11 +165,11 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
         return answer.ok ? { decree, ok: true, value: to, version: decree } : { decree, ok: false, ...storedIn(answer) }
       },
     )
-  // The law's `cas` reads neither of the two, and would keep the key for ever. A transaction does the same with them.
+  // The law's `cas` would ignore a lease, a time to live and a lock. A transaction does the same with them.
   const { ok, decree, results } = await transact(
     calls,
     { if: [conditionOf(key, condition)], then: [{ put: key, value: to, lease, ttlMs }], else: [{ get: key }] },
-    limitsIn(options),
+    fencedLimitsIn(options),
   )
   return ok ? { decree, ok, value: to, version: decree } : { decree, ok, ...results[0] }
 }

@@ -10,8 +10,10 @@ import {
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
+import { stepOf } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
-import { type CallOptions, checkCall } from '../options.js'
+import { checkCall } from '../options.js'
+import { checkHeld, type Fence, fenceIn, isFenced, notHeldError, OF_WRITE, type WriteOptions } from './fence.js'
 
 /** One operation of a transaction. It sees what those before it have changed. */
 export type TransactStep =
@@ -117,14 +119,17 @@ type FieldWithoutText<Item> = Item extends unknown
 
 /** Passes a transaction. */
 export function transact<const Then extends readonly TransactStep[], const Else extends readonly TransactStep[]>(
-  { petition }: LawCalls,
+  calls: LawCalls,
   given: TransactRequest<Then, Else>,
-  options?: CallOptions,
+  options?: WriteOptions,
 ): Promise<Transacted<Then, Else>> {
-  return petition(
+  let fence: Fence = []
+  const begunAt = calls.clock.now()
+  const passing = calls.petition(
     () => {
-      checkCall('transact', options)
-      return bodyOf(given)
+      checkCall('transact', options, OF_WRITE)
+      fence = fenceIn(options)
+      return bodyOf(given, fence)
     },
     options,
     ({ decree, body }) => {
@@ -132,10 +137,33 @@ export function transact<const Then extends readonly TransactStep[], const Else 
       return { ok, decree, results } as unknown as Transacted<Then, Else>
     },
   )
+  if (fence.length === 0) return passing
+  // The law does not say which condition has failed.
+  return passing.then(async (passed) => {
+    if (passed.ok) return passed
+    if (!given.if?.length) throw notHeldError(fence)
+    const deadlineMs = calls.deadlineMs(options?.deadlineMs)
+    await checkHeld(calls, fence, stepOf({ ...options, deadlineMs }, begunAt + deadlineMs - calls.clock.now()))
+    return passed
+  })
+}
+
+/** A write of one key that only a transaction can express. @param texts as for `encode` */
+export const bodyOfStep = (
+  step: TransactOperation,
+  texts: Readonly<Record<string, string>>,
+  options?: WriteOptions,
+): Uint8Array => encode(() => transactBody({ ...(isFenced(options) && { if: fenceIn(options) }), then: [step] }), texts)
+
+/** Reads the answer to {@link bodyOfStep}. @throws ParliamentError LEASE_ENDED, or why the law has refused it */
+export function resultOfStep<Name extends StepName>(answer: Uint8Array, options?: WriteOptions): ResultsByStep[Name] {
+  const { ok, results } = decode(readTransactAnswer, answer, 'unknown')
+  if (!ok) throw notHeldError(fenceIn(options))
+  return results[0] as ResultsByStep[Name]
 }
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
-function bodyOf(given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>): Uint8Array {
+function bodyOf(given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>, fence: Fence): Uint8Array {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw badRequest(`The transaction is ${nameValue(given)}: it must be an object with "then", a list of steps.`)
   const unknown = Object.keys(given).find((name) => !LISTS.some((list) => list === name))
@@ -149,7 +177,9 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
       checkedItem(`${list}[${at}]`, item, FIELDS[list === 'if' ? 'if' : 'then'], texts),
     )
   }
-  const [conditions, then, otherwise] = [listOf('if'), listOf('then'), listOf('else')]
+  const [conditions, then, otherwise] = [[...listOf('if'), ...fence], listOf('then'), listOf('else')]
+  if (fence.length > 0 && otherwise.some((step) => !('get' in step)))
+    throw badRequest('With a lock, "else" may only read, since it is also carried out if the lock is lost.')
   return encode(
     () => transactBody({ if: conditions, then, else: otherwise } as Parameters<typeof transactBody>[0]),
     texts,

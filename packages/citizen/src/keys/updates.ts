@@ -1,8 +1,11 @@
-import { badRequest, nameValue } from '@paxon/wire'
+import { warn } from '@paxon/messenger'
+import { badRequest, nameValue, type OptionNames, quoted } from '@paxon/wire'
 import { type Stored, storedIn } from '../calls/law-calls.js'
 import type { CallOptions } from '../options.js'
+import { checkHeld, fenceIn, type WriteOptions } from './fence.js'
 import { get } from './get-and-delete.js'
-import { cas, leaseFor, type PutOptions } from './put-cas-increment.js'
+import { cas, leaseFor, OF_PUT, type PutOptions } from './put-cas-increment.js'
+import type { Got } from './results.js'
 import { type BudgetParts, isThenable, TimeBudget } from './time-budget.js'
 import { transact } from './transactions.js'
 import type { KeyState, Turns } from './turns.js'
@@ -16,16 +19,43 @@ export type Updated<Value = string> = Stored<Value> & {
   readonly decree: number
 }
 
+/** Options of `update`. */
+export interface UpdateOptions extends PutOptions {
+  /**
+   * Whether the key keeps the lease that it has. Otherwise it outlives the program that holds the lease, and Node warns
+   * of that once unless you give `false`. If the lease is of another entry of the rights, you get `LEASE_ENDED`.
+   */
+  readonly keepLease?: boolean | undefined
+}
+
+const OF_UPDATE: OptionNames<UpdateOptions> = { ...OF_PUT, keepLease: true }
+
 export interface UpdateParts extends BudgetParts {
   readonly turns: Turns
 }
 
 /** Reads a key, changes it, and writes it if nobody else has done so in between. */
-export async function update(parts: UpdateParts, key: string, change: Change, options?: PutOptions): Promise<Updated> {
-  const lease = leaseFor('update', options)
+export async function update(
+  parts: UpdateParts,
+  key: string,
+  change: Change,
+  options?: UpdateOptions,
+): Promise<Updated> {
+  const lease = leaseFor('update', options, OF_UPDATE)
+  const fence = fenceIn(options)
+  const { keepLease, lock } = options ?? {}
+  if (keepLease !== undefined && typeof keepLease !== 'boolean')
+    throw badRequest(`keepLease is ${nameValue(keepLease)}: it must be true or false.`)
+  if (keepLease && lease !== undefined) throw badRequest('update has both lease and keepLease: give one.')
   const budget = new TimeBudget(parts, options)
   checkChange(change)
-  const read = () => readState(parts, key, budget.rest())
+  // Only a read tells the lease: neither a failed write nor an earlier turn does.
+  let lastRead: Pick<Got, 'version' | 'lease'> = { version: null }
+  const read = async () => {
+    const got = await get(parts.calls, key, budget.rest())
+    lastRead = got
+    return stateIn(got)
+  }
   const turn = parts.turns.enter([key])
   try {
     // Each update reads at once, also one that has to wait. So it fails like any call where the parliament is down,
@@ -35,6 +65,7 @@ export async function update(parts: UpdateParts, key: string, change: Change, op
     if (!turn.hasBegun()) await budget.awaitTurn(turn, key)
     if (turn.readsAnew) turn.saw(key, await read())
     for (let old = turn.latest(key) ?? first; ; ) {
+      if (keepLease && old.version !== lastRead.version) old = await read()
       const returned = change(old.value)
       const to: unknown = isThenable(returned) ? await budget.awaitProgram('change', returned, turn) : returned
       if (to !== null && typeof to !== 'string')
@@ -42,10 +73,15 @@ export async function update(parts: UpdateParts, key: string, change: Change, op
           `change returned ${nameValue(to)}: it must return the new value as a string, or null to delete it.`,
         )
       // The same value is still written with a lease: the key may have another one, or none.
-      if (to === old.value && (to === null || lease === undefined)) return { ...old }
+      if (to === old.value && (to === null || lease === undefined)) {
+        await checkHeld(parts.calls, fence, budget.rest())
+        return { ...old }
+      }
       budget.checkRetry()
-      const { ok, now } = await write(parts, { key, to, lease }, old, budget.rest())
+      const wish = { key, to, keepLease, lease: keepLease ? lastRead.lease : lease }
+      const { ok, now } = await write(parts, wish, old, { ...budget.rest(), lock })
       turn.saw(key, now)
+      if (ok && to !== null && lastRead.lease && (keepLease ?? lease) === undefined) warnOfDroppedLease(key)
       if (ok) return now
       // A failed write tells the present value, so a retry without a pause needs no read.
       old = (await budget.collided(key)) === 'at once' ? now : await read()
@@ -53,6 +89,17 @@ export async function update(parts: UpdateParts, key: string, change: Change, op
   } finally {
     turn.leave()
   }
+}
+
+let hasWarned = false
+
+function warnOfDroppedLease(key: string): void {
+  if (hasWarned) return
+  hasWarned = true
+  warn(
+    'PAXON_LEASE_DROPPED',
+    `update has taken the lease from ${quoted(key)}, so the key now outlives its program. Give keepLease: true to keep the lease, or false if you mean this.`,
+  )
 }
 
 export function checkChange(change: unknown): void {
@@ -68,11 +115,12 @@ export const readState = ({ calls }: BudgetParts, key: string, options: CallOpti
 /** Writes or deletes the key if it is still as it was read. */
 async function write(
   { calls }: BudgetParts,
-  { key, to, lease }: { readonly key: string; readonly to: string | null; readonly lease: number | undefined },
+  { key, to, lease, keepLease }: { readonly key: string; readonly to: string | null } & UpdateOptions,
   { version, ttlMs }: Stored,
-  options: CallOptions,
+  options: WriteOptions,
 ): Promise<{ ok: boolean; now: KeyState }> {
-  if (to !== null && ttlMs === undefined) {
+  // Below feature level 4 a read tells no lease. `keepTtl` is refused there, so no lease is dropped unnoticed.
+  if (to !== null && ttlMs === undefined && !keepLease) {
     const swapped = await cas(calls, key, { to, lease, ifVersion: version }, options)
     return { ok: swapped.ok, now: stateIn(swapped) }
   }

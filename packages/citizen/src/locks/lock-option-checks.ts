@@ -1,5 +1,5 @@
 import { LOCK_TEXT_BYTES_MAX, PERMITS_MAX } from '@paxon/law'
-import { badRequest, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
+import { badRequest, checkMs, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
 import { checkText } from '../calls/law-calls.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -21,6 +21,11 @@ export interface LockOptions extends CallOptions {
    * only tried. If the parliament fails meanwhile, the call may end up to `deadlineMs` later, but no more than 10 s.
    */
   readonly waitMs?: number | undefined
+  /**
+   * How long a running program may hold the lock, from the grant. Its signal then aborts as for a lost lock, and the
+   * lock is released when the work ends, or a fifth of `ttlMs` later at the latest. Default: no limit.
+   */
+  readonly holdMs?: number | undefined
   /** With `shared` this is a reader: it holds the lock together with other readers only. Default `exclusive`. */
   readonly mode?: LockMode | undefined
   /** How many may hold the lock at the same time. Default 1. All who use the lock must give the same number. */
@@ -34,6 +39,7 @@ export interface Wish {
   readonly name: string
   readonly ttlMs: number
   readonly waitMs: number
+  readonly holdMs: number | undefined
   /** The operation of the law that asks for it. */
   readonly op: 'lock' | 'share' | 'steal'
   readonly permits: number
@@ -44,6 +50,7 @@ export interface Wish {
 const OF_LOCK: OptionNames<LockOptions> = {
   ttlMs: true,
   waitMs: true,
+  holdMs: 'rare',
   mode: true,
   permits: true,
   value: true,
@@ -78,6 +85,7 @@ export function wishFrom(times: Times, name: string, options: LockOptions = {}):
     name,
     ttlMs: ttlFrom(times, ttlMs),
     waitMs,
+    holdMs: options.holdMs === undefined ? undefined : checkMs('holdMs', options.holdMs, Number.MAX_SAFE_INTEGER),
     op: mode === 'shared' ? 'share' : 'lock',
     permits,
     value,

@@ -1,55 +1,20 @@
-/// <reference lib="esnext.disposable" preserve="true" />
 import { lockBody, readLockAnswer, readUnlockAnswer, shareBody, stealBody, unlockBody } from '@paxon/law'
 import { type Clock, inBackground } from '@paxon/messenger'
-import { badRequest, nameValue, type ParliamentError } from '@paxon/wire'
+import type { ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { onAbort } from '../calls/sending-and-retries.js'
-import { limitsIn, stepOf, vital } from '../deadline.js'
+import { stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
-import { abortedError, LockTakenError, lockedError, lockLostError, ttlTooShortError } from '../errors.js'
-import { type CallOptions, checkCall } from '../options.js'
-import type { LockEvent, OpenWatches, PlaceEvent } from '../watches/watch.js'
+import { abortedError, ttlTooShortError } from '../errors.js'
+import type { CallOptions } from '../options.js'
+import type { OpenWatches, PlaceEvent } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
-import { BEGINNINGS_MAX, type Claim, type KeptLease, type LeaseRenewer } from './lease-renewer.js'
-import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
-
-/** A lock that this program holds. */
-export interface HeldLock {
-  /** The name of the lock. */
-  readonly name: string
-  /**
-   * The fencing token: the number of the decree that granted the lock. Each holder has a higher one than those before.
-   * Send it along with what you write elsewhere, and refuse there a token that is lower than one seen before.
-   */
-  readonly token: number
-  /**
-   * Aborts for good when the lock is lost, or a fifth of `ttlMs` before somebody else can get it. Stop working then. If
-   * somebody frees or steals the lock, it aborts only afterwards, with the next renewal at the latest. `signal.reason`
-   * is a `ParliamentError` that says why.
-   */
-  readonly signal: AbortSignal
-  /**
-   * Gives the lock back, and never rejects. If the parliament does not answer by `deadlineMs`, or within 10 s, the
-   * library goes on trying in the background. If it cannot be reached at all, the lock becomes free after `ttlMs`.
-   * @returns whether the lock was held without interruption until now. Without an answer, true only says that the lease
-   * had not run out: somebody may have freed or stolen the lock since the last renewal. It is false if
-   * the parliament refuses the release, because the rights of this client were taken away.
-   */
-  release(): Promise<boolean>
-  /** Gives the lock back where the block of `await using` ends. */
-  [Symbol.asyncDispose](): Promise<void>
-}
-
-/** Who leads an election, which is the holder of its lock. */
-export interface Leader {
-  /** What it gave as `value` when it took the lock. */
-  readonly value: string
-  /** Its fencing token. Each leader has a higher one than those before. */
-  readonly token: number
-}
+import { type HeldLock, OwnLock, Place } from './held-lock.js'
+import { Leaders } from './leaders.js'
+import { BEGINNINGS_MAX, type KeptLease, type LeaseRenewer } from './lease-renewer.js'
+import { type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
 
 type LockWatches = Pick<OpenWatches, 'watchLock' | 'watchPlace'>
-type LockEvents = AsyncIterableIterator<LockEvent, undefined>
 
 /** Why to try again. `behind others`: it waited in the queue. `taken away`: stolen before the caller had it. */
 type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
@@ -59,6 +24,7 @@ type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
  * wait for a lock only once, so callers that want the same lock at the same time get different leases.
  */
 export class LockTaker {
+  readonly leaders: Leaders
   readonly #calls: LawCalls
   readonly #clock: Clock
   readonly #leases: LeaseRenewer
@@ -71,6 +37,7 @@ export class LockTaker {
     this.#clock = clock
     this.#leases = leases
     this.#watches = watches
+    this.leaders = new Leaders(watches)
   }
 
   /** @returns null if others held the lock for `waitMs` */
@@ -82,7 +49,7 @@ export class LockTaker {
    * @param turn the law is asked in this turn, which ends with its answer. If the wish is aborted, this then settles
    * only when the lease has left the lock, so that later calls can wait for that.
    */
-  async take(wish: Wish, turn?: Turn): Promise<HeldLock | null> {
+  async take(wish: Wish, turn?: Turn): Promise<OwnLock | null> {
     const giveUpAt = this.#clock.now() + wish.waitMs
     // A lost lease also loses its place in the queue, so the request begins again. Even with `waitMs: 0` there is a
     // second attempt, since the first may have used an idle lease that had ended unnoticed.
@@ -99,40 +66,6 @@ export class LockTaker {
     }
   }
 
-  async lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T> {
-    if (typeof work !== 'function')
-      throw badRequest(`work is ${nameValue(work)}: it must be the function that runs while the lock is held.`)
-    const held = await this.acquire(name, options)
-    if (held === null) throw lockedError(name, options?.waitMs ?? 0)
-    let end: { readonly result: T } | { readonly error: unknown }
-    try {
-      end = { result: await work(held) }
-    } catch (error) {
-      end = { error }
-    }
-    const wasHeld = await held.release()
-    if (!wasHeld) throw lockLostError(name, 'error' in end ? end.error : held.signal.reason)
-    if ('error' in end) throw end.error
-    return end.result
-  }
-
-  leaders(name: string, options: CallOptions = {}): AsyncIterableIterator<Leader | null, undefined> {
-    let watched: LockEvents | null = null
-    const leaders = leadersAmong(() => {
-      checkLockName(name)
-      checkCall('leaders', options)
-      watched = this.#watches.watchLock(name, limitsIn(options))
-      return watched
-    })
-    // A generator that waits for an event ignores `return` until one comes, so the watch is ended first.
-    const end = leaders.return.bind(leaders)
-    leaders.return = async (value) => {
-      await watched?.return?.()
-      return await end(value)
-    }
-    return leaders
-  }
-
   /** A lease holds a lock that nobody wants any more: it was granted after its caller had given up. */
   unclaimed(lease: KeptLease, name: string): void {
     // A renewal's answer may predate our unlock. Unlock again only if that may have failed.
@@ -140,12 +73,13 @@ export class LockTaker {
   }
 
   /** Asks for the lock once, and waits until it is granted. */
-  async #try(wish: Wish, giveUpAt: number, turn: Turn | undefined): Promise<HeldLock | null | Loss> {
+  async #try(wish: Wish, giveUpAt: number, turn: Turn | undefined): Promise<OwnLock | null | Loss> {
     const { name, limits } = wish
     const { signal } = limits
     if (signal?.aborted) throw abortedError(signal, 'none')
     const { shared, lease } = await this.#join(wish)
     const place = new Place(name, lease)
+    place.onLost = () => this.leaders.ended(place)
     lease.claims.set(name, place)
     this.#leases.use(lease)
     let waits: boolean
@@ -174,7 +108,11 @@ export class LockTaker {
     const release = () =>
       this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), this.#calls.times().deadlineMs))
     const { token } = place
-    if (token !== null && !place.isLost && !signal?.aborted) return new OwnLock(place, token, release)
+    if (token !== null && !place.isLost && !signal?.aborted) {
+      const held = new OwnLock(place, token, release)
+      OwnLock.limit(held, this.#clock, wish.holdMs)
+      return held
+    }
     if (token === null && !waits) {
       this.#leave(shared, name)
       return null
@@ -244,6 +182,7 @@ export class LockTaker {
     try {
       return !place.isTaken && (await this.#unlock(lease, name, deadlineMs)) && wasHeld
     } catch (error) {
+      this.leaders.ended(place)
       this.#freeLater(shared, lease, name)
       const { code } = error as ParliamentError
       // Without an answer, all we know is whether the lock was held when the release began.
@@ -336,17 +275,6 @@ export class LockTaker {
   }
 }
 
-async function* leadersAmong(watch: () => LockEvents): AsyncGenerator<Leader | null, undefined> {
-  let last: number | null | undefined
-  for await (const { holders } of watch()) {
-    // In the order of their tokens.
-    const [first] = holders
-    const token = first?.token ?? null
-    if (token !== last) yield first === undefined ? null : { value: first.value, token: first.token }
-    last = token
-  }
-}
-
 /** If leases keep being lost within so many TTLs, the parliament is too slow for them, and the call gives up. */
 const SHORT_LIVED_TTLS = 10
 
@@ -389,114 +317,6 @@ class SharedLease {
 
   hasRoomFor(name: string): boolean {
     return this.names.size < SHARING_LOCKS_MAX && !this.names.has(name)
-  }
-}
-
-/** The place of a lease in a lock: in its queue, or as a holder. */
-class Place implements Claim {
-  readonly name: string
-  readonly lease: KeptLease
-  /** Called when the lock is granted, or the lease is lost. */
-  onSettled: (() => void) | null = null
-  /** Called when the lock is lost since somebody has freed or stolen it. */
-  onTaken: (() => void) | null = null
-  /** The decree that queued this request. A lower token belongs to an earlier request of the same lease. */
-  queuedIn = Number.POSITIVE_INFINITY
-  token: number | null = null
-  isLeaving = false
-  /** Somebody has freed or stolen the lock, so the lease has no place in it any more. */
-  isTaken = false
-  /** The last steal of this lock. A grant with a lower token is void, even if it arrives later. */
-  #stolenIn = 0
-  #whyLost: ParliamentError | null = null
-  #loss: AbortController | null = null
-
-  constructor(name: string, lease: KeptLease) {
-    this.name = name
-    this.lease = lease
-  }
-
-  get isLost(): boolean {
-    return this.#whyLost !== null
-  }
-
-  /** It is made when it is first asked for: in Node that is the most expensive part of taking a lock. */
-  get signal(): AbortSignal {
-    this.#loss ??= new AbortController()
-    if (this.isLost) this.#loss.abort(this.#whyLost)
-    return this.#loss.signal
-  }
-
-  grant(token: number): void {
-    this.token ??= token
-    if (this.token < this.#stolenIn) this.#taken()
-    this.onSettled?.()
-  }
-
-  held(token: number): void {
-    if (token > this.queuedIn) this.grant(token)
-  }
-
-  notHeld(decree: number, isQueued: boolean | undefined): void {
-    if (this.token === null ? isQueued === false && decree >= this.queuedIn : decree >= this.token) this.#taken()
-  }
-
-  stolen(decree: number): void {
-    this.#stolenIn = Math.max(this.#stolenIn, decree)
-    if (this.token !== null && this.token < decree) this.#taken()
-  }
-
-  #taken(): void {
-    if (this.isLeaving) return
-    this.isTaken = true
-    this.lost(new LockTakenError())
-  }
-
-  lost(why: ParliamentError): void {
-    if (this.isLost) return
-    this.#whyLost = why
-    if (this.isTaken) this.onTaken?.()
-    this.#loss?.abort(why)
-    this.onSettled?.()
-  }
-}
-
-/** The getter uses a symbol, since it could not read a private field through a Proxy. */
-const SIGNAL_OF = Symbol('signal')
-
-class OwnLock implements HeldLock {
-  readonly name: string
-  readonly token: number
-  declare readonly signal: AbortSignal
-  declare readonly [SIGNAL_OF]: () => AbortSignal
-  readonly #release: () => Promise<boolean>
-  #released: Promise<boolean> | null = null
-
-  /** A getter of each lock itself and not of the class, so that `{ ...held }` has the signal too. */
-  static readonly #SIGNAL = {
-    enumerable: true,
-    get(this: OwnLock): AbortSignal {
-      return this[SIGNAL_OF]()
-    },
-  }
-
-  constructor(place: Place, token: number, release: () => Promise<boolean>) {
-    this.name = place.name
-    this.token = token
-    this.#release = release
-    Object.defineProperty(this, SIGNAL_OF, { value: () => place.signal })
-    Object.defineProperty(this, 'signal', OwnLock.#SIGNAL)
-    // After a steal the work may never call `release`, and the lease would be renewed for ever.
-    place.onTaken = () => void this.release()
-  }
-
-  release(): Promise<boolean> {
-    this.#released ??= this.#release()
-    return this.#released
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.release()
   }
 }
 

@@ -9,11 +9,12 @@ import type { BudgetParts } from '../keys/time-budget.js'
 import { type TransactStep, transact } from '../keys/transactions.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import { retryPauseMs } from '../retry-backoff.js'
+import type { HeldLock } from './held-lock.js'
 import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
-import type { HeldLock, LockTaker } from './locks.js'
+import type { LockTaker } from './locks.js'
 
 /** Options of `runOnce`. */
-export interface RunOnceOptions extends Omit<LockOptions, 'mode' | 'permits'> {
+export interface RunOnceOptions extends Omit<LockOptions, 'mode' | 'permits' | 'holdMs'> {
   /** For how long the work counts as done, up to a year. Default: until the key `once/NAME` is deleted. */
   readonly rememberMs?: number | undefined
 }

@@ -4,9 +4,10 @@ import { onAbort } from '../calls/sending-and-retries.js'
 import type { Times } from '../scaled-timeouts.js'
 import { yielding } from '../yielding.js'
 import { CallOrder, type Turn } from './call-order.js'
+import type { HeldLock } from './held-lock.js'
 import { type LockMode, wishFrom } from './lock-option-checks.js'
 import type { ListedLock, LockWaiter } from './lock-status.js'
-import type { HeldLock, LockTaker } from './locks.js'
+import type { LockTaker } from './locks.js'
 import { givenName, storedName } from './web-lock-names.js'
 
 /**

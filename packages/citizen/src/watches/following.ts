@@ -183,8 +183,11 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     if (reply.type === 'state') this.#stateDecree = reply.decree
     if (this.#first === null ? reply.type !== 'event' : reply.type === 'watching' && this.#queue.length === 0)
       this.#stopDeadline()
+    // In a long replay of a quiet prefix, nothing else tells the program that the watch gets on.
+    const hasGotOn = reply.type === 'watching' && reply.decree > (this.after ?? reply.decree)
     this.#parliament = null
     this.#after = reply.decree
+    if (hasGotOn) this.seen(reply.decree)
     try {
       if (reply.type === 'state')
         this.#addState(this.#options.reader.state(reply.decree, reply.body, by, reply.isSplit), reply.lacks)

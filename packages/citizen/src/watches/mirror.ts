@@ -2,6 +2,7 @@ import { type Clock, inBackground } from '@paxon/messenger'
 import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.js'
 import { type Moment, msSince } from '../moment.js'
+import { settleable } from '../signals.js'
 import type { WatchEvent } from './watch-event.js'
 
 /** A read-only map of keys and their values that follows the parliament. Its keys are in no particular order. */
@@ -283,14 +284,4 @@ function listen<T>(listeners: Set<(news: T) => void>, listener: (news: T) => voi
   if (typeof listener !== 'function') throw badRequest(`The listener is ${nameValue(listener)}: it must be a function.`)
   listeners.add(listener)
   return () => void listeners.delete(listener)
-}
-
-/** Node 20 has no `Promise.withResolvers`. */
-function settleable() {
-  let resolve = () => {}
-  let reject = (_error: unknown) => {}
-  const promise = new Promise<void>((...settlers) => {
-    ;[resolve, reject] = settlers
-  })
-  return { promise, resolve, reject }
 }

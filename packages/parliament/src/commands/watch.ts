@@ -5,10 +5,11 @@ import { command } from '../define-command.js'
 import { EXIT, endDespiteReader, printLines, shown } from '../output/print-and-exit-codes.js'
 import { coalesced } from '../running/coalesce.js'
 import { CommandRunner } from '../running/command-runner.js'
+import { CursorFile } from '../running/cursor-file.js'
 import { KnownKeys } from '../running/known-keys.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
-import { keyArgument, wholeNumber } from '../settings/value-parsers.js'
+import { keyArgument, path, wholeNumber } from '../settings/value-parsers.js'
 import { hasTerminal } from '../signals.js'
 
 const settings = {
@@ -17,6 +18,9 @@ const settings = {
   after: value<number | string | null>('go on after this decree, or after the event with this cursor', afterFrom, {
     default: null,
     defaultText: 'begin with what there is',
+  }),
+  'cursor-file': value<string | null>('keep the place in this file, and go on from there at the next start', path, {
+    default: null,
   }),
   coalesce: flag('run the command once for all changes that have waited for it'),
 } satisfies Settings
@@ -38,11 +42,12 @@ export const watch = command({
     if (values.coalesce && origins.coalesce === '--coalesce' && program.length === 0)
       throw new ParliamentError('USAGE', '--coalesce is for a command: write one behind --, or leave the flag out')
     const what = values.prefix ? { prefix: key } : { key }
-    const after = values.after ?? undefined
+    const file = values['cursor-file'] === null ? null : new CursorFile(values['cursor-file'])
+    const after = file?.cursor ?? values.after ?? undefined
     await asCitizen(values, async (citizen, signal, onServed) => {
-      const events = citizen.watch(what, { after, signal, deadlineMs: values.deadline })
-      if (program.length > 0)
-        return await runForEach(values.coalesce ? coalesced(events) : events, program, signal, onServed)
+      const all = citizen.watch(what, { after, signal, deadlineMs: values.deadline })
+      const events = keepingPlace(values.coalesce && program.length > 0 ? coalesced(all) : all, after, file, signal)
+      if (program.length > 0) return await runForEach(events, program, signal, onServed)
       signal.addEventListener('abort', () => endDespiteReader(EXIT.DONE))
       for await (const event of events) {
         onServed()
@@ -52,6 +57,27 @@ export const watch = command({
     return EXIT.DONE
   },
 })
+
+/** Stores the cursor of each event once the next is asked for, and says where a cursor has led to a state. */
+async function* keepingPlace(
+  events: AsyncIterable<WatchEvent>,
+  after: number | string | undefined,
+  file: CursorFile | null,
+  signal: AbortSignal,
+): AsyncIterable<WatchEvent> {
+  let place = after
+  for await (const event of events) {
+    if (event.kind === 'state' && event.first && place !== undefined)
+      process.stderr.write(
+        `parliament: the changes after ${shown(String(place))} are not in the history, so the state as of decree ${event.decree} comes instead\n`,
+      )
+    yield event
+    // A command that was interrupted has not handled its event.
+    if (signal.aborted || (event.kind === 'state' && event.more)) continue
+    place = event.cursor
+    file?.store(place)
+  }
+}
 
 function afterFrom(text: string): number | string {
   if (placeOf(text) !== null) return text

@@ -52,6 +52,11 @@ class Joined {
   private readonly last = new Map<string, KeyChange>()
 
   add(event: WatchEvent): void {
+    // Another `seen` follows soon, so one behind a change is left out.
+    if (event.kind === 'seen' && !this.isQuiet) return
+    this.cursor = event.cursor
+    this.isWhole = event.kind !== 'state' || !event.more
+    this.decree = event.decree
     if (event.kind === 'seen') return
     if (event.kind === 'state' && event.first) {
       this.isState = true
@@ -63,13 +68,15 @@ class Joined {
       this.last.delete(change.key)
       this.last.set(change.key, change)
     }
-    this.decree = event.decree
-    this.cursor = event.cursor
-    this.isWhole = event.kind === 'change' || !event.more
+  }
+
+  private get isQuiet(): boolean {
+    return !this.isState && this.last.size === 0
   }
 
   *events(): Iterable<WatchEvent> {
     const { decree, cursor } = this
+    if (this.isQuiet) return yield { kind: 'seen', decree, cursor }
     const changes = [...this.last.values()]
     if (!this.isState) return yield { kind: 'change', decree, cursor, changes }
     const entries = inOrderOfBytes(changes.filter((change): change is Entry => change.value !== null))

@@ -35,6 +35,13 @@ async function first(items: AsyncIterator<unknown, unknown>): Promise<void> {
   await items.return?.()
 }
 
+/** A cursor of another parliament leads to a gap, which ends the call. */
+async function consumeOnce(citizen: Citizen, prefix: string): Promise<void> {
+  const stop = new AbortController()
+  await citizen.put('a/cursor', `p${'f'.repeat(32)}.1`)
+  await citizen.consume('a/cursor', { prefix }, () => {}, { signal: stop.signal, onGap: () => stop.abort() })
+}
+
 const atEachLevel = (call: (citizen: Citizen, options: object) => Promise<unknown>): Row[] =>
   LEVELS.map((level) => [level, 'to read', (c) => call(c, level === 'at-least' ? { atLeast: 1 } : { level })])
 
@@ -116,6 +123,12 @@ const LIBRARY: Readonly<
   lock: [
     ['a name', 'to write', (c) => c.lock('a/l', () => {})],
     ['as a reader', 'to write', (c) => c.lock('a/l', () => {}, { mode: 'shared' })],
+  ],
+  lead: [['a name', 'to write', (c) => c.lead('a/l', () => {})]],
+  register: [['a key', 'to write', (c) => c.register('a/me', '').then(({ end }) => end())]],
+  consume: [
+    ['a prefix', 'to write', (c) => consumeOnce(c, 'a/in/')],
+    ['another prefix', 'all keys', (c) => consumeOnce(c, 'z/')],
   ],
   runOnce: [['whose note is outside of the prefix', 'all keys', (c) => c.runOnce('a/job', () => {})]],
   locks: [

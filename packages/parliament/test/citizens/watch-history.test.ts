@@ -1,7 +1,5 @@
 import type { Citizen, WatchEvent } from '@paxon/citizen'
 import { KeyValueLaw, putBody } from '@paxon/law'
-import { MemoryNetwork } from '@paxon/messenger'
-import { consume } from '../../../../examples/consumer/consume.js'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import type { Host, HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
@@ -301,48 +299,5 @@ describe('a slow reader of a long state', () => {
       await restart(alpha)
     }
     expect(pieces).toMatchObject([{ first: true }, { first: true }, { first: false }, { more: false }])
-  })
-})
-
-describe('examples/consumer', () => {
-  const job = { name: 'cursor', prefix: 'k' }
-  const count = ([change]: { value: string }[]) => [{ increment: `handled/${change?.value}` }]
-
-  test('handles each change once, although a frozen holder wakes up', async () => {
-    const { island, citizen, soon, write } = await setUp()
-    const stop = new AbortController()
-    let wake = () => {}
-    const frozen = new Promise<void>((resolve) => (wake = resolve))
-    const onGap = jest.fn()
-    const start = (host: string, handle: unknown) => {
-      const own = citizenOf(island, ['alpha'], { network: new MemoryNetwork(island.hub, host) })
-      return consume(own, { ...job, handle, onGap, signal: stop.signal })
-    }
-    const ada = start('ada', (changes: { value: string }[]) => frozen.then(() => count(changes)))
-    await island.pass(500)
-    const bob = start('bob', count)
-    await write(5)
-    island.hub.cut('ada', 'alpha')
-    await island.pass(20_000)
-    island.hub.mend('ada', 'alpha')
-    wake()
-    await write(5)
-    await island.pass(12_000)
-    const { entries, decree } = await soon(citizen.page({ prefix: 'handled/' }))
-    expect(entries.map(({ value }) => value)).toEqual(Array(10).fill('1'))
-    await island.pass(11_000)
-    expect((await soon(citizen.get('k'))).decree).toBe(decree)
-    expect(onGap).not.toHaveBeenCalled()
-    stop.abort()
-    await soon(Promise.all([ada, bob]))
-  })
-
-  test('reports a gap', async () => {
-    const { citizen, soon } = await setUp()
-    await soon(citizen.put('cursor', `p${'f'.repeat(32)}.1`))
-    const onGap = () => Promise.reject(new Error('gap'))
-    await expect(
-      soon(consume(citizen, { ...job, handle: count, onGap, signal: new AbortController().signal })),
-    ).rejects.toThrow('gap')
   })
 })

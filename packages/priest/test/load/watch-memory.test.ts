@@ -38,7 +38,13 @@ function setUp() {
   }
   const watches = new Watches(
     law,
-    { me: 'a', clock, keeper, history, core: { presidentName: nameOf('a'), isBehind: false } },
+    {
+      me: 'a',
+      clock,
+      keeper,
+      history,
+      core: { presidentName: nameOf('a'), isBehind: false, state: 'legislator', passedTo: 0 },
+    },
     () => null,
   )
   const told = new Map<string, number>()

@@ -1,4 +1,4 @@
-import type { HeldLock } from '@paxon/citizen'
+import type { HeldLock, HeldLocks } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import type { OwnLease } from '../checkers/leases.js'
 import type { HolderPlan } from '../faults/plan.js'
@@ -9,6 +9,8 @@ import { SimulatedProgram } from './programs.js'
 
 /** How many locks a program wants at the same time. They share leases, and may be the same lock. */
 const TASKS = 3
+const LEAD_SHARE = 0.2
+const LIST_SHARE = 0.2
 
 /**
  * A program that takes locks with the client library, as users do. Its process has a clock with its own rate and is
@@ -16,12 +18,15 @@ const TASKS = 3
  */
 export class LibraryHolder extends SimulatedProgram<HolderPlan> {
   private readonly locks: number
+  /** Draws which call takes a lock. */
+  private readonly calls: Chance
   private uses = 0
 
   /** @param urls the addresses of the priests that it knows at first @param locks how many locks there are */
   constructor(world: World, plan: HolderPlan, urls: readonly string[], locks: number, chance: Chance) {
     super(world, plan, urls, chance)
     this.locks = locks
+    this.calls = chance.split('calls')
   }
 
   override begin(): void {
@@ -56,10 +61,33 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     }
     const value = shares !== undefined && chance.happens(shares.read) ? `${plan.name}-${++this.uses}` : undefined
     const mode = value === undefined ? 'exclusive' : 'shared'
+    if (mode === 'exclusive' && this.calls.happens(LEAD_SHARE)) return await this.lead(lock, chance)
+    if (mode === 'exclusive' && this.calls.happens(LIST_SHARE)) return await this.takeSeveral(lock, chance)
     const held = await orNull(citizen.acquire(lock, { ttlMs, waitMs: chance.waitMs(plan.patienceMs), mode, value }))
     if (held === null) return
     await this.hold(held, chance, value)
     await held.release()
+  }
+
+  /** Registers and stands for election, until it has led to the end of a term or lost its patience. */
+  private async lead(lock: string, chance: Chance): Promise<void> {
+    const { name, ttlMs, patienceMs, holdMs } = this.plan
+    const stop = new AbortController()
+    const options = { ttlMs, signal: stop.signal }
+    const stopTimer = this.process.clock.after(chance.waitMs(patienceMs + holdMs), () => stop.abort())
+    void orNull(this.citizen.register(`candidate of ${lock}`, name, options).then(({ done }) => done))
+    await orNull(this.citizen.lead(lock, (held) => this.hold(held, chance), options))
+    stopTimer()
+    stop.abort()
+  }
+
+  /** Takes two locks, which may be the same, for a limited time. */
+  private async takeSeveral(lock: string, chance: Chance): Promise<void> {
+    const { ttlMs, patienceMs, holdMs } = this.plan
+    const options = { ttlMs, waitMs: chance.waitMs(patienceMs), holdMs: 1 + this.calls.waitMs(2 * holdMs) }
+    const work = ({ tokens, signal }: HeldLocks) =>
+      Promise.all(Object.entries(tokens).map(([name, token]) => this.hold({ name, token, signal }, chance)))
+    await orNull(this.citizen.lock([lock, `lock${this.calls.integer(1, this.locks)}`], work, options))
   }
 
   /** Takes the lock from one of its holders, which may have given it back by then. */

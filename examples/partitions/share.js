@@ -1,0 +1,34 @@
+/**
+ * Works on this worker's share of the partitions, until `signal` aborts. All workers compute the shares from the same
+ * list. While they see different lists, the lock of a partition still keeps two from working on it.
+ * @param work gets the number of a partition and its lock, and runs until `lock.signal` aborts
+ */
+export async function share(citizen, { me, count, work, signal, ttlMs }) {
+  const registration = await citizen.register(`workers/${me}`, '', { signal, ttlMs })
+  const workers = citizen.mirror({ prefix: 'workers/' }, { signal, deadlineMs: 3_600_000 })
+  const stops = new Map()
+  const running = new Set()
+
+  function begin(partition) {
+    const stop = new AbortController()
+    const options = { value: me, signal: stop.signal, ttlMs }
+    const leading = citizen.lead(`partitions/${partition}`, (lock) => work(partition, lock), options)
+    stops.set(partition, stop)
+    running.add(leading)
+    // If the work throws, the rejection ends this process, and the other workers take over.
+    leading.finally(() => running.delete(leading))
+  }
+
+  function rebalance(keys) {
+    for (let partition = 0; partition < count; partition++) {
+      if (keys[partition % keys.length] !== `workers/${me}`) {
+        stops.get(partition)?.abort()
+        stops.delete(partition)
+      } else if (!stops.has(partition)) begin(partition)
+    }
+  }
+
+  workers.onChange(() => rebalance([...workers.keys()].sort()))
+  await Promise.all([workers.done, registration.done]).finally(() => rebalance([]))
+  await Promise.all(running)
+}

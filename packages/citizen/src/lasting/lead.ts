@@ -1,0 +1,47 @@
+import { warn } from '@paxon/messenger'
+import { ParliamentError, quoted } from '@paxon/wire'
+import { abortedError, lockedError, lockLostError } from '../errors.js'
+import { type HeldLock, OwnLock } from '../locks/held-lock.js'
+import { wishFrom } from '../locks/lock-option-checks.js'
+import { endingOf, type LockParts, resultOf, type Work } from '../locks/work-under-locks.js'
+import { checkFunction } from '../options.js'
+import { whenAborted } from '../signals.js'
+import { checkLasting, type LastingOptions, type LoopParts, report, retrying } from './retry-loop.js'
+
+/** Options of `lead`. */
+export interface LeadOptions extends LastingOptions {
+  /** What `leaders` tells others of this program, such as its address. Default: empty. */
+  readonly value?: string | undefined
+}
+
+export async function lead<T>(
+  parts: LockParts & LoopParts,
+  name: string,
+  work: Work<HeldLock, T>,
+  options: LeadOptions = {},
+): Promise<T | undefined> {
+  checkFunction('work', work)
+  checkLasting(parts, 'lead', options, { value: true })
+  const wish = wishFrom(parts.calls.times(), name, { ttlMs: options.ttlMs, value: options.value })
+  const last = await retrying(parts, options, async (limits) => {
+    const { signal } = limits
+    const held = await parts.locks.take({ ...wish, limits })
+    if (held === null) throw lockedError(name, wish.waitMs)
+    // Only the signal of the lock aborts. Its lease is renewed until the work has wound down.
+    const stopListening = whenAborted(signal, () => OwnLock.placeOf(held).lost(abortedError(signal, 'none')))
+    const ending = held.signal.aborted ? { result: undefined } : await endingOf(work, held)
+    stopListening()
+    if (await held.release()) return ending
+    if ('error' in ending && !isOfLoss(ending.error)) {
+      const message = `The work of ${quoted(name)} has thrown after its term had ended: ${String(ending.error)}`
+      if (options.onError === undefined) warn('PAXON_LATE_ERROR', message)
+      else if (signal.aborted)
+        report(options, new ParliamentError('ABORTED', message, 'unknown', { cause: ending.error }))
+    }
+    throw lockLostError(name, 'error' in ending ? ending.error : held.signal.reason)
+  })
+  return last && resultOf<T | undefined>(last)
+}
+
+/** Whether work is expected to throw this when its signal has aborted, or the parliament is away. */
+const isOfLoss = (error: unknown): boolean => error instanceof ParliamentError || Object(error).name === 'AbortError'

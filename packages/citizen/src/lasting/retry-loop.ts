@@ -1,0 +1,99 @@
+import type { Clock } from '@paxon/messenger'
+import { type ErrorCode, type OptionNames, ParliamentError } from '@paxon/wire'
+import type { SearchOptions } from '../connection/priest-search.js'
+import { checkCall, checkFunction, deadlineFrom, OF_EVERY_CALL } from '../options.js'
+import type { OrderlyEnd } from '../orderly-end.js'
+import { anyOf, settleable, whenAborted } from '../signals.js'
+
+/** Options of `lead`, `register` and `consume`, which last through any outage. */
+export interface LastingOptions {
+  /** How long others wait for this program after it has died, as for a lock. Default 10,000 ms. */
+  readonly ttlMs?: number | undefined
+  /** How long each request or transaction may take before it is tried again, ms. Default: that of the citizen. */
+  readonly deadlineMs?: number | undefined
+  /** Ends the call in order. */
+  readonly signal?: AbortSignal | undefined
+  /** Hears of each loss and failed attempt that does not end the call. What it throws is an unhandled rejection. */
+  readonly onError?: ((error: ParliamentError) => void) | undefined
+}
+
+export interface LoopParts {
+  readonly clock: Clock
+  readonly chance: () => number
+  readonly end: OrderlyEnd
+  readonly search: Pick<SearchOptions, 'followRestore'>
+}
+
+/** The pause doubles between these, ms. It is longer than that of a call, since a refused attempt may cost a decree. */
+const PAUSE_MS_MIN = 100
+const PAUSE_MS_MAX = 3_000
+
+const INCURABLE: ReadonlySet<ErrorCode> = new Set([
+  'BAD_REQUEST',
+  'TOO_LARGE',
+  'USAGE',
+  'FORBIDDEN',
+  'WRONG_SECRET',
+  'LAW_NOT_DETERMINISTIC',
+  'STATE_GONE',
+  'CLOSED',
+])
+
+/** @throws ParliamentError BAD_REQUEST, CLOSED */
+export function checkLasting({ end }: LoopParts, call: string, options: LastingOptions, more: OptionNames = {}): void {
+  checkCall(call, options, { ttlMs: true, onError: true, ...OF_EVERY_CALL, ...more })
+  if (options.onError !== undefined) checkFunction('onError', options.onError)
+  if (options.deadlineMs !== undefined) deadlineFrom(options.deadlineMs)
+  end.signal.throwIfAborted()
+}
+
+/**
+ * Repeats an attempt until it resolves, or fails in a way that cannot heal.
+ * @param attempt gets the limits for its calls. Their signal aborts with that of the options, and when the citizen ends.
+ * @returns undefined once that signal has aborted and the attempt has ended
+ */
+export async function retrying<T>(
+  { clock, chance, end, search }: LoopParts,
+  options: LastingOptions,
+  attempt: (limits: AttemptLimits) => Promise<T>,
+): Promise<T | undefined> {
+  const { signal, detach } = anyOf([options.signal, end.signal])
+  const mayHeal = ({ code }: ParliamentError) =>
+    code === 'WRONG_PARLIAMENT' ? search.followRestore : !INCURABLE.has(code)
+  try {
+    await clock.eventLoop?.pause()
+    for (let pauseMs = PAUSE_MS_MIN; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      const begunAt = clock.now()
+      try {
+        return await attempt({ signal, deadlineMs: options.deadlineMs, failFast: false })
+      } catch (error) {
+        if (!(error instanceof ParliamentError)) throw error
+        if (signal.aborted) break
+        if (!mayHeal(error)) throw error
+        report(options, error)
+      }
+      if (clock.now() - begunAt > PAUSE_MS_MAX) pauseMs = PAUSE_MS_MIN
+      await pause(clock, pauseMs * (0.5 + chance() / 2), signal)
+    }
+    return undefined
+  } finally {
+    detach()
+  }
+}
+
+export interface AttemptLimits {
+  readonly signal: AbortSignal
+  readonly deadlineMs: number | undefined
+  readonly failFast: false
+}
+
+/** The listener runs later, so that it cannot break the loop by throwing. */
+export const report = ({ onError }: LastingOptions, error: ParliamentError): void =>
+  void Promise.resolve(error).then(onError)
+
+async function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
+  const { promise, resolve } = settleable()
+  const endings = [clock.after(ms, resolve), whenAborted(signal, resolve)]
+  await promise
+  for (const end of endings) end()
+}

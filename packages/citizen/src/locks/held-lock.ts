@@ -1,0 +1,177 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import type { Clock } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import { onAbort } from '../calls/sending-and-retries.js'
+import { LockTakenError } from '../errors.js'
+import { momentOf, msSince } from '../moment.js'
+import { type Claim, type KeptLease, LOST_AFTER } from './lease-renewer.js'
+
+/** A lock that this program holds. */
+export interface HeldLock {
+  /** The name of the lock. */
+  readonly name: string
+  /**
+   * The fencing token: the number of the decree that granted the lock. Each holder has a higher one than those before.
+   * Send it along with what you write elsewhere, and refuse there a token that is lower than one seen before.
+   */
+  readonly token: number
+  /**
+   * Aborts for good when the lock is lost, or a fifth of `ttlMs` before somebody else can get it. Stop working then. If
+   * somebody frees or steals the lock, it aborts only afterwards, with the next renewal at the latest. `signal.reason`
+   * is a `ParliamentError` that says why.
+   */
+  readonly signal: AbortSignal
+  /**
+   * Gives the lock back, and never rejects. If the parliament does not answer by `deadlineMs`, or within 10 s, the
+   * library goes on trying in the background. If it cannot be reached at all, the lock becomes free after `ttlMs`.
+   * @returns whether the lock was held without interruption until now. Without an answer, true only says that the lease
+   * had not run out: somebody may have freed or stolen the lock since the last renewal. It is false if
+   * the parliament refuses the release, because the rights of this client were taken away.
+   */
+  release(): Promise<boolean>
+  /** Gives the lock back where the block of `await using` ends. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** The place of a lease in a lock: in its queue, or as a holder. */
+export class Place implements Claim {
+  readonly name: string
+  readonly lease: KeptLease
+  /** Called when the lock is granted, or the lease is lost. */
+  onSettled: (() => void) | null = null
+  /** Called when the lock is lost since somebody has freed or stolen it. */
+  onTaken: (() => void) | null = null
+  /** Called when it is lost, for whatever reason. */
+  onLost: (() => void) | null = null
+  /** The decree that queued this request. A lower token belongs to an earlier request of the same lease. */
+  queuedIn = Number.POSITIVE_INFINITY
+  token: number | null = null
+  isLeaving = false
+  /** Somebody has freed or stolen the lock, so the lease has no place in it any more. */
+  isTaken = false
+  /** The last steal of this lock. A grant with a lower token is void, even if it arrives later. */
+  #stolenIn = 0
+  #whyLost: ParliamentError | null = null
+  #loss: AbortController | null = null
+
+  constructor(name: string, lease: KeptLease) {
+    this.name = name
+    this.lease = lease
+  }
+
+  get isLost(): boolean {
+    return this.#whyLost !== null
+  }
+
+  /** It is made when it is first asked for: in Node that is the most expensive part of taking a lock. */
+  get signal(): AbortSignal {
+    this.#loss ??= new AbortController()
+    if (this.isLost) this.#loss.abort(this.#whyLost)
+    return this.#loss.signal
+  }
+
+  grant(token: number): void {
+    this.token ??= token
+    if (this.token < this.#stolenIn) this.#taken()
+    this.onSettled?.()
+  }
+
+  held(token: number): void {
+    if (token > this.queuedIn) this.grant(token)
+  }
+
+  notHeld(decree: number, isQueued: boolean | undefined): void {
+    if (this.token === null ? isQueued === false && decree >= this.queuedIn : decree >= this.token) this.#taken()
+  }
+
+  stolen(decree: number): void {
+    this.#stolenIn = Math.max(this.#stolenIn, decree)
+    if (this.token !== null && this.token < decree) this.#taken()
+  }
+
+  #taken(): void {
+    if (this.isLeaving) return
+    this.isTaken = true
+    this.lost(new LockTakenError())
+  }
+
+  lost(why: ParliamentError): void {
+    if (this.isLost) return
+    this.#whyLost = why
+    if (this.isTaken) this.onTaken?.()
+    this.#loss?.abort(why)
+    this.onLost?.()
+    this.onSettled?.()
+  }
+}
+
+/** The getter uses a symbol, since it could not read a private field through a Proxy. */
+const SIGNAL_OF = Symbol('signal')
+
+export class OwnLock implements HeldLock {
+  readonly name: string
+  readonly token: number
+  declare readonly signal: AbortSignal
+  declare readonly [SIGNAL_OF]: () => AbortSignal
+  readonly #place: Place
+  #endLimit: (() => void) | null = null
+  readonly #release: () => Promise<boolean>
+  #released: Promise<boolean> | null = null
+
+  /** A getter of each lock itself and not of the class, so that `{ ...held }` has the signal too. */
+  static readonly #SIGNAL = {
+    enumerable: true,
+    get(this: OwnLock): AbortSignal {
+      return this[SIGNAL_OF]()
+    },
+  }
+
+  constructor(place: Place, token: number, release: () => Promise<boolean>) {
+    this.name = place.name
+    this.token = token
+    this.#place = place
+    this.#release = release
+    Object.defineProperty(this, SIGNAL_OF, { value: () => place.signal })
+    Object.defineProperty(this, 'signal', OwnLock.#SIGNAL)
+    // After a steal the work may never call `release`, and the lease would be renewed for ever.
+    place.onTaken = () => void this.release()
+  }
+
+  /** What only the library calls is static, since programs get the lock itself. */
+  static placeOf(held: OwnLock): Place {
+    return held.#place
+  }
+
+  /** Applies `holdMs` from now on. It cannot just stop the renewals, since other locks share the lease. */
+  static limit(held: OwnLock, clock: Clock, holdMs: number | undefined): void {
+    const place = held.#place
+    if (holdMs === undefined || place.isLost) return
+    const since = momentOf(clock)
+    const lose = () =>
+      place.lost(new ParliamentError('LEASE_ENDED', `The lock was held for its holdMs of ${holdMs} ms.`))
+    const stop = () => {
+      for (const end of endings) end()
+    }
+    const endings = [
+      clock.after(holdMs, lose),
+      clock.after(holdMs + (1 - LOST_AFTER) * place.lease.ttlMs, () => void held.release()),
+      onAbort(place.lease.signal, stop),
+    ]
+    held.#endLimit = () => {
+      held.#endLimit = null
+      stop()
+      // Work that computes without a pause ends before the timer can fire.
+      if (msSince(since, clock) >= holdMs) lose()
+    }
+  }
+
+  release(): Promise<boolean> {
+    this.#endLimit?.()
+    this.#released ??= this.#release()
+    return this.#released
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.release()
+  }
+}

@@ -1,0 +1,116 @@
+import type { Clock } from '@paxon/messenger'
+import { badRequest } from '@paxon/wire'
+import type { LawCalls } from '../calls/law-calls.js'
+import { LOCKS_AT_ONCE_MAX } from '../defaults-and-limits.js'
+import { abortedError, lockedError, lockLostError } from '../errors.js'
+import type { Ending } from '../keys/attempt.js'
+import { checkFunction } from '../options.js'
+import { anyOf } from '../signals.js'
+import { type HeldLock, OwnLock } from './held-lock.js'
+import type { LeaseRenewer } from './lease-renewer.js'
+import { type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
+import type { LockTaker } from './locks.js'
+
+/** Several locks that this program holds together. Give it to a write as `{ lock }`. */
+export interface HeldLocks {
+  /** The fencing token of each lock, by its name. */
+  readonly tokens: Readonly<Record<string, number>>
+  /** Aborts as soon as one of them is lost. */
+  readonly signal: AbortSignal
+}
+
+export interface LockParts {
+  readonly calls: LawCalls
+  readonly clock: Clock
+  readonly leases: LeaseRenewer
+  readonly locks: LockTaker
+}
+
+export type Work<Held, T> = (held: Held) => T | Promise<T>
+
+export async function underLock<T>(
+  { locks }: LockParts,
+  name: string,
+  work: Work<HeldLock, T>,
+  options?: LockOptions,
+): Promise<T> {
+  checkFunction('work', work)
+  const held = await locks.acquire(name, options)
+  if (held === null) throw lockedError(name, options?.waitMs ?? 0)
+  const ending = await endingOf(work, held)
+  return resultOf(ending, (await held.release()) ? undefined : held)
+}
+
+export async function underLocks<T>(
+  parts: LockParts,
+  names: readonly string[],
+  work: Work<HeldLocks, T>,
+  options?: LockOptions,
+): Promise<T> {
+  checkFunction('work', work)
+  const distinct = new Set(names)
+  if (distinct.size === 0 || distinct.size > LOCKS_AT_ONCE_MAX)
+    throw badRequest(`The list has ${distinct.size} locks, and must have 1 to ${LOCKS_AT_ONCE_MAX}.`)
+  // All programs take them in the same order, so no two wait for each other.
+  const wishes = [...distinct]
+    .map((name) => wishFrom(parts.calls.times(), name, options))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+  const begunAt = parts.clock.now()
+  let all: OwnLock[] | null = null
+  while (all === null) all = await takeAll(parts, wishes, begunAt)
+  for (const held of all) OwnLock.limit(held, parts.clock, options?.holdMs)
+  const tokens = Object.fromEntries(all.map(({ name, token }) => [name, token]))
+  const ending = await endingOf(work, { tokens, signal: anyOf(all.map(({ signal }) => signal)).signal })
+  const wereHeld = await releaseAll(all)
+  return resultOf(ending, all[wereHeld.indexOf(false)])
+}
+
+/** @returns null if one was lost before the last was granted. To take only that one again would break the order. */
+async function takeAll(
+  { locks, leases, clock }: LockParts,
+  wishes: readonly Wish[],
+  begunAt: number,
+): Promise<OwnLock[] | null> {
+  const all: OwnLock[] = []
+  const lost = () => all.find(({ signal }) => signal.aborted)
+  const { waitMs = 0, limits } = wishes[0] ?? {}
+  const leftMs = () => Math.max(0, begunAt + waitMs - clock.now())
+  try {
+    for (const wish of wishes) {
+      const { signal, detach } = anyOf([limits?.signal, ...all.map((held) => held.signal)])
+      const held = await locks
+        .take({ ...wish, waitMs: leftMs(), holdMs: undefined, limits: { ...limits, signal } })
+        .finally(detach)
+      if (held === null) throw lockedError(wish.name, waitMs)
+      all.push(held)
+    }
+    // Somebody may have freed an earlier one during the wait, which only a renewal shows.
+    if (all.length > 1) await leases.renew([...new Set(all.map((held) => OwnLock.placeOf(held).lease))])
+    if (limits?.signal?.aborted) throw abortedError(limits.signal, 'none')
+    lost()?.signal.throwIfAborted()
+    return all
+  } catch (error) {
+    const loss = lost()
+    await releaseAll(all)
+    if (loss === undefined || limits?.signal?.aborted) throw error
+    if (leftMs() === 0) throw loss.signal.reason
+    return null
+  }
+}
+
+const releaseAll = (all: readonly HeldLock[]): Promise<boolean[]> => Promise.all(all.map((held) => held.release()))
+
+export async function endingOf<Held, T>(work: Work<Held, T>, held: Held): Promise<Ending<T>> {
+  try {
+    return { result: await work(held) }
+  } catch (error) {
+    return { error }
+  }
+}
+
+/** @param lost a lock that was not held until the work had ended */
+export function resultOf<T>(ending: Ending<T>, lost?: HeldLock): T {
+  if (lost !== undefined) throw lockLostError(lost.name, 'error' in ending ? ending.error : lost.signal.reason)
+  if ('error' in ending) throw ending.error
+  return ending.result
+}

@@ -1,0 +1,30 @@
+import { onAbort } from './calls/sending-and-retries.js'
+
+/** Like `AbortSignal.any`, which in Node 20 leaks memory for as long as one of its sources lives. */
+export function anyOf(sources: readonly (AbortSignal | undefined)[]): { signal: AbortSignal; detach(): void } {
+  const any = new AbortController()
+  const endings = sources.map((source) => source && whenAborted(source, () => any.abort(source.reason)))
+  return {
+    signal: any.signal,
+    detach() {
+      for (const end of endings) end?.()
+    },
+  }
+}
+
+/** Calls back when the signal aborts, or at once if it has. @returns cancels the callback */
+export function whenAborted(signal: AbortSignal, callback: () => void): () => void {
+  if (!signal.aborted) return onAbort(signal, callback)
+  callback()
+  return () => {}
+}
+
+/** Node 20 has no `Promise.withResolvers`. */
+export function settleable() {
+  let resolve = () => {}
+  let reject = (_error: unknown) => {}
+  const promise = new Promise<void>((...settlers) => {
+    ;[resolve, reject] = settlers
+  })
+  return { promise, resolve, reject }
+}

@@ -1,0 +1,55 @@
+import { existsSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import { ParliamentError, placeOf } from '@paxon/wire'
+import { fileBytes, shownPath } from '../settings/value-parsers.js'
+
+const CURSOR_FILE_BYTES = 1024
+
+/** The file in which `watch` keeps its place. */
+export class CursorFile {
+  /** Null while the file is missing or empty. */
+  cursor: string | null
+  private readonly path: string
+
+  /** It also writes the file, so that a folder that cannot be written is named before any command has run. */
+  constructor(path: string) {
+    this.path = path
+    if (existsSync(path) && !statSync(path).isFile())
+      throw new ParliamentError('USAGE', `--cursor-file ${shownPath(path)} is not a regular file`)
+    const text = this.using(() =>
+      existsSync(path) ? new TextDecoder().decode(fileBytes(path, CURSOR_FILE_BYTES)).trim() : '',
+    )
+    if (text !== '' && placeOf(text) === null)
+      throw new ParliamentError(
+        'USAGE',
+        `--cursor-file ${shownPath(path)} has something other than a cursor in UTF-8: name another file, or delete it to begin with the state`,
+      )
+    this.cursor = text || null
+    this.write(text)
+  }
+
+  store(cursor: string): void {
+    if (cursor !== this.cursor) this.write(cursor)
+    this.cursor = cursor
+  }
+
+  /** After a crash the file has the old cursor or the new one. */
+  private write(text: string): void {
+    this.using(() => {
+      writeFileSync(`${this.path}.new`, `${text}\n`, { flush: true })
+      renameSync(`${this.path}.new`, this.path)
+    })
+  }
+
+  private using<T>(use: () => T): T {
+    try {
+      return use()
+    } catch (cause) {
+      throw new ParliamentError(
+        'USAGE',
+        `--cursor-file ${shownPath(this.path)} cannot be used: ${(cause as Error).message}`,
+        'none',
+        { cause },
+      )
+    }
+  }
+}

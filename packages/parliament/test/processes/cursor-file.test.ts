@@ -1,0 +1,48 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { eventually } from '../../../../testing/eventually.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { programOf } from '../../../../testing/processes/releases.js'
+
+const cluster = new Cluster({ count: 1 })
+const file = join(cluster.folder, 'cursor')
+const watch = (...words: string[]) =>
+  cluster.launch([process.execPath, programOf(), 'watch', 'a', '--cursor-file', file, ...cluster.target, ...words])
+const stored = (decree: number) =>
+  eventually('the cursor', () => readFileSync(file, 'utf8').endsWith(`.${decree}\n`) || null)
+
+beforeAll(() => cluster.start())
+afterAll(() => cluster.remove())
+
+test.each([[[]], [['--coalesce']]])(
+  'watch %j keeps its place without running its command more often',
+  async (flags) => {
+    const citizen = cluster.citizen()
+    writeFileSync(file, '')
+    const first = watch(...flags, '--', 'cat')
+    await first.line('"state"')
+    await stored((await citizen.put('other', '')).decree)
+    await first.stop()
+    expect([first.said.length, first.stderr]).toEqual([1, ''])
+    const { decree } = await citizen.put('a', 'missed')
+    const interrupted = watch(...flags, '--', 'sh', '-c', 'cat; exec sleep 60')
+    await interrupted.line('missed')
+    await interrupted.stop()
+    const next = watch(...flags, '--', 'cat')
+    await next.line('missed')
+    await stored(decree)
+    await next.stop()
+    expect(next.said).toMatchObject([{ kind: 'change', decree }])
+  },
+)
+
+test('it says when a cursor has led to a state, and leaves a file with other content alone', async () => {
+  const cursor = `p${'f'.repeat(32)}.1`
+  writeFileSync(file, `\uFEFF"${cursor}" \r\n`)
+  const watching = watch('--', 'cat')
+  await watching.line('"state"')
+  await watching.stop()
+  expect(watching.stderr).toContain(cursor)
+  writeFileSync(file, 'precious')
+  expect([await watch().end(), readFileSync(file, 'utf8')]).toEqual([2, 'precious'])
+})
