@@ -88,13 +88,16 @@ async function operate(machines, follow) {
     await eventually(async () => (await daily()) === count, WAIT_MS_MAX, `There were not ${count} daily backups`)
   }
 
-  match(await follow('Install 1'), /is founded\nhealthy/)
+  const installed = await follow('Install 1')
+  match(installed, /is founded\nhealthy/)
+  doesNotMatch(installed, /parliament serve/)
   await testDials(machines.container(A, 'priest'))
   for (const host of THREE) {
     match(await command(host, 'health'), /^healthy/)
     doesNotMatch(await docker('logs', machines.container(host, 'priest')), /"tls failed"/)
   }
   match(await follow('Look at it 1'), /^healthy.*^paxon.*INFO/ms)
+  await testConsole(follow('Open the console 1'))
   strictEqual(await daily(), 0)
   match(await follow('Import keys 1'), /flags\/dark\ton/)
   await untilDaily(1)
@@ -152,6 +155,32 @@ async function operate(machines, follow) {
   await allHave('third', [D])
   doesNotMatch(await follow('Choose the backup 3', { FILE: await backUpNow() }), /warning/)
   match(await machines.run(A, 'as_root ls restored'), /^alpha\nbeta\ndelta\n/)
+}
+
+/** @param {Promise<string>} ended the line of the page, which runs until Ctrl-C */
+async function testConsole(ended) {
+  const labels = ['project=host-b', 'service=tool'].flatMap((label) => [
+    '--filter',
+    `label=com.docker.compose.${label}`,
+  ])
+  let [container, link] = ['', null]
+  const hasLink = async () => {
+    container = await docker('ps', '--quiet', ...labels)
+    link = container === '' ? null : /^(http:\S+)#token=(\w+)/m.exec(await docker('logs', container))
+    return link !== null
+  }
+  await Promise.race([ended, eventually(hasLink, WAIT_MS_MAX, 'The console printed no link')])
+  try {
+    strictEqual(await docker('port', container), '4710/tcp -> 127.0.0.1:4710')
+    const facts = await fetch(`${link[1]}parliament.json`, { headers: { authorization: `Bearer ${link[2]}` } })
+    deepStrictEqual(
+      (await facts.json()).priests.map(({ name }) => name),
+      ['alpha', 'beta', 'gamma'],
+    )
+  } finally {
+    await docker('kill', '--signal', 'INT', container)
+    await ended
+  }
 }
 
 /** Runs the health check itself, since Docker waits for minutes before it believes a failure. */

@@ -17,6 +17,10 @@ export interface ChamberFacts {
   readonly hasSecret: boolean
   /** What whoever has the token may do to a priest. */
   readonly changes: readonly PriestChange[]
+  /** The names in the charter, if there is one. */
+  readonly founders?: readonly string[]
+  /** Whether the first page shows values and housekeeping only on request. */
+  readonly isDiscreet?: boolean
   /** Why processes cannot answer, where god runs them itself. One that has `ended` was not killed from the page. */
   readonly troubles?: Readonly<Record<string, 'killed' | 'frozen' | 'ended'>>
 }

@@ -148,6 +148,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/token.js')).token,
   },
   {
+    usage: 'console',
+    describe: 'serve the web console on this machine',
+    load: async () => (await import('./commands/console.js')).webConsole,
+  },
+  {
     usage: 'chamber',
     describe: 'print a link that opens the chamber page',
     load: async () => (await import('./commands/chamber.js')).chamber,
@@ -259,7 +264,7 @@ export const COMMANDS: readonly Entry[] = [
 export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
   'Everyday commands': ['up', 'down', 'get', 'put', 'delete', 'list', 'watch', 'lock', 'status', 'health'],
   'More about keys and locks': ['cas', 'increment', 'decree', 'inquire', 'locks', 'unlock'],
-  'Connect a program or a browser': ['url', 'token', 'chamber'],
+  'Connect a program or a browser': ['url', 'token', 'console', 'chamber'],
   'Run on several machines': ['init', 'serve', 'found', 'roll', 'preside', 'authority'],
   'Back up and recover': ['backup', 'restore', 'refound', 'adopt', 'export', 'import'],
   'Find out what happened': ['logs', 'history', 'ledger', 'messagebook', 'audit'],

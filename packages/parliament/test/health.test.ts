@@ -87,6 +87,10 @@ test('a president that freezes after its first answer leaves time for the others
   expect(report).toMatchObject({ health: 'degraded', problems: [{ priest: 'alpha' }] })
 })
 
+test('priests that are all too busy to answer after the decree are not said to lag', async () => {
+  expect(await health(() => ({ ms: 4_000 }))).toMatchObject({ health: 'degraded', problems: [{ problem: 'load' }] })
+})
+
 test('slow lookups are named, and the line claims neither a minority nor a president that it has not seen', async () => {
   const { text, ...report } = await health((name) => ({ ms: name === 'beta' ? 10 : 1e6 }))
   expect(report).toMatchObject({ health: 'degraded', president: 'alpha', present: 1 })

@@ -24,7 +24,8 @@ export interface StatusFacts {
   readonly onOtherSecrets: number | null
   readonly unusableFiles?: boolean
   readonly noSeat?: boolean
-  readonly certificateEndsAt?: number
+  readonly parliament?: string | null
+  readonly certificateEndsAt?: number | null
   readonly environment: Environment
 }
 
@@ -33,7 +34,7 @@ export interface StatusFacts {
  * a god.
  */
 export function statusOf({ member, openingText, environment, snapshots, ...more }: StatusFacts): PriestStatus {
-  const { onOtherSecrets, ...facts } = more
+  const { onOtherSecrets, certificateEndsAt, ...facts } = more
   const core = member?.core
   const ballot = core?.presidingBallot ?? null
   const applied = member?.lawKeeper.number ?? 0
@@ -62,6 +63,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     ...(environment.heapLimitBytes === undefined ? {} : { heapLimitBytes: environment.heapLimitBytes }),
     ...member?.memoryCheck.status,
     release: RELEASE,
+    ...(certificateEndsAt ? { certificateEndsAt: new Date(certificateEndsAt).toISOString() } : {}),
     pid: environment.pid,
   }
 }

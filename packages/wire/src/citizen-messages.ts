@@ -315,12 +315,14 @@ const makeStatusSchema = () =>
     heapLimitBytes: numberSchema.optional(),
     /** The largest store that its heap and container can hold. Named only while the store's limit is above that. */
     safeLimitBytes: numberSchema.optional(),
-    /** The version of its program. Priests before 0.7 tell neither this nor the next two. */
+    /** The version of its program. Priests before 0.7 tell neither this nor the next three. */
     release: z.string().optional(),
+    /** Null before the founding. */
+    parliament: parliamentSchema.nullable().optional(),
     /** Whether it is meant to stay a learner. */
     noSeat: z.boolean().optional(),
-    /** When its certificate or an authority ends, as Unix time in ms. Only a priest with TLS names it. */
-    certificateEndsAt: z.number().optional(),
+    /** When its certificate or an authority ends, in ISO 8601. Only a priest with TLS names it. */
+    certificateEndsAt: z.string().optional(),
     pid: z.number().int(),
   })
 

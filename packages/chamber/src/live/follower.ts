@@ -1,8 +1,9 @@
 import { Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
-import { systemClock } from '@paxon/messenger'
+import { type Network, systemClock } from '@paxon/messenger'
+import { type HealthReport, judgeHealth } from '@paxon/wire'
 import type { Absence, Line } from '../scene/scene.js'
 import { PageHistory } from './history.js'
-import { type LivePriest, wholeParliament } from './live-scene.js'
+import { areAllAsked, type LivePriest, passedOf, sightingOf, wholeParliament } from './live-scene.js'
 import { oneLine } from './value-texts.js'
 
 /** How often each priest is asked for its status, and how long it may take to answer. */
@@ -12,6 +13,8 @@ const ANSWER_MS = 1_000
 const FIRST_ANSWER_MS = 3_000
 /** Answers that come within this time are shown together, so that the numbers on the screen are of one moment. */
 const ROUND_MS = 150
+/** A priest lags if it lacks a decree for so long. */
+const LAG_MS = 4_000
 /** How often the president is asked for the roll. */
 const ROLL_MS = 1_000
 /** The pause before a watch that has failed is begun again. */
@@ -41,6 +44,11 @@ interface Question {
 export interface FollowerOptions {
   readonly priests: readonly { readonly name: string; readonly url: string }[]
   readonly secret: string | null
+  /** By default the browser's own. */
+  readonly network?: Network | undefined
+  readonly founders?: readonly string[] | undefined
+  /** Priests before 0.7 do not tell it themselves. */
+  readonly parliament?: string | null | undefined
   /** Resolves as soon as somebody can see the page. Until then no priest is asked for its status. */
   readonly whenSeen: () => Promise<void>
   /** Something has changed. Called often. */
@@ -60,6 +68,8 @@ export class Follower {
   unread: string | null = null
   /** As of the last round of questions. */
   priests: readonly LivePriest[]
+  /** Null until each priest was asked. */
+  verdict: HealthReport | null = null
   /** What the president has said last; null while it does not answer. */
   roll: RollStatus | null = null
   /** What god says of the processes. */
@@ -69,6 +79,8 @@ export class Follower {
   private readonly known: Map<string, LivePriest>
   /** What the watch has told. */
   private decrees: Passed[] = []
+  /** How far a majority was in the last rounds. */
+  private marks: { readonly at: number; readonly passed: number }[] = []
   private isWatching = false
   private nextRollAt = 0
   private readonly end = new AbortController()
@@ -80,6 +92,10 @@ export class Follower {
     this.citizen = this.citizenOf(priests.map(({ url }) => url))
     this.priests = wholeParliament([...this.known.values()])
     void this.askAll(new Map(priests.map(({ name, url }) => [name, this.citizenOf([url])])))
+  }
+
+  get parliament(): string | null {
+    return this.options.parliament ?? this.priests.find(({ status }) => status?.parliament)?.status?.parliament ?? null
   }
 
   /** The last decrees, the latest one first. */
@@ -100,8 +116,8 @@ export class Follower {
   }
 
   private citizenOf(at: readonly string[]): Citizen {
-    const { secret } = this.options
-    return new Citizen({ at, learn: false, ...(secret === null ? {} : { secret }) })
+    const { secret, network } = this.options
+    return new Citizen({ at, network, learn: false, ...(secret === null ? {} : { secret }) })
   }
 
   private async askAll(citizens: ReadonlyMap<string, Citizen>): Promise<void> {
@@ -148,7 +164,19 @@ export class Follower {
     })
     this.priests = wholeParliament(asked)
     this.history.add(systemClock.now(), this.priests)
+    if (areAllAsked(this.priests)) this.judge(systemClock.now())
     this.options.onChange()
+  }
+
+  /** The page tries no decree, so it measures a lag by those of others. */
+  private judge(now: number): void {
+    const { priests: addresses, founders } = this.options
+    this.marks = [...this.marks.filter(({ at }) => now - at < 2 * LAG_MS), { at: now, passed: passedOf(this.priests) }]
+    const due = this.marks.findLast(({ at }) => now - at >= LAG_MS)?.passed ?? 0
+    const all = this.priests.map((priest) =>
+      sightingOf(priest, addresses.find(({ name }) => name === priest.name)?.url),
+    )
+    this.verdict = judgeHealth(all, { founders, due })
   }
 
   /** The president answers this like a linearizable read, so it also measures the latency, and writes nothing. */

@@ -1,6 +1,6 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { type Ballot, ballotText, legislatorText, parseBallot, parseLegislator, SEATS_MAX } from '@paxon/synod'
-import { CLOSE } from '@paxon/wire'
+import { CLOSE, majorityIn, type Sighting } from '@paxon/wire'
 import { compareNames } from '../scene/labels.js'
 import type { Absence, Line, PriestInScene, Scene } from '../scene/scene.js'
 
@@ -87,36 +87,24 @@ export function passedOf(priests: readonly LivePriest[]): number {
   return passed.sort((a, b) => b - a)[Math.floor(passed.length / 2)] ?? 0
 }
 
-/**
- * How many seats are taken. The priests know it better than the page, which may reach one that is cut off from the
- * others, and miss one that works. The president knows it best, since only it hears from all others. Those who have
- * lost the president may be a majority without it, so they count too.
- */
-export function attendanceOf(priests: readonly LivePriest[]): { readonly present: number; readonly seats: number } {
-  const seated = seatedOf(priests)
-  const there = seated.filter(isPresent)
-  const president = there.find((priest) => sceneName(priest) === presidentOf(priests)?.name)
-  // The last answer of a priest that has just gone still names all others, so both must hear each other.
-  const isMissedBy = (name: string, one: LivePriest) =>
-    there.some((other) => other.name === name && misses(other, one.name))
-  const judges = there.filter((one) => president === undefined || one === president || misses(one, president.name))
-  const heard = judges.map(
-    (one) => one.status?.seats?.filter(({ name, present }) => present && !isMissedBy(name, one)).length ?? there.length,
-  )
-  return { present: Math.max(0, ...heard), seats: seated.length }
+/** A priest as the verdict on health takes it. All count as of one parliament, since those before 0.7 name none. */
+export function sightingOf(priest: LivePriest, url = ''): Sighting {
+  const { name, status, silence } = priest
+  const absence = absenceOf(priest)
+  const absent = absence === 'cut off'
+  if (status !== null && silence === null)
+    return { ...status, absent, parliament: status.parliament === null ? null : '' }
+  return { name, url, pid: null, absent, isDown: absence !== 'no answer' && absence !== 'out of sight' }
 }
+
+/** Whether each priest has answered or failed to, so that something can be said of the parliament. */
+export const areAllAsked = (priests: readonly LivePriest[]): boolean =>
+  priests.length > 0 && priests.every(({ status, silence }) => status !== null || silence !== null)
 
 /** Why no decree passes; null while they do, and until the page has heard something of each priest. */
 export function pauseOf(priests: readonly LivePriest[]): NonNullable<Scene['pause']> | null {
-  if (priests.length === 0 || priests.some(({ status, silence }) => status === null && silence === null)) return null
-  const { present, seats } = attendanceOf(priests)
-  if (2 * present <= seats) return 'no majority'
-  // A president that only the page cannot reach may go on presiding.
-  const isGone = (name: string) =>
-    isDeserted(name, priests) ||
-    priests.some((priest) => priest.name === name && ![null, 'no answer', 'out of sight'].includes(absenceOf(priest)))
-  const isLed = priests.filter(isPresent).some(({ status }) => status?.president && !isGone(status.president))
-  return isLed ? null : 'election'
+  const lacks = areAllAsked(priests) ? majorityIn(priests.map((priest) => sightingOf(priest))).lacks : null
+  return lacks && (lacks === 'NO_MAJORITY' ? 'no majority' : 'election')
 }
 
 /** Null for a priest that is there, or has not been asked yet. */

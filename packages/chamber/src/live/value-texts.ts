@@ -26,3 +26,10 @@ export function timeText(ms: number): string {
   if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`
   return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`
 }
+
+/** In UTC, as logs and commands have it. */
+export const dateText = (iso: string | null): string =>
+  iso === null ? 'no date' : `${iso.slice(0, 19).replace('T', ' ')} UTC`
+
+/** Only an entry of the rights has a name. */
+export const authorText = (who: string | null): string => (who === null ? 'the main secret' : oneLine(who))

@@ -89,6 +89,6 @@ inBrowser('the page of serve', isOwn, (newPage) => {
     await shows(page, 'gamma', 'away')
     await page.locator('#caption', { hasText: 'Gamma is not there' }).waitFor()
     expect(await page.locator('.medallion .name').allTextContents()).toEqual(['alpha', 'beta', 'gamma'])
-    await page.locator('.ledger .line', { hasText: /^…\d{5}.*colour.*blue/ }).waitFor()
+    await page.locator('.ledger .line', { hasText: /^…\d{5}.*colour$/ }).waitFor()
   })
 })

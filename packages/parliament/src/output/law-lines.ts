@@ -1,4 +1,4 @@
-import { showInvisible } from '@paxon/wire'
+import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 
 /** What `status` says below its table about a law of the user's own. */
@@ -30,6 +30,8 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
   if (memory !== undefined) {
     const { usedBytes, limitBytes, usedPercent } = memory
     texts.push(`The state of the law takes ${megabytes(usedBytes)} of ${megabytes(limitBytes)} (${usedPercent}%).`)
+    if (usedPercent >= STORE_WARN_PERCENT)
+      texts.push('At 100% commands that add to it are refused: raise the limit with "parliament decree limit".')
   }
   return texts.map((text) => showInvisible(text))
 }

@@ -180,9 +180,9 @@ export const prefixTexts = (lines: readonly StatusLine[]): string[] =>
 
 const sizeText = (bytes: number): string => (bytes < 2 ** 20 ? `${(bytes / 2 ** 10).toFixed(1)} KiB` : megabytes(bytes))
 
-/** The verdict, with a line for each problem. There is none if all is well, or if several parliaments answer. */
+/** The verdict, with a line for each problem. There is none if all is well, or unless one parliament answers. */
 export function problemTexts(lines: readonly StatusLine[], founders?: readonly string[]): string[] {
-  if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size > 1) return []
+  if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size !== 1) return []
   const { summary, runbook, problems } = judgeHealth(lines, { founders })
   const all = runbook === null ? problems : [{ text: summary, runbook }, ...problems]
   return all.map((each) => withoutControls(`Problem: ${each.text} (${each.runbook}).`))

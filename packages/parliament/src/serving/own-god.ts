@@ -24,7 +24,7 @@ export function ownGod({ founders, url, allowOrigins, roundTripMs, log }: OwnGod
   let priests: { name: string; url: string }[] = []
   /** The page of each priest connects to all others, so this list changes with their addresses. */
   const origins = [...allowOrigins]
-  const facts = () => ({ priests, hasSecret: true, changes: [] })
+  const facts = () => ({ priests, hasSecret: true, changes: [], founders, isDiscreet: true })
   const change = () => Promise.resolve()
   const pages = site && chamberPages({ site, token: null, origin: () => originOf(url), facts, change })
   const door: OwnGod = {

@@ -623,7 +623,12 @@ test('a priest that has lost its disk after an unnoticed edit is named by health
   island.host('gamma').wipe()
   restart(Fee)
   await halted(/Node.*law pause.*Only if/, ['gamma'])
-  expect(health().problems).toContainEqual({ problem: 'law', priest: 'gamma', text: expect.stringMatching(/halted/) })
+  expect(health().problems).toContainEqual({
+    problem: 'law',
+    priest: 'gamma',
+    text: expect.stringMatching(/halted/),
+    runbook: expect.stringContaining('#a-law-differs'),
+  })
   await done(citizen.pauseLaw())
   restart(Fee)
   await ready()

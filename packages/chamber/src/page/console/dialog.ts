@@ -20,11 +20,23 @@ export const textOf = (error: unknown): string => (error instanceof Error ? erro
  * Asks before something is done that cannot be undone. The focus is on the button that does nothing.
  * @param act resolves with why it has had no effect, or with null
  */
-export function askFirst(title: string, why: string, label: string, act: () => Promise<string | null>): void {
+export function askFirst(
+  title: string,
+  why: string,
+  label: string,
+  act: () => Promise<string | null>,
+  ...details: readonly Child[]
+): void {
   const answer = html('p', { role: 'alert', class: 'bad' })
   const yes = button(label, () => void run(), { class: 'danger' })
   const no = button('Cancel', () => dialog.close(), { autofocus: true })
-  const dialog = openDialog(title, html('p', {}, oneLine(why)), answer, html('p', { class: 'buttons' }, no, yes))
+  const dialog = openDialog(
+    title,
+    html('p', {}, oneLine(why)),
+    ...details,
+    answer,
+    html('p', { class: 'buttons' }, no, yes),
+  )
   async function run(): Promise<void> {
     yes.disabled = true
     const failure = await act().catch(textOf)

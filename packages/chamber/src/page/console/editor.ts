@@ -4,6 +4,7 @@ import { type Basis, changeKey, lineEndOf } from '../../live/keys.js'
 import { timeText } from '../../live/value-texts.js'
 import { button, html, remark } from '../elements.js'
 import { askFirst, openDialog, textOf } from './dialog.js'
+import { showKeyPast } from './past.js'
 
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
 const GONE = 'It does not exist now. Saving creates it, without a lease or a time to live.'
@@ -16,6 +17,7 @@ class Editor {
   /** Null while a new key is being named. A text field cannot hold every key. */
   private readonly key: string | null
   private basis: Basis = { version: null }
+  private isEdited: boolean
   private lineEnd = '\n'
   private readonly name = html('input', { required: true, autocomplete: 'off' })
   private readonly value = html('textarea', { rows: 7, spellcheck: 'false' })
@@ -29,13 +31,22 @@ class Editor {
     this.citizen = citizen
     this.key = got === null ? null : key
     this.name.value = key
+    this.isEdited = draft !== null
+    this.value.oninput = () => {
+      this.isEdited = true
+    }
     this.value.value = draft ?? got?.value ?? ''
     const value = html('label', {}, 'Value', this.value)
     const fields = got
       ? [this.facts, value]
       : [html('label', {}, 'Key', this.name), value, html('label', {}, 'Time to live, in seconds', this.ttl)]
     const buttons = [
-      ...(got ? [button('Delete…', () => this.askDelete(key), { class: 'danger' })] : []),
+      ...(got
+        ? [
+            button('Delete…', () => this.askDelete(key), { class: 'danger' }),
+            button('History', () => this.showPast(key)),
+          ]
+        : []),
       button('Cancel', () => this.dialog.close()),
       this.save,
     ]
@@ -89,6 +100,12 @@ class Editor {
       ...(now.value === null ? [] : [shown(now.value)]),
       button('I have seen it: go on with my text', goOn),
     )
+  }
+
+  /** The history may change the key, so this dialog stays only if it has an edit to lose. */
+  private showPast(key: string): void {
+    if (!this.isEdited) this.dialog.close()
+    showKeyPast(this.citizen, key)
   }
 
   private askDelete(key: string): void {

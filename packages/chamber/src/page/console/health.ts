@@ -1,7 +1,6 @@
 import { STORE_WARN_PERCENT } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { SAMPLES_MAX, type Sample, storeOf } from '../../live/history.js'
-import { attendanceOf, type LivePriest, pauseOf } from '../../live/live-scene.js'
 import { rollOf, stateOf } from '../../live/priest-rows.js'
 import { bytesText, countText, oneLine, timeText } from '../../live/value-texts.js'
 import { shortNumber } from '../../scene/labels.js'
@@ -9,28 +8,9 @@ import { byId, html, patch, remark, svg, table } from '../elements.js'
 
 // The panels of the live page that only show how the parliament is.
 
-const DECREES_SHOWN = 40
 const PLOT_HEIGHT = 30
 
-const numbered = (tag: 'span' | 'small', number: number) =>
-  html(tag, { title: `decree ${number}` }, shortNumber(number))
-
-/** A lost majority is said above every view, and in the title of the tab. */
-export function showAlarm(priests: readonly LivePriest[]): void {
-  const isLost = pauseOf(priests) === 'no majority'
-  const { present, seats } = attendanceOf(priests)
-  // Priests that the page cannot ask may be a majority on the other side of a broken network.
-  const unknown = priests.filter((priest) => priest.hearsay !== undefined).length
-  const doubt = 2 * unknown > seats ? ' through the priests that this browser reaches' : ''
-  const text =
-    present === 0
-      ? 'No majority can be seen: no priest with a seat answers this page.'
-      : `No majority: only ${present} of ${seats} priests can vote together, and a decree needs ${Math.floor(seats / 2) + 1}. Nothing can be written${doubt}.`
-  patch(byId('alarm'), ...(isLost ? [text] : []))
-  document.title = isLost ? 'No majority! The Chamber' : 'The Chamber: live'
-}
-
-export function showPriests(priests: readonly LivePriest[]): void {
+export function showPriests({ priests, verdict }: Follower): void {
   const rows = priests.map((priest) => {
     const { name, status, silence } = priest
     const said = silence === null ? status : null
@@ -38,12 +18,23 @@ export function showPriests(priests: readonly LivePriest[]): void {
       name,
       stateOf(priest),
       said?.president ?? '–',
-      status === null ? '–' : numbered('span', status.passed),
+      status === null ? '–' : html('span', { title: `decree ${status.passed}` }, shortNumber(status.passed)),
       `${said?.lag ?? '–'}`,
     ]
-    return { id: name, cells, attributes: { title: silence } }
+    const problem = verdict?.problems.find((each) => each.priest === name)
+    return { id: name, cells, attributes: { title: silence ?? problem?.text ?? null, class: problem ? 'bad' : null } }
   })
-  patch(byId('priests'), html('h2', {}, 'Priests'), table(['priest', 'state', 'president', 'passed', 'lag'], rows))
+  const renamed = priests.flatMap(({ name, status }) =>
+    status && status.incarnation > 1
+      ? remark(`${name}.${status.incarnation} is ${name} with a new ledger, as after a lost disk.`)
+      : [],
+  )
+  patch(
+    byId('priests'),
+    html('h2', {}, 'Priests'),
+    table(['priest', 'state', 'president', 'passed', 'lag'], rows),
+    ...renamed,
+  )
 }
 
 export function showPlots({ history: { samples }, priests }: Follower): void {
@@ -93,17 +84,6 @@ export function showHappenings({ history }: Follower, now: number): void {
     html('li', { class: kind }, text, html('small', {}, `${timeText(now - at)} ago`)),
   )
   patch(byId('happenings'), html('h2', {}, 'What has happened'), html('ol', { tabindex: 0 }, ...items))
-}
-
-export function showDecrees(follower: Follower): void {
-  const latest = follower.latest(DECREES_SHOWN)
-  const why = follower.unread ?? (latest.length === 0 ? 'No decree was heard of yet.' : null)
-  const items = latest.map(({ number, text }, index) => {
-    const count = number - (latest[index + 1]?.number ?? number)
-    const said = text === 'olive-day' && count > 1 ? `olive-day, the last of ${count} decrees that do nothing` : text
-    return html('li', {}, numbered('small', number), said)
-  })
-  patch(byId('decrees'), html('h2', {}, 'Decrees'), ...(why === null ? [] : [remark(why)]), html('ol', {}, ...items))
 }
 
 export function showRoll({ roll, priests }: Follower): void {

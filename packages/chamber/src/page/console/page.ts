@@ -12,6 +12,7 @@ import {
   presidentOf,
   seatedOf,
 } from '../../live/live-scene.js'
+import { relayedNetwork } from '../../live/relayed-network.js'
 import type { SceneEvent } from '../../scene/events.js'
 import { asSentence, contents } from '../../scene/explain.js'
 import type { Absence, Scene } from '../../scene/scene.js'
@@ -21,29 +22,41 @@ import { showLedgers } from '../panels.js'
 import { showMenu } from '../popup-menu.js'
 import { textOf } from './dialog.js'
 import { editKey } from './editor.js'
-import { showAlarm, showDecrees, showHappenings, showPlots, showPriests, showRoll } from './health.js'
+import { showHappenings, showPlots, showPriests, showRoll } from './health.js'
 import { KeysView, LocksView } from './lists.js'
 import { about, actionsFor } from './priest-actions.js'
 import { ReachNotice } from './reach-notice.js'
+import { showBanner, showMachines, showVerdict } from './verdict.js'
+import { WritesPanel } from './writes.js'
 
-/** What god tells at `/parliament.json`. */
+/** What god or `parliament console` tells at `/parliament.json`. */
 interface Facts {
   readonly priests: readonly { readonly name: string; readonly url: string }[]
   readonly hasSecret: boolean
   readonly changes: readonly string[]
   readonly troubles?: Readonly<Record<string, Absence>>
   /** Where the page has to be opened: priests refuse browsers that show it from elsewhere. */
-  readonly origin: string
+  readonly origin?: string
+  readonly parliament?: string | null
+  readonly founders?: readonly string[]
+  /** The first page shows values and housekeeping only on request. */
+  readonly isDiscreet?: boolean
+  /** The server is `parliament console`, through which the page reaches the priests. */
+  readonly isRelayed?: boolean
 }
 
 /** How often god is asked for the priests and their processes. */
 const FACTS_MS = 1_000
+/** A tunnel that has broken gives no answer at all. */
+const FACTS_MS_MAX = 10_000
 /** For so long the letters of a new president are drawn. */
 const ELECTED_MS = 2_500
 /** The ids of the views, and their titles. The first one is shown unless the address names another. */
-const VIEWS = { overview: 'Live', keys: 'Keys', locks: 'Locks', roll: 'Roll' } as const
+const VIEWS = { overview: 'Live', machines: 'Priests', keys: 'Keys', locks: 'Locks', roll: 'Roll' } as const
 /** For those who may change priests. */
 const HINT = 'Choose a priest to see what you can do to it. Writes pass while a majority is there.'
+const NO_CONSOLE =
+  'Nothing is known of the parliament, because the console does not answer this link. Run "parliament console", and open the whole link that it prints.'
 
 /** Shows a living parliament. God serves this page and says where the priests are; they tell the rest themselves. */
 class LivePage {
@@ -60,8 +73,12 @@ class LivePage {
     onLetter: (letter, at) => this.shown && showMenu(at, contents(letter, this.shown), []),
   })
   private follower: Follower | null = null
-  /** From the link of `parliament chamber`. The tab keeps it out of sight, since the page reloads itself. */
-  private linkedSecret = typeof history.state === 'string' ? history.state : null
+  private writes: WritesPanel | null = null
+  /** From the link of `parliament chamber`. */
+  private linkedSecret = keptInTab('secret')
+  /** From the link of `parliament console`. */
+  private readonly consoleToken: string | null
+  private isConsoleGone = false
   private shown: Scene | null = null
   private isDrawn = true
   /**
@@ -72,7 +89,8 @@ class LivePage {
 
   constructor(facts: Facts) {
     this.facts = facts
-    this.notice = new ReachNotice(facts.priests)
+    this.notice = new ReachNotice(facts.priests, facts.isRelayed === true)
+    this.consoleToken = facts.isRelayed ? linkedToken() : null
   }
 
   private get token(): string | null {
@@ -80,7 +98,12 @@ class LivePage {
   }
 
   start(): void {
-    window.addEventListener('hashchange', () => (addressFields().has('secret') ? this.open() : this.showView()))
+    window.addEventListener('hashchange', () => {
+      // A console that was started again at the same port has another token.
+      if (this.facts.isRelayed && addressFields().has('token')) location.reload()
+      else if (addressFields().has('secret')) this.open()
+      else this.showView()
+    })
     void this.followGod()
     byId('drawing').append(this.drawing.element)
     this.drawing.element.addEventListener('pointerdown', () => {
@@ -114,15 +137,19 @@ class LivePage {
 
   /** The page may talk only to the priests that were known when it was loaded, so it loads again for others. */
   private async followGod(): Promise<void> {
-    const { priests } = await this.askGod()
+    const { priests, parliament } = await this.askGod()
+    const isSame =
+      JSON.stringify(priests) === JSON.stringify(this.facts.priests) && parliament === this.facts.parliament
     const isEditing = document.querySelector('dialog') !== null
-    if (JSON.stringify(priests) !== JSON.stringify(this.facts.priests) && !isEditing) return location.reload()
+    if (!isSame && !isEditing) return location.reload()
     setTimeout(() => whenSeen().then(() => this.followGod()), FACTS_MS)
   }
 
   private async askGod(): Promise<Facts> {
     // If god has ended, the priests go on without it, and so does the page.
-    const facts = await readFacts().catch(() => ({ ...this.facts, troubles: {} }))
+    const told = await readFacts(this.consoleToken)
+    this.isConsoleGone = told === null && this.facts.isRelayed === true
+    const facts = told ?? { ...this.facts, troubles: {} }
     if (this.follower !== null) this.follower.troubles = facts.troubles ?? {}
     return facts
   }
@@ -131,7 +158,8 @@ class LivePage {
   private showView(): void {
     const fields = addressFields()
     fields.delete('secret')
-    history.replaceState(this.linkedSecret, '', `#${fields}`)
+    if (this.facts.isRelayed) fields.delete('token')
+    history.replaceState({ secret: this.linkedSecret, token: this.consoleToken }, '', `#${fields}`)
     const wanted = fields.get('view') ?? ''
     this.view = this.follower !== null && Object.hasOwn(VIEWS, wanted) ? wanted : 'overview'
     const links = Object.entries(VIEWS).map(([id, title]) => {
@@ -146,16 +174,22 @@ class LivePage {
   private follow(secret: string | null): void {
     this.follower?.close()
     const onChange = () => this.changed()
+    const { priests, founders, parliament, isDiscreet = false } = this.facts
+    const token = this.consoleToken
     const follower = new Follower({
-      priests: this.facts.priests,
+      priests,
+      founders,
+      parliament,
+      network: token === null ? undefined : relayedNetwork(`ws://${location.host}`, token, priests),
       secret,
       whenSeen,
       onChange,
-      onWrongSecret: () => this.askSecret('The parliament has another secret.'),
+      onWrongSecret: () => token === null && this.askSecret('The parliament has another secret.'),
     })
     this.follower = follower
     follower.troubles = this.facts.troubles ?? {}
     this.lists = { keys: new KeysView('keys', follower, onChange), locks: new LocksView('locks', follower, onChange) }
+    this.writes = new WritesPanel(follower, isDiscreet, onChange)
     this.showWriting(follower)
     this.showView()
   }
@@ -172,6 +206,7 @@ class LivePage {
     })
     byId('caption').replaceChildren(form)
     byId('write').replaceChildren()
+    showBanner('unknown', ['The secret is needed to ask the priests.'])
     this.showView()
     input.focus()
   }
@@ -187,9 +222,15 @@ class LivePage {
   }
 
   private draw(follower: Follower): void {
-    showAlarm(follower.priests)
+    if (this.isConsoleGone) showBanner('unknown', [NO_CONSOLE])
+    else
+      showVerdict(
+        follower,
+        this.facts.priests.map(({ url }) => url),
+      )
     this.notice.show(follower.priests, systemClock.now())
     if (this.view === 'overview') this.drawOverview(follower)
+    else if (this.view === 'machines') showMachines(follower)
     else if (this.view === 'roll') showRoll(follower)
     else this.lists[this.view]?.draw()
   }
@@ -197,7 +238,7 @@ class LivePage {
   private drawOverview(follower: Follower): void {
     const { priests, history } = follower
     const now = systemClock.now()
-    const scene = liveScene(priests, now - history.electedAt < ELECTED_MS)
+    const scene = liveScene(this.writes?.priests ?? [], now - history.electedAt < ELECTED_MS)
     // What is drawn anew loses the pointer that is on it, so that happens only where something has changed.
     if (this.shown === null || lookOf(scene) !== lookOf(this.shown)) {
       this.drawing.show(scene, this.shown === null ? null : news(this.shown, scene))
@@ -206,11 +247,12 @@ class LivePage {
       showLedgers({ ...scene, priests: scene.priests.filter(({ ledger }) => ledger.length > 0) })
     }
     byId('write').hidden = hasOwnLaw(priests)
-    showPriests(priests)
+    showPriests(follower)
     showPlots(follower)
     showHappenings(follower, now)
-    showDecrees(follower)
-    const isElsewhere = location.origin !== this.facts.origin && priests.every(({ silence }) => silence !== null)
+    this.writes?.draw()
+    const isElsewhere =
+      location.origin !== (this.facts.origin ?? location.origin) && priests.every(({ silence }) => silence !== null)
     const caption = isElsewhere
       ? `No priest answers. Open the page at ${this.facts.origin}: priests may refuse it elsewhere.`
       : captionOf(priests)
@@ -281,7 +323,19 @@ async function whenSeen(): Promise<void> {
     await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }))
 }
 
-const readFacts = async (): Promise<Facts> => (await fetch('parliament.json')).json()
+/** Null if the server does not answer, or refuses the token. */
+const readFacts = (token: string | null): Promise<Facts | null> =>
+  fetch('parliament.json', {
+    headers: token === null ? {} : { authorization: `Bearer ${token}` },
+    signal: AbortSignal.timeout(FACTS_MS_MAX),
+  })
+    .then((answer) => (answer.ok ? answer.json() : null))
+    .catch(() => null)
+
+/** The tab keeps these parts of a link out of sight. They are needed again, since the page reloads itself. */
+const keptInTab = (field: 'secret' | 'token'): string | null => history.state?.[field] ?? null
+
+const linkedToken = (): string | null => addressFields().get('token') ?? keptInTab('token')
 
 /** The part of the address after `#`, which browsers send to no server. */
 const addressFields = (): URLSearchParams => new URLSearchParams(location.hash.slice(1))
@@ -300,5 +354,10 @@ const secretAdvice = (why: string): HTMLElement[] => [
 ]
 
 export async function startLive(): Promise<void> {
-  new LivePage(await readFacts()).start()
+  // God needs no token, and a proxy before it may want that header for itself.
+  const facts = (await readFacts(null)) ?? (await readFacts(linkedToken()))
+  if (facts !== null) return new LivePage(facts).start()
+  byId('overview').hidden = true
+  showBanner('unknown', [NO_CONSOLE])
+  window.addEventListener('hashchange', () => location.reload())
 }

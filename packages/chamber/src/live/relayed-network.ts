@@ -1,0 +1,49 @@
+import { addressesFrom } from '@paxon/citizen'
+import { type Network, WebSocketNetwork } from '@paxon/messenger'
+
+/**
+ * Reaches the priests through `parliament console`, which has the secret. The console sends an empty frame once it has
+ * verified the priest, or else closes the connection with the reason.
+ * @param relay the console's address, `ws://host:port`
+ */
+export function relayedNetwork(
+  relay: string,
+  token: string,
+  priests: readonly { readonly name: string; readonly url: string }[],
+): Network {
+  const inner = new WebSocketNetwork()
+  return {
+    listen: (options, done) => inner.listen(options, done),
+    dial(options, done) {
+      const name = priests.find(({ url }) => addressesFrom(url).includes(options.url))?.name ?? ''
+      const fail = (why: string) => done(null, { kind: 'unreachable', message: `${options.url}: ${why}` })
+      let giveUp = inner.dial(
+        { ...options, url: `${relay}/${encodeURIComponent(name)}`, nonce: token },
+        (connection) => {
+          if (connection === null) return fail('the console does not answer')
+          const late = setTimeout(() => connection.close(1000, 'no answer in time'), DIAL_PARTS * options.timeoutMs)
+          const settle = () => {
+            clearTimeout(late)
+            giveUp = connection.onClose = connection.onFrame = () => {}
+          }
+          giveUp = () => {
+            settle()
+            connection.terminate()
+          }
+          connection.onClose = ({ reason }) => {
+            settle()
+            fail(reason)
+          }
+          connection.onFrame = () => {
+            settle()
+            done(connection, null)
+          }
+        },
+      )
+      return () => giveUp()
+    },
+  }
+}
+
+/** The connection, TLS and the proof of the secret each get the time of a dial, as they do without a relay. */
+const DIAL_PARTS = 3

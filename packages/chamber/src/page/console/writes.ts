@@ -1,0 +1,106 @@
+import { systemClock } from '@paxon/messenger'
+import type { Follower } from '../../live/follower.js'
+import { hasOwnLaw, type LivePriest, pauseOf } from '../../live/live-scene.js'
+import { type RecentWrites, readWrites, writeText } from '../../live/recent-writes.js'
+import { RefreshedAnswer } from '../../live/refreshed-answer.js'
+import { authorText, dateText, oneLine } from '../../live/value-texts.js'
+import { shortNumber } from '../../scene/labels.js'
+import { button, byId, type Child, html, patch, remark } from '../elements.js'
+import { showKeyPast } from './past.js'
+
+const DECREES_SHOWN = 40
+const LINES_SHOWN = 8
+/** The history is read at most so often. */
+const READ_MS = 1_000
+/** How a priest tells of a decree that is too long for it to keep. */
+const LARGE = /^a decree of \d+ bytes$/
+
+/** The latest writes on the first page. A discreet page shows values and housekeeping only on request. */
+export class WritesPanel {
+  private readonly follower: Follower
+  private readonly isDiscreet: boolean
+  private readonly onChange: () => void
+  private readonly recent: RefreshedAnswer<RecentWrites>
+  private showsAll: boolean
+
+  constructor(follower: Follower, isDiscreet: boolean, onChange: () => void) {
+    this.follower = follower
+    this.isDiscreet = isDiscreet
+    this.showsAll = !isDiscreet
+    this.onChange = onChange
+    this.recent = new RefreshedAnswer((before) => {
+      const told = follower.priests.flatMap(({ status, silence }) => (silence === null && status) || [])
+      const from = Math.min(...told.map(({ historyFrom }) => historyFrom ?? Number.POSITIVE_INFINITY))
+      const to = Math.max(0, ...told.map(({ applied }) => applied))
+      return readWrites(follower.citizen, { from: Number.isFinite(from) ? from : 1, to }, before)
+    }, onChange)
+    if (isDiscreet) byId('priests').after(byId('decrees'))
+  }
+
+  /** The priests with as much in their ledgers as this panel shows. */
+  get priests(): readonly LivePriest[] {
+    if (this.showsAll) return this.follower.priests
+    return this.follower.priests.map((priest) => {
+      const held = this.writes.filter(({ decree }) => decree <= (priest.status?.passed ?? 0)).slice(-LINES_SHOWN)
+      const lines = held.map((write) => ({ number: write.decree, decree: oneLine(writeText(write)) }))
+      return { ...priest, ledger: lines.map((line) => ({ ...line, ballot: null, hasPassed: true })) }
+    })
+  }
+
+  private get writes(): RecentWrites['writes'] {
+    return this.recent.answer?.writes ?? []
+  }
+
+  draw(): void {
+    const { follower, showsAll } = this
+    const { priests } = follower
+    const isNeeded = !showsAll || follower.latest(DECREES_SHOWN).some(({ text }) => LARGE.test(text))
+    if (isNeeded && !hasOwnLaw(priests) && pauseOf(priests) === null && priests.some(({ status }) => status !== null))
+      void this.recent.refresh(`${Math.floor(systemClock.now() / READ_MS)}`)
+    const toggle = button(`${showsAll ? 'Hide' : 'Show'} values and housekeeping`, () => {
+      this.showsAll = !showsAll
+      this.onChange()
+    })
+    const title = html('h2', {}, showsAll ? 'Decrees' : 'Writes')
+    const head = html('div', { class: 'head' }, title, this.isDiscreet ? toggle : '')
+    patch(byId('decrees'), head, ...(showsAll ? this.decreeList() : this.writeList()))
+  }
+
+  private writeList(): Child[] {
+    const items = this.writes.toReversed().map((write) => {
+      const open = button(oneLine(writeText(write)), () => showKeyPast(this.follower.citizen, write.key), {
+        class: 'link',
+      })
+      return html(
+        'li',
+        { 'data-name': write.decree },
+        open,
+        remark(`${dateText(write.time)}, by ${authorText(write.who)}`),
+      )
+    })
+    return [remark(this.whyNoWrites()), html('ul', { class: 'list', tabindex: 0, 'aria-label': 'Writes' }, ...items)]
+  }
+
+  private whyNoWrites(): string {
+    const { priests, unread } = this.follower
+    const { answer, failure, isForbidden } = this.recent
+    if (hasOwnLaw(priests)) return 'This parliament has a law of its own, which has no keys.'
+    if (isForbidden && unread !== null) return unread
+    if (pauseOf(priests) === 'no majority') return 'The history cannot be read without a majority.'
+    if (failure !== null) return `Not read: ${failure}`
+    return answer?.writes.length === 0 ? 'Nobody has written a key lately.' : ''
+  }
+
+  private decreeList(): Child[] {
+    const latest = this.follower.latest(DECREES_SHOWN)
+    const why = this.follower.unread ?? (latest.length === 0 ? 'No decree was heard of yet.' : null)
+    const items = latest.map(({ number, text }, index) => {
+      const count = number - (latest[index + 1]?.number ?? number)
+      const write = LARGE.test(text) ? this.writes.find(({ decree }) => decree === number) : undefined
+      const named = write === undefined ? text : `${oneLine(writeText(write))}, ${text}`
+      const said = text === 'olive-day' && count > 1 ? `olive-day, the last of ${count} decrees that do nothing` : named
+      return html('li', {}, html('small', { title: `decree ${number}` }, shortNumber(number)), said)
+    })
+    return [...(why === null ? [] : [remark(why)]), html('ol', {}, ...items)]
+  }
+}

@@ -1,0 +1,189 @@
+import { readFileSync, renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Page } from 'playwright-core'
+import { DEADLINE_MS } from '../../../../testing/eventually.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { HOSTILE } from '../book.js'
+import { accessibilityFaults, inBrowser } from './in-browser.js'
+
+/** `parliament console` against `serve`, in a browser that trusts no extra certificate. */
+
+jest.setTimeout(240_000)
+
+/** The time within which the page must show a trouble. */
+const SOON = { timeout: 5_000 }
+const PHONE = { width: 360, height: 740 }
+
+let link = 'http://127.0.0.1'
+
+inBrowser(
+  'the console',
+  ({ origin }) => origin === new URL(link).origin,
+  (newPage) => {
+    const cluster = new Cluster()
+    const client = () => cluster.citizen(undefined, { deadlineMs: DEADLINE_MS })
+    let running: ReturnType<Cluster['spawn']>
+    let page: Page
+
+    beforeAll(async () => {
+      await cluster.start()
+      running = cluster.spawn('console', ...cluster.target)
+      link = String((await running.says(() => true)).console)
+    })
+    afterAll(() => cluster.remove())
+    beforeEach(async () => {
+      page = await newPage()
+      page.setDefaultTimeout(DEADLINE_MS)
+    })
+
+    const shows = (selector: string, hasText: string | RegExp, options = {}) =>
+      page.locator(selector, { hasText }).first().waitFor(options)
+    const isHealthy = () => shows('#verdict.healthy', '3 of 3')
+    const show = (name: string) => page.getByRole('link', { name, exact: true }).press('Enter')
+    /** In the dialog that is on top, if there is one. */
+    const press = (name: string) =>
+      page.locator('body, dialog').last().getByRole('button', { name, exact: true }).first().press('Enter')
+    const expectUsable = async () => {
+      const tooWide = `[...document.querySelectorAll('html, main, dialog, dialog ol')].filter((one) => one.scrollWidth > one.clientWidth).length`
+      expect([await page.evaluate(tooWide), await page.locator('img, [onerror]').count()]).toEqual([0, 0])
+      expect(await accessibilityFaults(page)).toEqual([])
+    }
+
+    test('can be shown to others, gets no secret, and writes nothing', async () => {
+      const citizen = client()
+      await citizen.put('cfg/large', 'v'.repeat(20_000))
+      const { decree } = await citizen.put('cfg/db/password', 'open sesame')
+      let received = ''
+      page.on('websocket', (socket) =>
+        socket.on('framereceived', ({ payload }) => {
+          received += payload
+        }),
+      )
+      await page.goto(link)
+      await shows('#decrees li', /put cfg\/db\/password\d{4}-.* UTC, by /)
+      await shows('.drawing', 'cfg/db/pass')
+      expect(await page.content()).not.toMatch(/sesame|session/)
+      expect([page.url().includes('token'), await page.context().cookies()]).toEqual([false, []])
+      await expectUsable()
+      await page.reload()
+      await press('Show values and housekeeping')
+      await shows('#decrees li', 'open sesame')
+      await shows('#decrees li', 'put cfg/large')
+      await page.setViewportSize(PHONE)
+      for (const view of ['Keys', 'Locks', 'Roll', 'Priests']) {
+        await show(view)
+        await shows('#verdict.healthy', cluster.ready.parliament.slice(0, 8))
+      }
+      await shows('#machines [data-name=beta]', /\d\.\d+\.\d.*iB.*MiB.*iB.*UTC.*UTC/)
+      await expectUsable()
+      expect((await citizen.get('cfg/large')).decree).toBe(decree)
+      expect(received).toContain('welcome')
+      expect(received).not.toContain(readFileSync(join(cluster.charter, 'secret'), 'utf8').trim())
+    })
+
+    test('undoes an overwrite and a deletion by keyboard on a phone, but no write that it has not shown', async () => {
+      const citizen = client()
+      const good = `host\n${HOSTILE}\r\nport`
+      for (const value of [good, 'host\nwrong\nport']) await citizen.put('app/db', value)
+      await page.setViewportSize(PHONE)
+      await page.goto(`${link}&view=keys`)
+      await press('app/db')
+      await press('History')
+      await shows('.past li:first-child del', HOSTILE)
+      expect(await page.locator('.past li:first-child ins').allTextContents()).toEqual(['+ wrong'])
+      await expectUsable()
+      await press('Put back…')
+      await citizen.put('app/db', 'theirs')
+      await press('Put back')
+      await shows('dialog [role=alert]', 'meanwhile')
+      expect((await citizen.get('app/db')).value).toBe('theirs')
+      await press('Cancel')
+      await shows('.past ins', 'theirs')
+      await page.locator('.past li:last-child button').press('Enter')
+      await press('Put back')
+      await shows('.past li:first-child del', 'theirs')
+      expect((await citizen.get('app/db')).value).toBe(good)
+      await press('Close')
+
+      await citizen.put(HOSTILE, 'brief', { ttlMs: 600_000 })
+      await citizen.delete(HOSTILE)
+      await press('Deleted keys')
+      await press('Bring back…')
+      await shows('dialog', 'permanent')
+      await expectUsable()
+      await press('Put back')
+      await shows('.past', 'no deleted keys')
+      const { value, ttlMs } = await citizen.get(HOSTILE)
+      expect([value, ttlMs]).toEqual(['brief', undefined])
+    })
+
+    test('works through a restart of each priest, and soon shows an absent one, a lost majority and a full store', async () => {
+      await page.goto(link)
+      for (const name of cluster.names) {
+        await isHealthy()
+        await cluster.stopPriest(name)
+        await shows('#problems [data-name=absent]', name, SOON)
+        cluster.startPriest(name)
+      }
+      await isHealthy()
+      for (const name of ['alpha', 'beta']) await cluster.signal(name, 'SIGSTOP')
+      await shows('#alarm', 'majority needs 2', SOON).finally(() => cluster.thaw())
+      await isHealthy()
+      const citizen = client()
+      await citizen.putAll(['a', 'b'].map((key) => [`large/${key}`, 'v'.repeat(600_000)] as const))
+      await citizen.limitMemory(2 ** 20)
+      await shows('.unavailable #problems', 'A full store', SOON)
+      await shows('#decrees li', 'large/b')
+      await expectUsable()
+      await citizen.limitMemory(2 ** 27)
+    })
+
+    test('stays small with 100,000 keys, and with 10,000 changes of one', async () => {
+      const citizen = client()
+      await citizen.putAll(Array.from({ length: 100_000 }, (_, index) => [`many/${index}`, 'v'] as const))
+      for (let round = 0; round < 20; round++)
+        await Promise.all(Array.from({ length: 500 }, () => citizen.increment('counter')))
+      await page.goto(link)
+      await press('put counter')
+      await shows('.past', 'of 10,000')
+      await press('Oldest')
+      await shows('.past li:last-child ins', /^\+ 1$/)
+      await press('Close')
+      await show('Keys')
+      await press('many/')
+      await shows('#keys tr', 'many/0')
+      await citizen.deletePrefix('many/')
+      await press('Deleted keys')
+      await shows('.past', 'of 100,000')
+      expect(await page.locator('*').count()).toBeLessThan(1_500)
+    })
+
+    test('follows a restore, and says that a value from before it is out of reach', async () => {
+      await client().put('ancient', 'old')
+      const [backup, restored] = [join(cluster.folder, 'backup'), join(cluster.folder, 'restored')]
+      await cluster.json('backup', '--to', backup)
+      await page.goto(`${link}&view=keys`)
+      const { parliament } = await cluster.json('restore', backup, '--dir', restored)
+      for (const name of cluster.names) await cluster.stopPriest(name)
+      for (const name of cluster.names) {
+        rmSync(cluster.folderOf(name), { recursive: true })
+        renameSync(join(restored, name), cluster.folderOf(name))
+        cluster.startPriest(name)
+      }
+      await shows('#verdict.healthy', String(parliament).slice(0, 8))
+      await client().delete('ancient')
+      await press('Deleted keys')
+      await press('Bring back…')
+      await shows('.past [role=status]', 'out of reach')
+    })
+
+    test('gives no verdict without the token, nor once the console has ended', async () => {
+      await page.goto(new URL(link).origin)
+      await shows('#verdict.unknown', 'parliament console')
+      await page.goto(link)
+      await isHealthy()
+      await running.stop('SIGINT')
+      await shows('#verdict.unknown', 'parliament console')
+    })
+  },
+)

@@ -1,0 +1,66 @@
+import type { Citizen } from '@paxon/citizen'
+import { TestParliament } from '@paxon/simulator'
+import fc from 'fast-check'
+import { readDeleted, readKeyPast, valueBefore } from '../src/live/key-history.js'
+import { excerptOf, lineDifference } from '../src/live/line-difference.js'
+import { readWrites, writeText } from '../src/live/recent-writes.js'
+
+const { signal } = new AbortController()
+let parliament: TestParliament
+let citizen: Citizen
+
+beforeAll(async () => {
+  parliament = await TestParliament.start({ priests: 1 })
+  citizen = await parliament.connect({ deadlineMs: 25_000 })
+})
+afterAll(() => parliament.stop())
+
+test('a difference has both values whole', () => {
+  const value = fc.array(fc.constantFrom('a', 'b', 'c', ''), { minLength: 1 })
+  fc.assert(
+    fc.property(value, value, (before, after) => {
+      const lines = lineDifference(before.join('\n'), after.join('\n'))
+      const without = (other: string) => lines.filter(([sign]) => sign !== other).map(([, text]) => text)
+      expect([without('+'), without('-')]).toEqual([before, after])
+    }),
+  )
+})
+
+test('an excerpt shows what has changed, also in a long line, and stays short for the largest values', () => {
+  const shown = (before: string, after: string) => excerptOf(lineDifference(before, after)).map((line) => line.join(''))
+  expect(shown([...'a123456b'].join('\n'), [...'123456c'].join('\n')).join()).toBe('-a, 1, 2,…, 5, 6,-b,+c')
+  expect(shown(`${'x'.repeat(9_000)}old`, `${'x'.repeat(9_000)}new`).join()).toMatch(/^-…x+old,\+…x+new$/)
+  expect(shown('a\n'.repeat(500_000), 'b\n'.repeat(500_000))).toHaveLength(61)
+})
+
+test('the latest writes are found behind housekeeping, and each is read once', async () => {
+  await citizen.transact({ then: ['one', 'two'].map((put) => ({ put, value: 'hidden' })) })
+  for (let count = 0; count < 20; count++) await citizen.lock('busy', () => {})
+  const first = await readWrites(citizen, { from: 1, to: (await citizen.get('one')).decree }, null)
+  const { writes } = await readWrites(citizen, { from: 1, to: (await citizen.delete('two')).decree }, first)
+  expect(writes.map(writeText)).toEqual(['put one and 1 more', 'delete two'])
+  expect(JSON.stringify(writes)).not.toContain('hidden')
+})
+
+test('a key that was written again is not deleted, and a value before the history is out of reach', async () => {
+  await citizen.putAll(['f/a', 'f/b'].map((key) => [key, 'old'] as const))
+  await citizen.deletePrefix('f/')
+  await citizen.put('f/a', 'new')
+  expect((await readDeleted(citizen, 'f/', signal)).changes).toMatchObject([{ key: 'f/b' }])
+  const past = await readKeyPast(citizen, 'f/b', signal)
+  expect([valueBefore(past, 0), valueBefore(past, 1)]).toEqual(['old', null])
+  expect(valueBefore({ ...past, reach: { ...past.reach, from: 2 } }, 1)).toBeUndefined()
+})
+
+test('of a history that is too large for a page, the latest changes are kept', async () => {
+  const change = { time: null, who: null, operation: 'put', key: 'large', value: 'v'.repeat(2 ** 20) }
+  jest.spyOn(citizen, 'history').mockReturnValueOnce({
+    reach: async () => ({ from: 1, to: 1_000, since: null }),
+    async *[Symbol.asyncIterator]() {
+      for (let decree = 1; decree <= 1_000; decree++) yield { ...change, decree }
+    },
+  })
+  const past = await readKeyPast(citizen, 'large', signal)
+  expect(past.changes.length).toBeLessThan(64)
+  expect([past.changes[0]?.decree, valueBefore(past, past.changes.length - 1)]).toEqual([1_000, undefined])
+})

@@ -1,0 +1,90 @@
+import type { PriestAnswer } from '@paxon/god'
+import { learntAddress } from '@paxon/messenger'
+import { ParliamentError } from '@paxon/wire'
+import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
+
+/** Each search costs every priest a handshake, so this is the least pause between two. */
+const SEARCH_PAUSE_MS = 5_000
+
+type Answers = ReadonlyMap<string, PriestAnswer>
+
+/** The priests to which a console relays: those that the user has named, and those that verified priests name. */
+export class KnownPriests {
+  /** It changes only when no priest of it answers and those of another do, as after a restore. */
+  parliament: string | null
+  /** Addresses by name. Until a priest has answered, its host and port stand for its name. */
+  urls: ReadonlyMap<string, string>
+  private readonly given: PriestAddresses
+  private readonly ask: (url: string) => Promise<PriestAnswer>
+  private searchAt = 0
+
+  constructor(given: PriestAddresses, ask: (url: string) => Promise<PriestAnswer>) {
+    this.given = given
+    this.ask = ask
+    this.parliament = given.parliament
+    this.urls = new Map(given.urls.map((url) => [given.names.get(url) ?? new URL(url).host, url]))
+  }
+
+  /**
+   * The first search. That nobody answers is no error, since the console is meant for outages.
+   * @throws ParliamentError if the secret or the authority is why, or if the addresses were only guessed
+   */
+  async find(): Promise<void> {
+    const answers = [...(await this.search()).values()]
+    if (answers.some(({ welcome }) => welcome !== null)) return
+    for (const { secretError, tlsError } of answers) {
+      if (secretError !== null) throw new ParliamentError('WRONG_SECRET', secretError)
+      if (tlsError !== undefined) throw new ParliamentError('UNREACHABLE', `cannot connect to ${tlsError}`)
+    }
+    if (this.given.guessed) throw noPriestFound()
+  }
+
+  /** Searches again in the background, if that is due. */
+  refresh(): void {
+    if (performance.now() >= this.searchAt) void this.search()
+  }
+
+  private async search(): Promise<Answers> {
+    this.searchAt = Number.POSITIVE_INFINITY
+    const answers = new Map<string, PriestAnswer>()
+    const asked = new Set<string>()
+    const visit = async (url: string): Promise<void> => {
+      if (asked.has(url)) return
+      asked.add(url)
+      const answer = await this.ask(url)
+      answers.set(url, answer)
+      await Promise.all(this.namedIn(answer).map(([, named]) => visit(named)))
+    }
+    await Promise.all([...this.given.urls, ...this.urls.values()].map(visit))
+    this.learn(new Map([...answers].sort(([a], [b]) => a.localeCompare(b))))
+    this.searchAt = performance.now() + SEARCH_PAUSE_MS
+    return answers
+  }
+
+  private namedIn({ welcome }: PriestAnswer): (readonly [name: string, url: string])[] {
+    return Object.entries(welcome?.priests ?? {}).map(([name, url]) => [name, learntAddress(this.given.urls, url)])
+  }
+
+  private learn(answers: Answers): void {
+    const ids = [...answers.values()].flatMap(({ welcome }) => welcome?.parliament ?? [])
+    const count = (id: string | null) => ids.filter((other) => other === id).length
+    if (count(this.parliament) === 0)
+      this.parliament = ids.toSorted((a, b) => count(b) - count(a))[0] ?? this.parliament
+    const own = [...answers].filter(([, { welcome }]) => welcome !== null && this.admits(welcome.parliament))
+    if (own.length === 0) return
+    const named = own.flatMap(([, answer]) => this.namedIn(answer))
+    const reached = own.flatMap(([url, { welcome }]) => (welcome === null ? [] : [[welcome.name, url] as const]))
+    const seats = own.flatMap(([, { reply }]) => (reply?.type === 'status' ? (reply.status.seats ?? []) : []))
+    const needed = new Set([...named.map(([name]) => name), ...seats.map(({ name }) => name)])
+    const kept = [...this.urls].filter(([name]) => needed.has(name))
+    const confirmed = named.filter(([name, url]) => answers.get(url)?.welcome?.name === name)
+    // Later entries win. A priest's own address may be out of reach from here, but a given one may be a balancer's.
+    const best = new Map([...named, ...kept, ...reached, ...confirmed])
+    this.urls = new Map([...best].sort(([a], [b]) => a.localeCompare(b)))
+  }
+
+  /** A priest with an empty disk belongs to no parliament yet. */
+  admits(parliament: string | null): boolean {
+    return parliament === null || this.parliament === null || parliament === this.parliament
+  }
+}

@@ -1,0 +1,61 @@
+import { type Connection, closeReason, type Network } from '@paxon/messenger'
+import { BadFrame, CITIZEN_FRAME_BYTES_MAX, CLOSE, decodeReplies } from '@paxon/wire'
+import type { WebSocket } from 'ws'
+import type { KnownPriests } from './known-priests.js'
+
+/** With more unread bytes in one direction, both connections end. A page of keys can have 25 MiB. */
+const UNREAD_BYTES_MAX = 64 * 2 ** 20
+
+export interface RelayOptions {
+  readonly priests: KnownPriests
+  /** It verifies the priest's certificate, and proves the secret. */
+  readonly network: Network
+  readonly dialMs: number
+}
+
+/**
+ * Joins a page to the citizens' door of a priest. The page's socket is accepted before the dial, because a browser
+ * makes one handshake with a host at a time, and a frozen priest would hold up the others. An empty frame then tells
+ * the page that the priest is there, and a close tells it why not.
+ */
+export function relay(page: WebSocket, url: string, { priests, network, dialMs }: RelayOptions): void {
+  let priest: Connection | null = null
+  const end = (code: number, reason: string) => {
+    page.close(code, closeReason(code, reason).reason)
+    priest?.terminate()
+  }
+  const limit = (unread: number) => unread > UNREAD_BYTES_MAX && end(CLOSE.OVERLOADED, 'too much is unread')
+  const dial = { url, door: 'citizen', timeoutMs: dialMs, maxFrameBytes: CITIZEN_FRAME_BYTES_MAX } as const
+  const giveUp = network.dial(dial, (connection, failure) => {
+    if (connection === null) return end(CLOSE.GOING, failure?.message.replace(`${url}/citizen: `, '') ?? '')
+    priest = connection
+    let isOwn = false
+    connection.onFrame = (frame) => {
+      isOwn ||= isWelcomeOf(priests, frame)
+      if (!isOwn) return end(CLOSE.WRONG_PARLIAMENT, 'it belongs to another parliament')
+      page.send(frame)
+      limit(page.bufferedAmount)
+    }
+    connection.onClose = ({ code, reason }) => end(Math.max(code, CLOSE.GOING), reason)
+    page.send(new Uint8Array(0))
+  })
+  page.on('message', (frame: Buffer) => {
+    priest?.send([frame])
+    limit(priest?.bufferedBytes ?? 0)
+  })
+  page.on('error', () => page.terminate())
+  page.on('close', () => {
+    giveUp()
+    priest?.close(1000, 'the page has left')
+  })
+}
+
+function isWelcomeOf(priests: KnownPriests, frame: Uint8Array): boolean {
+  try {
+    const [first] = decodeReplies(frame)
+    return first?.type === 'welcome' && priests.admits(first.parliament)
+  } catch (error) {
+    if (error instanceof BadFrame) return false
+    throw error
+  }
+}
