@@ -11,10 +11,11 @@
  * - 5: the key-value law limits the memory of prefixes.
  * - 6: decrees have dates, and a law of the user's own can be changed safely.
  * - 7: answers that nobody acknowledges expire, a law can have revisions, and Success may wait for the next proposal.
+ * - 8: sweeps may lie a minute apart, and priests tell each other what a copy of their history needs.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
-export const LATEST_LEVEL = 7
+export const LATEST_LEVEL = 8
 /** From this level on a decree can set the memory limit of the key-value law. */
 export const MEMORY_LIMIT_LEVEL = 2
 /** From this level on the key-value law has transactions. */
@@ -41,3 +42,5 @@ export const TERMS_LEVEL = 6
 export const FORGETTING_LEVEL = 7
 /** From this level on the terms have a revision, which a migration raises. */
 export const REVISIONS_LEVEL = 7
+/** From this level on sweeps are rare while no key is due, and a new ledger copies the history of the others. */
+export const HISTORY_LEVEL = 8

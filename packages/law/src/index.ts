@@ -70,6 +70,7 @@ export type { AmendEnvelope } from './executor/terms.js'
 export {
   DATES_LEVEL,
   FIRST_LEVEL,
+  HISTORY_LEVEL,
   LATEST_LEVEL,
   MEMBERSHIP_LEVEL,
   REVISIONS_LEVEL,

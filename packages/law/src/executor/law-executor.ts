@@ -5,6 +5,7 @@ import {
   EXPIRY_LEVEL,
   FIRST_LEVEL,
   FORGETTING_LEVEL,
+  HISTORY_LEVEL,
   LATEST_LEVEL,
   LEASES_LEVEL,
   MEMBERSHIP_LEVEL,
@@ -531,7 +532,7 @@ export class LawExecutor {
     // Two presidents may have proposed the same raise, and an old one may pass late.
     if (level > this.featureLevel) {
       this.featureLevel = level
-      this.builtIn?.raised(level)
+      this.builtIn?.raised(level, this.lastTime)
     }
     return { kind: 'raised', level: this.featureLevel }
   }
@@ -553,7 +554,10 @@ export class LawExecutor {
     const which = this.rollHistory.sweep(ballot)
     if (which === 'deposed') return { kind: 'swept', keys: 0 }
     this.advanceTime(time)
-    return { kind: 'swept', keys: this.onBuiltIn(number, (law) => law.sweep(number, time, which === 'first')) ?? 0 }
+    const isFirst = which === 'first'
+    // New keys count from the law's time, which an earlier president's decree may have put far ahead.
+    const at = isFirst && this.featureLevel >= HISTORY_LEVEL ? this.lastTime : time
+    return { kind: 'swept', keys: this.onBuiltIn(number, (law) => law.sweep(number, at, isFirst)) ?? 0 }
   }
 
   /** The built-in law throws if one of its invariants is broken. Its state must then not be read or saved any more. */

@@ -1,5 +1,5 @@
 import { joined } from '../encoding.js'
-import { EXPIRY_LEVEL, FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
+import { EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEASES_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { KEY_VALUE, type Law } from '../law.js'
 import {
@@ -119,8 +119,11 @@ export class KeyValueLaw implements Law {
     this.bytesMax = level > FIRST_LEVEL ? MEMORY_MAX_DEFAULT : null
   }
 
-  /** A decree has raised the feature level. The limits stay as they are. */
-  raised(level: number): void {
+  /** A decree has raised the feature level. The limits stay as they are. @param time parliament time in ms */
+  raised(level: number, time = 0): void {
+    // Keys that were written since the last sweep count by the lower cap, so the next sweep must not add more.
+    if (this.level < HISTORY_LEVEL && level >= HISTORY_LEVEL && this.expiringCount > 0)
+      this.clock = { at: this.clock.at, sweptAt: Math.max(this.clock.sweptAt, time) }
     this.level = level
   }
 
@@ -415,12 +418,12 @@ export class KeyValueLaw implements Law {
 
   /** When a key ends that is written now; 0 for never. */
   private endAfter(ttlMs: number | undefined, time: number): number {
-    return ttlMs === undefined ? 0 : readingOf(this.clock, time) + ttlMs
+    return ttlMs === undefined ? 0 : readingOf(this.clock, time, this.level) + ttlMs
   }
 
   /** At least 1 ms: a key that is due can still be read until a sweep deletes it. */
   private leftUntil(endsAt: number, time: number): number {
-    return Math.max(1, endsAt - readingOf(this.clock, time))
+    return Math.max(1, endsAt - readingOf(this.clock, time, this.level))
   }
 
   private deletePrefix(prefix: string, max: number): { readonly deleted: number; readonly more: boolean } {
@@ -508,7 +511,7 @@ export class KeyValueLaw implements Law {
    * @returns how many keys it has deleted
    */
   sweep(number: number, time: number, isFirst: boolean): number {
-    this.clock = swept(this.clock, time, isFirst)
+    this.clock = swept(this.clock, time, isFirst, this.level)
     // Times are whole ms, so a key whose end equals the clock may have a part of one left.
     const due = this.entries.endingBefore(this.clock.at, DELETED_MAX)
     this.telling(number, () => {
@@ -527,7 +530,17 @@ export class KeyValueLaw implements Law {
    * @param time a parliament time; without it, as of the last sweep
    */
   overdueMs(time = 0): number {
-    return Math.max(0, readingOf(this.clock, time) - this.entries.firstEnd)
+    return Math.max(0, -this.dueInMs(time))
+  }
+
+  /** @internal How long it is from this parliament time until the first key is due, ms; negative if it is. */
+  dueInMs(time: number): number {
+    return this.entries.firstEnd - readingOf(this.clock, time, this.level)
+  }
+
+  /** @internal The parliament time from which the next sweep counts. */
+  get sweptAt(): number {
+    return this.clock.sweptAt
   }
 
   /** @param time parliament time in ms @param asker as for {@link apply} */

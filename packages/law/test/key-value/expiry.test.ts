@@ -131,6 +131,35 @@ describe('the clock of the keys', () => {
     expect([parliament.get().ttlMs, parliament.get('in the gap').ttlMs]).toEqual([3_100, 10])
   })
 
+  test.each([
+    [7, 2_000],
+    [8, 65_000],
+  ])('at level %i, one sweep moves it by %i ms at most, and a new key counts from there', (level, capMs) => {
+    const parliament = new Parliament(undefined, level)
+    parliament.sweep(ALPHA, 0)
+    parliament.write(0, { put: 'k', value: '', ttlMs: HOUR })
+    parliament.write(HOUR, { put: 'in the gap', value: '', ttlMs: 10 })
+    parliament.sweep(ALPHA, HOUR + 5)
+    expect([parliament.get().ttlMs, parliament.get('in the gap').ttlMs]).toEqual([HOUR - capMs, 10])
+  })
+
+  test('ends no key early that was written in a gap just before the raise to level 8', () => {
+    const parliament = new Parliament(undefined, 7)
+    parliament.sweep(ALPHA, 0)
+    parliament.write(50_000, { put: 'k', value: '', ttlMs: 5_000 })
+    parliament.pass(encodeEnvelope({ kind: 'raise', level: 8 }))
+    expect([55_000, 57_001].map((time) => parliament.sweep(ALPHA, time))).toMatchObject([{ keys: 0 }, { keys: 1 }])
+  })
+
+  test('from level 8 on, adds nothing to new keys for a decree that is ahead of the new president', () => {
+    const parliament = new Parliament(undefined, 8)
+    parliament.write(HOUR, { put: 'by B3', value: '' })
+    parliament.sweep(BETA, 0)
+    parliament.write(5, { put: 'k', value: '', ttlMs: 500 })
+    expect(parliament.law.sweptAt).toBe(HOUR)
+    expect([500, 501].map((ms) => parliament.sweep(BETA, HOUR + ms))).toMatchObject([{ keys: 0 }, { keys: 1 }])
+  })
+
   test('ignores the sweeps of a deposed president', () => {
     const parliament = withKey(500)
     parliament.sweep(BETA, 100)

@@ -139,7 +139,7 @@ describe('a revision', () => {
     restart(Cents, ['alpha'], { holdLevel: 6 })
     await expect(done(citizen.resumeLaw())).rejects.toThrow(/level 7/)
     restart(Cents)
-    await until(['alpha'], (name) => island.host(name).status.level === 7)
+    await until(['alpha'], (name) => (island.host(name).status.level ?? 0) >= 7)
     await done(citizen.resumeLaw())
     expect(await balance()).toBe(10_000)
   })

@@ -39,6 +39,12 @@ export class ParliamentTime {
     return isDate(date) ? { date, decreeBytesMax: DECREE_BYTES_MAX } : null
   }
 
+  /** Goes on from this time, if it is later than the present one. */
+  catchUpWith(time: number): void {
+    const leadMs = time - this.now()
+    if (leadMs > 0) this.base += leadMs
+  }
+
   now(): number {
     this.last = Math.max(this.last, Math.floor(this.base + this.clock.now() - this.since))
     return this.last

@@ -49,6 +49,7 @@ export class Writes {
   private readonly nextUnique: () => number
   /** Whether the store has to prepare for one in the queue. All wait with it, so that none overtakes another. */
   private needsPreparing = false
+  private hasTtl = false
   private proposedAt = Number.NEGATIVE_INFINITY
   /** When a decree was last answered while others waited, and how long it had been under way, ms. */
   private lastPassedAt = Number.NEGATIVE_INFINITY
@@ -70,8 +71,12 @@ export class Writes {
     if (earlier !== null && this.options.core.presides)
       return this.proposed(this.open.tag(request, this.options.clock.now(), earlier.tag), earlier.number)
     const { message: asked } = request
-    if (this.queue.length === 0) this.needsPreparing = false
-    this.needsPreparing ||= asked.type === 'petition' && this.options.store?.needsPreparing(asked.body) === true
+    if (this.queue.length === 0) this.needsPreparing = this.hasTtl = false
+    const { store } = this.options
+    if (asked.type === 'petition' && store?.needsPreparing(asked.body)) {
+      this.needsPreparing = true
+      this.hasTtl ||= store.namesTtl(asked.body)
+    }
     this.queue.push(request)
   }
 
@@ -85,7 +90,7 @@ export class Writes {
       // The others need no preparing, and the store proposes nothing on full disks.
       this.needsPreparing = false
     }
-    if (this.needsPreparing && store?.prepare() === false) return
+    if (this.needsPreparing && store?.prepare(this.hasTtl) === false) return
     if (ownLaw?.prepare(queue) === false) return
     let left = Math.min(core.petitionRoom, queue.length)
     if (left === 0 || this.waitsForBatch()) return

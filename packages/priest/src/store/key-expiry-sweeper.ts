@@ -1,4 +1,4 @@
-import type { KeyValueLaw } from '@paxon/law'
+import { HISTORY_LEVEL, type KeyValueLaw } from '@paxon/law'
 import { type Ballot, type LegislatorCore, sameBallot } from '@paxon/synod'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
@@ -6,24 +6,27 @@ import { numberOf, type OwnDecrees, type Proposer } from '../own-decrees.js'
 
 export interface SweeperOptions {
   readonly core: Pick<LegislatorCore, 'refusesForDiskSpace'>
-  readonly keeper: Pick<LawKeeper, 'verdict' | 'namedBallot' | 'isSwept'>
-  readonly time: Pick<ParliamentTime, 'now'>
+  readonly keeper: Pick<LawKeeper, 'verdict' | 'namedBallot' | 'isSwept' | 'level'>
+  readonly time: Pick<ParliamentTime, 'now' | 'catchUpWith'>
   readonly own: OwnDecrees
 }
 
 /** The least time between sweeps for keys that have just become due, ms. */
 export const SWEEP_DUE_MS = 50
 /**
- * The time between sweeps while no key is due, ms. Without them the clock of the keys would stand still, and each new
- * president would begin where the last write was.
+ * The least and the most time between sweeps while no key is due, ms. Without them the clock of the keys would stand
+ * still, and each new president would begin where the last write was.
  */
 export const SWEEP_IDLE_MS = 1_000
+const SWEEP_IDLE_MS_MAX = 60_000
+/** Between the two, it is this share of the time until the next key is due. An election adds no more to that key. */
+const IDLE_SHARE = 1 / 200
 /** So many sweeps may be under way, so that deleting keeps up with writing. */
 export const SWEEPS_MAX = 4
 
 /** The president's part of keys that expire: it proposes the sweeps. docs/internals/PROTOCOL.md has the rules. */
 export class Sweeper implements Proposer {
-  private readonly keys: Pick<KeyValueLaw, 'expiringCount' | 'overdueMs'>
+  private readonly keys: Pick<KeyValueLaw, 'expiringCount' | 'overdueMs' | 'dueInMs' | 'sweptAt'>
   private readonly options: SweeperOptions
   /** The ballot in which the sweeps of `underWay` were proposed. */
   private ballot: Ballot | null = null
@@ -43,16 +46,26 @@ export class Sweeper implements Proposer {
    * its key.
    */
   prepare(): boolean {
-    const { keeper, own } = this.options
+    const { keeper, own, time } = this.options
     const { ballot } = own
     if (!sameBallot(ballot, this.ballot)) {
       this.ballot = ballot
       this.underWay = []
     }
     if (ballot === null) return false
-    if (keeper.isSwept && sameBallot(keeper.namedBallot, ballot)) return true
+    if (keeper.isSwept && sameBallot(keeper.namedBallot, ballot)) {
+      time.catchUpWith(this.keys.sweptAt)
+      return true
+    }
     if (this.underWay.length === 0) this.propose(ballot)
     return false
+  }
+
+  /** A write with a TTL is about to be proposed. An election would add the time since the last sweep to its key. */
+  sweepBeforeWrite(): void {
+    const { keeper, time } = this.options
+    if (keeper.level < HISTORY_LEVEL || this.ballot === null || this.underWay.length > 0) return
+    if (time.now() - this.keys.sweptAt >= SWEEP_IDLE_MS) this.propose(this.ballot)
   }
 
   /** Called at the end of each turn: proposes what is due. It does nothing while no key has a TTL. */
@@ -63,8 +76,14 @@ export class Sweeper implements Proposer {
     const { length: underWay } = this.underWay
     // Writes wait behind each sweep. So a backlog gets the next one at once only if none is under way.
     const goesOn = underWay === 0 && keys.overdueMs() > 0
-    const pauseMs = goesOn ? 0 : keys.overdueMs(now) > 0 ? SWEEP_DUE_MS : SWEEP_IDLE_MS
+    const pauseMs = goesOn ? 0 : this.pauseMs(keys.dueInMs(now))
     if (underWay < SWEEPS_MAX && now - this.proposedAt >= pauseMs) this.propose(this.ballot)
+  }
+
+  private pauseMs(dueInMs: number): number {
+    if (dueInMs < 0) return SWEEP_DUE_MS
+    if (this.options.keeper.level < HISTORY_LEVEL) return SWEEP_IDLE_MS
+    return Math.min(Math.max(SWEEP_IDLE_MS, dueInMs * IDLE_SHARE), SWEEP_IDLE_MS_MAX)
   }
 
   private propose(ballot: Ballot): void {

@@ -93,9 +93,19 @@ export class Store {
     return this.sweeper !== null && maySetTtl(body)
   }
 
-  /** @returns false while the president still waits for its first sweep */
-  prepare(): boolean {
-    return this.sweeper?.prepare() ?? true
+  /** It spares plain increments a sweep. A body that spells the field with escapes only risks that its key ends later. */
+  namesTtl(body: Uint8Array): boolean {
+    return Buffer.from(body.buffer, body.byteOffset, body.length).includes('"ttlMs"')
+  }
+
+  /**
+   * @param hasTtl one of the writes names a TTL
+   * @returns false while the president still waits for its first sweep
+   */
+  prepare(hasTtl: boolean): boolean {
+    if (this.sweeper?.prepare() === false) return false
+    if (hasTtl) this.sweeper?.sweepBeforeWrite()
+    return true
   }
 
   /** The law has carried out this decree. */

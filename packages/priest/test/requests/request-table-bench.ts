@@ -99,6 +99,7 @@ export class Bench {
         levelOf: (type, body) => (type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)),
         effectOf: () => null,
         needsPreparing: maySetTtl,
+        namesTtl: () => false,
         prepare: () => this.hasSwept,
         copies: this.copies,
       },

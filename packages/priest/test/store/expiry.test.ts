@@ -2,6 +2,7 @@ import { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import type { Host } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { ParliamentTime } from '../../src/law/parliament-time.js'
 import { Sweeper } from '../../src/store/key-expiry-sweeper.js'
 
 let island: Island
@@ -58,6 +59,66 @@ test('there is a sweep each second while a key has a TTL, and none before or aft
   await answer(citizen.delete('k'))
   await island.pass(2_000)
   expect(sweeps()).toBe(4)
+})
+
+const WEEK_MS = 7 * 86_400_000
+
+test.each([
+  [WEEK_MS, 61_000, 1],
+  [1_000_000, 12_000, 2],
+])('with a key for %i ms, the next %i ms have %i sweeps, which count that time', async (ttlMs, ms, count) => {
+  await answer(citizen.put('k', 'v', { ttlMs }))
+  const proposed = jest.spyOn(Sweeper.prototype, 'proposed')
+  await island.pass(ms)
+  await answer(citizen.increment('without a TTL'))
+  expect(proposed).toHaveBeenCalledTimes(count)
+  expect((await answer(citizen.get('k'))).ttlMs).toBeCloseTo(ttlMs - ms, -2)
+})
+
+describe('a short TTL that is written during a long interval', () => {
+  async function livedMs(meanwhile: () => unknown): Promise<number> {
+    const sentAt = island.clock.now()
+    await answer(citizen.put('k', 'v', { ttlMs: 4_000 }))
+    await meanwhile()
+    while ((await answer(citizen.get('k'))).value !== null) await island.pass(50)
+    return island.clock.now() - sentAt
+  }
+  beforeEach(async () => {
+    await answer(citizen.put('long', 'v', { ttlMs: WEEK_MS }))
+    await island.pass(10_000)
+  })
+
+  test('does not get that interval added by an election', async () => {
+    const advance = jest.spyOn(Sweeper.prototype, 'advance').mockImplementation(() => {})
+    const ms = await livedMs(() => {
+      island.president.kill()
+      advance.mockRestore()
+    })
+    expect(ms).toBeGreaterThan(4_000)
+    expect(ms).toBeLessThan(5_500)
+  })
+
+  test('nor by a president that has begun without the latest decree', async () => {
+    await answer(citizen.put('latest', ''))
+    const { presides } = ParliamentTime.prototype
+    jest.spyOn(ParliamentTime.prototype, 'presides').mockImplementation(function (this: ParliamentTime) {
+      presides.call(this, 0, [])
+    })
+    island.president.kill()
+    await answer(citizen.get('latest'))
+    expect(await livedMs(() => {})).toBeCloseTo(4_400, -3)
+  })
+
+  test('does not end early if the president is frozen and its date jumps', async () => {
+    const { president } = island
+    const ms = await livedMs(async () => {
+      president.freeze()
+      president.date = () => WEEK_MS
+      await island.pass(2_500)
+      president.thaw()
+    })
+    expect(ms).toBeGreaterThan(4_000)
+  })
 })
 
 test('a write with a TTL is proposed after the first sweep was carried out, and no later write overtakes it', async () => {
