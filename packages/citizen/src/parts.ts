@@ -24,7 +24,7 @@ import { type CitizenOptions, checkCitizenOptions, deadlineFrom, parliamentFrom,
 import { OrderlyEnd } from './orderly-end.js'
 import { timesFor } from './scaled-timeouts.js'
 import { withSharedTimers } from './shared-timers.js'
-import { OpenWatches } from './watches/watch.js'
+import { latestDecree, OpenWatches } from './watches/watch.js'
 import { WatchFeed } from './watches/watch-feed.js'
 
 /** What a citizen is made of. */
@@ -62,7 +62,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const search = { network, clock, times, chance, first: spread ? chance() : 0, learn, followRestore, book, lastSeen }
   const calls = new Caller(search, defaultMs, options.failFast)
   const { deadlineMs, inquiry, list } = calls
-  const feed = new WatchFeed(search, calls.pending)
+  const feed = new WatchFeed(search, calls.pending, () => latestDecree(inquiry))
   const watches = new OpenWatches({ feed, clock, times, deadlineMs, inquiry, list, lastSeen })
   const leases: LeaseRenewer = new LeaseRenewer(calls, clock, (lease, lock) => locks.unclaimed(lease, lock))
   const locks = new LockTaker(calls, clock, leases, watches)

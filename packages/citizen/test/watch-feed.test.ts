@@ -17,7 +17,7 @@ function setUp(names: readonly string[], script: Script) {
   const parliament = new FakeParliament()
   parliament.pass()
   const priests = names.map((name) => new FakePriest(world, name, parliament, { script }))
-  return { world, priests, citizen: world.citizen({ at: priests.map(({ url }) => url), chance: () => 0 }) }
+  return { world, parliament, priests, citizen: world.citizen({ at: priests.map(({ url }) => url), chance: () => 0 }) }
 }
 const next = (citizen: Citizen) => citizen.watch(key).next()
 
@@ -105,7 +105,7 @@ test('a watch is refused at once by a citizen that was closed, and leaves no tim
 })
 
 test('an older priest that sends more than the program reads is stopped, and later asked for the rest', async () => {
-  const { world, priests, citizen } = setUp(['alpha'], servingAsVersion2)
+  const { world, parliament, priests, citizen } = setUp(['alpha'], servingAsVersion2)
   const [alpha] = priests as [FakePriest]
   const events = citizen.watch(key)
   await world.until(events.next())
@@ -113,6 +113,7 @@ test('an older priest that sends more than the program reads is stopped, and lat
   const value = 'x'.repeat(1024 * 1024)
   for (let decree = 11; decree <= 16; decree++)
     alpha.say({ type: 'event', id, decree, body: Buffer.from(JSON.stringify([['a', value, decree]])) })
+  for (let decree = 1; decree < 14; decree++) parliament.pass()
   await world.pass(100)
   expect(alpha.asked('unwatch')).toHaveLength(1)
   for (const decree of [11, 12, 13, 14]) expect((await world.until(events.next())).value?.decree).toBe(decree)
@@ -156,11 +157,12 @@ test('the first call of a citizen shows no earlier state than what it was told b
 })
 
 test('when an older priest skips to the state, another is asked first, and unread changes still arrive', async () => {
-  const { world, priests, citizen } = setUp(['alpha', 'beta'], servingAsVersion2)
+  const { world, parliament, priests, citizen } = setUp(['alpha', 'beta'], servingAsVersion2)
   const [alpha, beta] = priests as [FakePriest, FakePriest]
   const events = citizen.watch(key)
   await world.until(events.next())
   const id = alpha.asked('watch')[0]?.id ?? 0
+  for (let decree = 1; decree < 9; decree++) parliament.pass()
   alpha.say(
     { type: 'event', id, decree: 2, body: Buffer.from('[["a","v",2]]') },
     { type: 'state', id, decree: 9, body: Buffer.from('{"value":"w","version":9}') },

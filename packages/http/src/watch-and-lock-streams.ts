@@ -1,4 +1,4 @@
-import type { Citizen, KeyHistory, Page, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
+import { Citizen, type KeyHistory, type Page, type WatchEvent, type Watched, type WatchOptions } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@paxon/wire'
 import type { HttpLimits } from './limits.js'
@@ -11,12 +11,23 @@ const STALL_MS = 50
 
 type Events = AsyncIterableIterator<WatchEvent, undefined>
 
+type Peers = NonNullable<ReturnType<HttpHost['peersFor']>>
+
+/** Why a watch of the door has ended, and where the next one goes on. */
+type Stop = { readonly place: WatchOptions['after'] } & (
+  | { readonly why: 'paused' | 'caught up' | 'gap' }
+  | { readonly why: 'long state'; readonly parliament: string | null }
+  | { readonly why: 'lacking'; readonly peers: Peers }
+)
+
 /** The watches of the door. Each is written only as fast as it is read. */
 export class Streams {
   private readonly host: HttpHost
   private readonly limits: HttpLimits
   private readonly open = new Set<OpenRequest>()
   private histories = 0
+  /** The client that all streams share while they catch up at other priests. */
+  private relay: { readonly citizen: Citizen; streams: number } | null = null
   private cancelLook: () => void = () => {}
 
   constructor(host: HttpHost, limits: HttpLimits) {
@@ -42,11 +53,12 @@ export class Streams {
     this.open.add(request)
     try {
       for (let place = options.after; !signal.aborted; events = watch(place)) {
-        const reached = await this.writeEvents(request, events, place)
-        place =
-          typeof reached === 'object'
-            ? await writeState(request, citizen, what, { ...reached, clock: this.host.clock })
-            : reached
+        const stop = await this.writeEvents(request, events, place, (event, after) => this.stopHere(event, after))
+        place = stop.place
+        if (stop.why === 'lacking')
+          place = await this.catchUpAt(stop.peers, request, what, { ...options, after: place })
+        if (stop.why === 'long state')
+          place = await writeState(request, citizen, what, { ...stop, clock: this.host.clock })
       }
       throw signal.reason
     } finally {
@@ -79,20 +91,59 @@ export class Streams {
     }
   }
 
-  /** Writes events until their watch ends. @returns where the next watch goes on, or whose long state comes first */
-  private async writeEvents(request: OpenRequest, events: Events, after: WatchOptions['after']) {
-    // No variable here has an event: a thousand streams would each keep their last one until the next.
-    const write = ({ done, value: event }: IteratorResult<WatchEvent, undefined>) => {
-      if (done) return 'ended'
-      const isLongState = event.kind === 'state' && event.more
-      return { cursor: event.cursor, isLongState, hasRoom: isLongState || request.writeLine(event) }
+  private stopHere(event: WatchEvent, place: WatchOptions['after']): Stop | null {
+    if (event.kind !== 'state') return null
+    const after = place === undefined ? null : (placeOf(place)?.decree ?? null)
+    const peers = after === null ? null : this.host.peersFor(after)
+    if (peers !== null) return { why: 'lacking', place, peers }
+    return event.more ? { why: 'long state', place, parliament: placeOf(event.cursor)?.parliament ?? null } : null
+  }
+
+  /**
+   * Writes the changes that only other priests have, since the reader may know no other address. This priest has
+   * accepted the same watch, so the reader has the right to it.
+   * @returns where this priest goes on; undefined for the state
+   */
+  private async catchUpAt(peers: Peers, request: OpenRequest, what: Watched, options: WatchOptions) {
+    const { clock, roundTripMs } = this.host
+    const { signal } = request
+    this.relay ??= { citizen: new Citizen({ ...peers, clock, roundTripMs, learn: false }), streams: 0 }
+    const { relay } = this
+    relay.streams += 1
+    try {
+      let stop: Stop = { why: 'paused', place: options.after }
+      while (stop.why === 'paused' && !signal.aborted) {
+        const events: Events = relay.citizen.watch(what, { ...options, after: stop.place, signal })
+        stop = await this.writeEvents(request, events, stop.place, stopElsewhere)
+      }
+      return stop.place
+    } finally {
+      relay.streams -= 1
+      if (relay.streams === 0) {
+        relay.citizen.close()
+        this.relay = null
+      }
     }
-    for (let place = after; ; ) {
+  }
+
+  /** Writes events until their watch ends, or until one is a reason to stop. */
+  private async writeEvents(
+    request: OpenRequest,
+    events: Events,
+    after: WatchOptions['after'],
+    stopAt: (event: WatchEvent, place: WatchOptions['after']) => Stop | null,
+  ): Promise<Stop> {
+    let place = after
+    // No variable here has an event: a thousand streams would each keep their last one until the next.
+    const write = ({ done, value: event }: IteratorResult<WatchEvent, undefined>) =>
+      done
+        ? ({ why: 'paused', place } as const)
+        : (stopAt(event, place) ?? { cursor: event.cursor, hasRoom: request.writeLine(event) })
+    for (;;) {
       const written = await events.next().then(write)
-      if (written === 'ended') return place
-      if (written.isLongState) {
+      if ('why' in written) {
         await events.return?.()
-        return { parliament: placeOf(written.cursor)?.parliament ?? null }
+        return written
       }
       place = written.cursor
       if (written.hasRoom) continue
@@ -103,7 +154,7 @@ export class Streams {
     }
   }
 
-  /** The door cannot ask another priest, so a reader would take the silence of this one for no change. */
+  /** A reader would take the silence of a priest that is cut off for no change. */
   private look(inTouchAt: number): void {
     const { host } = this
     const { outOfTouchMs } = this.limits
@@ -117,6 +168,9 @@ export class Streams {
     })
   }
 }
+
+const stopElsewhere = ({ kind, cursor }: WatchEvent): Stop | null =>
+  kind === 'change' ? null : kind === 'seen' ? { why: 'caught up', place: cursor } : { why: 'gap', place: undefined }
 
 type LockPages = ReturnType<ReturnType<typeof Citizen.handed>['lockPages']>
 

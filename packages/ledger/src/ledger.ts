@@ -37,6 +37,8 @@ export interface Opened {
    * before the priest has received one and opened its ledger again.
    */
   readonly lacksSnapshot: boolean
+  /** The folder into which this opening has moved older decrees, since it goes on from a snapshot. */
+  readonly archive?: string
 }
 
 /** Why decrees could not be read. */

@@ -108,6 +108,7 @@ export class Machine {
   readonly queue = new Queue()
   disk: SimulatedDisk
   readonly pageBytes: number
+  keepsAll = false
   private births: number
 
   /** @param births how many births were drawn before: those of two machines can be made to differ */
@@ -132,6 +133,7 @@ export class Machine {
         later: this.queue.later,
         pageBytes: this.pageBytes,
         isWanted,
+        keepsAll: this.keepsAll,
       },
       (result) => {
         found = result

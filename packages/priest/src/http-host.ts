@@ -1,4 +1,4 @@
-import type { Clock, HttpService } from '@paxon/messenger'
+import type { Clock, HttpService, Network } from '@paxon/messenger'
 import type { Here } from './requests/in-process.js'
 
 /**
@@ -26,6 +26,11 @@ export interface HttpHost {
   hasOtherLineEnds?(token: string): boolean
   /** How a citizen with the rights of that entry reaches the priest. */
   hereAs(entry: string | null): Here
+  /**
+   * How a citizen with all rights reaches the connected priests, if the history of this one lacks changes after that
+   * decree. Null if it has them, or if nobody is connected.
+   */
+  peersFor(after: number): { readonly at: readonly string[]; readonly network: Network } | null
   /** The addresses that the priest advertises. */
   urls(): readonly string[]
   /** Whether it hears a president, and its law may answer. */

@@ -10,6 +10,11 @@ export function logOpened(log: Log, opened: Opened, port: number): void {
   const { case: found, me, start, findings } = opened
   const text = findings.some(isWantedAgain) ? 'started with a new ledger' : `started; its ledger was ${found}`
   log.info({ event: 'entered', case: found, birth: me.birth, start, port }, text)
+  if (opened.archive !== undefined)
+    log.warn(
+      { event: 'history archived', folder: opened.archive },
+      `goes on from a snapshot, so its history has a gap. It has moved the older decrees to ${opened.archive}, where "parliament history" and "parliament export" still read them`,
+    )
   for (const finding of findings)
     if (isWantedAgain(finding)) log.info({ event: 'ledger', case: found }, 'has put its old ledger aside')
     else log.warn({ event: 'ledger', case: found }, `reports on its ledger: ${whyText(finding)}`)
@@ -39,6 +44,7 @@ export function openLedgerOf(
     now: () => clock.now(),
     later: endOfTurn,
     isWanted,
+    keepsAll: options.history === 'all',
     ...(pageBytes === undefined ? {} : { pageBytes }),
     ...(latestLevel === undefined ? {} : { latestFormat: latestLevel }),
   }

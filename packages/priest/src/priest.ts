@@ -50,6 +50,7 @@ import type { Secrets } from './rights/secrets.js'
 import { Tokens } from './rights/tokens.js'
 import { type Times, timesFor } from './scaled-timeouts.js'
 import { tlsNetworkOf, withSecret } from './secure-network.js'
+import { HistoryCopy } from './snapshots/history-copy.js'
 import { HISTORY_BYTES, SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapshots.js'
 import { type Health, notReadyReason, statusOf } from './status-and-ready.js'
 import {
@@ -130,6 +131,7 @@ export class Priest {
   /** Null until the ledger is open. While it is opened again, these are the closed parts of before. */
   private parts: Parts | null = null
   private member: Member | null = null
+  private historyCopy: HistoryCopy | null = null
   private cancelLeaveTimeout: () => void = () => {}
   /** By the entry of the rights; null for all rights. */
   private readonly reachable = new Map<string | null, ReturnType<typeof reachableHere>>()
@@ -432,8 +434,16 @@ export class Priest {
       urls: () => Object.values(this.address),
       isInTouch: () =>
         this.present && this.member?.lawKeeper.verdict.mayRead === true && this.member.core.presidentName !== null,
+      peersFor: (after) => this.peersFor(after),
       ...httpLog(this.log, clock),
     }
+  }
+
+  private peersFor(after: number): ReturnType<HttpHost['peersFor']> {
+    const { parts, member } = this
+    if (parts === null || after + 1 >= (member?.store?.history.from ?? 0)) return null
+    const at = parts.messenger.connectedNames().flatMap((name) => parts.godClient.addresses.peerUrls.get(name) ?? [])
+    return at.length === 0 ? null : { at, network: this.environment.network }
   }
 
   /** Who this priest is: the core knows that best, and until there is one, the ledger tells. */
@@ -522,9 +532,14 @@ export class Priest {
   private snapshotsOf(ledger: Ledger, messenger: Messenger): Snapshots {
     const { clock, endOfTurn } = this.environment
     const { history = HISTORY_BYTES, snapshotIntervals } = this.options
+    const { birth } = ledger.opened.me
+    const memory = memoryOfLaw(this.law)
+    if (memory !== null && this.historyCopy?.birth !== birth)
+      this.historyCopy = new HistoryCopy(birth, this.options.noSeat === true)
     return new Snapshots({
+      copy: this.historyCopy,
       name: this.name,
-      birth: ledger.opened.me.birth,
+      birth,
       ledger,
       clock,
       log: this.log,
@@ -533,7 +548,7 @@ export class Priest {
       history,
       times: this.times,
       intervals: { ...SNAPSHOT_INTERVALS, ...definedOf(snapshotIntervals) },
-      memory: memoryOfLaw(this.law),
+      memory,
       hasKeys: hasKeys(this.law),
       member: () => this.member,
       onDiffers: (why) => this.member?.lawKeeper.stateDiffers(why) === true,

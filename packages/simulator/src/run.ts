@@ -4,6 +4,7 @@ import type { Decree } from '@paxon/synod'
 import { checkDigests } from './checkers/agreement.js'
 import { AnswerChecker } from './checkers/answers.js'
 import { ExpiryChecker } from './checkers/expiry.js'
+import { HistoryChecker } from './checkers/history.js'
 import { LeaseChecker } from './checkers/leases.js'
 import { keyIsLinearizable } from './checkers/linearizability.js'
 import { Messagebooks } from './checkers/messagebooks.js'
@@ -141,6 +142,7 @@ class SeedRun {
       monitor: new Monitor(verdict, trace, plan),
       leases: new LeaseChecker(verdict),
       expiry: new ExpiryChecker(verdict),
+      histories: new HistoryChecker(verdict, plan.snapshots?.history),
       verdict,
       trace,
       messagebooks: new Messagebooks(plan),

@@ -33,7 +33,8 @@ const seen = (decree: number): WatchEvent => ({ kind: 'seen', cursor: '', decree
 
 function complaint(...events: WatchEvent[]): string | null {
   const verdict = new Verdict(() => {})
-  checkWatches([{ name: 'w1', prefix: 'a/', events, mayBeCorrected: false }], DECREES, LATEST_LEVEL, verdict)
+  const lostTo = new Map(events.map((event) => [event, 2]))
+  checkWatches([{ name: 'w1', prefix: 'a/', events, mayBeCorrected: false, lostTo }], DECREES, LATEST_LEVEL, verdict)
   return verdict.why
 }
 
@@ -49,6 +50,7 @@ test.each<[string, WatchEvent[], RegExp]>([
   ['a change that is left out', [state(1), change(4, 'y')], /what decree 2 has changed/],
   ['a change that is left out before the next decree is seen', [state(2, 'x'), seen(4)], /what decree 4 has changed/],
   ['a skip within the history', [state(1), state(4, 'y')], /history/],
+  ['a skip across a snapshot, of changes that no priest has lost', [state(2, 'x'), state(6)], /history/],
   ['a change that comes twice', [state(1), change(2, 'x'), change(2, 'x')], /decree 2 after decree 2/],
   ['a wrong value', [state(1), change(2, 'y')], /wrong changes of decree 2/],
   ['a key that is not watched', [state(2, 'x'), change(3, 'x', 'b')], /wrong changes of decree 3/],

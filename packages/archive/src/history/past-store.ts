@@ -52,9 +52,10 @@ export class PastStore {
 
   /**
    * Begins with the oldest state that a priest's folder has. The priest may be running.
+   * @param isArchive its ledger was behind its snapshots, and will never catch up
    * @throws ParliamentError USAGE or LEDGER_FAILED
    */
-  static ofFolder(disk: Disk, folder: string): PastStore {
+  static ofFolder(disk: Disk, folder: string, isArchive = false): PastStore {
     const reading = openArchive(disk, folder)
     const { founding, doubted, agreed, writtenTo } = reading.durableState
     const [refused] = reading.refused
@@ -70,7 +71,7 @@ export class PastStore {
       throw unusable(folder, 'has no decrees, since its priest has not caught up yet')
     const saved = reading.snapshots.at(-1)?.number ?? 0
     // A running priest may have saved that snapshot just after its ledger was read.
-    if (saved > lastIn(reading) && saved > lastIn(openArchive(disk, folder)))
+    if (!isArchive && saved > lastIn(reading) && saved > lastIn(openArchive(disk, folder)))
       throw unusable(
         folder,
         `lacks the decrees ${writtenTo + 1} to ${saved}, which its last snapshot includes`,

@@ -14,13 +14,20 @@ import { type Follower, isLacking } from './follower.js'
 /** A priest that is starting may have the changes. It is asked so many times, with so many ms between. */
 export const ASKED_MAX = 30
 const ASK_AGAIN_MS = 1_000
+/** Where a majority always answers slowly, the priests are asked so many times after it has. */
+const CONFIRMED_MAX = 3
 
 /** The search for the changes after one decree. */
 interface Search {
   readonly follower: Follower
   readonly after: number | null
-  readonly untried: string[]
-  readonly round: number
+  readonly urls: readonly string[]
+  untried: string[]
+  /** How many have said in this pass that they lack the changes. */
+  lacking: number
+  /** How often a majority has answered. */
+  confirmed: number
+  round: number
   /** A priest could not tell yet whether it has them. */
   isOpen: boolean
   at: { readonly visit: Visit; readonly id: number; hasBegun: boolean } | null
@@ -38,18 +45,21 @@ interface Visit {
 
 /**
  * Where a watch catches up if its priest lacks the changes, as one does that has got a snapshot. The others are asked
- * in turn, over connections of their own. The watch takes the state only once none that can be reached has had them.
+ * in turn, over connections of their own. The watch takes the state only once none that can be reached has had them
+ * while a majority worked.
  */
 export class OtherPriests {
   readonly #options: SearchOptions
   /** The follower goes on at its usual priest. */
   readonly #giveBack: (follower: Follower) => void
+  readonly #askMajority: () => Promise<unknown>
   readonly #visits = new Map<string, Visit>()
   readonly #searches = new Map<Follower, Search>()
   readonly #ended = new WeakMap<Follower, Search>()
   #lastId = 0
 
-  constructor(options: SearchOptions, giveBack: (follower: Follower) => void) {
+  constructor(options: SearchOptions, giveBack: (follower: Follower) => void, askMajority: () => Promise<unknown>) {
+    this.#askMajority = askMajority
     this.#options = options
     this.#giveBack = giveBack
   }
@@ -64,8 +74,19 @@ export class OtherPriests {
     const last = this.#ended.get(follower)
     this.#ended.delete(follower)
     const isAgain = last?.after === after
-    if (urls.length === 0 || (isAgain && !last.isOpen)) return false
-    const search = { follower, after, untried: [...urls], round: isAgain ? last.round + 1 : 1, isOpen: false, at: null }
+    if (isAgain && !last.isOpen) return false
+    const round = isAgain ? last.round + 1 : 1
+    const search = {
+      follower,
+      after,
+      urls,
+      untried: [...urls],
+      lacking: 0,
+      confirmed: 0,
+      round,
+      isOpen: false,
+      at: null,
+    }
     this.#searches.set(follower, search)
     this.#tryNext(search)
     return true
@@ -84,20 +105,44 @@ export class OtherPriests {
   }
 
   #tryNext(search: Search, code?: ParliamentError['code']): void {
-    const { clock } = this.#options
     this.#depart(search)
     if (code === 'OVERLOADED' || (code !== undefined && !isFinal(code) && search.round < ASKED_MAX))
       search.isOpen = true
     const url = search.untried.shift()
-    if (url === undefined) {
-      this.#ended.set(search.follower, search)
-      search.cancelPause = clock.after(search.isOpen ? ASK_AGAIN_MS : 0, () => this.#giveBack(search.follower))
-      return
-    }
+    if (url === undefined) return search.isOpen ? this.#end(search) : void this.#confirm(search)
     const [visit, id] = [this.#visits.get(url) ?? this.#visit(url), ++this.#lastId]
     search.at = { visit, id, hasBegun: false }
     visit.searches.set(id, search)
     if (visit.name !== null) this.#ask(visit, id, search)
+  }
+
+  /**
+   * Nobody has had the changes. A priest that was not reached may be a part of the majority that answers now, so it
+   * only counts as gone if a majority has answered before it was tried, and at once after that.
+   */
+  async #confirm(search: Search): Promise<void> {
+    const { clock, times } = this.#options
+    const askedAt = clock.now()
+    const hasAnswered = await this.#askMajority().then(
+      () => true,
+      ({ code }) => code === 'REFUSED_BY_LAW',
+    )
+    if (this.#searches.get(search.follower) !== search) return
+    // An outage does not use up the rounds that are meant for priests that start.
+    if (!hasAnswered) return this.#end(Object.assign(search, { isOpen: true, round: 0 }))
+    const needed = clock.now() - askedAt < times.firstTimeoutMs ? 1 : CONFIRMED_MAX
+    if (search.lacking === search.urls.length || search.confirmed >= needed) return this.#end(search)
+    search.confirmed += 1
+    search.lacking = 0
+    search.untried = [...search.urls]
+    this.#tryNext(search)
+  }
+
+  #end(search: Search): void {
+    this.#ended.set(search.follower, search)
+    search.cancelPause = this.#options.clock.after(search.isOpen ? ASK_AGAIN_MS : 0, () =>
+      this.#giveBack(search.follower),
+    )
   }
 
   #ask(visit: Visit, id: number, { follower }: Search): void {
@@ -167,7 +212,10 @@ export class OtherPriests {
     const search = 'id' in reply ? searches.get(reply.id) : undefined
     if (!search?.at) return
     if (reply.type === 'error') return this.#tryNext(search, reply.code)
-    if (isLacking(search.follower, reply, search.at.hasBegun, version)) return this.#tryNext(search)
+    if (isLacking(search.follower, reply, search.at.hasBegun, version)) {
+      search.lacking += 1
+      return this.#tryNext(search)
+    }
     search.at.hasBegun = true
     search.follower.received(reply, name)
   }

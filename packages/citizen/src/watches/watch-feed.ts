@@ -51,7 +51,7 @@ export class WatchFeed implements Watching {
   #refusal: ParliamentError | null = null
   #isClosed = false
 
-  constructor(options: SearchOptions, calls: PendingCalls) {
+  constructor(options: SearchOptions, calls: PendingCalls, askMajority: () => Promise<unknown>) {
     this.#options = options
     this.#main = this.#calls = calls
     calls.watching = this
@@ -59,7 +59,7 @@ export class WatchFeed implements Watching {
       if (this.isWanted) this.#ask(this.#followed.values().filter(({ reached }) => reached === 'unasked'))
       else this.#use(this.#main)
     })
-    this.#others = new OtherPriests(options, (follower) => this.follow(follower))
+    this.#others = new OtherPriests(options, (follower) => this.follow(follower), askMajority)
     options.lastSeen.onForgotten(() => {
       for (const follower of [...this.#ids.keys(), ...this.#others.followers]) follower.startOver()
       for (const follower of this.#others.followers) this.follow(follower)

@@ -81,12 +81,7 @@ export class OpenWatches {
       throw badRequest(`after is ${nameValue(after)}: it must be the number of a decree.`)
     const { clock, feed, inquiry } = this.#options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
-    const latest = () =>
-      inquiry(
-        () => EMPTY_QUESTION,
-        { signal, deadlineMs },
-        ({ decree }) => decree,
-      )
+    const latest = () => latestDecree(inquiry, { signal, deadlineMs })
     return historyOf({ topic, after, signal, deadlineMs, clock, feed, latest, open: this.#followings })
   }
 
@@ -157,10 +152,9 @@ export class OpenWatches {
       clock: this.#options.clock,
       feed: this.#options.feed,
       latest: (ending) =>
-        this.#options.inquiry(
-          () => EMPTY_QUESTION,
+        latestDecree(
+          this.#options.inquiry,
           vital({ signal: ending, deadlineMs: ending && deadlineMs }, this.#options.times.inTouchMs),
-          ({ decree }) => decree,
         ),
       lastSeen: this.#options.lastSeen,
       onBegun: () => this.#followings.add(following),
@@ -212,6 +206,17 @@ export class OpenWatches {
     return { event: held !== null && more ? null : event, size, more: more ? rest : null }
   }
 }
+
+/** Asks a majority for the last decree. */
+export const latestDecree = (
+  inquiry: LawCalls['inquiry'],
+  options: Parameters<typeof inquiry>[1] = { failFast: false },
+): Promise<number> =>
+  inquiry(
+    () => EMPTY_QUESTION,
+    options,
+    ({ decree }) => decree,
+  )
 
 /** A generator would not do here: it cannot end while it waits for the next event. */
 export function converted<From, To>(

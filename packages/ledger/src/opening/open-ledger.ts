@@ -1,6 +1,15 @@
 import type { DurableState, Identity, Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
-import { asErrno, type Disk, errorCode, isDiskFullError, isFileError, removeIfThere, writeAll } from '../disk/disk.js'
+import {
+  asErrno,
+  type Disk,
+  errorCode,
+  isDiskFullError,
+  isFileError,
+  readSkippingBadSectors,
+  removeIfThere,
+  writeAll,
+} from '../disk/disk.js'
 import { applyBatch } from '../file/decree-index.js'
 import { FileLedger } from '../file/file-ledger.js'
 import {
@@ -12,6 +21,8 @@ import {
   removePreallocatedFile,
 } from '../file/next-page.js'
 import { pageName } from '../file/page.js'
+import { snapshotFileOf } from '../snapshots/snapshot-file.js'
+import { archiveOf } from './archives.js'
 import { foldersIn, type Opening, readOpening } from './opening-cases.js'
 import { snapshotName } from './opening-snapshots.js'
 import { doubtedFolderName, type IntactPage } from './read-pages.js'
@@ -37,6 +48,8 @@ export interface OpenOptions {
   readonly isWanted?: () => boolean
   /** The highest format of pages that is read; default: the highest that this program knows. */
   readonly latestFormat?: number
+  /** Pages that a snapshot from others replaces become an archive, and are not removed. */
+  readonly keepsAll?: boolean
 }
 
 export const PAGE_BYTES = 8 * 1024 * 1024
@@ -104,20 +117,24 @@ class LedgerOpening {
   /** Writes pages again into new files, before anything rests on them: a sync may have failed for the old files. */
   private rewritePages(opening: Opening, [next, ...rest]: readonly IntactPage[]): void {
     if (next === undefined) return this.attempt(() => this.syncSnapshots(opening))
+    this.writePage(this.folder, next, () => this.rewritePages(opening, rest))
+  }
+
+  private writePage(folder: string, { page, bytes }: IntactPage, then: () => void): void {
     this.attempt(() => {
       const { disk } = this.options
-      const file = disk.create(preallocatedPath(this.folder))
+      const file = disk.create(preallocatedPath(folder))
       const end = (error: unknown) => {
         file.close()
-        if (error === null) this.rewritePages(opening, rest)
+        if (error === null) then()
         else this.fail(error)
       }
       try {
-        writeAll(file, next.bytes, 0)
+        writeAll(file, bytes, 0)
       } catch (error) {
         return end(error)
       }
-      publishPage(disk, this.folder, file, next.page, end)
+      publishPage(disk, folder, file, page, end)
     })
   }
 
@@ -130,11 +147,31 @@ class LedgerOpening {
     const { chosen, goesOnFromSnapshot } = opening
     if (chosen === null) return this.makeFreshPage(opening)
     disk.syncFolder(this.snapshotsFolder, (error) => {
-      if (error === null) return this.attempt(() => this.makeFreshPage(opening))
+      if (error === null) return this.attempt(() => this.beginArchive(opening))
       // No later sync saves the name. Nothing depends on it yet, and the snapshot can be received again.
       if (goesOnFromSnapshot) removeIfThere(disk, `${this.snapshotsFolder}/${snapshotName(chosen)}`)
       this.fail(error)
     })
+  }
+
+  private archiveFor({ owner }: Opening): string {
+    return archiveOf(this.options.folder, owner.kept?.from ?? 1).folder
+  }
+
+  /** It comes before the fresh page. So after a crash, its folder tells the next opening not to remove the cut pages. */
+  private beginArchive(opening: Opening): void {
+    const { disk, keepsAll } = this.options
+    if (!keepsAll || opening.sharedPages === null) return this.makeFreshPage(opening)
+    const { pages, snapshots } = foldersIn(this.archiveFor(opening))
+    disk.makeFolder(snapshots)
+    disk.makeFolder(pages)
+    const copy = ([page, ...rest]: readonly number[]): void => {
+      if (page === undefined) return this.makeFreshPage(opening)
+      const path = `${this.folder}/${pageName(page)}`
+      const bytes = readSkippingBadSectors(disk, path, 0, disk.size(path))
+      this.writePage(pages, { page, bytes }, () => this.attempt(() => copy(rest)))
+    }
+    copy(opening.sharedPages)
   }
 
   private makeFreshPage(opening: Opening): void {
@@ -152,29 +189,41 @@ class LedgerOpening {
   }
 
   /**
-   * The fresh page is there. So the note of a failed sync is removed, and so is what was cut. Doubted pages and their
-   * snapshots are moved into a folder of their own, where they can still be read. If a crash interrupts this, the next
-   * opening does the rest.
+   * The fresh page is there. So the note of a failed sync is removed, and so is what was cut, unless it has an
+   * archive. Doubted pages and their snapshots are moved into a folder of their own, where they can still be read. If a
+   * crash interrupts this, the next opening does the rest.
    */
-  private tidyUp({ doubted, owner, snapshots, cutPages }: Opening, done: (error: Error | null) => void): void {
+  private tidyUp(opening: Opening, done: (error: Error | null) => void): void {
+    const { doubted, owner, snapshots, cutPages } = opening
+    const archive = foldersIn(this.archiveFor(opening))
     const { disk } = this.options
     const doubtedFolder = `${this.folder}/${doubtedFolderName(owner.since)}`
     const isMoving = doubted.length + snapshots.ofOthers.length > 0
+    const changed = isMoving ? [doubtedFolder, this.folder] : []
     try {
       removeFailedSyncNote(disk, this.folder)
-      for (const page of cutPages) disk.remove(`${this.folder}/${pageName(page)}`)
-      for (const name of snapshots.useless) disk.remove(`${this.snapshotsFolder}/${name}`)
+      const isArchived = owner.kept !== null && disk.list(archive.pages) !== null
+      if (isArchived) changed.push(archive.pages, archive.snapshots)
+      for (const name of cutPages.map(pageName))
+        if (isArchived) disk.rename(`${this.folder}/${name}`, `${archive.pages}/${name}`)
+        else disk.remove(`${this.folder}/${name}`)
+      for (const name of snapshots.useless) {
+        const [path, file] = [`${this.snapshotsFolder}/${name}`, snapshotFileOf(name)]
+        const isOlder = file?.kind === 'agreed' && file.number + 1 < (owner.kept?.from ?? 1)
+        if (isArchived && isOlder) disk.rename(path, `${archive.snapshots}/${name}`)
+        else disk.remove(path)
+      }
       if (isMoving) disk.makeFolder(doubtedFolder)
       for (const page of doubted) disk.rename(`${this.folder}/${pageName(page)}`, `${doubtedFolder}/${pageName(page)}`)
       for (const name of snapshots.ofOthers) disk.rename(`${this.snapshotsFolder}/${name}`, `${doubtedFolder}/${name}`)
     } catch (error) {
       return done(asErrno(error))
     }
-    if (!isMoving) return done(null)
-    disk.syncFolder(doubtedFolder, (error) => {
-      if (error === null) disk.syncFolder(this.folder, done)
-      else done(error)
-    })
+    const sync = ([folder, ...rest]: readonly string[]): void =>
+      folder === undefined
+        ? done(null)
+        : disk.syncFolder(folder, (error) => (error === null ? sync(rest) : done(error)))
+    sync(changed)
   }
 
   private finish(opening: Opening, made: NewPage): void {
@@ -200,6 +249,7 @@ class LedgerOpening {
         format: owner.format,
         snapshot: chosen,
         lacksSnapshot: (owner.kept?.from ?? 1) > (chosen?.number ?? 0) + 1,
+        ...(this.options.keepsAll && opening.sharedPages !== null && { archive: this.archiveFor(opening) }),
       },
       owner,
       state,

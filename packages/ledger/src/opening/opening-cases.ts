@@ -64,6 +64,8 @@ export interface Opening {
   readonly chosen: SnapshotInfo | null
   /** Whether the ledger held less than that snapshot, and goes on from it. */
   readonly goesOnFromSnapshot: boolean
+  /** Where that leaves decrees behind: the pages that stay, and may have the last of them. Null where it does not. */
+  readonly sharedPages: readonly number[] | null
 }
 
 export interface LedgerFolders {
@@ -106,6 +108,7 @@ export function* readOpening(
     snapshots: readSnapshotFolder(disk, snapshotsFolder, begun.owner.me.birth),
     chosen: null,
     goesOnFromSnapshot: false,
+    sharedPages: null,
   })
   if (found.pages.length === 0)
     return anew(found.nextPage === 1 ? newLedger(opener) : inDoubt(found, null, opener, PAGES_GONE))
@@ -121,7 +124,7 @@ export function* readOpening(
 }
 
 /** A ledger that begins, without what only one that goes on can have. */
-type Begun = Omit<Opening, 'cutPages' | 'pageSizes' | 'snapshots' | 'chosen' | 'goesOnFromSnapshot'>
+type Begun = Omit<Opening, 'cutPages' | 'pageSizes' | 'snapshots' | 'chosen' | 'goesOnFromSnapshot' | 'sharedPages'>
 
 const PAGES_GONE = 'pages were put aside here, and those that took their place are gone'
 
@@ -190,6 +193,8 @@ function continued(
   const owner = goesOnFromSnapshot ? goOnFrom(chosen, state, index, before, page) : before
   const snapshots = withoutOutdated(choice, owner.kept?.from ?? 1)
   const isCut = (old: { readonly page: number }): boolean => old.page < (owner.kept?.page ?? 0)
+  const leavesDecrees = goesOnFromSnapshot && whole.writtenTo >= (header.kept?.from ?? 1)
+  const staying = found.currentPages.filter((old) => !isCut(old)).map((old) => old.page)
   return {
     case: damaged.length > 0 ? 'damaged, restated' : torn.length > 0 ? 'torn' : 'whole',
     findings: [...damaged, ...torn, ...snapshots.findings],
@@ -208,6 +213,8 @@ function continued(
     snapshots,
     chosen,
     goesOnFromSnapshot,
+    // Behind damage, any number of pages may stay that have only later decrees.
+    sharedPages: leavesDecrees ? staying.slice(0, whole.writtenTo < chosen.number ? undefined : 1) : null,
   }
 }
 

@@ -1,5 +1,5 @@
 import { heldToOf } from '@paxon/synod'
-import { type Ledger, openReading, parliamentIn, readLedger } from '../../src/index.js'
+import { archivesIn, type Ledger, openReading, parliamentIn, readLedger } from '../../src/index.js'
 import {
   ballot,
   CUT_FORMAT,
@@ -237,6 +237,26 @@ describe('an opening that finds a snapshot of more than the ledger holds', () =>
     machine.kill()
     expect(machine.open().snapshots.all).toMatchObject([{ number: 99 }])
     expect(machine.disk.list(SNAPSHOTS)).toEqual(['99.snapshot'])
+  })
+
+  test.each([false, true])('keeps an archive if it keeps all, wherever a crash comes (later votes: %s)', (hasVotes) => {
+    for (let steps = 0, isThrough = false; !isThrough; steps++) {
+      const { machine, ledger } = cutLedger()
+      const { keptFrom } = ledger
+      ledger.keepHistory(Number.POSITIVE_INFINITY)
+      if (hasVotes) machine.write(ledger, voted(1, 100, decree(100)))
+      receiveAgreed(machine, ledger, 99)
+      machine.kill()
+      machine.keepsAll = true
+      machine.disk.operationsLeft = steps
+      isThrough = machine.tryOpen()?.ok === true
+      machine.crash()
+      expect(machine.open().keptFrom).toBe(100)
+      const [archive] = archivesIn(machine.disk, FOLDER).map(({ folder }) => openReading(machine.disk, folder))
+      expect(archive).toMatchObject({ doubt: null, snapshots: [{ number: 20 }, { number: 40 }] })
+      const passed = [...(archive?.decrees() ?? [])].filter(({ passed }) => passed).map(({ number }) => number)
+      expect(passed).toEqual(range(keptFrom, 60))
+    }
   })
 
   test('removes the received part of a snapshot that is not needed any more', () => {

@@ -2,7 +2,7 @@ import { existsSync, statSync } from 'node:fs'
 import { type PastChange, PastStore } from '@paxon/archive'
 import { BackupSource } from '@paxon/god'
 import { withoutControls } from '@paxon/law'
-import { NodeDisk } from '@paxon/ledger'
+import { archivesIn, NodeDisk } from '@paxon/ledger'
 import { ParliamentError, quoted, shellWord } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { counted, EXIT, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
@@ -79,13 +79,52 @@ async function printFromFolder(
     )
   const store = openFolder(folder)
   const remarks: string[] = []
-  for (const changes of withProgress(store, store.to, isWanted)) {
+  for (const changes of withArchives(folder, store, isWanted)) {
     await print(changes)
     if (!json && remarks.length <= REMARKS_MAX) remarks.push(...changes.flatMap(remarksOn))
   }
   for (const remark of remarks.slice(0, REMARKS_MAX)) printNote(withoutControls(remark))
   if (remarks.length > REMARKS_MAX) printNote('more changes have a TTL, a lease or an older value: --json shows all')
   return knownIn(folder, store)
+}
+
+/** The changes in the archives of a folder, and then those in its ledger. Each gap between them is told. */
+function* withArchives(folder: string, latest: PastStore, isWanted: (key: string) => boolean) {
+  let readTo: number | null = null
+  const tellGapBefore = ({ from }: PastStore) => {
+    if (readTo !== null && from > readTo + 1)
+      printNote(`warning: the changes of decrees ${readTo + 1} to ${from - 1} are missing`)
+  }
+  for (const archive of archivesIn(new NodeDisk(), folder)) {
+    try {
+      const store = openFolder(archive.folder, true)
+      // A ledger that has begun anew may have got the same decrees again.
+      const to = Math.min(store.to, archive.before - 1, latest.from - 1)
+      const after: number = readTo ?? 0
+      if (to < store.from || to <= after) continue
+      tellGapBefore(store)
+      for (const _ of withProgress(store, after, null));
+      try {
+        yield* withProgress(store, to, isWanted)
+      } finally {
+        readTo = store.decree
+      }
+      printNote(`${archive.folder} knows decrees ${store.from} to ${to}`)
+    } catch (error) {
+      if (!(error instanceof ParliamentError)) throw error
+      printNote(`warning: changes before decree ${archive.before} are missing, since ${error.message}`)
+    }
+  }
+  tellGapBefore(latest)
+  yield* withProgress(latest, latest.to, isWanted)
+}
+
+/** The ledger of a folder, or its archive if the state before that decree is older. */
+function openBefore(folder: string, before: number | null): { readonly name: string; readonly store: PastStore } {
+  const store = openFolder(folder)
+  const archive =
+    before !== null && before < store.from && archivesIn(new NodeDisk(), folder).find((each) => before < each.before)
+  return archive ? { name: archive.folder, store: openFolder(archive.folder, true) } : { name: folder, store }
 }
 
 const exportSettings = {
@@ -112,8 +151,11 @@ export const exportKeys = command({
   ],
   run: async ({ values, args: { source = '', prefix: given = '' } }) => {
     const prefix = utf8Argument('the prefix', given, 'leave its last character out')
-    const name = source === '-' ? 'the backup' : source
-    const store = source === '-' || isFile(source) ? await openBackup(source, name) : openFolder(source)
+    const file = source === '-' ? 'the backup' : source
+    const { name, store } =
+      source === '-' || isFile(source)
+        ? { name: file, store: await openBackup(source, file) }
+        : openBefore(source, values.before)
     const before = values.before ?? store.to + 1
     if (before < store.from || before > store.to + 1)
       throw new ParliamentError(
@@ -155,11 +197,11 @@ function isFile(path: string): boolean {
   }
 }
 
-function openFolder(folder: string): PastStore {
+function openFolder(folder: string, isArchive = false): PastStore {
   const show = progressLine(false)
   show('reading the oldest state')
   try {
-    return PastStore.ofFolder(new NodeDisk(), folder)
+    return PastStore.ofFolder(new NodeDisk(), folder, isArchive)
   } finally {
     show('')
   }

@@ -3,7 +3,7 @@ import type { Clock } from '@paxon/messenger'
 import { isArriving, type Name, type TransitOf } from '@paxon/synod'
 import type { Log } from '../logging/log.js'
 import type { Times } from '../scaled-timeouts.js'
-import type { Held, Piece, PieceWanted } from './snapshot-messages.js'
+import { type Held, type Piece, type PieceWanted, startsIn } from './snapshot-messages.js'
 
 export interface SnapshotReceiverOptions {
   readonly store: SnapshotStore
@@ -18,6 +18,8 @@ export interface SnapshotReceiverOptions {
    * often, since pages of decrees may arrive meanwhile.
    */
   readonly neededTo: () => number | null
+  /** The number of the snapshot to take, where that is not simply the newest. */
+  readonly preferred?: () => number | undefined
   /** The snapshot is durable and was read back. */
   readonly onReceived: (info: SnapshotInfo) => void
 }
@@ -66,6 +68,11 @@ export class SnapshotReceiver {
     return { number: info.number, bytes: offset, of: info.bytes }
   }
 
+  /** The lists of the peers that are connected. */
+  get lists(): Held[] {
+    return [...this.held].flatMap(([name, held]) => (this.options.isConnected(name) ? [held] : []))
+  }
+
   /** A peer tells what it has. */
   heldBy(name: Name, held: Held): void {
     this.held.set(name, held)
@@ -77,19 +84,24 @@ export class SnapshotReceiver {
 
   /**
    * Begins to fetch a snapshot that any peer has, unless one is being fetched or none is of use: the one of which most
-   * is there already, or else the newest. Otherwise a large one might never arrive, since there is soon a later one.
+   * is there already, or else the preferred or the newest. Otherwise a large one might never arrive, since there is
+   * soon a later one.
    */
   begin(): void {
     const neededTo = this.options.neededTo()
     if (this.transfer !== null || this.isStopped || neededTo === null) return
     const { store, log } = this.options
-    const [info] = [...this.held]
-      .filter(([name]) => this.options.isConnected(name))
-      // A snapshot that was held for somebody may have lost the decrees after it.
-      .flatMap(([, { keptFrom, snapshots }]) => snapshots.filter(({ number }) => number + 1 >= keptFrom))
-      .filter(({ agreed, number }) => agreed && number >= neededTo)
-      .sort((a, b) => store.receivedOf(b) - store.receivedOf(a) || b.number - a.number)
-    if (info === undefined) return this.askForListsLater()
+    const preferred = this.options.preferred?.()
+    const rank = ({ number }: SnapshotInfo) => (number === preferred ? Number.MAX_SAFE_INTEGER : number)
+    const [chosen] = this.lists
+      .flatMap(startsIn)
+      .filter(({ number }) => number >= neededTo)
+      .sort(
+        (a, b) =>
+          store.receivedOf(b) - store.receivedOf(a) || rank(b) - rank(a) || (b.bytesAfter ?? 0) - (a.bytesAfter ?? 0),
+      )
+    if (chosen === undefined) return this.askForListsLater()
+    const { bytesAfter, ...info } = chosen
     try {
       const writer = store.receive(info)
       this.transfer = {
@@ -104,7 +116,13 @@ export class SnapshotReceiver {
     }
     const { number, bytes } = info
     log.info(
-      { event: 'fetches snapshot', number, bytes, from: this.transfer.offset },
+      {
+        event: 'fetches snapshot',
+        number,
+        bytes,
+        from: this.transfer.offset,
+        ...(preferred !== undefined && { historyBytes: bytesAfter }),
+      },
       `fetches a snapshot of the law as of decree ${number}: the decrees that it lacks were cut from the ledgers of others`,
     )
     this.goOn(this.transfer)

@@ -14,8 +14,22 @@ export type SnapshotId = Pick<SnapshotInfo, 'number' | 'digest'>
 export interface Held {
   readonly kind: 'held'
   readonly keptFrom: number
-  readonly snapshots: readonly SnapshotInfo[]
+  readonly snapshots: readonly ListedSnapshot[]
+  /**
+   * From feature level 8 on: how many seats are present and absent, without the receiver's. Both are 0 from a priest
+   * that has no vote or is catching up, since its roll may be an old one.
+   */
+  readonly seats?: { readonly present: number; readonly absent: number }
 }
+
+export interface ListedSnapshot extends SnapshotInfo {
+  /** How many bytes of the ledger follow it. Only a list with `seats` has that. */
+  readonly bytesAfter?: number
+}
+
+/** The snapshots from which a peer lets another priest go on. One that it held for somebody may have lost its decrees. */
+export const startsIn = ({ keptFrom, snapshots }: Held): ListedSnapshot[] =>
+  snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)
 
 /** Asks for the bytes of a snapshot from an offset on. */
 export interface PieceWanted extends SnapshotId {
@@ -37,7 +51,7 @@ export const PIECE_BYTES_MAX = 512 * 1024
 /** A priest has fewer: the last two agreed ones, two that wait for agreement, and those that others are taking. */
 export const HELD_MAX = 64
 
-const [HELD, WANTED, PIECE] = [0, 1, 2]
+const [HELD, WANTED, PIECE, HELD_WITH_SEATS] = [0, 1, 2, 3]
 const NUMBER_BYTES = 8
 const DIGEST_BYTES = 16
 /** The two bytes of the kind, then a number, a digest and a second number. */
@@ -45,18 +59,27 @@ const HEAD_BYTES = 2
 const RECORD_BYTES = NUMBER_BYTES + DIGEST_BYTES + NUMBER_BYTES
 /** In a list each record has a byte more, which says whether the snapshot is agreed. */
 const LISTED_BYTES = RECORD_BYTES + 1
+const SEATS_AT = HEAD_BYTES + NUMBER_BYTES
+
+/** Where the records of a list begin, and how long each is. */
+const layoutOf = (hasSeats: boolean) =>
+  hasSeats ? { first: SEATS_AT + 2, each: LISTED_BYTES + NUMBER_BYTES } : { first: SEATS_AT, each: LISTED_BYTES }
 
 export function encodeSnapshotPart(part: SnapshotPart): Uint8Array {
   if (part.kind === 'held') {
     const snapshots = part.snapshots.slice(-HELD_MAX)
-    const bytes = Buffer.alloc(HEAD_BYTES + NUMBER_BYTES + snapshots.length * LISTED_BYTES)
+    const { seats } = part
+    const { first, each } = layoutOf(seats !== undefined)
+    const bytes = Buffer.alloc(first + snapshots.length * each)
     bytes[0] = SNAPSHOTS
-    bytes[1] = HELD
+    bytes[1] = seats ? HELD_WITH_SEATS : HELD
+    if (seats) bytes.set([seats.present, seats.absent], SEATS_AT)
     bytes.writeBigUInt64BE(BigInt(part.keptFrom), HEAD_BYTES)
     for (const [i, info] of snapshots.entries()) {
-      const at = HEAD_BYTES + NUMBER_BYTES + i * LISTED_BYTES
+      const at = first + i * each
       writeRecord(bytes, at, info, info.bytes)
       bytes[at + RECORD_BYTES] = info.agreed ? 1 : 0
+      if (seats) bytes.writeBigUInt64BE(BigInt(Math.max(0, Math.round(info.bytesAfter ?? 0))), at + LISTED_BYTES)
     }
     return bytes
   }
@@ -73,17 +96,26 @@ export function encodeSnapshotPart(part: SnapshotPart): Uint8Array {
 export function decodeSnapshotPart(part: Uint8Array): SnapshotPart {
   const bytes = Buffer.from(part.buffer, part.byteOffset, part.length)
   const [kind, type] = bytes
-  const isComplete = bytes.length >= HEAD_BYTES + (type === HELD ? NUMBER_BYTES : RECORD_BYTES)
+  const hasSeats = type === HELD_WITH_SEATS
+  const isList = hasSeats || type === HELD
+  const { first, each } = layoutOf(hasSeats)
+  const isComplete = bytes.length >= (isList ? first : HEAD_BYTES + RECORD_BYTES)
   if (kind !== SNAPSHOTS || !isComplete) throw new BadFrame('a carried part about snapshots is too short')
-  if (type === HELD) {
-    const count = (bytes.length - HEAD_BYTES - NUMBER_BYTES) / LISTED_BYTES
+  if (isList) {
+    const count = (bytes.length - first) / each
     if (!Number.isInteger(count) || count > HELD_MAX) throw new BadFrame('a carried part is no list of snapshots')
-    const snapshots = Array.from({ length: count }, (_, i): SnapshotInfo => {
-      const at = HEAD_BYTES + NUMBER_BYTES + i * LISTED_BYTES
+    const snapshots = Array.from({ length: count }, (_, i): ListedSnapshot => {
+      const at = first + i * each
       const { id, value } = readRecord(bytes, at)
-      return { ...id, bytes: value, agreed: bytes[at + RECORD_BYTES] === 1 }
+      return {
+        ...id,
+        bytes: value,
+        agreed: bytes[at + RECORD_BYTES] === 1,
+        ...(hasSeats && { bytesAfter: readNumber(bytes, at + LISTED_BYTES) }),
+      }
     })
-    return { kind: 'held', keptFrom: readNumber(bytes, HEAD_BYTES), snapshots }
+    const seats = hasSeats && { present: bytes.readUInt8(SEATS_AT), absent: bytes.readUInt8(SEATS_AT + 1) }
+    return { kind: 'held', keptFrom: readNumber(bytes, HEAD_BYTES), snapshots, ...(seats && { seats }) }
   }
   const { id, value: offset } = readRecord(bytes, HEAD_BYTES)
   if (type === PIECE) return { kind: 'piece', ...id, offset, bytes: bytes.subarray(HEAD_BYTES + RECORD_BYTES) }

@@ -1,14 +1,16 @@
-import { type DecreeOutcome, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
+import { type DecreeOutcome, HISTORY_LEVEL, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
 import { DISK_RESERVE_BYTES, isDiskFullError, type Ledger, PAGE_BYTES, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Agreed, Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
+import type { RollCall } from '../attendance.js'
 import type { Carrier } from '../carrier.js'
 import type { Verdict } from '../law/verdict.js'
 import type { Log } from '../logging/log.js'
 import { roomBeside } from '../memory-budget.js'
 import type { Times } from '../scaled-timeouts.js'
 import { SnapshotAgreement } from './agreement.js'
+import { type HistoryCopy, type Need, usualNeed } from './history-copy.js'
 import type { CopiedStore } from './pieces.js'
 import { SnapshotReceiver } from './receiver.js'
 import { SnapshotSaver } from './saver.js'
@@ -33,7 +35,9 @@ export interface MemberFacts {
   readonly alpha: number
   readonly lawKeeper: { readonly level: number; readonly verdict: Verdict }
   readonly ownLaw: OwnLawFacts | null
-  readonly core: Pick<LegislatorCore, 'roll' | 'heldTo' | 'missingAfter'>
+  readonly core: Pick<LegislatorCore, 'roll' | 'heldTo' | 'missingAfter' | 'wantsSeat' | 'learnerReason'>
+  readonly attendance: { readonly rollCall: RollCall }
+  readonly isCatchingUp: boolean
   /** Tells how much memory watches take. */
   readonly store: { readonly watches: { readonly bytes: number } } | null
 }
@@ -62,6 +66,8 @@ export interface SnapshotsOptions {
   readonly hasKeys: boolean
   /** How many bytes of the ledger are kept at least. */
   readonly history: number | 'all'
+  /** Null for a law of the user's own, which may be unable to replay old decrees. */
+  readonly copy: HistoryCopy | null
   /** Null until the priest takes part in a parliament. */
   readonly member: () => MemberFacts | null
   /** A majority has saved another state than this priest. Returns whether the law is rebuilt for that. */
@@ -90,8 +96,11 @@ export class Snapshots {
   private readonly saver: SnapshotSaver
   private readonly sender: SnapshotSender
   private readonly receiver: SnapshotReceiver
-  /** The first decree that each peer's ledger still has. */
-  private readonly keptFrom = new Map<Name, number>()
+  /** When the first list of a peer has arrived. */
+  private firstListAt: number | null = null
+  /** Since when each seat has been absent, and the seats of which the peers were told so. */
+  private absentSince = new Map<Name, number>()
+  private absent: readonly Name[] = []
   /** What was told to all peers last. */
   private told: { readonly keptFrom: number; readonly snapshots: readonly SnapshotInfo[] } = {
     keptFrom: 1,
@@ -140,8 +149,12 @@ export class Snapshots {
       isConnected: (name) => messenger.isConnected(name),
       times: options.times,
       send,
-      neededTo: () => this.neededTo,
-      onReceived: () => options.onReceived(),
+      neededTo: () => this.need()?.to ?? null,
+      preferred: () => this.need()?.preferred,
+      onReceived: ({ number }) => {
+        this.copy?.received(number, log)
+        options.onReceived()
+      },
     })
   }
 
@@ -239,7 +252,7 @@ export class Snapshots {
     const part = decodeSnapshotPart(bytes)
     if (part.kind === 'wanted') return this.sender.wanted(from.name, part)
     if (part.kind === 'piece') return this.receiver.piece(part)
-    this.keptFrom.set(from.name, part.keptFrom)
+    this.firstListAt ??= this.options.clock.now()
     this.agreement.receive(from.birth, part.snapshots)
     this.receiver.heldBy(from.name, part)
     this.compare()
@@ -268,7 +281,8 @@ export class Snapshots {
     if (from !== null && this.options.ledger.snapshots.all.some(({ agreed, number }) => agreed && number >= from))
       return this.options.onReceived()
     // A peer may have named its snapshots before it could be reached, and does not name them again.
-    if (ownLaw?.boundaryToCross) this.receiver.begin()
+    if (ownLaw?.boundaryToCross || this.copy !== null) this.receiver.begin()
+    this.followAbsences(now)
     this.saver.begin()
     this.cut()
     if (this.options.ledger.snapshots.all.some(({ agreed }) => !agreed)) this.compare()
@@ -311,17 +325,40 @@ export class Snapshots {
   }
 
   /**
-   * Up to which decree a snapshot must go to be of use; null where none is needed. One is needed if a peer has cut
+   * Which snapshot is of use; null where none is needed. One is needed if a peer has cut
    * decrees that this ledger lacks, or if the first decrees of this ledger were cut and its own snapshots are damaged.
    */
-  private get neededTo(): number | null {
-    const { ledger, member, messenger } = this.options
+  private need(): Need | null {
+    const { ledger, member, clock, times } = this.options
     const known = member()
-    if (known === null) return ledger.opened.lacksSnapshot ? ledger.keptFrom - 1 : null
-    if (known.ownLaw?.boundaryToCross) return Math.max(known.ownLaw.boundaryToCross, ledger.keptFrom - 1)
+    if (known === null) return ledger.opened.lacksSnapshot ? { to: ledger.keptFrom - 1 } : null
+    if (known.ownLaw?.boundaryToCross) return { to: Math.max(known.ownLaw.boundaryToCross, ledger.keptFrom - 1) }
     const next = known.core.missingAfter + 1
-    for (const [name, keptFrom] of this.keptFrom) if (keptFrom > next && messenger.isConnected(name)) return next
-    return null
+    const { copy, historyBytes } = this
+    const { lists } = this.receiver
+    if (copy === null) return usualNeed(next, lists)
+    const now = clock.now()
+    const mayWait = this.receiver.progress === null && now - (this.firstListAt ?? now) < times.gatheringMs
+    return copy.decide({ now, next, lists, mayWait, historyBytes, isCut: ledger.keptFrom > 1 })
+  }
+
+  /** Null unless this priest may copy the history. */
+  private get copy(): HistoryCopy | null {
+    return this.options.member()?.core.wantsSeat ? this.options.copy : null
+  }
+
+  /** A peer that copies the history replays an old roll, and cannot tell by itself that a seat is absent. */
+  private followAbsences(now: number): void {
+    const { member, times, copy } = this.options
+    const known = member()
+    if (known === null || copy === null || known.lawKeeper.level < HISTORY_LEVEL) return
+    const names = knowsSeats(known) ? known.attendance.rollCall.absent.map(({ name }) => name) : []
+    if (names.length + this.absentSince.size === 0) return
+    this.absentSince = new Map(names.map((name) => [name, this.absentSince.get(name) ?? now]))
+    const absent = names.filter((name) => now - (this.absentSince.get(name) ?? now) >= times.reconnectMs)
+    if (absent.join() === this.absent.join()) return
+    this.absent = absent
+    this.changed()
   }
 
   /** This priest's snapshots have changed, or the first decree that it keeps. */
@@ -381,9 +418,17 @@ export class Snapshots {
 
   private sendHeld(to: Name): void {
     const { ledger, member } = this.options
-    const level = member()?.lawKeeper.level ?? ledger.opened.format
+    const known = member()
+    const level = known?.lawKeeper.level ?? ledger.opened.format
     if (level < SNAPSHOTS_LEVEL) return
-    this.send(to, { kind: 'held', keptFrom: ledger.keptFrom, snapshots: ledger.snapshots.all })
+    const held = { kind: 'held', keptFrom: ledger.keptFrom, snapshots: ledger.snapshots.all } as const
+    if (level < HISTORY_LEVEL) return this.send(to, held)
+    const others = known !== null && knowsSeats(known) ? known.core.roll.filter(({ name }) => name !== to) : []
+    // A seat may have returned since the last tick.
+    const absences = others.length === 0 ? [] : (known?.attendance.rollCall.absent ?? [])
+    const absent = absences.filter(({ name }) => name !== to && this.absent.includes(name)).length
+    const snapshots = held.snapshots.map((info) => ({ ...info, bytesAfter: ledger.bytesAfter(info.number) }))
+    this.send(to, { ...held, snapshots, seats: { present: others.length - absent, absent } })
   }
 
   private send(to: Name, part: SnapshotPart): void {
@@ -393,6 +438,8 @@ export class Snapshots {
     onSent()
   }
 }
+
+const knowsSeats = ({ core, isCatchingUp }: MemberFacts): boolean => core.learnerReason === null && !isCatchingUp
 
 const areSame = (some: readonly SnapshotInfo[], others: readonly SnapshotInfo[]): boolean =>
   some.length === others.length &&

@@ -10,6 +10,8 @@ export interface Watched {
   readonly events: readonly WatchEvent[]
   /** A priest's law may be rebuilt, and then corrects what it has told by a state. */
   readonly mayBeCorrected: boolean
+  /** For each state, the last decree that any priest's history had lacked when it came. */
+  readonly lostTo: ReadonlyMap<WatchEvent, number>
 }
 
 /** By key, its version and value; null for a key that was deleted. */
@@ -18,7 +20,7 @@ type Entries = ReadonlyMap<string, string | null>
 /**
  * Judges what watchers were told by what the decrees have changed: each state is complete and as of its decree, and
  * after it no change is missing, and none comes twice or too early. A history begins at a snapshot, so a later state
- * must not skip anything unless it crosses one.
+ * must not skip anything unless it crosses one, and some history had lost the next decree.
  */
 export function checkWatches(
   watched: readonly Watched[],
@@ -54,7 +56,7 @@ const entryText = ({ value, version }: { readonly value: string | null; readonly
 
 /** @param changed by decree, what it has changed @param states by decree, all that there is after it */
 function complaintOf(
-  { events, prefix, mayBeCorrected }: Watched,
+  { events, prefix, mayBeCorrected, lostTo }: Watched,
   changed: ReadonlyMap<number, Entries>,
   states: ReadonlyMap<number, Entries>,
   saves: readonly number[],
@@ -68,7 +70,9 @@ function complaintOf(
     const { decree } = event
     if (event.kind === 'state') {
       const after = toldTo
-      if (after !== null && !mayBeCorrected && !saves.some((saved) => saved > after && saved <= decree))
+      const maySkip =
+        after === null || (after < (lostTo.get(event) ?? 0) && saves.some((saved) => saved > after && saved <= decree))
+      if (!maySkip && !mayBeCorrected)
         return `the state as of decree ${decree}, although each history has the changes after decree ${after}`
       if (event.first) state = new Map()
       for (const { key, ...entry } of event.entries) state.set(key, entryText(entry))

@@ -13,6 +13,7 @@ import { type Log, MemoryNote, Priest } from '@paxon/priest'
 import { type Birth, type Identity, nameOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { ExpiryChecker } from '../checkers/expiry.js'
+import type { HistoryChecker } from '../checkers/history.js'
 import type { LeaseChecker } from '../checkers/leases.js'
 import type { Messagebooks } from '../checkers/messagebooks.js'
 import type { Monitor } from '../checkers/monitor.js'
@@ -37,6 +38,7 @@ export interface World {
   readonly monitor: Monitor
   readonly leases: LeaseChecker
   readonly expiry: ExpiryChecker
+  readonly histories: HistoryChecker
   readonly verdict: Verdict
   readonly trace: Trace
   readonly messagebooks: Messagebooks
@@ -104,6 +106,7 @@ export class PriestHost {
     this.hostname = plan.name
     this.inService = world.plan.priests.includes(plan)
     this.log = traceLog(world, plan.name)
+    world.histories.follow(() => this.status)
     const diskChance = chance.split('disk')
     this.diskLatency = new DiskLatency(world.scheduler, plan.disk, diskChance)
     this.disk = new WatchedDisk(
@@ -461,6 +464,7 @@ export class PriestHost {
   }
 
   private stopProcess(): void {
+    this.world.histories.look()
     const { running } = this
     this.running = null
     this.mayStopByItself = false
@@ -694,7 +698,10 @@ export class DiskLatency {
 }
 
 /** A log whose lines go into the log of the run. */
-function traceLog({ scheduler, trace }: Pick<World, 'scheduler' | 'trace'>, who: string): Log {
-  const log = (_fields: Readonly<Record<string, unknown>>, text: string) => trace.log(scheduler.now, who, text)
+function traceLog({ scheduler, trace, histories }: World, who: string): Log {
+  const log = (fields: Readonly<Record<string, unknown>>, text: string) => {
+    trace.log(scheduler.now, who, text)
+    histories.logged(who, fields)
+  }
   return { debug: log, info: log, warn: log, error: log }
 }

@@ -14,6 +14,7 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
   readonly prefix = ''
   readonly events: WatchEvent[] = []
   readonly mayBeCorrected: boolean
+  readonly lostTo = new Map<WatchEvent, number>()
 
   constructor(world: World, plan: ProgramPlan, urls: readonly string[], chance: Chance) {
     super(world, plan, urls, chance)
@@ -48,6 +49,7 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
     const events = this.citizen.watch({ prefix: this.prefix }, { after, deadlineMs: WATCH_MS })
     for await (const event of events) {
       this.events.push(event)
+      if (event.kind === 'state') this.lostTo.set(event, this.world.histories.look())
       if (!this.chance.happens(RESTART_SHARE)) continue
       await events.return?.()
       await new Promise<void>((done) => this.process.clock.after(this.chance.logBetween(1, RESTART_MS_MAX), done))

@@ -5,6 +5,7 @@ import { Leases } from '../../../law/src/key-value/leases.js'
 import { Locks } from '../../../law/src/key-value/locks.js'
 import { PrefixLimits } from '../../../law/src/key-value/prefix-limits.js'
 import { RequestTable } from '../../../priest/src/requests/request-table.js'
+import { HistoryCopy } from '../../../priest/src/snapshots/history-copy.js'
 import { ChangeHistory } from '../../../priest/src/store/change-history.js'
 import { Sweeper } from '../../../priest/src/store/key-expiry-sweeper.js'
 import { LeaseKeeper } from '../../../priest/src/store/lease-keeper.js'
@@ -100,6 +101,40 @@ describe('a planted bug is found:', () => {
     const busy = (plan: Plan) => ({ ...only({})(plan), writers: plan.writers.map((one) => ({ ...one, thinkMs: 40 })) })
     const { why } = await firstFailure({ changePlan: ({ seed }) => ({ ...busy(drawPlan(withWriters)), seed }) })
     expect(why).toMatch(/sweeps t\/\S+ [\d.]+ ms after it was written for/)
+  })
+
+  it('a new key does not get the time since the last sweep, which the next sweep counts', async () => {
+    const { apply } = KeyValueLaw.prototype
+    jest.spyOn(KeyValueLaw.prototype, 'apply').mockImplementation(function (
+      this: KeyValueLaw,
+      decree,
+      number,
+      _,
+      asker,
+    ) {
+      return apply.call(this, decree, number, this.sweptAt, asker)
+    })
+    const { why } = await firstFailure({ changePlan: ({ seed }) => ({ ...only({})(drawPlan(withWriters)), seed }) })
+    expect(why).toMatch(/sweeps t\/\S+ [\d.]+ ms after it was written for/)
+  })
+
+  it('a priest with a new disk takes the newest snapshot, and so skips what the others have', async () => {
+    const changePlan = ({ seed }: Plan): Plan => ({
+      ...only({ wipe: 1_500 })(drawPlan(withWriters)),
+      seed,
+      alpha: 2,
+      olderReleaseShare: 0,
+      mayLoseMajority: false,
+      pageBytes: 32 * 1024,
+      snapshots: { snapshotIntervals: { decrees: 5, bytes: 2_000 }, history: 30_000 },
+    })
+    expect(await firstFailure({ changePlan }, 3)).toMatchObject({ ending: 'clean' })
+    jest
+      .spyOn(HistoryCopy.prototype, 'startFor')
+      .mockImplementation(({ lists }) =>
+        Math.max(...lists.flatMap(({ snapshots }) => snapshots.map(({ number }) => number))),
+      )
+    expect((await firstFailure({ changePlan })).why).toMatch(/skips to the snapshot/)
   })
 
   it('a president does not sweep', async () => {

@@ -31,6 +31,8 @@ export class CatchingUp {
   private nextIndex = 0
   /** Who sent the last page, or last said that it holds more. It is asked first while no president is heard. */
   private lastGiver: Name | null = null
+  /** The president, if it has cut a page that was asked for since this priest fell behind.  */
+  private lacking: Name | null = null
   /** The last number that this priest's own ledger holds but could not read, so that others are asked for it. */
   private unreadable = 0
   /**
@@ -53,7 +55,7 @@ export class CatchingUp {
   /** Asks for the next page if one is lacking and none is on its way. */
   askForPage(): void {
     if (!this.isBehind) {
-      this.request = null
+      this.request = this.lacking = null
       return
     }
     // The election may need this priest's promise, which would wait behind pages in the socket, the loop and the disk.
@@ -87,7 +89,7 @@ export class CatchingUp {
   /** Whom to ask: the president, then who gave the last page; after a timeout the others in turn. */
   private nextGiver(): Name | null {
     const president = this.presidentWatch.president()
-    const otherPresident = president === this.context.me.name ? null : president
+    const otherPresident = president === this.context.me.name || president === this.lacking ? null : president
     return (this.request === null ? (otherPresident ?? this.lastGiver) : null) ?? this.nextInTurn()
   }
 
@@ -128,6 +130,11 @@ export class CatchingUp {
     if (message.passedTo > this.log.knownTo) this.log.knownTo = message.passedTo
     const isOwn = from.name === this.context.me.name
     if (message.decrees.length === 0) {
+      if (
+        from.name === this.presidentWatch.president() &&
+        message.passedTo - message.from >= 2 * this.context.rolls.alpha
+      )
+        this.lacking = from.name
       if (isOwn) this.cannotRead(message.from)
       // No page is on its way that a copy could delay.
       else if (this.request?.from === from.name)

@@ -1,0 +1,24 @@
+import type { Disk } from '../disk/disk.js'
+
+/**
+ * A ledger that keeps everything may still have to go on from a snapshot. What it had before then becomes an archive:
+ * a folder with `ledger` and `snapshots` like a priest's own, which is never written again.
+ */
+export interface Archive {
+  readonly folder: string
+  /** The decree with which the ledger went on. */
+  readonly before: number
+}
+
+/** @param folder the priest's own */
+export const archiveOf = (folder: string, before: number): Archive => ({
+  folder: `${folder}/archive/before-${before}`,
+  before,
+})
+
+/** The archives in a priest's folder, the oldest first. */
+export const archivesIn = (disk: Disk, folder: string): Archive[] =>
+  (disk.list(`${folder}/archive`) ?? [])
+    .flatMap((name) => /^before-(\d+)$/.exec(name)?.[1] ?? [])
+    .map((before) => archiveOf(folder, Number(before)))
+    .sort((a, b) => a.before - b.before)

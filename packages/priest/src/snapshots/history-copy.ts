@@ -1,0 +1,103 @@
+import type { Birth } from '@paxon/synod'
+import type { Log } from '../logging/log.js'
+import { type Held, startsIn } from './snapshot-messages.js'
+
+/** For how long a priest without a vote replays old decrees, ms. */
+export const REPLAY_MS_MAX = 10_000
+
+/** A snapshot is needed that includes the decrees up to `to`. Without `preferred` the newest is best. */
+export interface Need {
+  readonly to: number
+  readonly preferred?: number
+}
+
+export interface CopyFacts {
+  readonly now: number
+  /** The first decree that this priest lacks. */
+  readonly next: number
+  /** Its ledger begins at a snapshot. */
+  readonly isCut: boolean
+  /** Of the peers that are connected. */
+  readonly lists: readonly Held[]
+  /** The lists of further seats may still be on their way. */
+  readonly mayWait: boolean
+  /** How many bytes of history it keeps. */
+  readonly historyBytes: number
+}
+
+type Stage =
+  /** An earlier run may have begun a copy. */
+  | { readonly name: 'started' }
+  | { readonly name: 'idle' }
+  | { readonly name: 'copying'; replaysSince: number | null }
+  /** It takes a snapshot that includes `to`, which was the newest when it gave up. */
+  | { readonly name: 'given up'; readonly to: number; readonly why: string }
+
+/** What a priest needs that copies no history: the newest snapshot, once a peer has cut a decree that it lacks. */
+export const usualNeed = (next: number, lists: readonly Held[]): Need | null =>
+  lists.some(({ keptFrom }) => keptFrom > next) ? { to: next } : null
+
+/**
+ * Decides from which snapshot a ledger starts that never had a seat, so that it gets the history of the others. It
+ * outlives the openings of that ledger, since each snapshot causes one. docs/internals/PROTOCOL.md has the rules.
+ */
+export class HistoryCopy {
+  readonly birth: Birth
+  private stage: Stage
+
+  /** @param noSeat nobody waits for its vote, so a start is no reason to hurry */
+  constructor(birth: Birth, noSeat: boolean) {
+    this.birth = birth
+    this.stage = { name: noSeat ? 'idle' : 'started' }
+  }
+
+  /** @returns null while decrees are to be fetched, and no snapshot */
+  decide(facts: CopyFacts): Need | null {
+    const { now, next, lists, isCut } = facts
+    const usual = usualNeed(next, lists)
+    const seats = lists.flatMap((list) => list.seats ?? [])
+    if (seats.length === 0) return usual
+    const newest = Math.max(0, ...lists.flatMap(startsIn).map(({ number }) => number))
+    if (this.stage.name === 'given up') {
+      const to = Math.min(this.stage.to, newest)
+      return to >= next ? { to } : usual
+    }
+    const voters = seats.filter(({ present }) => present > 0).length
+    if (facts.mayWait && voters < Math.max(1, ...seats.map(({ present }) => present))) return null
+    if (newest < next) this.stage = { name: 'idle' }
+    else if (this.stage.name !== 'copying' && (usual !== null || (this.stage.name === 'started' && isCut)))
+      this.stage = { name: 'copying', replaysSince: null }
+    if (this.stage.name !== 'copying') return usual
+
+    const start = this.startFor(facts)
+    if (start === null) this.stage.replaysSince ??= now
+    const isLate = now - (this.stage.replaysSince ?? now) >= REPLAY_MS_MAX
+    if (start === newest || !(isLate || seats.some(({ absent }) => absent > 0)))
+      return start === null ? null : { to: next, preferred: start }
+    const why = isLate ? `the replay has taken over ${REPLAY_MS_MAX / 1_000} s` : 'another seat is absent'
+    this.stage = { name: 'given up', to: newest, why }
+    return { to: newest }
+  }
+
+  /** The snapshot that leaves as much history as this priest keeps, or else the most. Null: it goes on where it is. */
+  startFor({ next, lists, isCut, historyBytes }: CopyFacts): number | null {
+    const canGoOn = lists.some((list) => list.keptFrom <= next && startsIn(list).some(({ number }) => number >= next))
+    if (canGoOn && isCut) return null
+    const starts = lists
+      .flatMap(startsIn)
+      .filter(({ number }) => number >= next)
+      .sort((a, b) => a.number - b.number)
+    const enough = starts.findLast(({ bytesAfter = 0 }) => bytesAfter >= historyBytes)
+    return (enough ?? (canGoOn ? undefined : starts[0]))?.number ?? null
+  }
+
+  /** The snapshot as of this decree has arrived. */
+  received(number: number, log: Log): void {
+    if (this.stage.name !== 'given up') return
+    const [historyFrom, { why }] = [number + 1, this.stage]
+    log.warn(
+      { event: 'history not copied', historyFrom, why },
+      `has taken the newest snapshot to get its vote sooner, since ${why}: its history begins at decree ${historyFrom}, and is shorter than that of the others`,
+    )
+  }
+}

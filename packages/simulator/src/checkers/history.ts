@@ -1,0 +1,39 @@
+import type { PriestStatus } from '@paxon/wire'
+import type { Verdict } from '../outcome.js'
+
+/**
+ * Follows how much history the priests have let go, and judges each snapshot from which a priest copies it: that must
+ * skip no change which every priest still has, unless as much history as the priest keeps follows it.
+ */
+export class HistoryChecker {
+  private readonly verdict: Verdict
+  private readonly keptBytes: number
+  private readonly priests: (() => PriestStatus | null)[] = []
+  private lost = 0
+
+  constructor(verdict: Verdict, keptBytes: number | 'all' = 'all') {
+    this.verdict = verdict
+    this.keptBytes = keptBytes === 'all' ? Number.POSITIVE_INFINITY : keptBytes
+  }
+
+  follow(status: () => PriestStatus | null): void {
+    this.priests.push(status)
+  }
+
+  /** Call it also before a priest loses its status. @returns the last decree that any history has ever lacked */
+  look(): number {
+    for (const status of this.priests) this.lost = Math.max(this.lost, (status()?.historyFrom ?? 1) - 1)
+    return this.lost
+  }
+
+  logged(who: string, { event, number, historyBytes }: Readonly<Record<string, unknown>>): void {
+    if (event === 'in doubt' || event === 'snapshot received') this.look()
+    if (event !== 'fetches snapshot' || typeof number !== 'number') return
+    const lostTo = this.look()
+    if (typeof historyBytes === 'number' && historyBytes < this.keptBytes && number > lostTo)
+      this.verdict.wrong(
+        `${who} skips to the snapshot of decree ${number}, although each history has the changes after decree ${lostTo}`,
+      )
+    this.lost = Math.max(lostTo, number)
+  }
+}
