@@ -82,6 +82,7 @@ async function start(name: string, ...flags: string[]): Promise<void> {
 test('a consumer gets every change at each priest and over HTTP, after all disks were replaced in turn', async () => {
   await age(cluster.names)
   const after = await sendParcel()
+  await shop.put('consumer', after)
   await cluster.json('backup', '--to', join(cluster.diskOf('alpha'), 'now.backup'))
   for (const name of cluster.names) {
     await cluster.stopPriest(name)
@@ -92,6 +93,17 @@ test('a consumer gets every change at each priest and over HTTP, after all disks
     expect(await consumed(cluster.citizen(name).watch({ key: 'parcel' }, { after }))).toEqual(PARCELS)
     expect(await consumed(overHttp(name, after))).toEqual(PARCELS)
   }
+  const [handled, done] = [new Set<unknown>(), new AbortController()]
+  await shop.consume(
+    'consumer',
+    { key: 'parcel' },
+    (changes) => {
+      for (const { value } of changes) handled.add(value)
+      if (handled.has(null)) done.abort()
+    },
+    { signal: done.signal },
+  )
+  expect([...handled]).toEqual(PARCELS)
   expect((await cluster.run('history', 'parcel')).said.map(({ value }) => value)).toEqual(PARCELS)
   expect(await consumed(overHttp('alpha', 0))).toEqual(['state'])
 })

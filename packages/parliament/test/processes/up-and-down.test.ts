@@ -129,6 +129,7 @@ describe('an island of three real processes', () => {
         lag: expect.any(Number),
         keptFrom: 1,
         historyFrom: 1,
+        historySince: expect.any(String),
         snapshot: null,
         store: { keys: expect.any(Number), usedBytes: expect.any(Number), limitBytes: 128 * 2 ** 20, usedPercent: 0 },
         held: expect.any(Number),

@@ -129,7 +129,7 @@ export function forbidRealTime(): () => void {
     replace(
       globalThis,
       'Date',
-      new Proxy(Date, { construct: forbidden('Date'), apply: forbidden('Date'), get: dateGet }),
+      new Proxy(Date, { construct: newDate, apply: forbidden('Date'), get: dateGet }),
     ),
     ...(['setTimeout', 'setInterval', 'setImmediate'] as const).map((name) =>
       replace(globalThis, name, forbidden(name)),
@@ -143,6 +143,10 @@ export function forbidRealTime(): () => void {
 const forbidden = (name: string) => (): never => {
   throw new Error(`${name} must not be used in a simulated run: its result does not depend on the seed`)
 }
+
+/** The date of a given number reads no clock. */
+const newDate = (date: DateConstructor, given: unknown[]): Date =>
+  given.length === 1 && typeof given[0] === 'number' ? new date(given[0]) : forbidden('Date')()
 
 const dateGet = (date: DateConstructor, property: string | symbol): unknown =>
   property === 'now' ? forbidden('Date.now') : Reflect.get(date, property)
