@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import type { Output, Sandbox } from './sandbox.js'
+import type { Ended, Sandbox } from './sandbox.js'
 
 const UNSHARE = ['--user', '--map-root-user', '--net', '--mount', '--propagation', 'private']
 /** `ip` keeps the names of its namespaces in /run, so it gets a /run of its own. */
@@ -25,7 +25,7 @@ export const canMakeHosts = (): boolean =>
 /** A line of shell that was started on a host. */
 export interface Started {
   readonly child: ChildProcess
-  readonly ended: Promise<Output>
+  readonly ended: Promise<Ended>
 }
 
 /**
@@ -89,7 +89,7 @@ export class Hosts {
     const output = { stdout: '', stderr: '' }
     child.stdout.setEncoding('utf8').on('data', (text) => (output.stdout += text))
     child.stderr.setEncoding('utf8').on('data', (text) => (output.stderr += text))
-    const ended = once(child, 'close').then(([code]): Output => ({ code, ...output }))
+    const ended = once(child, 'close').then(([code]): Ended => ({ code, ...output }))
     this.started.push({ child, ended })
     return { child, ended }
   }

@@ -1,6 +1,5 @@
-import { eventually } from '../../testing/eventually.js'
-import { isAlive } from '../../testing/processes/machine.js'
-import { startUp } from '../../testing/processes/up.js'
+import { Cluster } from '../../testing/processes/cluster.js'
+import { haveEnded } from '../../testing/processes/machine.js'
 import type { Sandbox } from './sandbox.js'
 
 /** Browsers may connect from pages of this origin. */
@@ -16,8 +15,8 @@ export async function startParliament(
   command: readonly string[] = ['npx', '@paxon/parliament'],
   origin = ORIGIN,
 ) {
-  const up = startUp(command, dir, ['--allow-origin', origin], sandbox.optionsIn(cwd))
-  const priests = await up.ready()
+  const cluster = new Cluster({ mode: 'up', command, dir, spawn: sandbox.optionsIn(cwd) })
+  const { priests } = await cluster.start('--allow-origin', origin)
   const url = priests[0]?.url ?? 'no priest'
   return {
     url,
@@ -25,8 +24,8 @@ export async function startParliament(
     withAddress: (text: string) => text.replace(/ws:\/\/127\.0\.0\.1:470\d/g, url),
     /** @throws if a priest does not end at Ctrl-C */
     async end() {
-      await up.end()
-      await eventually('the end of the priests', () => (priests.some(({ pid }) => isAlive(pid)) ? null : true))
+      await cluster.up.stop('SIGINT')
+      await haveEnded(priests.map(({ pid }) => pid))
     },
   }
 }

@@ -1,17 +1,11 @@
-import { type SpawnOptionsWithStdioTuple, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import type { SpawnOptionsWithStdioTuple } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { type Ended, Process } from '../../testing/processes/process.js'
 
 /** The longest time for one program. It is only reached if the program hangs. */
 const DEADLINE_MS = 500_000
-
-export interface Output {
-  readonly code: number | null
-  readonly stdout: string
-  readonly stderr: string
-}
 
 /** Folders outside of the clone. With a registry of its own, programs there run without the settings of the user. */
 export class Sandbox {
@@ -44,7 +38,7 @@ export class Sandbox {
   }
 
   /** Runs a program to its end. @throws if its exit code is not 0 */
-  async run(folder: string, program: string, ...args: readonly string[]): Promise<Output> {
+  async run(folder: string, program: string, ...args: readonly string[]): Promise<Ended> {
     const output = await this.try(folder, program, ...args)
     if (output.code === 0) return output
     throw new Error(
@@ -53,16 +47,10 @@ export class Sandbox {
   }
 
   /** Runs a program to its end, whatever its exit code is. */
-  async try(folder: string, program: string, ...args: readonly string[]): Promise<Output> {
-    const child = spawn(program, args, this.optionsIn(folder))
-    const late = setTimeout(() => child.kill('SIGKILL'), DEADLINE_MS)
-    let stdout = ''
-    let stderr = ''
-    child.stdout.setEncoding('utf8').on('data', (text) => (stdout += text))
-    child.stderr.setEncoding('utf8').on('data', (text) => (stderr += text))
-    const [code] = await once(child, 'close')
-    clearTimeout(late)
-    return { code, stdout, stderr }
+  async try(folder: string, program: string, ...args: readonly string[]): Promise<Ended> {
+    const running = new Process([program, ...args], this.optionsIn(folder))
+    await running.end(DEADLINE_MS).finally(() => running.kill('SIGKILL'))
+    return await running.ended
   }
 
   /** For a program in a process group of its own. */

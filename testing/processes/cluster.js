@@ -184,9 +184,9 @@ export class Cluster {
   async stopPriest(name, how = 'SIGTERM') {
     if (this.mode === 'up') return await haveEnded([await this.signal(name, how)])
     const priest = this.processOf(name)
-    const mustLeave = how !== 'SIGKILL' && !priest.hasEnded
     this.#stopped.add(priest)
-    if ((await priest.stop(how)) !== 0 && mustLeave) throw new Error(`${name} did not leave at ${how}. ${priest}`)
+    const code = await priest.stop(how)
+    if (code !== (how === 'SIGKILL' ? null : 0)) throw new Error(`${name} did not end by ${how}. ${priest}`)
   }
 
   /** Stops a priest of `serve` for good. Its disk stays. @param {string} name @param {NodeJS.Signals} [how] */

@@ -4,18 +4,13 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface, type Interface } from 'node:readline'
 import type { Readable } from 'node:stream'
-import { builtProgram } from '../../scripts/build-stamp.cjs'
 import { soon } from '../eventually.js'
+import { type Ended, type Json, jsonOf, ownEnvironment } from './process.js'
+import { programOf } from './releases.js'
 
 const SERVER = resolve(__dirname, 'command-server-process.js')
 /** The `parliament` command of this build. A test that imports it fails if the build is older than the sources. */
-export const PROGRAM = builtProgram()
-
-export interface Ended {
-  readonly code: number | null
-  readonly stdout: string
-  readonly stderr: string
-}
+export const PROGRAM = programOf()
 
 export interface Request {
   readonly args: readonly string[]
@@ -97,13 +92,24 @@ function start(): Server {
   return { child, answers, folder, read: { stdout: 0, stderr: 0 } }
 }
 
-/** The environment of the tests, without settings for `parliament`. */
-export const ownEnvironment = (): NodeJS.ProcessEnv =>
-  Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PARLIAMENT_')))
-
 /** The one server of a test file. */
 const server = new CommandServer()
 afterAll(() => server.end())
 
 /** Runs a short command to its end. */
 export const runShort = (request: Request): Promise<Ended> => server.run(request)
+
+/** The same with `--json`. */
+export async function run(...args: readonly string[]): Promise<{ code: number | null; said: readonly Json[] }> {
+  const { code, stdout } = await runShort({ args: [...args, '--json'], cwd: process.cwd() })
+  const lines = stdout.split('\n').filter((line) => line !== '')
+  return { code, said: lines.map(jsonOf) }
+}
+
+/** What `parliament ledger` prints for the folder of a priest: a head, and one line a decree. */
+export async function ledgerIn(folder: string): Promise<{ head: Json; decrees: readonly Json[] }> {
+  const { code, said } = await run('ledger', folder)
+  expect(code).toBe(0)
+  const [head = {}, ...decrees] = said
+  return { head, decrees }
+}

@@ -8,8 +8,8 @@ import { dirname, join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
-import { PROGRAM } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { HOSTILE } from '../book.js'
 import { accessibilityFaults, inBrowser } from './in-browser.js'
 
@@ -18,13 +18,13 @@ const ILLEGIBLE = readFileSync(join(__dirname, 'illegible.js'), 'utf8')
 
 jest.setTimeout(240_000)
 
-const island = new Island()
+const island = new Cluster({ mode: 'up' })
 /** Of the page, with the token. */
 let address: string
 
 beforeAll(async () => {
   execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js')])
-  await island.raise()
+  await island.start()
   address = String(island.up.said[0]?.chamber)
 })
 
@@ -34,7 +34,7 @@ test('god serves the page, and says where the priests are but not the token', as
   const page = await fetch(address)
   expect([page.status, page.headers.get('content-type')]).toEqual([200, 'text/html; charset=utf-8'])
   const facts = await (await fetch(new URL('/parliament.json', address))).text()
-  const priests = island.ready.priests.map(({ name, url }) => ({ name, url }))
+  const priests = island.priests.map(({ name, url }) => ({ name, url }))
   const changes = ['absent', 'freeze', 'kill', 'back']
   expect(JSON.parse(facts)).toEqual({
     priests,
@@ -45,7 +45,7 @@ test('god serves the page, and says where the priests are but not the token', as
   })
 })
 
-const patientCitizen = () => new Citizen({ at: island.ready.priests.map(({ url }) => url), deadlineMs: DEADLINE_MS })
+const patientCitizen = () => new Citizen({ at: island.urls, deadlineMs: DEADLINE_MS })
 
 const isHere = ({ hostname }: URL): boolean => hostname === '127.0.0.1' || hostname === 'localhost'
 
@@ -90,7 +90,7 @@ inBrowser('the live page', isHere, (newPage) => {
   const agrees = async () =>
     await eventually('the page agrees with status', async () => {
       const all = await Promise.all(
-        island.ready.priests.map(async ({ name }) => {
+        island.priests.map(async ({ name }) => {
           const status = await island.status(name)
           const role = status?.president === name ? 'president' : 'follower'
           const state = status?.state === 'legislator' ? role : status?.state
@@ -236,7 +236,7 @@ inBrowser('the live page', isHere, (newPage) => {
         .locator('#happenings .election', { hasText: `${president} presides` })
         .first()
         .waitFor()
-      const third = String(island.ready.priests.find(({ name }) => name !== old && name !== president)?.name)
+      const third = String(island.priests.find(({ name }) => name !== old && name !== president)?.name)
       // Of the other two only one is there, so this would leave no majority.
       const stop = new AbortController()
       const change = citizen.changeRoll({ remove: [third] }, { signal: stop.signal }).catch(() => {})
@@ -311,11 +311,11 @@ inBrowser('the live page', isHere, (newPage) => {
 
   test('a parliament’s secret is asked for, and its ledger, the live page and a replayed messagebook agree', async () => {
     const secret = 'f0'.repeat(16)
-    const guarded = new Island()
+    const guarded = new Cluster({ mode: 'up' })
     const file = join(mkdtempSync(join(tmpdir(), 'parliament-secret-')), 'secret')
     writeFileSync(file, secret)
     try {
-      await guarded.raise('--secret-file', file, '--messagebook')
+      await guarded.start('--secret-file', file, '--messagebook')
       await page.goto(String(guarded.up.said[0]?.chamber))
       const tell = async (text: string) => {
         await page.getByLabel('Secret').fill(text)
@@ -361,11 +361,11 @@ inBrowser('the live page', isHere, (newPage) => {
 
   test('the link of `chamber` opens a parliament with a secret, which gets into no log and leaves the address', async () => {
     const secret = `${'f0'.repeat(16)}+&#%`
-    const guarded = new Island()
+    const guarded = new Cluster({ mode: 'up' })
     const file = join(mkdtempSync(join(tmpdir(), 'parliament-secret-')), 'secret')
     writeFileSync(file, secret)
     try {
-      await guarded.raise('--secret-file', file, '--log-level', 'debug')
+      await guarded.start('--secret-file', file, '--log-level', 'debug')
       const words = [PROGRAM, 'chamber', '--dir', guarded.dir, '--secret-file', file]
       const link = execFileSync(process.execPath, words, { encoding: 'utf8' }).trim()
       await page.goto(new URL('/', link).href)
@@ -378,7 +378,7 @@ inBrowser('the live page', isHere, (newPage) => {
       }
       expect(await accessibilityFaults(page)).toEqual([])
 
-      const pid = Number(guarded.ready.priests.find(({ name }) => name === 'beta')?.pid)
+      const pid = Number(guarded.priests.find(({ name }) => name === 'beta')?.pid)
       process.kill(pid, 'SIGSTOP')
       rmSync(join(guarded.dir, 'beta'), { recursive: true })
       process.kill(pid, 'SIGKILL')
@@ -395,14 +395,14 @@ inBrowser('the live page', isHere, (newPage) => {
   })
 
   test('a secret with limited rights is shown the priests, and only the keys and locks within them', async () => {
-    const limited = new Island()
+    const limited = new Cluster({ mode: 'up' })
     const dir = mkdtempSync(join(tmpdir(), 'parliament-rights-'))
     const [shared, billing] = ['f0'.repeat(16), 'b1'.repeat(16)]
     writeFileSync(join(dir, 'secret'), shared)
     writeFileSync(join(dir, 'billing'), billing)
     writeFileSync(join(dir, 'rights'), JSON.stringify({ billing: { secretFiles: ['billing'], write: ['billing/'] } }))
     try {
-      await limited.raise('--priests', '1', '--secret-file', join(dir, 'secret'), '--rights', join(dir, 'rights'))
+      await limited.start('--priests', '1', '--secret-file', join(dir, 'secret'), '--rights', join(dir, 'rights'))
       await page.goto(String(limited.up.said[0]?.chamber))
       await page.getByLabel('Secret').fill(billing)
       await page.getByRole('button', { name: 'Open' }).click()

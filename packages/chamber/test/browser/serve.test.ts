@@ -1,35 +1,16 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS } from '../../../../testing/eventually.js'
-import { Command, run } from '../../../../testing/processes/command.js'
-import { freePort } from '../../../../testing/processes/machine.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
 import { accessibilityFaults, inBrowser } from './in-browser.js'
 
 /** The live page under `serve`, in a browser that does not trust the charter's CA. */
 
 jest.setTimeout(240_000)
 
-const folder = mkdtempSync(join(tmpdir(), 'chamber-serve-'))
-const charter = ['--charter', join(folder, 'charter')]
-const hosts: string[] = []
-const running: Command[] = []
-
-async function parliament(...words: string[]) {
-  const ended = await run(...words, ...charter)
-  expect(ended).toMatchObject({ code: 0 })
-  return ended.said[0]
-}
-
-function serve(some: readonly string[], dir: string): void {
-  for (const host of some) running.push(new Command(['serve', ...charter, '--host', host, '--dir', dir]))
-}
-
-async function stopAll(): Promise<void> {
-  for (const priest of running) priest.kill('SIGKILL')
-  await Promise.all(running.splice(0).map((priest) => priest.end()))
-}
+const cluster = new Cluster()
+afterAll(() => cluster.remove())
 
 /** Clicks through Chromium's warning, as a user does. */
 async function openAndAccept(page: Page, address: string): Promise<void> {
@@ -39,11 +20,6 @@ async function openAndAccept(page: Page, address: string): Promise<void> {
   await page.waitForURL(({ protocol }) => protocol === 'https:')
 }
 
-afterAll(async () => {
-  await stopAll()
-  rmSync(folder, { recursive: true, force: true })
-})
-
 const isOwn = ({ hostname, protocol }: URL): boolean => hostname === '127.0.0.1' || protocol === 'data:'
 
 inBrowser('the page of serve', isOwn, (newPage) => {
@@ -51,21 +27,16 @@ inBrowser('the page of serve', isOwn, (newPage) => {
   const open = async () => {
     const page = await newPage()
     page.context().setDefaultTimeout(120_000)
-    await openAndAccept(page, String((await parliament('chamber'))?.chamber))
+    await openAndAccept(page, String((await cluster.json('chamber')).chamber))
     return page
   }
   const shows = (page: Page, name: string, hasText: string | RegExp) =>
     page.locator(`#priests [data-name=${name}]`, { hasText }).waitFor()
 
-  beforeAll(async () => {
-    while (hosts.length < 3) hosts.push(`127.0.0.1:${await freePort()}`)
-    await parliament('init', ...hosts)
-    serve(hosts, join(folder, 'data'))
-    await parliament('found', ...patience)
-  })
+  beforeAll(() => cluster.start())
 
   test('says that only the browser cannot reach two priests, and its links are the cure', async () => {
-    await parliament('preside', 'beta', ...patience)
+    await cluster.json('preside', 'beta', ...patience)
     const page = await open()
     await page.locator('#reach', { hasText: 'cannot reach beta and gamma' }).waitFor()
     await page.locator('#caption .said', { hasText: /presides in ballot \S+$/ }).waitFor()
@@ -78,12 +49,16 @@ inBrowser('the page of serve', isOwn, (newPage) => {
   })
 
   test('shows the seat of a priest that has not started since a restore, and short numbers', async () => {
-    const [backup, restored] = [join(folder, 'backup'), join(folder, 'restored')]
-    await parliament('backup', '--to', backup, ...patience)
-    await stopAll()
-    await parliament('restore', backup, '--dir', restored)
-    serve(hosts.slice(0, 2), restored)
-    await parliament('put', 'colour', 'blue', ...patience)
+    const [backup, restored] = [join(cluster.folder, 'backup'), join(cluster.folder, 'restored')]
+    await cluster.json('backup', '--to', backup, ...patience)
+    await cluster.stop('SIGKILL')
+    await cluster.json('restore', backup, '--dir', restored)
+    for (const name of ['alpha', 'beta']) {
+      rmSync(cluster.folderOf(name), { recursive: true })
+      renameSync(join(restored, name), cluster.folderOf(name))
+      cluster.startPriest(name)
+    }
+    await cluster.json('put', 'colour', 'blue', ...patience)
     const page = await open()
     await shows(page, 'beta', 'out of sight')
     await shows(page, 'gamma', 'away')

@@ -5,7 +5,7 @@ import { OpenFeature, type Provider, ProviderEvents } from '@openfeature/server-
 import type { Citizen } from '@paxon/citizen'
 import type { Store } from 'express-rate-limit'
 import type { RunCoordinator } from 'node-cron'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
 import { PaxonStore } from '../../src/entries/express-rate-limit.js'
 import { PaxonCoordinator } from '../../src/entries/node-cron.js'
 import { PaxonProvider } from '../../src/entries/openfeature.js'
@@ -13,12 +13,12 @@ import { PaxonProvider } from '../../src/entries/openfeature.js'
 /** The adapters with their real hosts. The types of the variables show that they fit the hosts' interfaces. */
 
 const HOST = join(__dirname, '../../../../testing/processes/adapter-host.js')
-const island = new Island()
+const island = new Cluster({ mode: 'up' })
 const hosts: ChildProcess[] = []
 let citizen: Citizen
 let urls: string[]
 beforeAll(async () => {
-  urls = (await island.raise()).priests.map(({ url }) => url)
+  urls = (await island.start()).priests.map(({ url }) => url)
   citizen = island.citizen()
 })
 afterAll(async () => {

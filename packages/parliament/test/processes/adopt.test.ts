@@ -3,13 +3,10 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { restore } from '@paxon/god'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
-import { temporaryFolder } from '../../../../testing/folder.js'
 import { backupOf } from '../../../../testing/god/backups.js'
-import { freePorts } from '../../../../testing/processes/machine.js'
-import { writeCharter } from '../../src/charter/write-charter.js'
 import { run } from '../../src/index.js'
 import { found } from '../../src/serving/found.js'
-import { type Serving, serve } from '../../src/serving/serve.js'
+import { machines, stopAll } from './machines.js'
 
 /** `adopt`, and the backups around a restore, over real sockets and disks. Commands and priests run in this process. */
 
@@ -37,18 +34,13 @@ async function failing(code: string, when: (paths: string) => boolean, action: (
 
 const NAMES = ['alpha', 'beta', 'gamma', 'delta']
 const WAIT = { deadlineMs: DEADLINE_MS }
-const running: Serving[] = []
-const stopAll = () => Promise.all(running.splice(0).map((each) => each.leave({ all: true })))
-afterEach(stopAll)
 
-async function machines(count: number) {
-  const folder = temporaryFolder()
+/** Machines with empty disks, and what an operator does there. */
+async function desk(count: number) {
+  const { folder, charter, hostOf, portOf, start } = await machines(count)
   const at = (...path: string[]) => join(folder, ...path)
   for (const disk of [...NAMES, 'other-disk']) fs.mkdirSync(at(disk))
-  const ports = await freePorts(NAMES.length)
-  const hostOf = (name: string) => `${name}=127.0.0.1:${ports[NAMES.indexOf(name)]}`
-  const [charter, priests] = [at('charter'), NAMES.slice(0, count)]
-  await writeCharter({ charter, hosts: priests.map(hostOf) })
+  const [ports, priests] = [NAMES.map(portOf), NAMES.slice(0, count)]
   const command = async (...words: string[]) => {
     const spies = [process.stdout, process.stderr].map((stream) => jest.spyOn(stream, 'write').mockReturnValue(true))
     try {
@@ -69,16 +61,12 @@ async function machines(count: number) {
     restoreTo: (dir: string, ms = 1.7e12) => restore({ file: backupOf(), dir: at(dir), priests, unixMs: () => ms }),
     adopt: (name: string, from: string, dir = name) =>
       command('adopt', at(from), '--host', hostOf(name), '--dir', at(dir)),
-    start: async (name: string, dir = name) => {
-      const member = await serve({ charter, host: hostOf(name), dir: at(dir) })
-      running.push(member)
-      return member
-    },
+    start: (name: string, dir = name) => start(name, { dir: at(dir) }),
   }
 }
 
 test('it moves the old folder aside, uses up its copy, and takes none that has run on this disk', async () => {
-  const { at, copy, remove, restoreTo, adopt, start } = await machines(1)
+  const { at, copy, remove, restoreTo, adopt, start } = await desk(1)
   await restoreTo('restored')
   copy('restored', 'spare')
   copy('restored', 'interrupted')
@@ -101,7 +89,7 @@ test('it moves the old folder aside, uses up its copy, and takes none that has r
 })
 
 test('after a lost disk, another priest shows that the copy has run, even one that is alone', async () => {
-  const { copy, remove, restoreTo, adopt, start } = await machines(3)
+  const { copy, remove, restoreTo, adopt, start } = await desk(3)
   await restoreTo('restored')
   await restoreTo('second', 1.8e12)
   copy('restored', 'spare')
@@ -124,7 +112,7 @@ test('after a lost disk, another priest shows that the copy has run, even one th
 })
 
 test('a copy that is cut short, mixed, in the wrong place or has run is refused, and the old folder stays', async () => {
-  const { at, copy, restoreTo, adopt, start } = await machines(1)
+  const { at, copy, restoreTo, adopt, start } = await desk(1)
   await restoreTo('alpha', 1.6e12)
   const before = fs.readdirSync(at('alpha'), { recursive: true })
   const { decree } = await restoreTo('restored')
@@ -140,7 +128,7 @@ test('a copy that is cut short, mixed, in the wrong place or has run is refused,
 })
 
 test('a copy with a seat for none of the founders is refused, and stays', async () => {
-  const { at, adopt } = await machines(1)
+  const { at, adopt } = await desk(1)
   await restore({ file: backupOf(), dir: at('restored'), priests: ['other'] })
   for (const name of ['alpha', 'delta']) expect(await adopt(name, 'restored')).toMatch(/^2.*other.*alpha.*--charter/)
   expect(fs.existsSync(at('restored/other/ledger'))).toBe(true)
@@ -151,7 +139,7 @@ test.each([
   ['alpha', 'link'],
   ['delta', 'link'],
 ])('cut off at any rename or removal, a second call finishes for %s with a %s', async (name, kind) => {
-  const { at, copy, remove, adopt } = await machines(1)
+  const { at, copy, remove, adopt } = await desk(1)
   const { parliament, decree } = await restore({ file: backupOf(), dir: at('whole'), priests: ['alpha', 'beta'] })
   // Alpha is on the same machine, so its folder would be kept for it.
   if (name === 'delta') remove('whole/alpha')
@@ -179,7 +167,7 @@ test.each([
 })
 
 test('the rest of a copy does not pass for adopted beside another ledger, or one that has run', async () => {
-  const { at, copy, remove, restoreTo, adopt, start } = await machines(1)
+  const { at, copy, remove, restoreTo, adopt, start } = await desk(1)
   await restoreTo('alpha', 1.6e12)
   await restoreTo('restored')
   copy('restored', 'rest')
@@ -193,7 +181,7 @@ test('the rest of a copy does not pass for adopted beside another ledger, or one
 })
 
 test('a link to a missing disk and a mount point are refused with their cause', async () => {
-  const { at, restoreTo, adopt } = await machines(1)
+  const { at, restoreTo, adopt } = await desk(1)
   await restoreTo('restored')
   fs.symlinkSync(at('other-disk/alpha'), at('alpha/alpha'))
   expect(await adopt('alpha', 'restored')).toMatch(/^2.*is a link to.*other-disk/)
@@ -207,7 +195,7 @@ test('a link to a missing disk and a mount point are refused with their cause', 
 })
 
 test('--if-older backs up after the first data, when the last backup is old or from the future, and after a restore', async () => {
-  const { at, charter, command, adopt, start } = await machines(1)
+  const { at, charter, command, adopt, start } = await desk(1)
   const backUp = (...more: string[]) =>
     command('backup', '--to', at('backups'), '--keep', '7', '--if-older', '1d', ...more)
   const { citizen } = await start('alpha')
@@ -228,7 +216,7 @@ test('--if-older backs up after the first data, when the last backup is old or f
 })
 
 test('restore and refound warn if the charter names other priests than the old roll', async () => {
-  const { at, command } = await machines(2)
+  const { at, command } = await desk(2)
   fs.writeFileSync(at('file'), backupOf())
   expect(await command('restore', at('file'), '--dir', at('one'))).toMatch(/warning.*alpha, beta, gamma.*config\.json/)
   expect(await command('refound', at('one/alpha'), '--dir', at('two'))).toMatch(/^0(?!.*warning)/s)
@@ -237,7 +225,7 @@ test('restore and refound warn if the charter names other priests than the old r
 })
 
 test('it names a priest that could not be asked, also if the attempt failed at once', async () => {
-  const { ports, restoreTo, adopt } = await machines(3)
+  const { ports, restoreTo, adopt } = await desk(3)
   await restoreTo('restored')
   const broken = createServer((socket) => socket.destroy()).listen(ports[1], '127.0.0.1')
   const said = await adopt('alpha', 'restored').finally(() => broken.close())

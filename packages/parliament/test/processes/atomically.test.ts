@@ -3,13 +3,13 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
 
-const island = new Island()
+const island = new Cluster({ mode: 'up' })
 const programs: ReturnType<typeof start>[] = []
 
 function start(number: number) {
-  const words = [join(__dirname, 'money-mover.js'), String(number), ...island.ready.priests.map(({ url }) => url)]
+  const words = [join(__dirname, 'money-mover.js'), String(number), ...island.urls]
   const child = spawn(process.execPath, words, { stdio: ['pipe', 'pipe', 'inherit'] })
   const rounds: { readonly moved: string; readonly sum: number | string }[] = []
   const lines = createInterface({ input: child.stdout })
@@ -23,7 +23,7 @@ afterAll(async () => {
 })
 
 test('eight programs move money while presidents are killed, and every read has the same sum', async () => {
-  await island.raise()
+  await island.start()
   const citizen = island.citizen()
   try {
     await citizen.json('accounts/').put('a', 100)

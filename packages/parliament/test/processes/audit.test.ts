@@ -2,15 +2,16 @@ import { closeSync, openSync, readdirSync, readFileSync, renameSync, writeSync }
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { TEST_MS } from '../../../../testing/eventually.js'
-import { run } from '../../../../testing/processes/command.js'
-import { haveEnded, Island, type Ready } from '../../../../testing/processes/island.js'
+import { Cluster, type Ready } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
+import { haveEnded } from '../../../../testing/processes/machine.js'
 
 jest.setTimeout(TEST_MS)
 
 /** Between two decrees. Without it a slow machine would write faster than an audit can read. */
 const PAUSE_MS = 10
 
-const island = new Island()
+const island = new Cluster({ mode: 'up' })
 let priests: Ready['priests']
 
 /** `audit --trace`, which must have found lines in three messagebooks. */
@@ -26,7 +27,7 @@ async function audited(): Promise<number | null> {
 afterAll(() => island.remove())
 
 test('an audit finds no violation in ledgers and messagebooks that are written while it reads them', async () => {
-  ;({ priests } = await island.raise('--messagebook'))
+  ;({ priests } = await island.start('--messagebook'))
   const citizen = island.citizen(await island.president())
   let isOver = false
   let puts = 0
@@ -53,10 +54,10 @@ test('an audit finds no violation in ledgers and messagebooks that are written w
 })
 
 test('after its president was killed, an island passes its audit, and so does every line of the messagebooks', async () => {
-  expect(await island.decree('put', 'x', '1')).toMatchObject({ code: 0 })
+  expect(await island.run('decree', 'put', 'x', '1')).toMatchObject({ code: 0 })
   const dead = await island.president()
   await island.signal(dead, 'SIGKILL')
-  expect(await island.decree('cas', 'x', '2', '--if', '1')).toMatchObject({ code: 0 })
+  expect(await island.run('decree', 'cas', 'x', '2', '--if', '1')).toMatchObject({ code: 0 })
   expect(await audited()).toBe(0)
 
   // The dead president is restarted, and goes on in its messagebook with the next number.
@@ -89,13 +90,13 @@ test('a ledger that was changed by hand is a violation: exit code 1', async () =
 })
 
 test('a messagebook that was renamed goes on in a new file, and an audit finds no violation in that', async () => {
-  const rotated = new Island()
+  const rotated = new Cluster({ mode: 'up' })
   try {
-    await rotated.raise('--messagebook')
-    await rotated.decree('put', 'x', '1')
+    await rotated.start('--messagebook')
+    await rotated.run('decree', 'put', 'x', '1')
     const book = join(rotated.dir, await rotated.president(), 'messagebook.jsonl')
     renameSync(book, `${book}.1`)
-    await rotated.decree('put', 'x', 'later')
+    await rotated.run('decree', 'put', 'x', 'later')
     expect(readFileSync(book, 'utf8')).toContain('"value":"later"')
     expect(await run('audit', rotated.dir, '--trace')).toMatchObject({ code: 0, said: [{ ok: true, violations: [] }] })
   } finally {

@@ -14,22 +14,22 @@ import {
 import { dirname, join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
-import { PROGRAM, run } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { PROGRAM, run } from '../../../../testing/processes/command-server.js'
 
 /** A backup of a living parliament, and what `restore` and `refound` make of it and of ledgers, as real processes. */
 
-const island = new Island()
-const restored = new Island()
-const refounded = new Island()
-const again = new Island()
-const file = join(dirname(island.dir), 'island.backup')
+const island = new Cluster({ mode: 'up' })
+const restored = new Cluster({ mode: 'up' })
+const refounded = new Cluster({ mode: 'up' })
+const again = new Cluster({ mode: 'up' })
+const file = join(island.folder, 'island.backup')
 afterAll(async () => {
   for (const each of [island, restored, refounded, again]) await each.remove()
 })
 
 /** Lets an island that was written take the ports of another one, which has ended. */
-function takePorts(dir: string, of: Island): void {
+function takePorts(dir: string, of: Cluster): void {
   const path = join(dir, 'island.json')
   const record = JSON.parse(readFileSync(path, 'utf8'))
   const { god, priests } = of.ready
@@ -59,10 +59,10 @@ async function backup(...flags: string[]): Promise<{ code: number; stderr: strin
 }
 
 test('another parliament goes on from a backup, and clients are told or follow', async () => {
-  const { parliament, priests } = await island.raise()
-  const put = await island.decree('put', 'colour', 'blue')
+  const { parliament, priests } = await island.start()
+  const put = await island.run('decree', 'put', 'colour', 'blue')
   const large = 'x'.repeat(300_000)
-  await island.decree('put', 'large', large)
+  await island.run('decree', 'put', 'large', large)
   const at = priests.map(({ url }) => url)
   const citizens = [new Citizen({ at }), new Citizen({ at, followRestore: true })] as const
   for (const citizen of citizens) await citizen.put('met', 'yes')
@@ -78,7 +78,7 @@ test('another parliament goes on from a backup, and clients are told or follow',
   })
   unread.stdout.destroy()
   expect(await once(unread, 'close')).toEqual([1, null])
-  await island.decree('put', 'colour', 'lost')
+  await island.run('decree', 'put', 'colour', 'lost')
   expect(await told(watch)).toMatchObject({ kind: 'change', changes: [{ value: 'lost' }] })
   await run('down', '--dir', island.dir)
 
@@ -88,7 +88,7 @@ test('another parliament goes on from a backup, and clients are told or follow',
     said: [{ priests: ['alpha', 'beta', 'gamma'], from: { parliament } }],
   })
   takePorts(restored.dir, island)
-  const ready = await restored.raise()
+  const ready = await restored.start()
   expect(ready.parliament).toBe(said[0]?.parliament)
   expect(ready.parliament).not.toBe(parliament)
   expect(ready.priests.map(({ url }) => url)).toEqual(at)
@@ -116,7 +116,7 @@ test('ledgers of which no majority is left found another parliament, which goes 
     said: [{ priests: ['ada', 'bob', 'eve'], from: { parliament: restored.ready.parliament, isMajority: false } }],
   })
   takePorts(refounded.dir, restored)
-  await refounded.raise()
+  await refounded.start()
   expect((await run('inquire', 'colour', '--dir', refounded.dir)).said).toMatchObject([{ value: 'green' }])
 })
 
@@ -133,8 +133,8 @@ test('where a majority has lost its ledgers, `up` says so, and refound goes on f
   const { dir } = refounded
   await run('down', '--dir', dir)
   for (const name of ['bob', 'eve']) rmSync(join(dir, name), { recursive: true })
-  const up = refounded.start('up', '--dir', dir, '--no-restart', '--log-level', 'warn')
-  expect(await up.line('logged', ({ event }) => event === 'no answer yet')).toMatchObject({
+  const up = refounded.spawn('up', '--dir', dir, '--no-restart', '--log-level', 'warn')
+  expect(await up.logs('no answer yet')).toMatchObject({
     msg: expect.stringMatching(/no president.*parliament refound/),
   })
   await refounded.signal('ada', 'SIGTERM')

@@ -1,8 +1,8 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import type { Ended } from '../../../../testing/processes/command-server.js'
-import { haveEnded } from '../../../../testing/processes/island.js'
+import { haveEnded } from '../../../../testing/processes/machine.js'
+import type { Ended } from '../../../../testing/processes/process.js'
 import { leftovers, NOTHING, nothingIsLeft } from './leftovers.js'
 import { kill, Terminal } from './terminal.js'
 
@@ -206,7 +206,7 @@ test('god restarts a priest that ends with 2 five times in a row, then gives up 
   lay({ 'law.mjs': 'throw 3' })
   for (const { pid } of priests) kill(pid)
   await soon('god gives up', told)
-  up.child.kill('SIGTERM')
+  up.kill('SIGTERM')
   const { code, stderr } = await up.ended
   expect(code).toBe(0)
   expect(stderr.match(/"priest started"/g)).toHaveLength(1 + 5)
@@ -256,7 +256,7 @@ test('a parliament refuses another law, another god and the folder of another na
   const { priests } = JSON.parse(await first.line('ready')) as { priests: { url: string; pid: number }[] }
   const urls = priests.map(({ url }) => url)
   const there = await leftovers(terminal.folder, urls)
-  expect(there.pids).toEqual(expect.arrayContaining([first.child.pid, ...priests.map(({ pid }) => pid)]))
+  expect(there.pids).toEqual(expect.arrayContaining([first.pid, ...priests.map(({ pid }) => pid)]))
   expect(there.ports).toHaveLength(1)
   expect(there.locks).toEqual(
     ['alpha/lock', 'alpha/process.lock', 'god.lock'].map((lock) => terminal.path('island', lock)),
@@ -269,7 +269,7 @@ test('a parliament refuses another law, another god and the folder of another na
   const second = await terminal.run(['up', '--dir', dir, ...QUIET])
   expect(sentence(second)).toMatch(/parliament down --dir/)
   expect(second.code).toBe(2)
-  first.child.kill('SIGTERM')
+  first.kill('SIGTERM')
   expect((await first.ended).code).toBe(0)
   await nothingIsLeft(terminal.folder, urls)
 
@@ -287,7 +287,7 @@ test('a parliament refuses another law, another god and the folder of another na
   const again = terminal.start(raise())
   await again.line('ready')
   expect(await terminal.json(['inquire', 'x', '--dir', dir])).toMatchObject([{ value: '3' }])
-  again.child.kill('SIGTERM')
+  again.kill('SIGTERM')
   expect((await again.ended).code).toBe(0)
 })
 

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { writeUrl } from '@paxon/wire'
 import { Authority } from '../../../../testing/messenger/authority.js'
-import { PROGRAM } from '../../../../testing/processes/command.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
 
 jest.setTimeout(60_000)
 

@@ -1,12 +1,13 @@
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
-import { type Command, run } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
+import type { Process } from '../../../../testing/processes/process.js'
 import { Load } from './load.js'
 
 /**
@@ -16,16 +17,16 @@ import { Load } from './load.js'
 const MAKE_CERTIFICATES = join(__dirname, '../../../../testing/make-certificates.sh')
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 
-let island: Island
+let island: Cluster
 let hosts: readonly string[]
 let citizen: Citizen
 let load: Load
-const running = new Map<string, Command>()
-const file = (...path: string[]) => join(dirname(island.dir), ...path)
+const running = new Map<string, Process>()
+const file = (...path: string[]) => join(island.folder, ...path)
 const withCharter = () => ['--charter', file('charter')]
 
 beforeEach(() => {
-  island = new Island()
+  island = new Cluster({ mode: 'up' })
 })
 afterEach(async () => {
   await island.remove()
@@ -58,10 +59,10 @@ async function begin(hasTls: boolean): Promise<void> {
   const tls = Object.entries({ cert: 'tls.crt', key: 'tls.key', ca: 'ca.crt' })
   const flags = ['--secret-file', file('secret')]
   if (hasTls) flags.push(...tls.flatMap(([flag, name]) => [`--tls-${flag}`, file('tls', 'all', name)]))
-  running.set('god', island.start('god', '--found', NAMES.join(), '--listen', `${god}`, ...flags))
+  running.set('god', island.spawn('god', '--found', NAMES.join(), '--listen', `${god}`, ...flags))
   flags.push('--dir', island.dir, '--god', `ws://${god}`)
   for (const [at, name] of NAMES.entries())
-    running.set(name, island.start('priest', '--name', name, '--listen', `${addresses[at]}`, ...flags))
+    running.set(name, island.spawn('priest', '--name', name, '--listen', `${addresses[at]}`, ...flags))
   const at = addresses.map((address) => `${hasTls ? 'wss' : 'ws'}://${address}`)
   const trust = hasTls ? { tls: { ca: readFileSync(file('tls', 'ca.crt')) } } : {}
   connect(new Citizen({ at, secret, deadlineMs: 60_000, ...trust }))
@@ -73,7 +74,7 @@ async function begin(hasTls: boolean): Promise<void> {
 async function serveEach(...flags: readonly string[]): Promise<void> {
   for (const [at, name] of NAMES.entries()) {
     await stop(name)
-    running.set(name, island.start('serve', ...withCharter(), '--dir', island.dir, '--host', `${hosts[at]}`, ...flags))
+    running.set(name, island.spawn('serve', ...withCharter(), '--dir', island.dir, '--host', `${hosts[at]}`, ...flags))
     await isReady(hosts[at])
     await load.more(20)
   }
@@ -108,7 +109,7 @@ test('one with TLS does so without a plain connection, and leaves its old author
   const [ca, own] = [file('charter', 'ca.crt'), readFileSync(file('charter', 'ca.crt'))]
   appendFileSync(ca, readFileSync(file('tls', 'ca.crt')))
   copyFileSync(ca, file('tls', 'all', 'ca.crt'))
-  for (const name of NAMES) await running.get(name)?.line('said', ({ event }) => event === 'files changed')
+  for (const name of NAMES) await running.get(name)?.says('files changed')
   await giveClientsTheUrl()
   await serveEach()
   writeFileSync(ca, own)

@@ -1,9 +1,10 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
-import { run } from '../../../../testing/processes/command.js'
-import { haveEnded, Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
+import { haveEnded } from '../../../../testing/processes/machine.js'
 
 /** The recipes of docs/programs/STATE-MACHINE.md, "Change a law", with real processes. */
 
@@ -11,9 +12,9 @@ jest.setTimeout(2 * TEST_MS)
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const PAXON = JSON.stringify(pathToFileURL(resolve(__dirname, '../../../../dist/index.js')))
-let island: Island
+let island: Cluster
 beforeEach(() => {
-  island = new Island()
+  island = new Cluster({ mode: 'up' })
 })
 afterEach(() => island.remove())
 
@@ -21,7 +22,7 @@ const call = (...words: string[]) => run(...words, '--dir', island.dir)
 
 /** Writes the law that priests get at their next start. Each command tells what it has credited. */
 function deploy(fee: number | string, ...commands: string[]): string[] {
-  const file = join(dirname(island.dir), 'bank.mjs')
+  const file = join(island.folder, 'bank.mjs')
   const law = `import { defineLaw } from ${PAXON}
     import { existsSync } from 'node:fs'
     const credit = (accounts, to, amount) => {
@@ -35,10 +36,10 @@ function deploy(fee: number | string, ...commands: string[]): string[] {
 }
 
 test('under up an edit needs only an orderly end, and after a kill neither up nor refound takes it', async () => {
-  await island.raise('--priests', '1', ...deploy(0, 'deposit', 'gift'))
+  await island.start('--priests', '1', ...deploy(0, 'deposit', 'gift'))
   await call('call', 'gift', 'ada', '100')
   await call('down')
-  await island.raise('--no-restart', ...deploy(1, 'deposit'))
+  await island.start('--no-restart', ...deploy(1, 'deposit'))
   expect(await call('call', 'deposit', 'ada', '10')).toEqual({ code: 0, said: [{ result: 9 }] })
   expect((await call('ask', 'balance', 'ada')).said).toEqual([{ result: 109 }])
   await island.becomes('alpha', 'has bound all', ({ ownLaw, passed }) => ownLaw?.boundTo === passed)
@@ -61,7 +62,7 @@ test('under up an edit needs only an orderly end, and after a kill neither up no
 test('a single priest that has given one wrong answer halts at its next start, and both ways out work', async () => {
   const [glitch, backup] = [`${island.dir}.glitch`, `${island.dir}.backup`]
   const law = deploy(`existsSync(${JSON.stringify(glitch)})`, 'deposit')
-  await island.raise('--priests', '1', '--no-restart', ...law)
+  await island.start('--priests', '1', '--no-restart', ...law)
   await call('call', 'deposit', 'ada', '100')
   expect(await call('backup', '--to', backup)).toMatchObject({ code: 0 })
   writeFileSync(glitch, '')
@@ -83,7 +84,7 @@ test('a single priest that has given one wrong answer halts at its next start, a
   ] as const) {
     rmSync(island.dir, { recursive: true, force: true })
     expect(await call(...wayOut)).toMatchObject({ code: 0 })
-    await island.raise(...law)
+    await island.start(...law)
     expect((await call('ask', 'balance', 'ada')).said).toEqual([{ result }])
     await call('down')
   }
@@ -91,10 +92,10 @@ test('a single priest that has given one wrong answer halts at its next start, a
 
 test('under load a bank gains a command, is edited and rolled back, and takes in priests that lack its past', async () => {
   const law = deploy(0, 'deposit')
-  await island.raise('--no-restart', ...law)
+  await island.start('--no-restart', ...law)
   const kill = async (name: string) => haveEnded([await island.signal(name, 'SIGKILL')])
   const start = async (name: string) => {
-    island.startPriest(name, ...law)
+    island.startPriest(name, { flags: law })
     await island.becomes(
       name,
       'is ready',
@@ -150,7 +151,7 @@ test('under load a bank gains a command, is edited and rolled back, and takes in
 
 /** Each revision keeps its seats under another prefix. No `paxon` is installed where the file lies. */
 function booking(revision: number, check = ''): string[] {
-  const file = join(dirname(island.dir), `booking-${revision}.mjs`)
+  const file = join(island.folder, `booking-${revision}.mjs`)
   const migrate = `migrate(state, from) {
     for (const [key, who] of state.entries(from + '/')) state.delete(key), state.set('${revision}' + key.slice(1), who)
   },`
@@ -171,10 +172,10 @@ function booking(revision: number, check = ''): string[] {
 }
 
 test('under load a booking changes its shape, beside a priest that is away and one with the old law', async () => {
-  await island.raise('--no-restart', ...booking(1))
+  await island.start('--no-restart', ...booking(1))
   const kill = async (name: string) => haveEnded([await island.signal(name, 'SIGKILL')])
   const start = (name: string, revision: number, state = 'good') => {
-    island.startPriest(name, ...booking(revision))
+    island.startPriest(name, { flags: booking(revision) })
     return island.becomes(name, `is ${state}`, ({ law, president }) => law?.state === state && president !== null)
   }
   const citizen = island.citizen()
@@ -225,7 +226,7 @@ test('under load a booking changes its shape, beside a priest that is away and o
   ] as const) {
     rmSync(island.dir, { recursive: true, force: true })
     expect(await call(...wayBack, '--priests', 'alpha')).toMatchObject({ code: 0 })
-    await island.raise(...booking(3))
+    await island.start(...booking(3))
     const owners = Object((await call('ask', 'owners')).said[0]?.result)
     expect(told.slice(0, count).filter(([seat, owner]) => owners[seat] !== owner)).toEqual([])
     await call('down')
@@ -233,22 +234,22 @@ test('under load a booking changes its shape, beside a priest that is away and o
 })
 
 test('a watcher may signal up together with its priests, and start the next revision at once', async () => {
-  await island.raise('--priests', '1', ...booking(1))
+  await island.start('--priests', '1', ...booking(1))
   await call('call', 'sell', 'A1', 'ada')
   for (const [at, signal] of (['SIGUSR2', 'SIGTERM'] as const).entries()) {
     await island.signal('alpha', signal)
     island.up.kill(signal)
-    await island.raise(...booking(at + 2))
+    await island.start(...booking(at + 2))
     expect((await call('call', 'sell', 'A1', 'bob')).said).toEqual([{ result: 'ada' }])
   }
 })
 
 test('a command that never ends is named in the log, and a law that refuses the call goes on', async () => {
-  const { priests } = await island.raise('--priests', '1', '--no-restart', ...booking(1))
+  const { priests } = await island.start('--priests', '1', '--no-restart', ...booking(1))
   await call('call', 'block', '3')
   await call('call', 'sell', 'A1', 'ada')
   const { passed } = await island.becomes('alpha', 'answers', () => true)
-  const caller = island.start('call', 'block', '0', '--dir', island.dir)
+  const caller = island.spawn('call', 'block', '0', '--dir', island.dir)
   const log = () => readFileSync(join(island.dir, 'alpha/log.jsonl'), 'utf8').split('\n')
   const line = await eventually('the line', () => log().find((each) => each.includes('"call stuck"')) ?? null)
   // The decree between them has opened the session.
@@ -256,7 +257,7 @@ test('a command that never ends is named in the log, and a law that refuses the 
   caller.kill('SIGKILL')
   for (const { pid } of priests) process.kill(pid, 'SIGKILL')
   await haveEnded(priests.map(({ pid }) => pid))
-  island.startPriest('alpha', ...booking(1, "if (step === 0) throw new Refused('no step')"))
+  island.startPriest('alpha', { flags: booking(1, "if (step === 0) throw new Refused('no step')") })
   await island.becomes('alpha', 'has passed the call', ({ applied }) => applied >= passed + 2)
   expect((await call('call', 'sell', 'A1', 'bob')).said).toEqual([{ result: 'ada' }])
 })

@@ -14,9 +14,9 @@ import {
   type PeerHello,
 } from '@paxon/wire'
 import { soon } from '../../../../testing/eventually.js'
-import type { Ended } from '../../../../testing/processes/command-server.js'
+import type { Ended, Process } from '../../../../testing/processes/process.js'
 import { openMutePriest } from './mute-priest.js'
-import { type Running, Terminal } from './terminal.js'
+import { Terminal } from './terminal.js'
 
 /**
  * The error codes and close codes of docs/reference/ERRORS.md, as commands and sockets get them from a god and two
@@ -35,7 +35,7 @@ const HEADSTRONG = `export default class {
   snapshot() { return new Uint8Array() } restore() {}
 }`
 
-async function start(name: string, ...flags: readonly string[]): Promise<{ run: Running; url: string }> {
+async function start(name: string, ...flags: readonly string[]): Promise<{ run: Process; url: string }> {
   const run = terminal.start(['priest', '--name', name, '--listen', '127.0.0.1:0', '--law', 'law.mjs', ...flags])
   const { citizens } = JSON.parse(await run.line('"event":"listening"')) as { citizens: string }
   return { run, url: citizens }
@@ -190,7 +190,7 @@ test('close codes 4001 and 4003 come with what is wrong: a field, a law, a name;
     code: CLOSE.WRONG_PARLIAMENT,
     reason: expect.stringContaining('alpha'),
   })
-  run.child.kill('SIGTERM')
+  run.kill('SIGTERM')
   const { code, stdout } = await run.ended
   expect(code).toBe(0)
   const lines = stdout.split('\n').filter((line) => line.includes('"event":"fault"'))
@@ -207,7 +207,7 @@ test('UNPROVED: a connection without the secret is closed with the reason', asyn
       code: CLOSE.UNPROVED,
       reason: expect.stringContaining('--secret-file'),
     })
-  run.child.kill('SIGTERM')
+  run.kill('SIGTERM')
   expect((await run.ended).code).toBe(0)
 })
 
@@ -221,7 +221,7 @@ test('ABORTED: Ctrl-C ends a decree that a priest has with exit code 3, and an i
       const asked = once(heard, 'asked')
       const run = terminal.start([...args, '--at', url, '--json'])
       await soon('the request', asked)
-      run.child.kill('SIGINT')
+      run.kill('SIGINT')
       expect(said(await run.ended)).toEqual(failure(exit, 'ABORTED', outcome))
     }
   } finally {
@@ -234,7 +234,7 @@ test('the outcome of a decree is printed even if Ctrl-C comes twice, as through 
   const asked = once(heard, 'asked')
   const run = terminal.start(['decree', 'put', 'x', '1', '--at', url, '--json'])
   await soon('the request', asked)
-  const again = setInterval(() => run.child.kill('SIGINT'), 1)
+  const again = setInterval(() => run.kill('SIGINT'), 1)
   try {
     expect(said(await run.ended)).toEqual(failure(3, 'ABORTED', 'unknown'))
   } finally {
@@ -250,7 +250,7 @@ test('WRONG_PARLIAMENT: a folder with pages of two parliaments is exit code 2 fo
     for (let life = 1; life <= lives; life++) {
       const up = terminal.start(['up', '--dir', dir, '--port', '0', '--priests', '1', '--json'])
       await up.line('ready')
-      up.child.kill('SIGTERM')
+      up.kill('SIGTERM')
       expect((await up.ended).code).toBe(0)
     }
   }

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { chmodSync, writeFileSync } from 'node:fs'
 import { promisify } from 'node:util'
-import { PROGRAM } from '../../../../testing/processes/command.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { COMMANDS, commandName } from '../../src/command-list.js'
 import { Terminal } from './terminal.js'
 

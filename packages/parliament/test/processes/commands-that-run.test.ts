@@ -3,9 +3,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
+import type { Process } from '../../../../testing/processes/process.js'
 import { type ProcessRow, tableOfProc, tableOfPs } from '../../src/running/process-table.js'
 import { ProcessTree } from '../../src/running/process-tree.js'
-import { kill, type Running, type StartOptions, Terminal } from './terminal.js'
+import { kill, type StartOptions, Terminal } from './terminal.js'
 
 /** What becomes of the commands that `lock` and `watch` run, and of the processes that these start. */
 
@@ -39,15 +40,15 @@ afterAll(async () => {
   await terminal.clear()
 })
 
-const hold = (name: string, script: string, flags: readonly string[] = [], options: StartOptions = {}): Running =>
+const hold = (name: string, script: string, flags: readonly string[] = [], options: StartOptions = {}): Process =>
   terminal.start(['lock', name, ...at, ...flags, '--', 'sh', '-c', script], options)
-const end = ({ ended }: Running) => soon('the end of a command', ended)
+const end = ({ ended }: Process) => soon('the end of a command', ended)
 const runs = (pid: number): boolean => tableOfProc().some((row) => row.pid === pid)
 const allEnd = (...pids: readonly number[]) => eventually('the end of the jobs', () => (pids.some(runs) ? null : true))
 const finish = (job: number) => terminal.start([], { shell: `rm works.${job}` })
 const isHeld = async (name: string) => (await citizen.lockStatus(name)).holders.length > 0
 
-async function jobOf(running: Running, word = 'job'): Promise<number> {
+async function jobOf(running: Process, word = 'job'): Promise<number> {
   const pid = Number(new RegExp(`${word} (\\d+)`).exec(await running.line(`${word} `))?.[1])
   jobs.push(pid)
   return pid
@@ -72,7 +73,7 @@ const EVERYWHERE = [
   .join('\n')
   // The jobs must not die of SIGPIPE when the signal has ended their readers.
   .replace(/^/, 'trap "" PIPE\n')
-const jobsEverywhere = async (holder: Running) => [
+const jobsEverywhere = async (holder: Process) => [
   await jobOf(holder, 'plain'),
   await jobOf(holder, 'timeout'),
   await jobOf(holder, 'orphan'),
@@ -93,13 +94,13 @@ describe('nothing that a command has started runs beside the next holder', () =>
     const pids = await jobsEverywhere(holder)
     const guard = (not?: number) =>
       eventually('a guard', () => {
-        const children = tableOfProc().filter(({ pid, parent }) => parent === holder.child.pid && pid !== not)
+        const children = tableOfProc().filter(({ pid, parent }) => parent === holder.pid && pid !== not)
         return children.find(({ pid }) => readFileSync(`/proc/${pid}/comm`, 'utf8').includes('guard'))?.pid ?? null
       })
     const first = await guard()
     kill(first)
     const second = await guard(first)
-    holder.child.kill('SIGKILL')
+    holder.kill('SIGKILL')
     expect(await besideNextHolder('killed', pids)).toEqual([])
     await allEnd(second)
   })
@@ -122,18 +123,18 @@ describe('nothing that a command has started runs beside the next holder', () =>
   test('when the command line is stopped; it does not report what the command says then', async () => {
     const holder = hold('stopped', `trap 'exit 0' TERM\n${EVERYWHERE}`, ['--ttl', '3s'])
     const pids = await jobsEverywhere(holder)
-    holder.child.kill('SIGSTOP')
-    await allEnd(...pids).finally(() => holder.child.kill('SIGCONT'))
+    holder.kill('SIGSTOP')
+    await allEnd(...pids).finally(() => holder.kill('SIGCONT'))
     expect((await end(holder)).code).toBe(3)
   })
 
   test('when the command line is killed while it waits for jobs whose script a signal has ended', async () => {
     const holder = hold('twice', 'echo "script $$"; setsid sh job.sh; echo done', ['--ttl', '3s'])
     const [script, job] = [await jobOf(holder, 'script'), await jobOf(holder)]
-    holder.child.kill('SIGTERM')
+    holder.kill('SIGTERM')
     await allEnd(script)
     await holder.line('job got TERM')
-    holder.child.kill('SIGKILL')
+    holder.kill('SIGKILL')
     expect(await besideNextHolder('twice', [job])).toEqual([])
   })
 
@@ -143,7 +144,7 @@ describe('nothing that a command has started runs beside the next holder', () =>
   ])('after a signal, below %s: the job gets it, is not killed, and keeps the lock', async (name, script) => {
     const holder = hold(name, script, ['--ttl', '3s'])
     const job = await jobOf(holder)
-    holder.child.kill('SIGTERM')
+    holder.kill('SIGTERM')
     await holder.line('job got TERM')
     // This waits for longer than the time between SIGTERM and SIGKILL after a loss.
     expect(await citizen.acquire(name, { waitMs: 700 })).toBeNull()
@@ -188,7 +189,7 @@ describe.each([
     const running = start(['perl', '-e', program], { shell: shell('"$0" "$@"') })
     expect((await running.line('seen')).replace(new RegExp(` ${variable}=\\d+`), '')).toBe(alone)
     expect(alone).toMatch(/ 200 .*4 7 9 .*a\.b=1/)
-    running.child.kill('SIGTERM')
+    running.kill('SIGTERM')
   })
 
   test('gets SIGUSR1, SIGUSR2, SIGWINCH and SIGQUIT', async () => {
@@ -197,10 +198,10 @@ describe.each([
     const running = start(['perl', '-e', program])
     await jobOf(running)
     for (const signal of signals) {
-      running.child.kill(`SIG${signal}`)
+      running.kill(`SIG${signal}`)
       await running.line(`got ${signal}`)
     }
-    running.child.kill('SIGTERM')
+    running.kill('SIGTERM')
     expect(await end(running)).toMatchObject({ code: name === 'lock' ? 143 : 0, stderr: '' })
   })
 
@@ -217,7 +218,7 @@ describe.each([
 
 describe('on a terminal', () => {
   /** Runs a script of bash, in which `parliament` is the command. What is written to `keys` is typed. */
-  function onTerminal(name: string, lines: string): Running {
+  function onTerminal(name: string, lines: string): Process {
     writeFileSync(terminal.path(`${name}.sh`), `parliament() { "$NODE" "$PROGRAM" "$@"; }\n${lines}\n`)
     const script = `script --quiet --return --command 'exec bash ${name}.sh' /dev/null`
     return terminal.start([], {
@@ -261,7 +262,7 @@ describe('on a terminal', () => {
 test('a command that handles SIGINT keeps its exit code', async () => {
   const holder = hold('handled', 'trap "exit 9" INT; echo begin; while :; do sleep 0.05; done')
   await holder.line('begin')
-  holder.child.kill('SIGINT')
+  holder.kill('SIGINT')
   expect((await end(holder)).code).toBe(9)
 })
 
@@ -291,14 +292,14 @@ describe('watch', () => {
       const running = watch('long/', 'cat /dev/stdin', { env })
       const event = JSON.parse(await running.line('"kind"'))
       expect(event).toMatchObject({ kind: 'state', first: true, more: false, entries: keys.map((key) => ({ key })) })
-      running.child.kill('SIGTERM')
+      running.kill('SIGTERM')
     }
   })
 
   test('ends only when all that its command has started has ended', async () => {
     const running = watch('none/', 'timeout 1h sh job.sh; echo done')
     const job = await jobOf(running)
-    running.child.kill('SIGINT')
+    running.kill('SIGINT')
     await running.line('job got TERM')
     expect(running.child.exitCode).toBeNull()
     finish(job)
@@ -308,7 +309,7 @@ describe('watch', () => {
   test('takes its command along when it is killed', async () => {
     const running = watch('none/', 'sleep 60 & echo "job $!"; wait')
     const job = await jobOf(running)
-    running.child.kill('SIGKILL')
+    running.kill('SIGKILL')
     await allEnd(job)
   })
 
@@ -316,7 +317,7 @@ describe('watch', () => {
     const npx = `cd "${resolve(__dirname, '../../../..')}"; shift; exec npx paxon "$@"`
     const running = terminal.start(['watch', 'k', ...at, '--', 'sh', '-c', 'echo "watch $PPID"'], { shell: npx })
     const pid = await jobOf(running, 'watch')
-    running.child.kill('SIGTERM')
+    running.kill('SIGTERM')
     await allEnd(pid)
   })
 })
@@ -331,7 +332,7 @@ test.each([
 ])('processes are found %s', async (_, table, command) => {
   const running = terminal.start([], { shell: `exec setsid sh -c '${command}; echo done'` })
   const job = await jobOf(running)
-  await soon('the end of all', new ProcessTree([running.child.pid ?? Number.NaN], table).end(50))
+  await soon('the end of all', new ProcessTree([running.pid], table).end(50))
   expect(runs(job)).toBe(false)
 })
 

@@ -1,10 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import type { Bank } from '../../../../testing/law/bank.js'
-import { run } from '../../../../testing/processes/command.js'
-import { haveEnded, Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
+import { haveEnded } from '../../../../testing/processes/machine.js'
 import { Terminal } from './terminal.js'
 
 /** The bank of examples/own-law in real processes, with more commands and questions. */
@@ -12,9 +13,9 @@ import { Terminal } from './terminal.js'
 jest.setTimeout(TEST_MS)
 
 const ACCOUNTS = Array.from({ length: 8 }, (_, i) => `account ${i}`)
-const island = new Island()
-const refounded = new Island()
-const LAW = ['--law', join(dirname(island.dir), 'law.mjs')]
+const island = new Cluster({ mode: 'up' })
+const refounded = new Cluster({ mode: 'up' })
+const LAW = ['--law', join(island.folder, 'law.mjs')]
 const urlOf = (path: string) => JSON.stringify(pathToFileURL(resolve(__dirname, '../../../..', path)))
 const call = (...words: string[]) => run(...words, '--dir', island.dir)
 
@@ -32,14 +33,14 @@ beforeAll(async () => {
     const questions = { ...Bank.questions, echo: (_, ...args) => args, all: (accounts) => Object.fromEntries(accounts) }
     export default defineLaw({ name: 'bank', commands: { ...Bank.commands, careless, hasty }, questions })`
   writeFileSync(LAW[1] ?? '', law)
-  await island.raise(...LAW, '--history', '0MiB', '--snapshot-every', '200')
+  await island.start(...LAW, '--history', '0MiB', '--snapshot-every', '200')
 })
 afterAll(async () => {
   for (const each of [island, refounded]) await each.remove()
 })
 
 /** The balances that the priest with this name has. */
-async function accountsAt(at: Island, name: string, atLeast = 0): Promise<unknown> {
+async function accountsAt(at: Cluster, name: string, atLeast = 0): Promise<unknown> {
   const citizen = at.citizen(name)
   return await citizen
     .law({ atLeast })
@@ -61,7 +62,7 @@ test('the command line calls it by name', async () => {
 
 test('what a command leaves behind in a timer or a promise stops no priest', async () => {
   expect(await call('call', 'careless')).toMatchObject({ code: 0 })
-  for (const { name, pid } of island.ready.priests) {
+  for (const { name, pid } of island.priests) {
     const logged = () => readFileSync(join(island.dir, name, 'log.jsonl'), 'utf8').split('"late error"').length - 1
     await eventually(`five errors in the log of ${name}`, () => (logged() === 5 ? true : null))
     expect(readFileSync(join(island.dir, name, 'log.jsonl'), 'utf8')).toMatch(
@@ -115,7 +116,7 @@ test('it keeps its sum through killed presidents, snapshots, a new priest and a 
       await haveEnded([await island.signal(name, 'SIGKILL')])
       await island.becomes(name, 'votes again', ({ state }) => state === 'legislator')
     }
-    expect(await island.roll('add', 'delta')).toMatchObject({ code: 0 })
+    expect(await island.run('roll', 'add', 'delta')).toMatchObject({ code: 0 })
   } finally {
     isOver = true
     await Promise.all(moving).finally(() => citizen.close())
@@ -129,6 +130,6 @@ test('it keeps its sum through killed presidents, snapshots, a new priest and a 
   expect(
     await run('refound', join(island.dir, 'delta'), '--priests', 'ada', '--dir', refounded.dir, ...LAW),
   ).toMatchObject({ code: 0, said: [{ priests: expect.anything() }] })
-  await refounded.raise(...LAW)
+  await refounded.start(...LAW)
   expect(await accountsAt(refounded, 'ada', passed)).toEqual(told)
 })

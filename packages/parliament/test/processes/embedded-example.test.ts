@@ -1,7 +1,6 @@
-import { spawn } from 'node:child_process'
 import { resolve } from 'node:path'
 import { freePorts } from '../../../../testing/processes/machine.js'
-import { Running, Terminal } from './terminal.js'
+import { Terminal } from './terminal.js'
 
 const EXAMPLE = resolve(__dirname, '../../../../examples/embedded/main.js')
 
@@ -10,7 +9,7 @@ test('examples/embedded: a charter and one priest in each program are all that a
   const [newcomer, ...hosts] = (await freePorts(4)).map((port) => `127.0.0.1:${port}`)
   await terminal.json(['init', ...hosts])
   const start = (...args: string[]) =>
-    new Running(spawn(process.execPath, [EXAMPLE, ...args], { cwd: terminal.folder }))
+    terminal.cluster.launch([process.execPath, EXAMPLE, ...args], { cwd: terminal.folder })
   const delta = start(`delta=${newcomer}`, 'of-delta')
   const programs = [...hosts.map((host) => start(host)), delta]
   try {
@@ -23,7 +22,6 @@ test('examples/embedded: a charter and one priest in each program are all that a
     for (const { child } of programs) child.kill('SIGTERM')
     expect(await Promise.all(programs.map(({ ended }) => ended))).toMatchObject(programs.map(() => ({ code: 0 })))
   } finally {
-    for (const { child } of programs) child.kill('SIGKILL')
     await terminal.clear()
   }
 })

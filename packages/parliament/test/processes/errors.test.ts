@@ -4,11 +4,11 @@ import { createServer, type Server } from 'node:net'
 import { join } from 'node:path'
 import { CLOSE } from '@paxon/wire'
 import { soon } from '../../../../testing/eventually.js'
-import { run } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
 import { openMutePriest } from './mute-priest.js'
 
-const island = new Island()
+const island = new Cluster({ mode: 'up' })
 afterAll(() => island.remove())
 
 const failure = (code: string, outcome: string) => ({ error: { code, message: expect.stringMatching(/./), outcome } })
@@ -63,9 +63,9 @@ test('if a port is taken, nothing is started', async () => {
 })
 
 test('without a majority a decree fails. It is not known whether it may still pass if the president had it already', async () => {
-  await island.raise()
+  await island.start()
   const president = await island.president()
-  const others = island.ready.priests.map(({ name }) => name).filter((name) => name !== president)
+  const others = island.names.filter((name) => name !== president)
   const citizen = island.citizen(president)
   try {
     await citizen.put('x', '1')
@@ -82,10 +82,10 @@ test('without a majority a decree fails. It is not known whether it may still pa
     const status = await run('status', '--dir', island.dir)
     expect(status.code).toBe(0)
     const reached = status.said.map(({ name, present }) => [name, present])
-    expect(reached).toEqual(island.ready.priests.map(({ name }) => [name, name === president]))
+    expect(reached).toEqual(island.priests.map(({ name }) => [name, name === president]))
 
     island.thaw()
-    expect(await island.decree('put', 'x', '4')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'put', 'x', '4')).toMatchObject({ code: 0 })
     expect(await run('inquire', 'x', '--dir', island.dir)).toMatchObject({ code: 0, said: [{ value: '4' }] })
   } finally {
     citizen.close()
@@ -94,13 +94,13 @@ test('without a majority a decree fails. It is not known whether it may still pa
 
 test('while a majority is absent a decree fails, and it passes once `parliament present` has brought one back', async () => {
   const president = await island.president()
-  const [one = '', other = ''] = island.ready.priests.map(({ name }) => name).filter((name) => name !== president)
+  const [one = '', other = ''] = island.names.filter((name) => name !== president)
   const god = ['--dir', island.dir]
   for (const name of [one, other]) expect(await run('absent', name, ...god)).toMatchObject({ code: 0 })
   const failed = await run('decree', 'put', 'x', '5', '--at', island.urlOf(president), '--deadline', '2s')
   expect(failed.code).not.toBe(0)
   expect(await run('present', one, ...god)).toMatchObject({ code: 0 })
-  expect(await island.decree('put', 'x', '6')).toMatchObject({ code: 0 })
+  expect(await island.run('decree', 'put', 'x', '6')).toMatchObject({ code: 0 })
   expect(await run('present', other, ...god)).toMatchObject({ code: 0 })
 
   // A priest that hangs may still become absent later.

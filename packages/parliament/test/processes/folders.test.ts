@@ -1,7 +1,7 @@
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { run } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { ledgerIn, run } from '../../../../testing/processes/command-server.js'
 import { leftovers, NOTHING } from './leftovers.js'
 import { Terminal } from './terminal.js'
 
@@ -19,7 +19,7 @@ async function raised(dir: string, meanwhile: () => Promise<unknown>, ...flags: 
   const island = terminal.start(up(dir, ...flags))
   const { parliament } = JSON.parse(await island.line('ready')) as { parliament: string }
   await meanwhile()
-  island.child.kill('SIGTERM')
+  island.kill('SIGTERM')
   expect((await island.ended).code).toBe(0)
   return parliament
 }
@@ -55,26 +55,26 @@ test("if a priest's folder belongs to another parliament, `up` says which, and s
 // That this takes less than 10 s is tested in packages/priest (readmission.test.ts), with a clock that no other process
 // can delay.
 test('a priest whose folder was deleted does not vote until a decree gives its seat to the new ledger; then its vote is enough', async () => {
-  const island = new Island()
+  const island = new Cluster({ mode: 'up' })
   try {
-    const { god } = await island.raise('--no-restart', '--messagebook')
-    expect(await island.decree('put', 'x', '1')).toMatchObject({ code: 0 })
-    const before = (await island.ledger('beta')).head
+    const { god } = await island.start('--no-restart', '--messagebook')
+    expect(await island.run('decree', 'put', 'x', '1')).toMatchObject({ code: 0 })
+    const before = (await ledgerIn(island.folderOf('beta'))).head
 
     await island.signal('beta', 'SIGKILL')
-    await island.up.line('logged', ({ event, priest }) => event === 'priest ended' && priest === 'beta')
+    await island.up.logs(({ event, priest }) => event === 'priest ended' && priest === 'beta')
     rmSync(join(island.dir, 'beta'), { recursive: true })
-    const beta = island.startPriest('beta', '--god', god, '--messagebook')
-    expect(await beta.line('said', ({ event }) => event === 'learner')).toMatchObject({
+    const beta = island.startPriest('beta', { flags: ['--god', god, '--messagebook'] })
+    expect(await beta.says('learner')).toMatchObject({
       why: expect.stringMatching(/./),
     })
-    const { from } = await beta.line('said', ({ event }) => event === 'readmitted')
+    const { from } = await beta.says('readmitted')
     const events = beta.said.map(({ event }) => event)
     expect(events.indexOf('learner')).toBeLessThan(events.indexOf('readmitted'))
     expect(events.slice(0, events.indexOf('readmitted'))).not.toContain('stood')
     await island.becomes('beta', 'counts', ({ role, passed }) => role === 'legislator' && passed >= Number(from) - 1)
 
-    const { head, decrees } = await island.ledger('beta')
+    const { head, decrees } = await ledgerIn(island.folderOf('beta'))
     expect(head).toMatchObject({ name: 'beta', parliament: before.parliament, incarnation: 2 })
     expect(head.birth).not.toBe(before.birth)
     // It has not voted for anything that passed before it was back.
@@ -83,7 +83,7 @@ test('a priest whose folder was deleted does not vote until a decree gives its s
     const president = await island.president()
     const other = ['alpha', 'gamma'].find((name) => name !== president) ?? 'alpha'
     await island.signal(other, 'SIGKILL')
-    expect(await island.decree('put', 'x', '2')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'put', 'x', '2')).toMatchObject({ code: 0 })
 
     // The last decree has a majority only with the vote of the new ledger.
     const { code, said } = await run('audit', island.dir, '--trace')

@@ -1,7 +1,8 @@
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { TEST_MS } from '../../../../testing/eventually.js'
-import { haveEnded, Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { haveEnded } from '../../../../testing/processes/machine.js'
 import { Terminal } from './terminal.js'
 
 jest.setTimeout(TEST_MS)
@@ -28,7 +29,7 @@ test('logs -f NAME prints each line once, including those that come while it pri
     await running.line(`"n":${before + 100}}`)
     clearInterval(writes)
     await running.line(`"n":${last}}`)
-    running.child.kill('SIGINT')
+    running.kill('SIGINT')
     const { stdout } = await running.ended
     const told = stdout
       .trimEnd()
@@ -42,18 +43,18 @@ test('logs -f NAME prints each line once, including those that come while it pri
 })
 
 test('logs -f follows all priests, even one that has no log yet', async () => {
-  const island = new Island()
+  const island = new Cluster({ mode: 'up' })
   try {
-    const { god } = await island.raise('--log-level', 'info', '--no-restart')
+    const { god } = await island.start('--log-level', 'info', '--no-restart')
     await island.president()
     await haveEnded([await island.signal('beta', 'SIGKILL')])
     const log = join(island.dir, 'beta', 'log.jsonl')
     rmSync(log)
-    const follower = island.start('logs', '-f', '--dir', island.dir)
-    await follower.line('said', ({ priest }) => priest === 'alpha')
+    const follower = island.spawn('logs', '-f', '--dir', island.dir)
+    await follower.says(({ priest }) => priest === 'alpha')
     expect(follower.said.find(({ priest, event }) => priest === 'beta' && event === 'entered')).toBeUndefined()
-    island.startPriest('beta', '--god', god, '--log-file', log)
-    await follower.line('said', ({ priest, event }) => priest === 'beta' && event === 'entered')
+    island.startPriest('beta', { flags: ['--god', god, '--log-file', log] })
+    await follower.says(({ priest, event }) => priest === 'beta' && event === 'entered')
   } finally {
     await island.remove()
   }

@@ -6,8 +6,9 @@ import { Citizen } from '@paxon/citizen'
 import { NodeDisk } from '@paxon/ledger'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import { drawer } from '../../../../testing/priest/host.js'
+import type { Process } from '../../../../testing/processes/process.js'
 import { leftovers, nothingIsLeft } from './leftovers.js'
-import { kill, type Running, Terminal } from './terminal.js'
+import { kill, Terminal } from './terminal.js'
 
 let terminal: Terminal
 beforeEach(() => {
@@ -58,21 +59,21 @@ if (process.argv[2] === 'up') {
 }
 `
 
-function up(dir: string, env: Readonly<Record<string, string>> = {}): Running {
+function up(dir: string, env: Readonly<Record<string, string>> = {}): Process {
   const NODE_OPTIONS = `--import=${pathToFileURL(terminal.path('steps.mjs')).href}`
   return terminal.start(['up', '--dir', dir, '--port', '0', '--priests', '2', '--json'], {
     env: { NODE_OPTIONS, ...env },
   })
 }
 
-async function ready(god: Running): Promise<string> {
+async function ready(god: Process): Promise<string> {
   const { event, parliament } = JSON.parse(await god.line('"event"'))
   expect(event).toBe('ready')
   return parliament
 }
 
-async function down(god: Running, dir: string): Promise<void> {
-  god.child.kill('SIGINT')
+async function down(god: Process, dir: string): Promise<void> {
+  god.kill('SIGINT')
   expect((await soon('the end of god', god.ended)).code).toBe(0)
   await nothingIsLeft(dir)
 }
@@ -83,7 +84,7 @@ async function stepsToReady(): Promise<number> {
   writeFileSync(file, '')
   const god = up(dir, { COUNT_IN: file })
   await ready(god)
-  god.child.kill('SIGUSR2')
+  god.kill('SIGUSR2')
   await down(god, dir)
   return Number(readFileSync(file, 'utf8'))
 }
@@ -119,7 +120,7 @@ async function diesBefore(moment: string): Promise<void> {
   const god = up(dir, { DIES_BEFORE: moment })
   // God may log fewer lines than when its steps were counted. Then it is killed when it is ready.
   const isReady = god.line('"event"').then(
-    () => god.child.kill('SIGKILL'),
+    () => god.kill('SIGKILL'),
     () => false,
   )
   await soon(`god's death before step ${moment}`, Promise.race([god.ended, isReady.then(() => god.ended)]))

@@ -3,7 +3,8 @@ import { type Listener, WebSocketNetwork } from '@paxon/messenger'
 import { GOD_FRAME_BYTES_MAX } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
 import { isAlive } from '../../../../testing/processes/machine.js'
-import { type Running, Terminal } from './terminal.js'
+import type { Process } from '../../../../testing/processes/process.js'
+import { Terminal } from './terminal.js'
 
 /** God and priests that are started one by one, as in containers, and commands that god carries out. */
 
@@ -11,7 +12,7 @@ const NO_GOD = 'ws://127.0.0.1:9'
 /** Of the chamber page. */
 const ORIGIN = 'http://chamber.test'
 const TOKEN = 'a1b2'.repeat(4)
-const pidOf = ({ child }: Running): number => child.pid ?? Number.NaN
+const pidOf = ({ child }: Process): number => child.pid ?? Number.NaN
 const startGod = async (terminal: Terminal, found: string, listen = '127.0.0.1:0', ...flags: string[]) => {
   const run = terminal.start(['god', '--found', found, '--listen', listen, '--json', ...flags])
   const { god: url } = JSON.parse(await run.line('listening')) as { god: string }
@@ -20,8 +21,8 @@ const startGod = async (terminal: Terminal, found: string, listen = '127.0.0.1:0
 
 describe('god and two priests that were started one by one', () => {
   const terminal = new Terminal()
-  let god: { readonly run: Running; readonly url: string }
-  let priests: readonly Running[]
+  let god: { readonly run: Process; readonly url: string }
+  let priests: readonly Process[]
   let at: readonly string[]
   beforeAll(async () => {
     const page = ['--chamber', ORIGIN, '--chamber-token', TOKEN]
@@ -52,7 +53,7 @@ describe('god and two priests that were started one by one', () => {
     const gone = JSON.parse(await watch.line('"present":false')) as { url: string; pid: number | null }
     expect(at).toContain(gone.url)
     expect(watch.child.exitCode).toBeNull()
-    watch.child.kill('SIGINT')
+    watch.kill('SIGINT')
     expect((await watch.ended).stderr).toBe('')
 
     const status = await terminal.json(['status', ...at])
@@ -84,7 +85,7 @@ describe('god and two priests that were started one by one', () => {
 
   test('stay when god ends, and go on without it', async () => {
     const [put] = await terminal.json(['decree', 'put', 'x', '3', ...at])
-    god.run.child.kill('SIGTERM')
+    god.run.kill('SIGTERM')
     expect((await god.run.ended).code).toBe(0)
     expect(priests.map(pidOf).every(isAlive)).toBe(true)
     const [got] = await terminal.json(['inquire', 'x', ...at])
@@ -94,7 +95,7 @@ describe('god and two priests that were started one by one', () => {
   test('are joined by a god that names one more priest, which warns that this gives no seat', async () => {
     const other = await startGod(terminal, 'alpha,beta,gamma', new URL(god.url).host)
     expect(await other.run.line('founded')).toBe(await god.run.line('founded'))
-    other.run.child.kill('SIGTERM')
+    other.run.kill('SIGTERM')
     const { code, stderr } = await other.run.ended
     expect(code).toBe(0)
     expect(stderr).toMatch(/no seat for gamma.*roll add/)
@@ -136,7 +137,7 @@ describe('commands to god', () => {
     const [first, second] = await Promise.all(gods.map(({ run }) => run.line('founded')))
     expect(second).toBe(first)
     // A priest leaves on a hangup too.
-    running[0]?.child.kill('SIGHUP')
+    running[0]?.kill('SIGHUP')
     expect((await running[0]?.ended)?.code).toBe(0)
   })
 

@@ -1,12 +1,13 @@
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
-import { run } from '../../../../testing/processes/command.js'
-import { haveEnded, Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
+import { haveEnded } from '../../../../testing/processes/machine.js'
 
 jest.setTimeout(TEST_MS)
 
-let island: Island
+let island: Cluster
 beforeEach(() => {
-  island = new Island()
+  island = new Cluster({ mode: 'up' })
 })
 afterEach(() => island.remove())
 
@@ -21,11 +22,10 @@ async function health(...flags: readonly string[]) {
 const PATIENT = ['--deadline', '15s']
 
 test('health tells a whole parliament, one with a seat absent, and one without a majority apart', async () => {
-  await island.raise('--priests', '3', '--no-restart')
-  for (const { name } of island.ready.priests)
-    await island.becomes(name, 'votes', ({ state }) => state === 'legislator')
+  await island.start('--priests', '3', '--no-restart')
+  for (const { name } of island.priests) await island.becomes(name, 'votes', ({ state }) => state === 'legislator')
   const president = await island.president()
-  const [one = '', other = ''] = island.ready.priests.map(({ name }) => name).filter((name) => name !== president)
+  const [one = '', other = ''] = island.names.filter((name) => name !== president)
   const whole = { exit: 0, health: 'healthy', code: null, seats: 3, present: 3, problems: [] }
   expect(await health(...PATIENT)).toMatchObject(whole)
   expect(await health(...PATIENT, '--at', island.urlOf(one))).toMatchObject(whole)
@@ -47,7 +47,7 @@ test('health tells a whole parliament, one with a seat absent, and one without a
 })
 
 test('health warns of a store that is nearly full, and fails when it is full', async () => {
-  await island.raise('--priests', '1')
+  await island.start('--priests', '1')
   const citizen = island.citizen()
   try {
     await citizen.limitMemory(2 * 2 ** 20)
@@ -62,12 +62,12 @@ test('health warns of a store that is nearly full, and fails when it is full', a
 })
 
 test('health needs nothing of the law', async () => {
-  await island.raise('--priests', '1', '--law', 'testing/law/bytes-bank.js')
+  await island.start('--priests', '1', '--law', 'testing/law/bytes-bank.js')
   expect(await health(...PATIENT)).toMatchObject({ exit: 0, seats: 1 })
 })
 
 test('health fails before the founding', async () => {
-  const priest = island.start('priest', '--name', 'alpha', '--dir', island.dir, '--listen', '127.0.0.1:0')
+  const priest = island.spawn('priest', '--name', 'alpha', '--dir', island.dir, '--listen', '127.0.0.1:0')
   const { port } = await eventually(
     'its port',
     () => [...priest.said, ...priest.logged].find(({ event }) => event === 'entered') ?? null,

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { eventually } from '../../../../testing/eventually.js'
-import { unpack } from './released.js'
+import { unpack } from '../../../../testing/processes/releases.js'
 import { Terminal } from './terminal.js'
 
 /** `history`, `export` and `import --if-absent`. */

@@ -148,11 +148,9 @@ test('over real sockets, malformed input at any of the three doors ends only tha
   const ports = { peer: door, citizen: door, god: Number(new URL(url).port) }
 
   await round(ports)
-  const before = [residentBytes(god.child.pid), residentBytes(priest.child.pid)]
+  const before = [residentBytes(god.pid), residentBytes(priest.pid)]
   for (let rounds = 0; rounds < 2; rounds++) await round(ports)
-  const grown = [residentBytes(god.child.pid), residentBytes(priest.child.pid)].map(
-    (bytes, at) => bytes - (before[at] ?? 0),
-  )
+  const grown = [residentBytes(god.pid), residentBytes(priest.pid)].map((bytes, at) => bytes - (before[at] ?? 0))
   for (const bytes of grown) expect(bytes).toBeLessThan(GROWTH_MAX)
 
   const at = ['--at', citizens]

@@ -1,14 +1,12 @@
-import { execFile, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { execFile, spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { DEADLINE_MS, eventually, soon } from '../../../../testing/eventually.js'
-import { type Command, PROGRAM, run } from '../../../../testing/processes/command.js'
-import { ownEnvironment } from '../../../../testing/processes/command-server.js'
-import { Island } from '../../../../testing/processes/island.js'
-import { freePorts } from '../../../../testing/processes/machine.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { PROGRAM, run } from '../../../../testing/processes/command-server.js'
+import { freePort } from '../../../../testing/processes/machine.js'
+import { ownEnvironment } from '../../../../testing/processes/process.js'
 
 const ROOT = join(__dirname, '../../../..')
 const PAGE = readFileSync(join(ROOT, 'docs/reference/HTTP.md'), 'utf8')
@@ -21,29 +19,17 @@ function testWith(program: string, name: string, check: () => Promise<void>): vo
   else console.warn(`Left out for want of ${program}: ${name}`)
 }
 
-let island: Island
-/** The priests of `serve`, in the test that has them in place of `up`. */
-let served: { readonly url: string; readonly priest: Command }[] = []
-beforeEach(() => {
-  served = []
-  island = new Island()
-})
-afterEach(async () => {
-  // `down` would need the secret.
-  if (served.length === 0) {
-    island.up.kill('SIGTERM')
-    await island.up.end()
-  }
-  await island.remove()
-})
+let island: Cluster
+afterEach(() => island.remove())
 
-const folder = () => join(island.dir, '..')
-const urls = () => island.ready.priests.map(({ url }) => url.replace(/^ws/, 'http'))
+const folder = () => island.folder
+const urls = () => island.priests.map(({ url }) => url.replace(/^ws/, 'http'))
 
 async function raiseWithSecret(...flags: string[]): Promise<string> {
+  island = new Cluster({ mode: 'up' })
   const secret = join(folder(), 'secret')
   writeFileSync(secret, 'a secret of the tests, long enough\n')
-  await island.raise('--secret-file', secret, ...flags)
+  await island.start('--secret-file', secret, ...flags)
   return secret
 }
 
@@ -55,20 +41,17 @@ async function expectAsPromised(example: string): Promise<void> {
   const script = example.replace(/http:\/\/127\.0\.0\.1:470(\d)/g, (_, n) => urls()[n - 1] ?? '')
   const isStream = example.startsWith('curl -N')
   const env = { ...ownEnvironment(), PATH: `${join(folder(), 'bin')}:${process.env.PATH}`, no_proxy: '*' }
-  const shell = spawn('sh', ['-ec', isStream ? `exec ${script}` : script], { cwd: folder(), env })
-  let stdout = ''
-  shell.stdout.setEncoding('utf8').on('data', (text) => {
-    stdout += text
-    if (isStream && stdout.includes('\n')) shell.kill()
-  })
-  const [code] = await soon(example, once(shell, 'close'))
+  const shell = island.launch(['sh', '-ec', isStream ? `exec ${script}` : script], { cwd: folder(), env })
+  if (isStream) await shell.says(() => true).then(() => shell.kill('SIGTERM'))
+  const { code, stdout } = await soon(example, shell.ended)
   const promised = [...example.matchAll(/# → (.*)$/gm)].map(([, line]) => line).join('')
   const shapeOf = (text: string) => text.replace(/[0-9a-f]{32}|\d+|\n|alpha|beta|gamma/g, '')
   expect({ code, stdout: shapeOf(stdout) }).toEqual({ code: isStream ? null : 0, stdout: shapeOf(promised) })
 }
 
 testWith('curl', 'each example of docs/reference/HTTP.md prints what the page says', async () => {
-  await island.raise()
+  island = new Cluster({ mode: 'up' })
+  await island.start()
   expect(EXAMPLES.length).toBeGreaterThan(4)
   for (const example of EXAMPLES) if (!needsSecret(example)) await expectAsPromised(example)
 })
@@ -105,36 +88,19 @@ testWith(
     const python = (...words: string[]) => promisify(execFile)('python3', ['-B', ...words, ...urls()], options)
     const page = readFileSync(join(ROOT, 'examples/README.md'), 'utf8')
     const [, promised] = /^python3 .*\n```\n+```text\n([^`]*)/m.exec(page) ?? []
-    process.kill(island.ready.priests[0]?.pid ?? Number.NaN, 'SIGKILL')
+    process.kill(island.priests[0]?.pid ?? Number.NaN, 'SIGKILL')
     expect((await python('main.py')).stdout).toBe(promised)
     expect((await python('-c', LOSING)).stdout).toBe('renewed\nlost\n')
   },
 )
 
-const charter = () => ['--charter', join(folder(), 'charter')]
-
-/** @returns the token for HTTP */
-async function serveThree(): Promise<string> {
-  const hosts = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
-  await run('init', ...hosts, ...charter())
-  served = hosts.map((host, at) => ({
-    url: `http://${host}`,
-    priest: island.start('serve', ...charter(), '--host', host, '--dir', join(folder(), `data-${at}`)),
-  }))
-  expect(await island.start('found', ...charter()).ended).toBe(0)
-  return String((await run('token', ...charter())).said[0]?.token)
-}
-
 /** Runs the block of the manual, with 2 s for an answer instead of 60. */
 async function behindNginx(check: (url: string) => Promise<void>): Promise<void> {
-  const free = createServer().listen(0, '127.0.0.1')
-  await once(free, 'listening')
-  const host = `127.0.0.1:${(free.address() as AddressInfo).port}`
-  await once(free.close(), 'close')
+  const host = `127.0.0.1:${await freePort()}`
   const block = (/^```nginx\n(.*?)^```$/ms.exec(PAGE)?.[1] ?? '')
     .replace('127.0.0.1:8080', host)
-    .replace(/([abc])\.example\.org:4701/g, (_, letter) => new URL(served['abc'.indexOf(letter)]?.url ?? '').host)
-    .replace('/etc/nginx/paxon-ca.crt', join(folder(), 'charter/ca.crt'))
+    .replace(/([abc])\.example\.org:4701/g, (_, letter) => new URL(island.urls['abc'.indexOf(letter)] ?? '').host)
+    .replace('/etc/nginx/paxon-ca.crt', join(island.charter, 'ca.crt'))
     .replace('proxy_read_timeout 60s', 'proxy_read_timeout 2s')
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`)
   const file = join(folder(), 'nginx.conf')
@@ -142,15 +108,9 @@ async function behindNginx(check: (url: string) => Promise<void>): Promise<void>
   writeFileSync(file, `${main} http { access_log off; ${paths.join(' ')}\n${block}}`)
   const words = ['-p', folder(), '-e', 'stderr', '-c', file]
   await promisify(execFile)('nginx', ['-t', ...words])
-  const nginx = spawn('nginx', words, { stdio: 'ignore' })
-  const ended = once(nginx, 'close')
-  try {
-    await eventually('nginx', () => fetch(`http://${host}/v1/openapi.json`, { method: 'HEAD' }).catch(() => null))
-    await check(`http://${host}`)
-  } finally {
-    nginx.kill()
-    await ended
-  }
+  island.launch(['nginx', ...words])
+  await eventually('nginx', () => fetch(`http://${host}/v1/openapi.json`, { method: 'HEAD' }).catch(() => null))
+  await check(`http://${host}`)
 }
 
 /** Waits for longer than the proxy would, in requests that are shorter. */
@@ -167,14 +127,16 @@ except Refused as refusal:
 `
 
 testWith('nginx', 'behind nginx as in the manual, waits harm nobody, keys stay, and no write is repeated', async () => {
-  const bearer = await serveThree()
+  island = new Cluster()
+  await island.start()
+  const bearer = String((await island.json('token')).token)
   const headers = { authorization: `Bearer ${bearer}` }
   await behindNginx(async (url) => {
     const ask = (method: string, path: string, body: string) => fetch(`${url}/v1/${path}`, { method, body, headers })
     const post = (call: string, given: object) => ask('POST', call, JSON.stringify(given))
     /** nginx takes its priests in turn. */
     const atEach = async (send: () => Promise<Response>) =>
-      (await Promise.all(served.map(send))).map(({ status }) => status).sort()
+      (await Promise.all(island.priests.map(send))).map(({ status }) => status).sort()
     const { lease, token } = JSON.parse(await (await post('lock', { name: 'held', ttlMs: 600_000 })).text())
     expect(await atEach(() => post('lock', { name: 'held' }))).toEqual([504, 504, 504])
     expect(await atEach(() => post('renew', { lease, token }))).toEqual([200, 200, 200])
@@ -189,8 +151,7 @@ testWith('nginx', 'behind nginx as in the manual, waits harm nobody, keys stay, 
     expect(await (await fetch(`${url}/v1/keys/a//b/`, { headers })).text()).toBe('whole')
     expect(await post('put', { key: 'large', value: 'x'.repeat(1024 * 1024) })).toMatchObject({ status: 200 })
 
-    served[0]?.priest.kill('SIGKILL')
-    await served[0]?.priest.end()
+    await island.stopPriest('alpha', 'SIGKILL')
     expect(await atEach(() => ask('PUT', 'keys/k', ''))).toContain(502)
     expect(await atEach(() => post('get', { key: 'k', level: 'local' }))).toEqual([200, 200, 200])
   })

@@ -1,16 +1,15 @@
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'node:tls'
 import { promisify } from 'node:util'
 import { Citizen } from '@paxon/citizen'
-import { TEST_MS } from '../../../../testing/eventually.js'
-import { type Command, type Json, PROGRAM } from '../../../../testing/processes/command.js'
-import { ownEnvironment, runShort } from '../../../../testing/processes/command-server.js'
-import { Island } from '../../../../testing/processes/island.js'
-import { freePorts } from '../../../../testing/processes/machine.js'
+import { eventually, TEST_MS } from '../../../../testing/eventually.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
+import { type Json, ownEnvironment, type Wanted } from '../../../../testing/processes/process.js'
 
 /**
  * The life of one parliament of `serve` processes, by the steps of DEPLOYMENT, ROLL, SECURITY and BACKUP in docs/. Each
@@ -23,24 +22,15 @@ const HEIRS = ['delta', 'epsilon', 'zeta']
 const LIFETIME = '15s'
 const PATIENT = ['--deadline', '60s']
 
-let island: Island
-const file = (...path: string[]) => join(dirname(island.dir), ...path)
-beforeEach(() => {
-  island = new Island()
-})
+const cluster = new Cluster()
+const file = (...path: string[]) => join(cluster.dir, ...path)
 afterEach(async () => {
   program?.citizen.close()
-  await island.remove()
+  await cluster.remove()
 })
 
-/** Up to six priests start and work at once, so a busy machine needs more time than `eventually` gives. */
-async function until(what: string, is: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + TEST_MS
-  while (!(await is())) {
-    if (performance.now() > deadline) throw new Error(`${what}: not within ${TEST_MS} ms`)
-    await sleep(50)
-  }
-}
+/** Up to six priests start and work at once, so a busy machine needs more time than usual. */
+const until = (what: string, is: () => boolean | Promise<boolean>) => eventually(what, is, TEST_MS)
 
 /** Runs a command with the operator's own copy of the charter. */
 const attempt = (...words: readonly string[]) =>
@@ -52,88 +42,48 @@ async function operator(...words: readonly string[]): Promise<Json> {
   return JSON.parse(stdout || '{}')
 }
 
-class Machine {
-  readonly name: string
-  readonly port: number
-  readonly host: string
-  readonly url: string
-  readonly disk: string
-  private readonly charter: string
-  private command: Command | null = null
+const charterOf = (name: string) => file(`charter-of-${name}`)
+const addMachines = (names: readonly string[]) =>
+  cluster.addHosts(...names.map((name) => ({ name, charter: charterOf(name) })))
+const portOf = (name: string) => Number(new URL(cluster.urlOf(name)).port)
+const logs = (name: string, wanted: Wanted) => cluster.processOf(name).says(wanted, TEST_MS)
 
-  constructor(name: string, port: number) {
-    this.name = name
-    this.port = port
-    this.host = `${name}=127.0.0.1:${port}`
-    this.url = `wss://127.0.0.1:${port}`
-    this.disk = file(`${port}`, 'data')
-    this.charter = file(`${port}`, 'charter')
+/** As `rsync -a --delete` does. */
+function copyCharter(to: string): void {
+  const names = readdirSync(cluster.charter)
+  mkdirSync(to, { recursive: true })
+  for (const name of names) {
+    copyFileSync(join(cluster.charter, name), join(to, '.part'))
+    renameSync(join(to, '.part'), join(to, name))
   }
-
-  private get process(): Command {
-    if (this.command === null) throw new Error(`${this.name} was never started`)
-    return this.command
-  }
-
-  /** As `rsync -a --delete` does. */
-  copyCharter(): void {
-    const names = readdirSync(file('charter'))
-    mkdirSync(this.charter, { recursive: true })
-    for (const name of names) {
-      copyFileSync(file('charter', name), join(this.charter, '.part'))
-      renameSync(join(this.charter, '.part'), join(this.charter, name))
-    }
-    for (const name of readdirSync(this.charter)) if (!names.includes(name)) rmSync(join(this.charter, name))
-  }
-
-  async start(...flags: readonly string[]): Promise<void> {
-    this.copyCharter()
-    this.command = island.start('serve', '--charter', this.charter, '--host', this.host, '--dir', this.disk, ...flags)
-    await this.logs('listening')
-  }
-
-  async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
-    this.process.kill(signal)
-    expect(await this.process.ended).toBe(signal === 'SIGTERM' ? 0 : null)
-  }
-
-  async logs(event: string, is: (line: Json) => boolean = () => true): Promise<void> {
-    const { said, logged, ended } = this.process
-    let hasEnded = false
-    void ended.then(() => {
-      hasEnded = true
-    })
-    await until(`${this.name} logs ${event}`, () => {
-      if (hasEnded) throw new Error(`${this.name} has ended: ${JSON.stringify([said.slice(-5), logged])}`)
-      return said.some((line) => line.event === event && is(line))
-    })
-  }
-
-  async isReady(): Promise<void> {
-    await until(`${this.name} is ready`, async () => (await fetch(`http://127.0.0.1:${this.port}/ready`)).ok)
-  }
-
-  /** Copies the charter, and waits until these files are in force. */
-  async takes(changes: readonly string[]): Promise<void> {
-    const before = new Set(this.process.said)
-    this.copyCharter()
-    for (const what of changes) await this.logs('files changed', (line) => !before.has(line) && line.what === what)
-    expect(this.process.said.filter(({ event }) => event === 'files unusable')).toEqual([])
-  }
-
-  /** When the certificate ends that it shows now. @throws unless the operator's charter accepts it */
-  async certificateEnd(): Promise<number> {
-    const socket = connect({ host: '127.0.0.1', port: this.port, ca: readFileSync(file('charter', 'ca.crt')) })
-    await once(socket, 'secureConnect')
-    const end = Date.parse(socket.getPeerCertificate().valid_to)
-    socket.destroy()
-    return end
-  }
+  for (const name of readdirSync(to)) if (!names.includes(name)) rmSync(join(to, name))
 }
 
-const machines = async (names: readonly string[]) =>
-  (await freePorts(names.length)).map((port, at) => new Machine(`${names[at]}`, port))
-const at = (all: readonly Machine[]) => all.flatMap(({ url }) => ['--at', url])
+async function start(name: string, ...flags: readonly string[]): Promise<void> {
+  copyCharter(charterOf(name))
+  await cluster.startPriest(name, { flags }).says('listening', TEST_MS)
+}
+
+/** Copies the charter, and waits until these files are in force. */
+async function takes(name: string, changes: readonly string[]): Promise<void> {
+  const { said } = cluster.processOf(name)
+  const before = new Set(said)
+  copyCharter(charterOf(name))
+  for (const what of changes)
+    await logs(name, (line) => line.event === 'files changed' && !before.has(line) && line.what === what)
+  expect(said.filter(({ event }) => event === 'files unusable')).toEqual([])
+}
+
+/** When the certificate ends that it shows now. @throws unless the operator's charter accepts it */
+async function certificateEnd(name: string): Promise<number> {
+  const socket = connect({ host: '127.0.0.1', port: portOf(name), ca: readFileSync(file('charter', 'ca.crt')) })
+  await once(socket, 'secureConnect')
+  const end = Date.parse(socket.getPeerCertificate().valid_to)
+  socket.destroy()
+  return end
+}
+
+const at = (names: readonly string[]) => names.flatMap((name) => ['--at', cluster.urlOf(name)])
 const healthy = (...flags: readonly string[]) =>
   until('health', async () => (await attempt('health', ...flags)).code === 0)
 
@@ -191,7 +141,7 @@ async function giveProgramItsUrl(...flags: readonly string[]): Promise<void> {
   await program.goesOn()
 }
 
-async function expectKept(keys: readonly string[], where: readonly Machine[]): Promise<void> {
+async function expectKept(keys: readonly string[], where: readonly string[]): Promise<void> {
   const citizen = await citizenOfUrl(...at(where))
   const kept = new Set<unknown>()
   try {
@@ -202,30 +152,30 @@ async function expectKept(keys: readonly string[], where: readonly Machine[]): P
   expect(keys.filter((key) => !kept.has(key))).toEqual([])
 }
 
-async function loseDisk(machine: Machine): Promise<void> {
-  await machine.stop('SIGKILL')
-  rmSync(machine.disk, { recursive: true })
+async function loseDisk(machine: string): Promise<void> {
+  await cluster.stopPriest(machine, 'SIGKILL')
+  rmSync(cluster.diskOf(machine), { recursive: true })
   await program?.goesOn()
-  await machine.start()
-  await machine.logs('readmitted')
+  await start(machine)
+  await logs(machine, 'readmitted')
   await healthy()
 }
 
 /** The heirs have short certificates, and each is started again only when the first ones of all have ended. */
-async function replaceAndRenew(founders: readonly Machine[], heirs: readonly Machine[]): Promise<void> {
-  await Promise.all(heirs.map((heir) => heir.start('--certificate-lifetime', LIFETIME)))
-  const firstEnd = Math.max(...(await Promise.all(heirs.map((heir) => heir.certificateEnd()))))
+async function replaceAndRenew(founders: readonly string[], heirs: readonly string[]): Promise<void> {
+  await Promise.all(heirs.map((heir) => start(heir, '--certificate-lifetime', LIFETIME)))
+  const firstEnd = Math.max(...(await Promise.all(heirs.map((heir) => certificateEnd(heir)))))
   for (const [index, founder] of founders.entries()) {
-    await operator('roll', 'replace', founder.name, `${heirs[index]?.name}`, ...PATIENT)
-    await founder.stop()
-    rmSync(founder.disk, { recursive: true })
+    await operator('roll', 'replace', founder, `${heirs[index]}`, ...PATIENT)
+    await cluster.stopPriest(founder)
+    rmSync(cluster.diskOf(founder), { recursive: true })
     await program?.goesOn()
   }
   await until('the end of the first certificates', () => Date.now() > firstEnd + 1_000)
   for (const heir of heirs) {
-    expect(await heir.certificateEnd()).toBeGreaterThan(firstEnd)
-    await heir.stop()
-    await heir.start()
+    expect(await certificateEnd(heir)).toBeGreaterThan(firstEnd)
+    await cluster.stopPriest(heir)
+    await start(heir)
     await healthy(...at(heirs))
     await program?.goesOn()
   }
@@ -235,7 +185,7 @@ const [SECRETS, CERTIFICATES] = ['the secrets', 'the certificates']
 const CHANGES = [[SECRETS, CERTIFICATES], [SECRETS], [SECRETS, CERTIFICATES], [CERTIFICATES]]
 
 /** Runs the lines of the manual. One machine is ahead in each step, and a restart makes new connections meanwhile. */
-async function changeSecretAndAuthority(all: readonly Machine[]): Promise<void> {
+async function changeSecretAndAuthority(all: readonly string[]): Promise<void> {
   const manual = readFileSync(join(__dirname, '../../../../docs/operations/SECURITY.md'), 'utf8')
   const [, recipe = ''] = manual.slice(manual.indexOf('## Change the secret and the authority')).split(/```(?:sh)?\n/)
   const steps = recipe.split(/^(?=# \d)/m)
@@ -244,44 +194,46 @@ async function changeSecretAndAuthority(all: readonly Machine[]): Promise<void> 
     const script = `parliament() { "$NODE" "$PROGRAM" "$@"; }\n${step}`
     const env = { ...ownEnvironment(), NODE: process.execPath, PROGRAM }
     await promisify(execFile)('sh', ['-ec', script], { cwd: file(), env })
-    const [ahead, ...behind] = [...all.slice(index % all.length), ...all.slice(0, index % all.length)]
-    await ahead?.stop()
-    await ahead?.start()
-    await ahead?.isReady()
-    await Promise.all(behind.map((machine) => machine.takes(CHANGES[index] ?? [])))
+    const [ahead = '', ...behind] = [...all.slice(index % all.length), ...all.slice(0, index % all.length)]
+    await cluster.stopPriest(ahead)
+    await start(ahead)
+    await until(`${ahead} is ready`, async () => (await fetch(`http://127.0.0.1:${portOf(ahead)}/ready`)).ok)
+    await Promise.all(behind.map((machine) => takes(machine, CHANGES[index] ?? [])))
     await program?.goesOn()
     if (step.includes('new URL')) await giveProgramItsUrl(...at(all))
   }
 }
 
 /** Each half of the old charter is refused by itself. */
-async function expectOldCharterRefused(all: readonly Machine[]): Promise<void> {
+async function expectOldCharterRefused(all: readonly string[]): Promise<void> {
   const refusal = async (flag: string, name: string) => {
     const { stdout, stderr } = await attempt('get', 'written/0', flag, file('old', name), ...at(all), ...PATIENT)
     return stdout + stderr
   }
   expect(await refusal('--secret-file', 'secret')).toMatch(/WRONG_SECRET/)
   expect(await refusal('--tls-ca', 'ca.crt')).toMatch(/unknown authority/)
-  const [kept] = await machines(['eta'])
-  const place = ['--host', `${kept?.host}`, '--dir', `${kept?.disk}`]
-  const serve = island.start('serve', '--charter', file('old'), ...place, ...at(all), '--round-trip', '2s')
-  expect(await Promise.race([serve.ended, sleep(TEST_MS, 'it runs', { ref: false })])).toBe(2)
+  await cluster.addHosts({ name: 'eta', charter: file('old') })
+  const serve = cluster.startPriest('eta', { flags: [...at(all), '--round-trip', '2s'] })
+  expect(await serve.end(TEST_MS)).toBe(2)
   expect(JSON.stringify([serve.said, serve.logged])).toMatch(/not the charter of its parliament/)
 }
 
-async function restoreOntoNewMachines(old: readonly Machine[]): Promise<void> {
+async function restoreOntoNewMachines(old: readonly string[]): Promise<void> {
   const beforeBackup = [...acknowledged]
   await operator('backup', '--to', file('paxon.backup'), ...at(old))
   await program?.stop()
   program = undefined
   await expectKept(acknowledged, old)
-  const fresh = await machines(FOUNDERS)
+  const fresh = await addMachines(FOUNDERS)
   const config = JSON.parse(readFileSync(file('charter', 'config.json'), 'utf8'))
-  writeFileSync(file('charter', 'config.json'), JSON.stringify({ ...config, at: fresh.map(({ url }) => url) }))
+  writeFileSync(
+    file('charter', 'config.json'),
+    JSON.stringify({ ...config, at: fresh.map((name) => cluster.urlOf(name)) }),
+  )
   await operator('restore', file('paxon.backup'), '--dir', file('restored'))
-  await Promise.all(old.map((machine) => machine.stop()))
-  for (const { name, disk } of fresh) cpSync(file('restored', name), join(disk, name), { recursive: true })
-  await Promise.all(fresh.map((machine) => machine.start()))
+  await Promise.all(old.map((machine) => cluster.stopPriest(machine)))
+  for (const name of fresh) cpSync(file('restored', name), cluster.folderOf(name), { recursive: true })
+  await Promise.all(fresh.map((machine) => start(machine)))
   await healthy()
   await expectKept(beforeBackup, fresh)
   await giveProgramItsUrl()
@@ -290,15 +242,14 @@ async function restoreOntoNewMachines(old: readonly Machine[]): Promise<void> {
 test(
   'a parliament outlives a disk, its founders, its certificates, its secret, its authority and all its machines',
   async () => {
-    const all = await machines([...FOUNDERS, ...HEIRS])
-    const [founders, heirs] = [all.slice(0, FOUNDERS.length), all.slice(FOUNDERS.length)]
-    await operator('init', ...founders.map(({ port }) => `127.0.0.1:${port}`))
-    await Promise.all(founders.map((founder) => founder.start()))
+    const [founders, heirs] = [await addMachines(FOUNDERS), await addMachines(HEIRS)]
+    await operator('init', ...founders.map((name) => `127.0.0.1:${portOf(name)}`))
+    await Promise.all(founders.map((founder) => start(founder)))
     expect(await operator('found', ...PATIENT)).toMatchObject({ isNew: true })
     await giveProgramItsUrl()
 
     const { president } = await (program as Program).citizen.status()
-    await loseDisk(founders.find(({ name }) => name === president) as Machine)
+    await loseDisk(`${president}`)
     await replaceAndRenew(founders, heirs)
     cpSync(file('charter'), file('old'), { recursive: true })
     await changeSecretAndAuthority(heirs)

@@ -3,7 +3,8 @@ import { Citizen, type ListedLock } from '@paxon/citizen'
 import { leaseBody, lockBody } from '@paxon/law'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import { isAlive } from '../../../../testing/processes/machine.js'
-import { type Running, Terminal } from './terminal.js'
+import type { Process } from '../../../../testing/processes/process.js'
+import { Terminal } from './terminal.js'
 
 /** `parliament lock` and `decree transact`. */
 
@@ -18,10 +19,10 @@ beforeAll(async () => {
 afterAll(() => terminal.clear())
 
 /** Runs a script of `sh` under a lock. */
-const hold = (name: string, script: string, ...flags: readonly string[]): Running =>
+const hold = (name: string, script: string, ...flags: readonly string[]): Process =>
   terminal.start(['lock', name, ...at, ...flags, '--', 'sh', '-c', script])
 
-const end = ({ ended }: Running) => soon('the end of a command', ended)
+const end = ({ ended }: Process) => soon('the end of a command', ended)
 
 async function show(name: string): Promise<{ holders: { token: number; value: string }[]; waiting: string[] }> {
   const [status] = await terminal.json(['lock', name, '--show', ...at])
@@ -47,10 +48,10 @@ test('others wait for their turn, or give up with exit code 5; --show names them
   await eventually('bob waits', async () => ((await show('b')).waiting.includes('bob') ? true : null))
   expect((await show('b')).holders).toMatchObject([{ value: 'ada' }])
   // Whoever is told to end while it waits leaves the queue.
-  next.child.kill('SIGTERM')
+  next.kill('SIGTERM')
   expect((await end(next)).code).toBe(1)
   await eventually('nobody waits', async () => ((await show('b')).waiting.length === 0 ? true : null))
-  holder.child.kill('SIGKILL')
+  holder.kill('SIGKILL')
 })
 
 test('--show says when more may wait than it names', async () => {
@@ -94,7 +95,7 @@ test('readers run together; locks lists them, and unlock takes the lock from one
 test('a signal is passed on to the command, and the lock is given back when it has ended', async () => {
   const holder = hold('c', 'trap "echo told; exit 9" TERM; echo begin; while :; do sleep 0.1; done')
   await holder.line('begin')
-  holder.child.kill('SIGTERM')
+  holder.kill('SIGTERM')
   expect(await end(holder)).toMatchObject({ code: 9, stdout: 'begin\ntold\n' })
   expect((await show('c')).holders).toEqual([])
 })
@@ -123,7 +124,7 @@ test('when the lock is in danger, the whole group gets SIGTERM, and SIGKILL befo
 test('when the command line itself is killed, its command does not go on', async () => {
   const holder = hold('e', STUBBORN, '--ttl', '2s')
   const pids = pidsIn(await holder.line('pids'))
-  holder.child.kill('SIGKILL')
+  holder.kill('SIGKILL')
   await holder.line('told')
   await eventually('all are killed', () => (pids.some(isAlive) ? null : true))
 })

@@ -1,16 +1,16 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, soon, TEST_MS } from '../../../../testing/eventually.js'
-import { run } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { ledgerIn, run } from '../../../../testing/processes/command-server.js'
 import { type Reign, reigns } from './reigns.js'
 import { Terminal } from './terminal.js'
 
 jest.setTimeout(TEST_MS)
 
-let island: Island
+let island: Cluster
 beforeEach(() => {
-  island = new Island()
+  island = new Cluster({ mode: 'up' })
 })
 afterEach(() => island.remove())
 
@@ -24,17 +24,17 @@ interface Witness {
 
 async function witness(): Promise<Witness> {
   const from = Date.now()
-  const { code, said } = await island.decree('put', 'x', '1')
+  const { code, said } = await island.run('decree', 'put', 'x', '1')
   expect(code).toBe(0)
   const number = said[0]?.decree
   const president = await island.president(...(await absentees()))
-  const { decrees } = await island.ledger(president)
+  const { decrees } = await ledgerIn(island.folderOf(president))
   const ballot = decrees.find(({ decree }) => decree === number)?.ballot
   return { from, to: Date.now(), ballot: String(ballot).replace(',', ':') }
 }
 
 async function absentees(): Promise<string[]> {
-  const names = island.ready.priests.map(({ name }) => name)
+  const names = island.names
   const statuses = await Promise.all(names.map((name) => island.status(name)))
   return names.filter((_, index) => statuses[index]?.present !== true)
 }
@@ -46,7 +46,7 @@ const presided = (all: readonly Reign[], { from, to }: Witness) =>
 // A busy machine may keep a president from running, and others then replace it. So there may be more presidents than
 // are made here.
 test('the logs alone show who presided when', async () => {
-  await island.raise('--log-level', 'info', '--no-restart')
+  await island.start('--log-level', 'info', '--no-restart')
   const witnesses = [await witness()]
 
   // Killed: only the log of the next president shows it.
@@ -59,7 +59,7 @@ test('the logs alone show who presided when', async () => {
   )
   witnesses.push(await witness())
   const log = join(island.dir, killed, 'log.jsonl')
-  const again = island.startPriest(killed, '--god', island.ready.god, '--log-file', log)
+  const again = island.startPriest(killed, { flags: ['--god', island.ready.god, '--log-file', log] })
   await island.becomes(killed, 'is back', ({ pid, president }) => pid === again.pid && president !== null)
 
   // Told to leave: it hands over to another.
@@ -89,7 +89,7 @@ test('the logs alone show who presided when', async () => {
 const other = (name: string): [string] => [name === 'alpha' ? 'beta' : 'alpha']
 
 test('the log has each step of a decree at level debug, and no keys or values at any level; SIGUSR2 makes a priest absent, and present again', async () => {
-  await island.raise('--log-level', 'debug')
+  await island.start('--log-level', 'debug')
   const citizen = island.citizen()
   try {
     for (let n = 0; n < 20; n++) await citizen.put(`key-of-${n}`, 'what-is-said')
@@ -109,7 +109,7 @@ test('the log has each step of a decree at level debug, and no keys or values at
   await island.president(president)
   const { said } = await run('status', '--dir', island.dir)
   expect(said.find(({ name }) => name === president)).toMatchObject({ present: false })
-  const { pid } = island.ready.priests.find(({ name }) => name === president) ?? { pid: Number.NaN }
+  const { pid } = island.priests.find(({ name }) => name === president) ?? { pid: Number.NaN }
   process.kill(pid, 'SIGUSR2')
   await island.becomes(president, 'hears a president again', (status) => status.president !== null && status.present)
   const events = await eventually('both in its log', () => {
@@ -126,7 +126,7 @@ test('the log has each step of a decree at level debug, and no keys or values at
 })
 
 test('two citizens log their writes and take the lock in turn, and say so when the parliament is gone', async () => {
-  await island.raise('--no-restart')
+  await island.start('--no-restart')
   const terminal = new Terminal()
   try {
     const flags = ['citizen', '--dir', island.dir, '--every', '50ms', '--deadline', '1s']
@@ -139,7 +139,7 @@ test('two citizens log their writes and take the lock in turn, and say so when t
       { citizen: 'bob', decree },
     ])
     expect(new Set((await told('lock released')).map(({ token }) => token)).size).toBe(2)
-    for (const { name } of island.ready.priests) await island.signal(name, 'SIGKILL')
+    for (const { name } of island.priests) await island.signal(name, 'SIGKILL')
     for (const line of await told('write failed')) expect(['none', 'unknown']).toContain(line.outcome)
     for (const { child } of both) child.kill('SIGTERM')
     for (const { ended } of both) expect((await soon('its end', ended)).code).toBe(0)

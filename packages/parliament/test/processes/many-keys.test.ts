@@ -94,7 +94,7 @@ test('get --wait prints the value once there is one, and gives up only at a dead
   await eventually('three watches', async () => (await watches()) >= before + 3 || null)
   await citizen.put('late', 'here')
   expect(await soon('the value', waiting.ended)).toEqual({ code: 0, stdout: 'here\n', stderr: '' })
-  interrupted.child.kill('SIGINT')
+  interrupted.kill('SIGINT')
   expect(await soon('the interruption', interrupted.ended)).toMatchObject({ code: 1, stdout: '' })
   expect(await terminal.run(['get', 'late', '--wait'])).toMatchObject({ code: 0, stdout: 'here' })
   expect(await soon('the deadline', limited.ended)).toMatchObject({ code: 4, stdout: '' })
@@ -108,7 +108,7 @@ test('watch --coalesce runs its command once for the changes that have waited', 
   for (let n = 1; n <= 50; n++) ({ decree } = await citizen.put(`c/${n % 2}`, `${n}`))
   writeFileSync(terminal.path('go'), '')
   await watch.line(`"decree":${decree},`)
-  watch.child.kill('SIGTERM')
+  watch.kill('SIGTERM')
   const { code, stdout } = await soon('the end of the watch', watch.ended)
   const changes = stdout
     .trim()

@@ -5,17 +5,17 @@ import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
 import { samplesOf } from '../../../../testing/scrape.js'
 import { MONITORING, promtool, withPrometheus } from './prometheus.js'
 
 jest.setTimeout(TEST_MS)
 
-let island: Island
+let island: Cluster
 let folder: string
 let prometheus: ChildProcess | null
 beforeEach(() => {
-  island = new Island()
+  island = new Cluster({ mode: 'up' })
   folder = mkdtempSync(join(tmpdir(), 'prometheus-'))
   prometheus = null
 })
@@ -39,7 +39,7 @@ async function freeAddress(): Promise<string> {
 async function scrapeUnfounded(): Promise<Response> {
   const [listen, secret] = [await freeAddress(), join(folder, 'secret')]
   writeFileSync(secret, '0123456789abcdef'.repeat(4), { mode: 0o600 })
-  island.start('priest', '--name', 'alpha', '--dir', island.dir, '--listen', listen, '--secret-file', secret)
+  island.spawn('priest', '--name', 'alpha', '--dir', island.dir, '--listen', listen, '--secret-file', secret)
   return await eventually('its metrics', () => metricsAt(listen).catch(() => null))
 }
 
@@ -58,9 +58,9 @@ withPrometheus('the metrics', () => {
   })
 
   test('Prometheus scrapes three priests while the president is killed, and each query of the dashboard has data', async () => {
-    await island.raise('--priests', '3', '--no-restart')
+    await island.start('--priests', '3', '--no-restart')
     const hostOf = (name: string) => new URL(island.urlOf(name)).host
-    const query = await startPrometheus(island.ready.priests.map(({ name }) => hostOf(name)))
+    const query = await startPrometheus(island.priests.map(({ name }) => hostOf(name)))
     const holds = (expr: string) => eventually(expr, async () => ((await query(expr)).length > 0 ? true : null))
     await holds('sum(paxon_ready) == 3 and sum(paxon_presides) == 1 and min(paxon_seats_present) == 3')
     const president = await island.president()
@@ -71,7 +71,7 @@ withPrometheus('the metrics', () => {
     // On a busy machine there may be more than one election. The simulated priests count exactly.
     await holds('count(increase(paxon_president_changes_total[1m]) > 0) >= 2')
     await holds('count(ALERTS{alertname=~"PaxonSeatAbsent|PaxonPriestDown"}) == 2')
-    expect(await island.decree('put', 'colour', 'blue')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'put', 'colour', 'blue')).toMatchObject({ code: 0 })
     await holds('sum(paxon_requests_total{kind="petition"}) > 0 and max(paxon_keys) == 1')
 
     const { panels } = JSON.parse(readFileSync(join(MONITORING, 'dashboard.json'), 'utf8')) as {
@@ -86,7 +86,7 @@ withPrometheus('the metrics', () => {
     const second = await island.president(president)
     await island.signal(second, 'SIGKILL')
     await holds('ALERTS{alertname="PaxonNoPresident"} and on () sum(up) == 1 and on () max(paxon_has_president) == 0')
-    const last = island.ready.priests.find(({ name }) => name !== president && name !== second)?.name ?? ''
+    const last = island.priests.find(({ name }) => name !== president && name !== second)?.name ?? ''
     promtool(['check', 'metrics'], await (await metricsAt(hostOf(last))).text())
   })
 })

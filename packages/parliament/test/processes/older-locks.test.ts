@@ -1,9 +1,7 @@
-import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
 import { pathToFileURL } from 'node:url'
 import { Citizen } from '@paxon/citizen'
-import { eventually, soon } from '../../../../testing/eventually.js'
-import { Release } from './released.js'
+import { eventually } from '../../../../testing/eventually.js'
+import { clientFileOf } from '../../../../testing/processes/releases.js'
 import { Terminal } from './terminal.js'
 
 /** The library of the second release meets locks that are shared and freed. */
@@ -18,21 +16,15 @@ signal.onabort = () => console.log(signal.reason.code)
 console.log(token)
 `
 
-const terminal = new Terminal()
-const release = new Release('1718b970')
-afterAll(async () => {
-  await terminal.clear()
-  release.remove()
-})
+const terminal = Terminal.forEachTest()
 
 test('an older client sees readers, waits for them like a writer, and hears that its lock was freed', async () => {
   const { url: at } = await terminal.raiseOnePriest()
   const citizen = await Citizen.connect({ at })
   const readers = await Promise.all([1, 2].map(() => citizen.acquire('l', { mode: 'shared', ttlMs: 600_000 })))
-  const args = ['--input-type=module', '-e', OLD_PROGRAM, pathToFileURL(release.citizen).href, at]
-  const old = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-  const lines = createInterface({ input: old.stdout })[Symbol.asyncIterator]()
-  const said = async () => (await soon('a line of the older client', lines.next())).value
+  const args = ['--input-type=module', '-e', OLD_PROGRAM, pathToFileURL(clientFileOf('1718b970')).href, at]
+  const old = terminal.cluster.launch([process.execPath, ...args])
+  const said = () => old.until('a line of the older client', () => old.said.shift()?.text)
   try {
     expect([await said(), await said()]).toEqual(['2', 'null'])
     await eventually('it waits', async () => (await citizen.lockStatus('l')).waitingCount === 1 || null)
@@ -40,7 +32,6 @@ test('an older client sees readers, waits for them like a writer, and hears that
     expect(await citizen.freeLock('l', { token: Number(await said()) })).toMatchObject({ freed: 1 })
     expect(await said()).toBe('LEASE_ENDED')
   } finally {
-    old.kill('SIGKILL')
     citizen.close()
   }
 })

@@ -61,14 +61,14 @@ describe('on a terminal', () => {
     const watching = terminal.start([], { shell: onTerminal('status --watch --at ws://127.0.0.1:1'), env })
     expect(await watching.line(`${ESCAPE}2J${ESCAPE}H`)).toMatch(heading)
     expect(await watching.line(`${ESCAPE}J${ESCAPE}H`)).toMatch(heading)
-    watching.child.kill('SIGTERM')
+    watching.kill('SIGTERM')
     expect((await watching.ended).stdout).toContain(`${line}${ESCAPE}K`)
   })
 
   test('a command says early that nobody answers, or that there is no majority, and goes on trying', async () => {
     const asking = terminal.start([], { shell: onTerminal('get x --at ws://127.0.0.1:1 --deadline 10m') })
     expect(await asking.line('ws://127.0.0.1:1')).toContain('600 s')
-    asking.child.kill('SIGTERM')
+    asking.kill('SIGTERM')
 
     const up = terminal.start(['up', '--priests', '2', '--port', '0', '--json'])
     await up.line('ready')
@@ -79,7 +79,7 @@ describe('on a terminal', () => {
     expect(await watching.line('absent')).toContain('x')
     expect(await writing.line('alpha')).toContain('president')
     await pause(3_000)
-    watching.child.kill('SIGTERM')
+    watching.kill('SIGTERM')
     expect((await watching.ended).stdout).not.toContain('president')
     await terminal.json(['present', 'beta'])
     expect(await writing.line('decree')).toContain('version')

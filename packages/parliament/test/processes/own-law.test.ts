@@ -1,17 +1,17 @@
 import { rmSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { run } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
 
 /** Cut ledgers, snapshots and backups of a parliament that keeps a law of bytes. */
 
 const LAW = ['--law', resolve(__dirname, '../../../../testing/law/bytes-bank.js')]
 const [PAYMENTS, IN_FLIGHT, ACCOUNTS] = [4_000, 64, 100]
 
-const island = new Island()
-const restored = new Island()
-const refounded = new Island()
+const island = new Cluster({ mode: 'up' })
+const restored = new Cluster({ mode: 'up' })
+const refounded = new Cluster({ mode: 'up' })
 afterAll(async () => {
   for (const each of [island, restored, refounded]) await each.remove()
 })
@@ -38,7 +38,7 @@ async function balance(at: string): Promise<number> {
 }
 
 test('its ledgers are cut, and a priest that lost its ledger gets a snapshot', async () => {
-  await island.raise(...LAW, '--history', '0MiB', '--snapshot-every', '2000')
+  await island.start(...LAW, '--history', '0MiB', '--snapshot-every', '2000')
   const citizen = island.citizen()
   let paid = 0
   const payUntilCut = async (): Promise<void> => {
@@ -63,10 +63,10 @@ test('its state is restored from a backup, and founded again from the ledgers th
   const parts: Uint8Array[] = []
   for await (const part of citizen.backup()) parts.push(part)
   citizen.close()
-  const file = join(dirname(island.dir), 'bank.backup')
+  const file = join(island.folder, 'bank.backup')
   writeFileSync(file, Buffer.concat(parts))
   expect(await run('restore', file, '--dir', restored.dir)).toMatchObject({ code: 0 })
-  await restored.raise(...LAW)
+  await restored.start(...LAW)
   expect(await balance(restored.urlOf('alpha'))).toBe(before)
 
   await run('down', '--dir', island.dir)
@@ -76,6 +76,6 @@ test('its state is restored from a backup, and founded again from the ledgers th
     said: [{ error: { message: expect.stringMatching(/law bank.*--law/) } }],
   })
   expect(await run('refound', folder, '--dir', refounded.dir, ...LAW)).toMatchObject({ code: 0 })
-  await refounded.raise(...LAW)
+  await refounded.start(...LAW)
   expect(await balance(refounded.urlOf('alpha'))).toBe(before)
 })

@@ -1,6 +1,6 @@
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { PROGRAM } from '../../../../testing/processes/command.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { Terminal } from './terminal.js'
 
 const README = readFileSync(resolve(__dirname, '../../../../README.md'), 'utf8')

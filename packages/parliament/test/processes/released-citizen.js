@@ -1,10 +1,10 @@
-// Citizens of one release under load, see released.ts: node released-citizen.js MODULE NAME URL…
+// Citizens of one release under load, see released.ts: node released-citizen.js MODULE NAME OPTIONS URL…
 // Each line on stdin is an order: `work`, `hold` or `end`. Prints a line after each round of calls.
 // A call that fails, or an answer that is wrong, ends the process with 1.
 import { createInterface } from 'node:readline'
 import { setTimeout as pause } from 'node:timers/promises'
 
-const [module, name, ...at] = process.argv.slice(2)
+const [module, name, access, ...at] = process.argv.slice(2)
 const { Citizen } = await import(module)
 const LEVELS = ['linearizable', 'decree']
 /** The citizens of all releases count in this key. */
@@ -57,7 +57,9 @@ async function count(citizen) {
 }
 
 // One knows all priests, and one stays with the first.
-const citizens = [{ at }, { at: at[0], learn: false }].map((options) => new Citizen({ ...options, deadlineMs: 60_000 }))
+const citizens = [{ at }, { at: at[0], learn: false }].map(
+  (options) => new Citizen({ ...JSON.parse(access), ...options, deadlineMs: 60_000 }),
+)
 try {
   await Promise.all(citizens.map((citizen, i) => work(citizen, `${name} ${i}`)))
   console.log(counted)

@@ -5,9 +5,10 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
+import type { Process } from '../../../../testing/processes/process.js'
+import { clientFileOf, THIS_BUILD } from '../../../../testing/processes/releases.js'
 import { Load } from './load.js'
-import { PRESENT_CITIZEN, Release } from './released.js'
-import { type Running, Terminal } from './terminal.js'
+import { Terminal } from './terminal.js'
 
 const [OLD, NEW, BILLING] = ['old', 'new', 'billing'].map((name) => `open-sesame-for-${name}`) as [
   string,
@@ -48,7 +49,7 @@ async function endOf(watch: AsyncIterable<unknown>): Promise<unknown> {
 
 test('the secret is changed under load, one process after the other, and no call fails', async () => {
   const all = ['god', ...NAMES]
-  const runs = new Map<string, Running>()
+  const runs = new Map<string, Process>()
   /** Each process has files of its own, as on a machine of its own. */
   const start = async (name: string, ...words: string[]) => {
     mkdirSync(terminal.path(`${name}.d`))
@@ -154,24 +155,19 @@ test('a service gets rights while up runs, uses them with the library of each re
     expect([ended.code === 0, ended.stdout + ended.stderr]).toEqual([false, expect.stringContaining(code)])
   }
 
-  const releases = [new Release('2527c30'), new Release('1718b970')] as const
-  try {
-    const tried = async (module: string, url: string) => {
-      const words = [join(__dirname, 'released-rights.js'), pathToFileURL(module).href, BILLING, url]
-      return JSON.parse((await promisify(execFile)(process.execPath, words, { timeout: 60_000 })).stdout)
-    }
-    const older = outcomesOf('BAD_REQUEST', 'REFUSED_BY_LAW')
-    const { by } = await citizenOf(urls, OLD).get('any')
-    const president = NAMES.indexOf(by)
-    for (const url of [urls[president] ?? '', urls[(president + 1) % urls.length] ?? '']) {
-      const first = await tried(releases[0].citizen, url)
-      expect(Object.keys(first)).toEqual(expect.arrayContaining(['put', 'propose', 'get local', 'status']))
-      expect(older).toMatchObject(first)
-      expect(await tried(releases[1].citizen, url)).toEqual(older)
-      expect(await tried(PRESENT_CITIZEN, url)).toEqual(outcomesOf('FORBIDDEN', 'FORBIDDEN'))
-    }
-  } finally {
-    for (const release of releases) release.remove()
+  const tried = async (release: string, url: string) => {
+    const words = [join(__dirname, 'released-rights.js'), pathToFileURL(clientFileOf(release)).href, BILLING, url]
+    return JSON.parse((await promisify(execFile)(process.execPath, words, { timeout: 60_000 })).stdout)
+  }
+  const older = outcomesOf('BAD_REQUEST', 'REFUSED_BY_LAW')
+  const { by } = await citizenOf(urls, OLD).get('any')
+  const president = NAMES.indexOf(by)
+  for (const url of [urls[president] ?? '', urls[(president + 1) % urls.length] ?? '']) {
+    const first = await tried('2527c30', url)
+    expect(Object.keys(first)).toEqual(expect.arrayContaining(['put', 'propose', 'get local', 'status']))
+    expect(older).toMatchObject(first)
+    expect(await tried('1718b970', url)).toEqual(older)
+    expect(await tried(THIS_BUILD, url)).toEqual(outcomesOf('FORBIDDEN', 'FORBIDDEN'))
   }
 
   const billing = citizenOf(urls, BILLING)

@@ -2,31 +2,29 @@ import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import type { RollStatus } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
-import { type Command, type Json, PROGRAM, run } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
-import { FirstRelease, Release } from './released.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
+import type { Process } from '../../../../testing/processes/process.js'
+import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
 
 /** Changes of the roll with gods and priests that are started one by one, as in containers. */
 
-const island = new Island()
-const [first, second] = [new FirstRelease(), new Release('1718b970')]
-const inFolder = (name: string) => join(dirname(island.dir), name)
+const island = new Cluster({ mode: 'up' })
+const inFolder = (name: string) => join(island.folder, name)
 const secret = ['--secret-file', inFolder('secret')]
-const priests = new Map<string, { readonly process: Command; readonly url: string }>()
+const priests = new Map<string, { readonly process: Process; readonly url: string }>()
 /** An address at which no priest answers. */
 const nowhere = createServer((socket) => socket.destroy())
-let god: Command
+let god: Process
 let godAt = '127.0.0.1:0'
 let parliament: unknown
 
-const isEvent = (name: string) => (line: Json) => line.event === name
-
 async function startGod(...flags: readonly string[]): Promise<void> {
-  god = island.start('god', '--listen', godAt, ...secret, ...flags)
-  godAt = new URL(`${(await god.line('said', isEvent('listening'))).god}`).host
+  god = island.spawn('god', '--listen', godAt, ...secret, ...flags)
+  godAt = new URL(`${(await god.says('listening')).god}`).host
 }
 
 async function restartGod(...flags: readonly string[]): Promise<void> {
@@ -35,12 +33,12 @@ async function restartGod(...flags: readonly string[]): Promise<void> {
   await startGod(...flags)
 }
 
-async function start(name: string, { flags = secret, dir = island.dir, program = PROGRAM } = {}): Promise<Command> {
-  island.program = program
+async function start(name: string, { flags = secret, dir = island.dir, release = THIS_BUILD } = {}): Promise<Process> {
+  island.release = release
   const words = ['--name', name, '--dir', dir, '--god', `ws://${godAt}`, '--listen', '127.0.0.1:0']
-  const process = island.start('priest', ...words, ...flags)
-  island.program = PROGRAM
-  priests.set(name, { process, url: `${(await process.line('said', isEvent('listening'))).citizens}` })
+  const process = island.spawn('priest', ...words, ...flags)
+  island.release = THIS_BUILD
+  priests.set(name, { process, url: `${(await process.says('listening')).citizens}` })
   return process
 }
 
@@ -57,17 +55,16 @@ beforeAll(async () => {
   await once(nowhere.listen(0, '127.0.0.1'), 'listening')
   await startGod('--found', 'alpha')
   await start('alpha')
-  parliament = (await god.line('said', isEvent('founded'))).parliament
+  parliament = (await god.says('founded')).parliament
 })
 
 afterAll(async () => {
   await island.remove()
-  for (const release of [first, second]) release.remove()
   nowhere.close()
 })
 
 test('a change waits for newcomers that do not fit, says why, holds up no write, and is cancelled', async () => {
-  first.copyIsland('key-value', inFolder('foreign'))
+  unpack('2527c30-islands.tar.gz', inFolder('foreign'))
   const law = resolve(__dirname, '../../../../testing/law/bytes-bank.js')
   const advertised = `ws://127.0.0.1:${(nowhere.address() as AddressInfo).port}`
   const reasons = {
@@ -79,16 +76,16 @@ test('a change waits for newcomers that do not fit, says why, holds up no write,
     eta: /has not come/,
   }
   // Two are started before the command, and the others after it.
-  await Promise.all([start('beta', { dir: inFolder('foreign') }), start('epsilon', { program: second.program })])
+  await Promise.all([start('beta', { dir: inFolder('foreign/key-value') }), start('epsilon', { release: '1718b970' })])
   const at = ['--at', priests.get('alpha')?.url ?? '', ...secret]
-  const change = island.start('roll', 'add', ...Object.keys(reasons), ...at)
-  await change.line('logged', ({ text }) => /the change waits: .*eta has not come/.test(`${text}`))
+  const change = island.spawn('roll', 'add', ...Object.keys(reasons), ...at)
+  await change.logs(({ text }) => /the change waits: .*eta has not come/.test(`${text}`))
   const [gamma] = await Promise.all([
     start('gamma', { flags: ['--secret-file', inFolder('other secret')] }),
     start('delta', { flags: [...secret, '--law', law] }),
     start('zeta', { flags: [...secret, '--advertise', advertised] }),
   ])
-  await gamma.line('said', isEvent('god unproved'))
+  await gamma.says('god unproved')
   let whys: Record<string, string> = {}
   await eventually('all reasons', async () => {
     const { unready } = (await ask('alpha', 'roll')).said[0] as unknown as RollStatus
@@ -111,15 +108,15 @@ test('a god with the name of long ago founds no second parliament when that prie
   await stop('alpha')
   rmSync(join(island.dir, 'alpha'), { recursive: true })
   await Promise.all([restartGod('--found', 'alpha'), start('alpha')])
-  expect(await god.line('said', isEvent('founded'))).toMatchObject({ parliament })
-  expect(await god.line('logged', isEvent('other roll'))).toMatchObject({ unnamed: ['beta', 'delta', 'epsilon'] })
+  expect(await god.says('founded')).toMatchObject({ parliament })
+  expect(await god.logs('other roll')).toMatchObject({ unnamed: ['beta', 'delta', 'epsilon'] })
   expect(await ask('beta', 'roll', 'remove', 'alpha')).toMatchObject({ code: 0, said: [{ seats: { length: 3 } }] })
   await stop('alpha')
 })
 
 test('a god with the new names joins, though none of them is a founder', async () => {
   await restartGod('--found', 'beta,delta,epsilon')
-  expect(await god.line('said', isEvent('founded'))).toMatchObject({ parliament })
+  expect(await god.says('founded')).toMatchObject({ parliament })
 })
 
 test('a god without --found lets priests find each other that have all moved, and brings a newcomer in', async () => {

@@ -1,9 +1,9 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
-import { run } from '../../../../testing/processes/command.js'
-import { runShort } from '../../../../testing/processes/command-server.js'
-import { haveEnded, Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run, runShort } from '../../../../testing/processes/command-server.js'
+import { haveEnded } from '../../../../testing/processes/machine.js'
 import { nothingIsLeft } from './leftovers.js'
 import { Load } from './load.js'
 
@@ -12,14 +12,14 @@ import { Load } from './load.js'
 const seats = (...names: readonly string[]) => ({ code: 0, said: [{ seats: names.map((name) => ({ name })) }] })
 
 describe('an island of one priest', () => {
-  const island = new Island()
+  const island = new Cluster({ mode: 'up' })
   const text = (...args: readonly string[]) => runShort({ args: [...args, '--dir', island.dir], cwd: process.cwd() })
-  const pidOf = (name: string) => island.ready.priests.filter((one) => one.name === name).map(({ pid }) => pid)
+  const pidOf = (name: string) => island.priests.filter((one) => one.name === name).map(({ pid }) => pid)
   const killUp = async () => {
     island.up.kill('SIGKILL')
     await island.up.end()
   }
-  beforeAll(() => island.raise('--priests', '1'))
+  beforeAll(() => island.start('--priests', '1'))
   afterAll(() => island.remove())
 
   test.each([
@@ -31,11 +31,11 @@ describe('an island of one priest', () => {
     [['remove', 'alfa'], 1, /alfa has never had a seat/],
     [['add', ...Array.from({ length: 31 }, (_, i) => `p${i}`)], 1, /would have 32/],
   ])('refuses wrong change %# in one line, and decrees nothing', async (words, code, cause) => {
-    const before = await island.roll()
+    const before = await island.run('roll')
     const refused = await text('roll', ...words)
     expect(refused).toEqual({ code, stdout: '', stderr: expect.stringMatching(/^parliament: [^\n]+\n$/) })
     expect(refused.stderr).toMatch(cause)
-    expect(await island.roll()).toEqual(before)
+    expect(await island.run('roll')).toEqual(before)
   })
 
   test('grows to three, hands over, and replaces the priest that the command and a client were given', async () => {
@@ -46,7 +46,7 @@ describe('an island of one priest', () => {
     // An address alone does not show who runs god.
     expect((await text('roll', 'add', 'beta', '--at', island.urlOf('alpha'))).stdout).toContain('without --found')
     await island.comesTo('alpha', 'beta', 'gamma')
-    expect(await island.roll('add', 'beta', 'gamma')).toMatchObject(seats('alpha', 'beta', 'gamma'))
+    expect(await island.run('roll', 'add', 'beta', 'gamma')).toMatchObject(seats('alpha', 'beta', 'gamma'))
     for (const name of ['gamma', 'alpha']) {
       expect(await text('preside', name)).toMatchObject({ code: 0, stdout: `${name} presides\n` })
       expect((await text('roll')).stdout).toMatch(new RegExp(`^${name} +seat since decree \\d+; presides$`, 'm'))
@@ -60,7 +60,7 @@ describe('an island of one priest', () => {
     await load.more(10)
     await load.stop()
     citizen.close()
-    expect(await island.roll('remove', 'alpha')).toMatchObject(seats('beta', 'gamma', 'delta'))
+    expect(await island.run('roll', 'remove', 'alpha')).toMatchObject(seats('beta', 'gamma', 'delta'))
     expect(await run('status', '--dir', island.dir)).toMatchObject({ code: 0, said: { length: 3 } })
   })
 
@@ -72,8 +72,8 @@ describe('an island of one priest', () => {
       stderr: expect.stringMatching(/waits: alpha .*\n.*stays wanted.*roll cancel/),
     })
     expect((await text('roll')).stdout).toMatch(/^alpha +to be added; /m)
-    await island.raise()
-    expect(await island.roll('add', 'alpha')).toMatchObject(seats('beta', 'gamma', 'delta', 'alpha'))
+    await island.start()
+    expect(await island.run('roll', 'add', 'alpha')).toMatchObject(seats('beta', 'gamma', 'delta', 'alpha'))
     await island.comesTo('beta', 'gamma', 'delta', 'alpha')
     await island.becomes('alpha', 'votes again', ({ incarnation }) => incarnation === 2)
   })
@@ -81,23 +81,23 @@ describe('an island of one priest', () => {
   test('ends a priest that was removed while `up` was dead', async () => {
     await killUp()
     const beta = pidOf('beta')
-    expect(await island.roll('remove', 'beta')).toMatchObject(seats('gamma', 'delta', 'alpha'))
+    expect(await island.run('roll', 'remove', 'beta')).toMatchObject(seats('gamma', 'delta', 'alpha'))
     expect((await text('roll')).stdout).toMatch(/^beta +learns/m)
-    await island.raise()
+    await island.start()
     await island.comesTo('gamma', 'delta', 'alpha')
     await haveEnded(beta)
   })
 
   test('leaves no process after `down` in the middle of a change, and makes it after the next start', async () => {
-    const change = island.start('roll', 'replace', 'alpha', 'epsilon', '--dir', island.dir)
+    const change = island.spawn('roll', 'replace', 'alpha', 'epsilon', '--dir', island.dir)
     await eventually('epsilon in island.json', () => JSON.stringify(island.record()).includes('epsilon') || null)
     expect(await run('down', '--dir', island.dir)).toMatchObject({ code: 0 })
     change.kill('SIGINT')
     await Promise.all([change.end(), island.up.end()])
     await nothingIsLeft(island.dir)
-    await island.raise()
+    await island.start()
     await island.comesTo('gamma', 'delta', 'epsilon')
-    expect(await island.roll()).toMatchObject(seats('gamma', 'delta', 'epsilon'))
+    expect(await island.run('roll')).toMatchObject(seats('gamma', 'delta', 'epsilon'))
   })
 
   test('starts again without the folders of its founders, and passes the audit', async () => {
@@ -106,29 +106,29 @@ describe('an island of one priest', () => {
     expect(await run('audit', island.dir)).toMatchObject({ code: 0, said: [{ ok: true }] })
     for (const name of ['alpha', 'beta']) rmSync(join(island.dir, name), { recursive: true })
     const { parliament } = island.ready
-    expect(await island.raise()).toMatchObject({ parliament, priests: { length: 3 } })
+    expect(await island.start()).toMatchObject({ parliament, priests: { length: 3 } })
     expect((await run('inquire', 'key-1', '--dir', island.dir)).said).toMatchObject([{ value: expect.any(String) }])
   })
 })
 
 describe('an island of three priests with a law of its own', () => {
-  const island = new Island()
+  const island = new Cluster({ mode: 'up' })
   const bank = resolve(__dirname, '../../../../testing/law/bytes-bank.js')
-  beforeAll(() => island.raise('--law', bank, '--no-restart'))
+  beforeAll(() => island.start('--law', bank, '--no-restart'))
   afterAll(() => island.remove())
 
   test('is never left without a majority, and moves to a priest that has the state', async () => {
-    expect(await island.decree('propose', '{"from":null,"to":"ada","amount":7}')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'propose', '{"from":null,"to":"ada","amount":7}')).toMatchObject({ code: 0 })
     await haveEnded([await island.signal('gamma', 'SIGKILL')])
-    const removal = island.start('roll', 'remove', 'beta', '--dir', island.dir)
-    await removal.line('logged', ({ text }) => /would have no majority; gamma /.test(`${text}`))
-    expect(await island.decree('propose', '{"from":null,"to":"ada","amount":1}')).toMatchObject({ code: 0 })
-    expect(await island.roll('cancel')).toMatchObject({ code: 0, said: [{ cancelled: true, waitsFor: null }] })
+    const removal = island.spawn('roll', 'remove', 'beta', '--dir', island.dir)
+    await removal.logs(({ text }) => /would have no majority; gamma /.test(`${text}`))
+    expect(await island.run('decree', 'propose', '{"from":null,"to":"ada","amount":1}')).toMatchObject({ code: 0 })
+    expect(await island.run('roll', 'cancel')).toMatchObject({ code: 0, said: [{ cancelled: true, waitsFor: null }] })
     expect(await removal.end()).toBe(1)
-    expect(await island.roll('cancel')).toMatchObject({ code: 0, said: [{ cancelled: false }] })
+    expect(await island.run('roll', 'cancel')).toMatchObject({ code: 0, said: [{ cancelled: false }] })
 
-    expect(await island.roll('replace', 'gamma', 'delta')).toMatchObject(seats('alpha', 'beta', 'delta'))
-    expect(await island.roll('remove', 'alpha', 'beta')).toMatchObject(seats('delta'))
+    expect(await island.run('roll', 'replace', 'gamma', 'delta')).toMatchObject(seats('alpha', 'beta', 'delta'))
+    expect(await island.run('roll', 'remove', 'alpha', 'beta')).toMatchObject(seats('delta'))
     await island.comesTo('delta')
     const citizen = island.citizen()
     const { answer } = await citizen.inquire(Buffer.from('{"account":"ada"}')).finally(() => citizen.close())

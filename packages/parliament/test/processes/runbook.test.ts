@@ -2,7 +2,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
-import { type Running, type StartOptions, Terminal } from './terminal.js'
+import type { Process } from '../../../../testing/processes/process.js'
+import { type StartOptions, Terminal } from './terminal.js'
 
 /**
  * Causes the troubles of docs/operations/RUNBOOK.md in three `serve` processes, and types each command of the page into
@@ -22,14 +23,14 @@ const SETUP = 'Before you start'
 
 const terminal = new Terminal()
 const [ALPHA, BETA, GAMMA] = [0, 1, 2]
-const priests: Running[] = []
+const priests: Process[] = []
 let hosts: string[] = []
 
 const parliament = (...words: string[]) => terminal.json([...words, '--charter', 'charter'])
 const untilHealthy = () => eventually('health', () => parliament('health').catch(() => null))
 
 /** The shell is on gamma's machine, so the others keep their data elsewhere. */
-function start(priest: number, options?: StartOptions): Running {
+function start(priest: number, options?: StartOptions): Process {
   const dir = priest === GAMMA ? [] : ['--dir', `machine-${priest}`]
   priests[priest] = terminal.start(['serve', '--charter', 'charter', '--host', `${hosts[priest]}`, ...dir], options)
   return priests[priest]
@@ -42,7 +43,7 @@ async function bringBack(...some: number[]): Promise<void> {
 
 async function kill(...some: number[]): Promise<void> {
   await parliament('preside', 'alpha')
-  for (const priest of some) priests[priest]?.child.kill('SIGKILL')
+  for (const priest of some) priests[priest]?.kill('SIGKILL')
   await Promise.all(some.map((priest) => priests[priest]?.ended))
 }
 
@@ -122,7 +123,7 @@ const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
     const job = ['sh', '-c', 'echo working; exec sleep 100']
     const holder = terminal.start([...lock, '--ttl', '1h', '--value', 'worker-3', '--', ...job])
     await holder.line('working')
-    holder.child.kill('SIGKILL')
+    holder.kill('SIGKILL')
     const [, token = ''] = /token (\d+)/.exec(await next()) ?? []
     await next({ token })
     expect(await terminal.start([...lock, '--', 'true']).ended).toMatchObject({ code: 0 })

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
-import { type Running, Terminal } from './terminal.js'
+import type { Process } from '../../../../testing/processes/process.js'
+import { Terminal } from './terminal.js'
 
 const SECRET = 'open-sesame-5b1f'
 
@@ -21,7 +22,7 @@ const errorIn = ({ code, stdout }: { code: number | null; stdout: string }) => {
 }
 
 /** A priest, once it listens; where citizens find it. */
-async function priest(name: string, god: string, flags: readonly string[]): Promise<{ run: Running; url: string }> {
+async function priest(name: string, god: string, flags: readonly string[]): Promise<{ run: Process; url: string }> {
   const args = ['priest', '--name', name, '--god', god, '--listen', '127.0.0.1:0', ...flags]
   const run = terminal.start(args)
   const { citizens } = JSON.parse(await run.line('"event":"listening"')) as { citizens: string }
@@ -34,7 +35,7 @@ test('god, priests and citizens need the same secret; whoever has another, or no
   const alpha = await priest('alpha', url, right)
   const stray = await priest('beta', url, wrong)
   await stray.run.line('"event":"god unproved"')
-  stray.run.child.kill('SIGTERM')
+  stray.run.kill('SIGTERM')
   const strayEnded = await stray.run.ended
   expect(strayEnded.code).toBe(0)
   const beta = await priest('beta', url, right)
@@ -79,7 +80,7 @@ test('up passes the secret and allowed origins on to its priests; with a secret 
   expect(await statusOf(port, 'https://evil.example')).toContain('403')
   const wide = terminal.start(['god', '--found', 'alpha', '--listen', '0.0.0.0:0', '--json', ...right])
   await wide.line('listening')
-  wide.child.kill('SIGTERM')
+  wide.kill('SIGTERM')
   expect((await wide.ended).code).toBe(0)
   expect(await terminal.run(['down', ...right])).toMatchObject({ code: 0 })
   const { code, stdout, stderr } = await up.ended
@@ -119,7 +120,7 @@ test('up is refused by running priests that have another secret, or if only one 
   ] as const) {
     const before = terminal.start(up(theirs))
     const { priests } = JSON.parse(await before.line('ready')) as { priests: { url: string }[] }
-    before.child.kill('SIGKILL')
+    before.kill('SIGKILL')
     await before.ended
     for (const ours of others) {
       const { code, stdout } = await terminal.run(up(ours))
@@ -131,7 +132,7 @@ test('up is refused by running priests that have another secret, or if only one 
     await terminal.json(['decree', 'put', 'x', '3', ...at, ...theirs])
     const again = terminal.start(up(theirs))
     await again.line('ready')
-    again.child.kill('SIGTERM')
+    again.kill('SIGTERM')
     expect((await again.ended).code).toBe(0)
   }
 })

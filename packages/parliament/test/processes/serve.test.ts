@@ -9,16 +9,17 @@ import { commandGod, God, restore } from '@paxon/god'
 import { Priest } from '@paxon/priest'
 import { nameOf } from '@paxon/synod'
 import { DEADLINE_MS, eventually, soon } from '../../../../testing/eventually.js'
-import { temporaryFolder } from '../../../../testing/folder.js'
 import { backupOf } from '../../../../testing/god/backups.js'
+import { NAMES } from '../../../../testing/processes/cluster.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import { readCharter } from '../../src/charter/charter.js'
 import { ownCertificate } from '../../src/charter/own-certificate.js'
 import { writeCharter } from '../../src/charter/write-charter.js'
 import { howToStart } from '../../src/output/how-to-start.js'
 import { found } from '../../src/serving/found.js'
-import { type ServeOptions, type Serving, serve } from '../../src/serving/serve.js'
+import type { ServeOptions, Serving } from '../../src/serving/serve.js'
 import { godEnvironment } from '../../src/settings/god.js'
+import { machines } from './machines.js'
 import { Terminal } from './terminal.js'
 
 /** `serve` and `found` over real sockets and disks. The priests run in this process, where the command adds nothing. */
@@ -27,28 +28,7 @@ const terminal = Terminal.forEachTest()
 const ends: (() => unknown)[] = []
 afterEach(() => Promise.all(ends.splice(0).map((end) => end())))
 
-const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 const WAIT = { deadlineMs: DEADLINE_MS }
-
-/** A charter with so many founders, and free ports for the other names. */
-async function machines(founders: number, secret?: string) {
-  const folder = temporaryFolder()
-  const ports = await freePorts(NAMES.length)
-  const portOf = (name: string) => ports[NAMES.indexOf(name)] ?? 0
-  const hostOf = (name: string) => `${name}=127.0.0.1:${portOf(name)}`
-  const charter = join(folder, 'charter')
-  const hosts = NAMES.slice(0, founders).map(hostOf)
-  await writeCharter({ charter, hosts, secret })
-  const dirOf = (name: string) => join(folder, `disk-of-${name}`)
-  const start = async (name: string, more: Partial<ServeOptions> = {}) => {
-    const member = await serve({ charter, host: hostOf(name), dir: dirOf(name), ...more })
-    ends.push(() => member.leave({ all: true }))
-    return member
-  }
-  const urlOf = (name: string) => `wss://127.0.0.1:${portOf(name)}`
-  const wipe = (name: string) => rmSync(dirOf(name), { recursive: true })
-  return { folder, charter, hosts, portOf, hostOf, urlOf, dirOf, start, wipe }
-}
 
 const refusal = (code: string, words: RegExp) => ({ code, message: expect.stringMatching(words) })
 const isUnfounded = ({ priest }: Serving) => priest.status().why === 'it belongs to no parliament yet'

@@ -2,11 +2,12 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { noEffects } from '@paxon/synod'
-import { Command, type Json } from '../../../../testing/processes/command.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { type Json, Process } from '../../../../testing/processes/process.js'
 import { Terminal } from './terminal.js'
 
 const run = async (...words: readonly string[]): Promise<{ code: number | null; last: Json | undefined }> => {
-  const command = new Command(['simulate', ...words])
+  const command = new Process([process.execPath, PROGRAM, 'simulate', ...words, '--json'])
   const code = await command.end()
   return { code, last: command.said.at(-1) }
 }

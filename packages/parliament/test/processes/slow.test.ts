@@ -3,7 +3,7 @@ import { getQuestion } from '@paxon/law'
 import { encodeRequests, SUBPROTOCOL } from '@paxon/wire'
 import WebSocket from 'ws'
 import { eventually } from '../../../../testing/eventually.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
 import { Load } from './load.js'
 
 const MIB = 1024 * 1024
@@ -26,10 +26,10 @@ function workOf(pid: number): number {
 }
 
 test('a citizen that asks for GiBs and reads nothing costs a priest little memory, and delays nobody', async () => {
-  const island = new Island()
+  const island = new Cluster({ mode: 'up' })
   try {
-    await island.raise('--priests', '1')
-    const [priest] = island.ready.priests
+    await island.start('--priests', '1')
+    const [priest] = island.priests
     if (priest === undefined) throw new Error('nobody is there')
     const writer = island.citizen(priest.name)
     await writer.put('large', VALUE)

@@ -2,10 +2,10 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, constants, existsSync, openSync, readFileSync, readSync, writeSync } from 'node:fs'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import { PROGRAM } from '../../../../testing/processes/command.js'
-import { ownEnvironment } from '../../../../testing/processes/command-server.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { freePort } from '../../../../testing/processes/machine.js'
-import { kill, Running, Terminal } from './terminal.js'
+import type { Process } from '../../../../testing/processes/process.js'
+import { kill, Terminal } from './terminal.js'
 
 /** Commands that run for long, while nobody takes what they print. */
 
@@ -32,7 +32,7 @@ const answers = (port: number, path: string) =>
     ),
   )
 
-async function expectEnd({ child, ended }: Running): Promise<void> {
+async function expectEnd({ child, ended }: Process): Promise<void> {
   child.kill('SIGTERM')
   expect(await soon('the end after SIGTERM', ended)).toMatchObject({ code: 0 })
 }
@@ -43,13 +43,10 @@ test.each([
 ])('god and a priest work, and end when they are told: %s %j', async (format, flags) => {
   const [godPort, port] = [await freePort(), await freePort()]
   const start = (words: string) =>
-    new Running(
-      spawn(process.execPath, [PROGRAM, ...words.split(' '), '--log-format', format], {
-        cwd: terminal.folder,
-        env: ownEnvironment(),
-        stdio: ['ignore', pipe, pipe],
-      }),
-    )
+    terminal.cluster.launch([process.execPath, PROGRAM, ...words.split(' '), '--log-format', format], {
+      cwd: terminal.folder,
+      stdio: ['ignore', pipe, pipe],
+    })
   const god = start(`god --found alpha --listen 127.0.0.1:${godPort}`)
   const words = `priest --name alpha --listen 127.0.0.1:${port} --god ws://127.0.0.1:${godPort}`
   const priest = start([words, ...flags].join(' '))

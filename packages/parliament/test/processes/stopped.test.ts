@@ -1,19 +1,20 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { eventually } from '../../../../testing/eventually.js'
-import { type Running, Terminal } from './terminal.js'
+import type { Process } from '../../../../testing/processes/process.js'
+import { Terminal } from './terminal.js'
 
 const terminal = Terminal.forEachTest()
 
 /** God, who founds a parliament of one priest. */
-async function startGod(): Promise<{ run: Running; url: string }> {
+async function startGod(): Promise<{ run: Process; url: string }> {
   const run = terminal.start(['god', '--found', 'alpha', '--listen', '127.0.0.1:0', '--json'])
   const { god: url } = JSON.parse(await run.line('listening')) as { god: string }
   return { run, url }
 }
 
 /** Starts a priest, and waits until it listens. */
-async function priest(flags: readonly string[]): Promise<{ run: Running; at: string[] }> {
+async function priest(flags: readonly string[]): Promise<{ run: Process; at: string[] }> {
   const run = terminal.start(callOf(flags))
   const { citizens } = JSON.parse(await run.line('"event":"listening"')) as { citizens: string }
   return { run, at: ['--at', citizens] }
@@ -35,7 +36,7 @@ const note = () => JSON.parse(readFileSync(terminal.path('d/alpha/STOPPED.json')
 /**
  * Each start ends at once with the same code, and says what to do. With --resume the priest runs, and the note is gone.
  */
-async function resumed(exit: number, flags: readonly string[]): Promise<{ run: Running; at: string[] }> {
+async function resumed(exit: number, flags: readonly string[]): Promise<{ run: Process; at: string[] }> {
   const { why } = note()
   for (let start = 1; start <= 2; start++) {
     const { code, stdout } = await terminal.run(callOf(flags))
@@ -57,7 +58,7 @@ test('a failed write to the ledger ends a priest with 74; what was acknowledged 
   await god.run.line('founded')
   await terminal.json(['decree', 'put', 'x', 'kept', ...at])
   // From now on a file of the priest cannot grow beyond 4 KiB (EFBIG). That is enough for STOPPED.json.
-  execFileSync('prlimit', ['--pid', String(run.child.pid), '--fsize=4096'])
+  execFileSync('prlimit', ['--pid', String(run.pid), '--fsize=4096'])
   const last = await terminal.run(['decree', 'put', 'x', 'lost', ...at, '--deadline', '2s', '--json'])
   // The write that failed was for the session of the citizen, so the decree was not proposed.
   expect(last.code).toBe(1)
@@ -128,7 +129,7 @@ test('a law that throws ends a priest with 70, and so does each start until --re
   const asking = terminal.start(['decree', 'put', 'x', 'break', ...at, '--json'])
   const { code, stdout } = await run.ended
   // The citizen would go on looking for a priest.
-  asking.child.kill('SIGINT')
+  asking.kill('SIGINT')
   const asked = await asking.ended
   expect(asked.code).toBe(3)
   expect(JSON.parse(asked.stdout)).toMatchObject({ error: { outcome: 'unknown' } })
@@ -187,7 +188,7 @@ test('`up` ends if too many priests have stopped because of errors, and names th
   const up = ['up', '--port', '0', '--priests', '1', '--json']
   const first = terminal.start(up)
   await first.line('ready')
-  first.child.kill('SIGTERM')
+  first.kill('SIGTERM')
   await first.ended
   writeFileSync(terminal.path('island/alpha/STOPPED.json'), JSON.stringify({ exit: 74, why: 'ENOSPC' }))
   const { code, stdout } = await terminal.run(up)

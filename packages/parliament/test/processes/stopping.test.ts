@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
 import { REPEAT_MS } from '../../src/signals.js'
 import { nothingIsLeft } from './leftovers.js'
 import { Load } from './load.js'
@@ -10,14 +10,14 @@ import { Load } from './load.js'
 
 const DECREES = 100
 
-let island: Island
+let island: Cluster
 beforeEach(async () => {
-  island = new Island()
-  await island.raise('--log-level', 'info')
+  island = new Cluster({ mode: 'up' })
+  await island.start('--log-level', 'info')
 })
 afterEach(() => island.remove())
 
-const everyone = () => [island.ready.god, ...island.ready.priests.map(({ url }) => url)]
+const everyone = () => [island.ready.god, ...island.urls]
 
 /**
  * Tells a priest to leave, and waits for its end. A priest that takes too long is ended without having left. How long
@@ -26,7 +26,7 @@ const everyone = () => [island.ready.god, ...island.ready.priests.map(({ url }) 
  */
 async function leave(name: string): Promise<void> {
   await island.signal(name, 'SIGTERM')
-  const ended = await island.up.line('logged', (line) => line.event === 'priest ended' && line.priest === name)
+  const ended = await island.up.logs((line) => line.event === 'priest ended' && line.priest === name)
   expect(ended).toMatchObject({ code: 0 })
   expect(readFileSync(join(island.dir, name, 'log.jsonl'), 'utf8')).toMatch(/"event":"left(?: late)?"/)
 }
@@ -37,7 +37,7 @@ test('priests leave on SIGTERM without errors for citizens, and a president that
   await island.becomes(follower, 'is back', (status) => status.president !== null)
 
   const leaver = await island.president()
-  const others = island.ready.priests.map(({ name }) => name).filter((name) => name !== leaver)
+  const others = island.names.filter((name) => name !== leaver)
   const citizens = [island.citizen(), ...others.map((name) => island.citizen(name))]
   const loads = citizens.map((citizen) => new Load(citizen))
   try {
@@ -51,7 +51,7 @@ test('priests leave on SIGTERM without errors for citizens, and a president that
 
   const president = await island.president()
   const behind = island.citizen(president)
-  const rest = island.ready.priests.filter(({ name }) => name !== president)
+  const rest = island.priests.filter(({ name }) => name !== president)
   const ahead = new Citizen({ at: rest.map(({ url }) => url), learn: false })
   try {
     const { decree: old } = await behind.put('x', 'old')
@@ -81,7 +81,7 @@ test('a Ctrl-C that comes twice at once, as through npx, counts once: priests th
   await island.signal('beta', 'SIGSTOP')
   const began = Date.now()
   island.up.kill('SIGINT')
-  await island.up.line('logged', ({ event }) => event === 'all leave')
+  await island.up.logs('all leave')
   island.up.kill('SIGINT')
   expect(await island.up.end()).toBe(0)
   const second = island.up.logged.find(({ event }) => event === 'all killed')
@@ -93,10 +93,10 @@ test('a Ctrl-C that comes twice at once, as through npx, counts once: priests th
 
 // That a second SIGINT counts after a while is tested in signals.test.ts.
 test('a second signal kills priests that hang, and leaves nothing behind', async () => {
-  for (const { name } of island.ready.priests) await island.signal(name, 'SIGSTOP')
+  for (const { name } of island.priests) await island.signal(name, 'SIGSTOP')
   island.up.kill('SIGINT')
   island.up.kill('SIGTERM')
-  await island.up.line('logged', ({ event }) => event === 'all killed')
+  await island.up.logs('all killed')
   expect(await island.up.end()).toBe(0)
   await nothingIsLeft(island.dir, everyone())
 })

@@ -1,11 +1,11 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { NodeDisk, readLedger } from '@paxon/ledger'
-import { run } from '../../../../testing/processes/command.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
 import { freePort } from '../../../../testing/processes/machine.js'
-import { unpack } from './released.js'
+import { unpack } from '../../../../testing/processes/releases.js'
 
 /** What releases have stored opens whole: ledgers of the formats from 2 on, snapshots, backups, and a charter. */
 
@@ -16,11 +16,11 @@ interface Stored {
   readonly prefixes?: readonly { readonly prefix: string; readonly limitBytes: number }[]
 }
 
-let island: Island
+let island: Cluster
 let folder: string
 beforeEach(() => {
-  island = new Island()
-  folder = dirname(island.dir)
+  island = new Cluster({ mode: 'up' })
+  folder = island.folder
 })
 afterEach(() => island.remove())
 
@@ -29,7 +29,7 @@ const expected = (name: string) => JSON.parse(readFileSync(join(folder, 'expecte
 /** Starts the island. Each priest must have all that was stored, and versions must go on rising. */
 async function expectWhole(name: string): Promise<void> {
   const { keys, tokens, prefixes = [] }: Stored = expected(name)
-  const { priests } = await island.raise()
+  const { priests } = await island.start()
   for (const { name: priest } of priests) {
     await island.becomes(priest, 'has the latest level', ({ level }) => level === LATEST_LEVEL)
     const citizen = island.citizen(priest)
@@ -88,7 +88,7 @@ const lawIn = (file: string) => ['--law', resolve(__dirname, '../../../../chaos/
 test.each(SINCE_LEVEL_5)('an island of %s with a law of defineLaw has its state', async (release) => {
   unpack(`${release}-data.tar.gz`, folder)
   renameSync(join(folder, 'defined-law'), island.dir)
-  await island.raise(...lawIn('accounts-law.js'))
+  await island.start(...lawIn('accounts-law.js'))
   expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected('defined-law') }])
   expect((await run('call', 'add', 'in-ledger', '1', '--dir', island.dir)).said).toEqual([{ result: 9 }])
 })
@@ -98,14 +98,14 @@ async function expectBalances(release: string, name: string, law: string): Promi
   unpack(`${release}-data.tar.gz`, folder)
   if (!name.endsWith('.backup')) renameSync(join(folder, name), island.dir)
   else expect(await run('restore', join(folder, name), '--dir', island.dir)).toMatchObject({ code: 0 })
-  await island.raise(...lawIn(law))
+  await island.start(...lawIn(law))
   expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected(name) }])
 }
 
 test.each(['changed-law', 'changed-law.backup'])('%s of 0.5.0 keeps the results of both its laws', async (name) => {
   await expectBalances('0.5.0', name, 'edited-accounts-law.js')
   expect((await run('call', 'add', 'before', '3', '--dir', island.dir)).said).toEqual([{ result: 9 }])
-  for (const priest of island.ready.priests)
+  for (const priest of island.priests)
     await island.becomes(
       priest.name,
       'has both commands in force',
@@ -125,7 +125,7 @@ test.each(SINCE_LEVEL_5)('a charter of %s is served from its folder, with a new 
   for (const file of ['ca.crt', 'ca.key']) renameSync(join(other, file), join(charter, file))
   const config = join(charter, 'config.json')
   writeFileSync(config, readFileSync(config, 'utf8').replace(/127\.0\.0\.1:\d+/, host))
-  island.start('serve', '--charter', charter, '--host', host, '--dir', join(folder, 'served'))
+  island.spawn('serve', '--charter', charter, '--host', host, '--dir', join(folder, 'served'))
   const { parliament, keys }: Stored & { parliament: string } = expected('served')
   const flags = ['--charter', charter, '--deadline', '25s']
   const entries = Object.entries(keys).flatMap(([key, entry]) => (entry.value === null ? [] : [{ key, ...entry }]))

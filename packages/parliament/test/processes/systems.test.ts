@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
-import { ownEnvironment } from '../../../../testing/processes/command-server.js'
+import { ownEnvironment } from '../../../../testing/processes/process.js'
 import { kill, Terminal } from './terminal.js'
 
 const ROOT = resolve(__dirname, '../../../..')

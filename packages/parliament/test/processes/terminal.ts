@@ -1,67 +1,9 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { soon, TEST_MS } from '../../../../testing/eventually.js'
-import { type Ended, ownEnvironment, PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
+import { soon } from '../../../../testing/eventually.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
 import { signal } from '../../../../testing/processes/machine.js'
-
-// Tests of processes wait for several things in turn. Each wait has a deadline of its own, and this is for their sum.
-jest.setTimeout(TEST_MS)
-
-/** A command that is running. */
-export class Running {
-  readonly child: ChildProcess
-  readonly ended: Promise<Ended>
-  private readonly lines: string[] = []
-  private stderr = ''
-  private news: () => void = () => {}
-
-  constructor(child: ChildProcess) {
-    this.child = child
-    child.stderr?.on('data', (part: Buffer) => {
-      this.stderr += String(part)
-    })
-    if (child.stdout !== null)
-      createInterface(child.stdout).on('line', (line) => {
-        this.lines.push(line)
-        this.news()
-      })
-    this.ended = new Promise((done) =>
-      child.on('close', (code) => {
-        this.news()
-        done({ code, stdout: this.lines.map((line) => `${line}\n`).join(''), stderr: this.stderr })
-      }),
-    )
-  }
-
-  /**
-   * Waits for the first line on stdout that contains this text.
-   * @throws Error with all that the command has printed and logged, when it ends without that line or takes too long
-   */
-  async line(text: string): Promise<string> {
-    return await soon(`a line with "${text}"`, this.found(text)).catch(({ message }: Error) => {
-      throw new Error(`${message}: ${this.lines.join('\n')}\n${this.stderr}`)
-    })
-  }
-
-  /** How many lines on stdout contain this text. */
-  count(text: string): number {
-    return this.lines.filter((line) => line.includes(text)).length
-  }
-
-  private async found(text: string): Promise<string> {
-    for (;;) {
-      const found = this.lines.find((line) => line.includes(text))
-      if (found !== undefined) return found
-      if (this.child.exitCode !== null || this.child.signalCode !== null) throw new Error(`it ended without "${text}"`)
-      await new Promise<void>((next) => {
-        this.news = next
-      })
-    }
-  }
-}
+import { type Ended, ownEnvironment, type Process } from '../../../../testing/processes/process.js'
 
 export interface StartOptions {
   readonly env?: Record<string, string>
@@ -70,10 +12,9 @@ export interface StartOptions {
   readonly shell?: string
 }
 
-/** Runs commands in a folder of its own, without the settings of this process. */
+/** Runs command lines exactly as a user types them, in the folder of a cluster, which ends whatever they start. */
 export class Terminal {
-  private made: string | null = null
-  private readonly running: Running[] = []
+  private made: Cluster | null = null
 
   /** A terminal that each test finds empty. */
   static forEachTest(): Terminal {
@@ -82,24 +23,18 @@ export class Terminal {
     return terminal
   }
 
-  get folder(): string {
-    this.made ??= mkdtempSync(join(tmpdir(), 'parliament-'))
+  get cluster(): Cluster {
+    this.made ??= new Cluster({ mode: 'up' })
     return this.made
   }
 
-  start(args: readonly string[], options: StartOptions = {}): Running {
-    const { shell } = options
-    const [program, words] = shell === undefined ? [process.execPath, []] : ['sh', ['-c', shell, process.execPath]]
-    const child = spawn(program, [...words, PROGRAM, ...args], {
-      cwd: this.folder,
-      env: { ...ownEnvironment(), ...options.env },
-      stdio: ['pipe', 'pipe', 'pipe'],
-    })
-    child.stdin?.on('error', () => {})
-    child.stdin?.end(options.input ?? '')
-    const running = new Running(child)
-    this.running.push(running)
-    return running
+  get folder(): string {
+    return this.cluster.folder
+  }
+
+  start(args: readonly string[], { env, input = '', shell }: StartOptions = {}): Process {
+    const command = [...(shell === undefined ? [] : ['sh', '-c', shell]), process.execPath, PROGRAM, ...args]
+    return this.cluster.launch(command, { cwd: this.folder, env: { ...ownEnvironment(), ...env }, input })
   }
 
   /** Starts `up` with one priest, and waits until it is ready. */
@@ -132,18 +67,8 @@ export class Terminal {
 
   /** Kills what is still running, and removes the folder. */
   async clear(): Promise<void> {
-    for (const { child } of this.running) child.kill('SIGKILL')
-    await Promise.all(this.running.splice(0).map(({ ended }) => ended))
-    for (const pid of this.priestPids()) kill(pid)
-    rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 })
+    await this.made?.remove()
     this.made = null
-  }
-
-  private priestPids(): number[] {
-    const file = this.path('island', 'island.json')
-    if (!existsSync(file)) return []
-    const { priests } = JSON.parse(readFileSync(file, 'utf8')) as { priests: { pid: number | null }[] }
-    return priests.flatMap(({ pid }) => pid ?? [])
   }
 }
 

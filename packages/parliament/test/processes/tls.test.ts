@@ -3,16 +3,16 @@ import { randomBytes, X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { copyFileSync, cpSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { Citizen } from '@paxon/citizen'
 import type { PriestStatus } from '@paxon/wire'
 import { DEADLINE_MS, eventually, soon } from '../../../../testing/eventually.js'
 import { Authority } from '../../../../testing/messenger/authority.js'
-import { type Command, type Json, PROGRAM, run } from '../../../../testing/processes/command.js'
-import { ownEnvironment, runShort } from '../../../../testing/processes/command-server.js'
-import { Island } from '../../../../testing/processes/island.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { PROGRAM, run, runShort } from '../../../../testing/processes/command-server.js'
+import { type Json, ownEnvironment, type Process } from '../../../../testing/processes/process.js'
 import { samplesOf } from '../../../../testing/scrape.js'
 import { Load } from './load.js'
 import { RecordingProxy } from './recording-proxy.js'
@@ -27,16 +27,16 @@ const PRIESTS = ['alpha', 'beta', 'gamma'] as const
 const ALL = [...PRIESTS, 'god'] as const
 type Who = (typeof ALL)[number]
 
-const island = new Island()
-const file = (...path: string[]) => join(dirname(island.dir), ...path)
+const island = new Cluster({ mode: 'up' })
+const file = (...path: string[]) => join(island.folder, ...path)
 const secret = randomBytes(32).toString('hex')
 const withSecret = ['--secret-file', file('secret')]
 const withCa = ['--tls-ca', file('clients.crt')]
 const proxy = () => new RecordingProxy()
 const proxies = { alpha: proxy(), beta: proxy(), gamma: proxy(), god: proxy() }
 const { alpha, beta, god } = proxies
-const running = new Map<Who, Command>()
-const started: Command[] = []
+const running = new Map<Who, Process>()
+const started: Process[] = []
 const citizens: Citizen[] = []
 let client: Citizen
 let load: Load
@@ -65,10 +65,10 @@ async function start(who: Who, ...flags: readonly string[]): Promise<unknown> {
           '--advertise',
           `ws://${proxies[who].at}`,
         ]
-  const command = island.start(...words, '--listen', '127.0.0.1:0', ...withSecret, ...flags)
+  const command = island.spawn(...words, '--listen', '127.0.0.1:0', ...withSecret, ...flags)
   running.set(who, command)
   started.push(command)
-  const listening = await command.line('said', isEvent('listening'))
+  const listening = await command.says('listening')
   proxies[who].target = Number(command.said.find(isEvent('entered'))?.port ?? new URL(`${listening.god}`).port)
   return listening.peer ?? listening.god
 }
@@ -258,9 +258,9 @@ test('refound does not take priests for gone that it cannot ask because of TLS',
 })
 
 test('certificates and authority are exchanged under load, and everybody can connect again', async () => {
-  const watch = island.start('watch', 'watched', '--at', `wss://${alpha.at}`, ...withSecret, ...withCa)
+  const watch = island.spawn('watch', 'watched', '--at', `wss://${alpha.at}`, ...withSecret, ...withCa)
   await client.put('watched', 'before')
-  await watch.line('said', (line) => JSON.stringify(line).includes('before'))
+  await watch.says((line) => JSON.stringify(line).includes('before'))
   for (const who of ALL) makeCertificate('next', who)
   const [old, next] = ['tls', 'next'].map((folder) => readFileSync(file(folder, 'ca.crt'), 'utf8'))
   const trust = async (ca: string) => {
@@ -284,7 +284,7 @@ test('certificates and authority are exchanged under load, and everybody can con
   await Promise.all(PRIESTS.map(ready))
   await eventually('god meets all again', () => godsLog().filter(isEvent('priest met')).length >= 3 || null)
   await client.put('watched', 'after')
-  await watch.line('said', (line) => JSON.stringify(line).includes('after'))
+  await watch.says((line) => JSON.stringify(line).includes('after'))
   await load.stop()
 })
 
@@ -294,10 +294,10 @@ test('a priest logs why it cannot connect, and warns of the end of its certifica
   writeFileSync(file('stranger.pem'), cert + key)
   const pem = ['--tls-cert', file('stranger.pem'), '--tls-key', file('stranger.pem')]
   const words = ['--name', 'delta', '--dir', island.dir, '--listen', '127.0.0.1:0', '--god', `ws://${god.at}`]
-  const delta = island.start('priest', ...words, ...withSecret, ...pem)
-  await delta.line('said', isEvent('certificate ends'))
+  const delta = island.spawn('priest', ...words, ...withSecret, ...pem)
+  await delta.says('certificate ends')
   const failed = { url: `wss://${god.at}`, why: expect.stringContaining('--tls-ca') }
-  expect(await delta.line('said', isEvent('tls failed'))).toMatchObject(failed)
+  expect(await delta.says('tls failed')).toMatchObject(failed)
 })
 
 test('no log has anything of a key', () => {

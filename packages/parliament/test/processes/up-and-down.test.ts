@@ -1,10 +1,10 @@
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
-import { run } from '../../../../testing/processes/command.js'
-import { haveEnded, Island, type Ready } from '../../../../testing/processes/island.js'
-import { isAlive } from '../../../../testing/processes/machine.js'
+import { Cluster, type Ready } from '../../../../testing/processes/cluster.js'
+import { ledgerIn, run } from '../../../../testing/processes/command-server.js'
+import { haveEnded, isAlive } from '../../../../testing/processes/machine.js'
 import { leftovers, nothingIsLeft } from './leftovers.js'
 import { Load } from './load.js'
 
@@ -16,25 +16,25 @@ const everyone = ({ god, priests }: Ready) => [god, ...priests.map(({ url }) => 
 const usageError = { code: 2, said: [{ error: { code: 'USAGE', outcome: 'none' } }] }
 
 /** Ends god alone, as a crash would. */
-async function killGod(island: Island): Promise<void> {
+async function killGod(island: Cluster): Promise<void> {
   island.up.kill('SIGKILL')
   expect(await island.up.end()).toBe(null)
 }
 
 /** Each priest is still the same process, and takes part. */
-async function expectPeace(island: Island): Promise<void> {
-  for (const { name, pid } of island.ready.priests)
+async function expectPeace(island: Cluster): Promise<void> {
+  for (const { name, pid } of island.priests)
     expect(await island.becomes(name, 'answers', () => true)).toMatchObject({ pid, role: 'legislator' })
   const citizen = island.citizen()
   await citizen.put('x', '1').finally(() => citizen.close())
 }
 
 describe('an island of three real processes', () => {
-  const island = new Island()
+  const island = new Cluster({ mode: 'up' })
   const at = ['--dir', island.dir]
   let first: Ready
   beforeAll(async () => {
-    first = await island.raise()
+    first = await island.start()
   })
   afterAll(() => island.remove())
 
@@ -55,19 +55,22 @@ describe('an island of three real processes', () => {
   })
 
   test('passes decrees, each with a number and the answer of the law', async () => {
-    const put = await island.decree('put', 'x', '3')
+    const put = await island.run('decree', 'put', 'x', '3')
     const version = put.said[0]?.decree
     expect(put).toEqual({ code: 0, said: [{ decree: expect.any(Number), result: { version } }] })
 
-    const swapped = await island.decree('cas', 'x', '4', '--if-version', String(version))
+    const swapped = await island.run('decree', 'cas', 'x', '4', '--if-version', String(version))
     const decree = swapped.said[0]?.decree
     expect(swapped).toEqual({ code: 0, said: [{ decree, result: { ok: true, value: '4', version: decree } }] })
     expect(Number(decree)).toBeGreaterThan(Number(version))
 
-    expect(await island.decree('put', 'gone', 'soon')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'put', 'gone', 'soon')).toMatchObject({ code: 0 })
     const removed = { decree: expect.any(Number), result: { deleted: true } }
-    expect(await island.decree('delete', 'gone')).toEqual({ code: 0, said: [removed] })
-    expect(await island.decree('delete', 'gone')).toMatchObject({ code: 0, said: [{ result: { deleted: false } }] })
+    expect(await island.run('decree', 'delete', 'gone')).toEqual({ code: 0, said: [removed] })
+    expect(await island.run('decree', 'delete', 'gone')).toMatchObject({
+      code: 0,
+      said: [{ result: { deleted: false } }],
+    })
   })
 
   test('keeps no messagebook that nobody asked for', () => {
@@ -79,20 +82,20 @@ describe('an island of three real processes', () => {
   })
 
   test('a cas that does not match has exit code 1, and shows the present value', async () => {
-    const refused = await island.decree('cas', 'x', '5', '--if', '3')
+    const refused = await island.run('decree', 'cas', 'x', '5', '--if', '3')
     expect(refused).toMatchObject({
       code: 1,
       said: [{ result: { ok: false, value: '4', version: expect.any(Number) } }],
     })
-    expect(await island.decree('cas', 'new', '1', '--if-absent')).toMatchObject({ code: 0 })
-    expect(await island.decree('cas', 'absent', '1', '--if', '0')).toMatchObject({
+    expect(await island.run('decree', 'cas', 'new', '1', '--if-absent')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'cas', 'absent', '1', '--if', '0')).toMatchObject({
       code: 1,
       said: [{ result: { ok: false, value: null, version: null } }],
     })
   })
 
   test.each(['linearizable', 'decree'])('answers inquiries of level %s', async (level) => {
-    expect(await island.decree('put', 'x', '4')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'put', 'x', '4')).toMatchObject({ code: 0 })
     const { code, said } = await run('inquire', 'x', '--level', level, ...at)
     const name = expect.stringMatching(/^(?:alpha|beta|gamma)$/)
     expect(said).toEqual([{ decree: expect.any(Number), value: '4', version: expect.any(Number), by: name }])
@@ -149,7 +152,7 @@ describe('an island of three real processes', () => {
   })
 
   test('is not taken for a stopped island in another folder that has the same ports', async () => {
-    const dir = join(dirname(island.dir), 'stopped')
+    const dir = join(island.folder, 'stopped')
     mkdirSync(dir)
     writeFileSync(join(dir, 'island.json'), JSON.stringify({ ...island.record(), parliament: 'f'.repeat(32) }))
     const commands = ['decree put x other', 'inquire x', 'status', 'absent beta', 'present beta']
@@ -169,13 +172,13 @@ describe('an island of three real processes', () => {
   })
 
   test('has every decree in every ledger', async () => {
-    const { said } = await island.decree('put', 'last', 'one')
+    const { said } = await island.run('decree', 'put', 'last', 'one')
     const last = Number(said[0]?.decree)
     for (const { name } of first.priests) await island.becomes(name, `holds ${last}`, ({ passed }) => passed >= last)
     // A priest knows that a decree has passed a moment before its ledger says so.
     const upToDate = async (name: string) => {
-      let ledger = await island.ledger(name)
-      while (Number(ledger.head.passedTo) < last) ledger = await island.ledger(name)
+      let ledger = await ledgerIn(island.folderOf(name))
+      while (Number(ledger.head.passedTo) < last) ledger = await ledgerIn(island.folderOf(name))
       return ledger
     }
     const ledgers = await Promise.all(first.priests.map(({ name }) => upToDate(name)))
@@ -192,7 +195,7 @@ describe('an island of three real processes', () => {
 
   test('has one god: another `up` in the folder is refused, and the first goes on', async () => {
     expect(await run('up', ...at, '--port', '0')).toMatchObject(usageError)
-    expect(await island.decree('put', 'y', '1')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'put', 'y', '1')).toMatchObject({ code: 0 })
   })
 
   test('has one process for each ledger: a second priest in the folder ends with exit code 2', async () => {
@@ -204,7 +207,7 @@ describe('an island of three real processes', () => {
   })
 
   test('Ctrl-C leaves no process and no port behind; the next `up` goes on with the same ledgers', async () => {
-    expect(await island.decree('put', 'kept', 'well')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'put', 'kept', 'well')).toMatchObject({ code: 0 })
     island.up.kill('SIGINT')
     expect(await island.up.end()).toBe(0)
     expect(first.priests.filter(({ pid }) => isAlive(pid))).toEqual([])
@@ -213,7 +216,7 @@ describe('an island of three real processes', () => {
     expect(await run('up', ...at, '--priests', '5')).toMatchObject(usageError)
     expect(existsSync(join(island.dir, 'delta'))).toBe(false)
 
-    const again = await island.raise()
+    const again = await island.start()
     expect([again.parliament, ...everyone(again)]).toEqual([first.parliament, ...everyone(first)])
     expect(again.priests.map(({ pid }) => pid)).not.toEqual(first.priests.map(({ pid }) => pid))
     expect(await run('inquire', 'kept', ...at)).toMatchObject({ code: 0, said: [{ value: 'well' }] })
@@ -236,7 +239,7 @@ describe('an island of three real processes', () => {
   test('is adopted by the next `up`; after `down` no process, port or lock is left', async () => {
     const before = island.ready
     expect((await leftovers(island.dir, everyone(before))).locks).toHaveLength(2 * 3)
-    expect(await island.raise()).toEqual(before)
+    expect(await island.start()).toEqual(before)
     const there = await leftovers(island.dir, everyone(before))
     expect([there.ports.length, there.locks.length]).toEqual([4, 1 + 2 * 3])
     expect(await run('up', ...at)).toMatchObject(usageError)
@@ -248,14 +251,14 @@ describe('an island of three real processes', () => {
 })
 
 describe('without god', () => {
-  let island: Island
+  let island: Cluster
   beforeEach(() => {
-    island = new Island()
+    island = new Cluster({ mode: 'up' })
   })
   afterEach(() => island.remove())
 
   test('citizens notice nothing; the next god adopts the priests, and restarts one that dies', async () => {
-    const first = await island.raise()
+    const first = await island.start()
     const citizens = first.priests.map(({ name }) => island.citizen(name))
     const loads = citizens.map((citizen) => new Load(citizen))
     try {
@@ -265,7 +268,7 @@ describe('without god', () => {
       for (const { name, pid } of first.priests)
         expect(await island.becomes(name, 'answers', () => true)).toMatchObject({ name, pid })
 
-      expect(await island.raise()).toEqual(first)
+      expect(await island.start()).toEqual(first)
       await Promise.all(loads.map((load) => load.more(DECREES)))
       await Promise.all(loads.map((load) => load.stop()))
     } finally {
@@ -292,7 +295,7 @@ describe('without god', () => {
   })
 
   test('a restarted priest takes part, and its vote is enough when another dies; `down` ends them all', async () => {
-    const { priests } = await island.raise()
+    const { priests } = await island.start()
     await killGod(island)
     const old = await island.signal('beta', 'SIGKILL')
     const citizen = island.citizen()
@@ -323,7 +326,7 @@ describe('without god', () => {
   })
 
   test('`down` ends the priests even if the disk is full, and another process has the port of god', async () => {
-    const { god, priests } = await island.raise()
+    const { god, priests } = await island.start()
     await killGod(island)
     symlinkSync('/dev/full', join(island.dir, 'island.json.new'))
     const other = createServer()
@@ -338,10 +341,10 @@ describe('without god', () => {
 
   test('a priest that was started by hand, and cannot reach god, is adopted by `up`, or ended by `down`', async () => {
     const startByHand = async (): Promise<number> => {
-      const { priests } = await island.raise('--no-restart')
+      const { priests } = await island.start('--no-restart')
       const dead = await island.signal('beta', 'SIGKILL')
       await killGod(island)
-      const beta = island.startPriest('beta', '--god', 'ws://127.0.0.1:9')
+      const beta = island.startPriest('beta', { flags: ['--god', 'ws://127.0.0.1:9'] })
       const { pid } = await island.becomes('beta', 'is back', ({ president }) => president !== null)
       expect(pid).toBe(beta.pid)
       expect(priests.find(({ name }) => name === 'beta')).toMatchObject({ pid: dead })
@@ -349,7 +352,7 @@ describe('without god', () => {
       return pid
     }
     const adopted = await startByHand()
-    const { priests } = await island.raise()
+    const { priests } = await island.start()
     expect(priests.find(({ name }) => name === 'beta')).toMatchObject({ pid: adopted })
     island.up.kill('SIGINT')
     expect(await island.up.end()).toBe(0)
@@ -357,6 +360,6 @@ describe('without god', () => {
 
     const ended = await startByHand()
     expect(await run('down', '--dir', island.dir)).toMatchObject({ code: 0 })
-    await haveEnded([...island.ready.priests.map((priest) => priest.pid), ended])
+    await haveEnded([...island.priests.map((priest) => priest.pid), ended])
   })
 })

@@ -1,12 +1,11 @@
-import { renameSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { cpSync, readFileSync, renameSync } from 'node:fs'
+import { join, resolve } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
-import type { PriestStatus } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
-import { PROGRAM, run } from '../../../../testing/processes/command.js'
-import { runShort } from '../../../../testing/processes/command-server.js'
-import { haveEnded, Island } from '../../../../testing/processes/island.js'
-import { CitizenProcess, FirstRelease, PRESENT_CITIZEN, Release, unpack } from './released.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run, runShort } from '../../../../testing/processes/command-server.js'
+import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
+import { CitizenProcess } from './released.js'
 
 /** Stored islands of all releases are upgraded one priest at a time, while older and newer citizens use them. */
 
@@ -14,52 +13,42 @@ const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */
 const ROUNDS = 8
 
-const first = new FirstRelease()
-const second = new Release('1718b970')
-let island: Island
-afterAll(() => {
-  for (const release of [first, second]) release.remove()
-})
+const [first, second] = ['2527c30', '1718b970']
+let island: Cluster
 
-/** Starts a stored island with the release that stored it. */
-async function begin(release: Release, store: (dir: string) => void, ...flags: readonly string[]): Promise<void> {
-  island = new Island()
-  store(island.dir)
-  island.program = release.program
-  await island.raise(...flags)
+/** Starts one of the islands in an archive, with the release that stored it. */
+async function begin(mode: Cluster['mode'], release: string, stored: string, ...flags: string[]): Promise<void> {
+  island = new Cluster({ mode, release })
+  const unpacked = join(island.folder, 'stored')
+  unpack(`${release}-${release === first ? 'islands' : 'data'}.tar.gz`, unpacked)
+  if (mode === 'up') renameSync(join(unpacked, stored), island.dir)
+  else for (const name of NAMES) cpSync(join(unpacked, stored, name), island.folderOf(name), { recursive: true })
+  await island.start(...flags)
 }
 
-/** Ends god alone, and starts that of another release, which takes over the running priests. */
-async function replaceGod(program: string, ...flags: readonly string[]): Promise<void> {
-  island.up.kill('SIGKILL')
-  await island.up.end()
-  island.program = program
-  await island.raise(...flags)
+/** Ends god alone, and starts that of this build, which takes over the running priests. */
+async function replaceGod(...flags: readonly string[]): Promise<void> {
+  await island.up.stop('SIGKILL')
+  island.release = THIS_BUILD
+  await island.start(...flags)
 }
 
 /**
  * Ends a priest and waits until it is back.
- * @param program its release from now on; without one, god starts it with its own
+ * @param release its release from now on; without one, god starts it with its own
  */
-async function restart(name: string, program?: string): Promise<void> {
-  const old = await island.signal(name, 'SIGTERM')
-  await haveEnded([old])
-  if (program !== undefined) {
-    island.program = program
-    island.startPriest(name, '--god', island.ready.god)
-  }
-  await island.becomes(name, 'is back', ({ pid, president, lag }) => pid !== old && president !== null && lag === 0)
+async function restart(name: string, release?: string): Promise<void> {
+  await island.stopPriest(name)
+  const flags = island.mode === 'up' ? ['--god', island.ready.god] : []
+  if (release !== undefined) island.startPriest(name, { release, flags })
+  await island.becomes(name, 'is back', ({ president, lag }) => president !== null && lag === 0)
 }
 
 /** All priests have the same decrees and answers, as of the same decree. @returns the level that each names */
 async function agree(): Promise<(number | undefined)[]> {
-  return await eventually('all priests at the same decree', async () => {
-    const answers = await Promise.all(island.ready.priests.map(({ name }) => island.status(name)))
-    const all = answers.filter((status): status is PriestStatus => status !== null)
-    if (all.length < answers.length || new Set(all.map(({ applied }) => applied)).size > 1) return null
-    expect(all.map(({ law }) => law)).toEqual(all.map(() => all[0]?.law))
-    return all.map(({ level }) => level)
-  })
+  const all = await island.all('are at the same decree', ({ applied }, other) => applied === other.applied)
+  expect(all.map(({ law }) => law)).toEqual(all.map(() => all[0]?.law))
+  return all.map(({ level }) => level)
 }
 
 async function untilRaised(): Promise<void> {
@@ -95,46 +84,38 @@ function consume(): (counted: number) => Promise<void> {
 
 const RELEASES = [
   {
-    commit: '2527c30',
     release: first,
-    store: (dir: string) => first.copyIsland('key-value', dir),
+    stored: 'key-value',
     // It knows no levels, and has no snapshots to make a backup of.
     levels: [undefined, undefined, 1],
     halfwayBackup: { code: 1, said: [{ error: { outcome: 'none' } }] },
   },
   {
-    commit: '1718b970',
     release: second,
-    store: (dir: string) => {
-      unpack('1718b970-data.tar.gz', dirname(dir))
-      renameSync(join(dirname(dir), 'level-3'), dir)
-    },
+    stored: 'level-3',
     levels: [3, 3, 3],
     halfwayBackup: { code: 0 },
   },
 ] as const
 
-describe.each(RELEASES)('an island of $commit with keys and values', ({ release, store, levels, halfwayBackup }) => {
+describe.each(RELEASES)('an island of $release with keys and values', ({ release, stored, levels, halfwayBackup }) => {
   let citizens: readonly CitizenProcess[] = []
   let hasConsumed: ReturnType<typeof consume>
   const work = () => Promise.all(citizens.map((each) => each.more(ROUNDS)))
-  beforeAll(() => begin(release, store, '--no-restart'))
-  afterAll(async () => {
-    for (const each of citizens) each.kill()
-    await island.remove()
-  })
+  beforeAll(() => begin('up', release, stored, '--no-restart'))
+  afterAll(() => island.remove())
 
   test('has priests of both releases, of which one goes back to the older one', async () => {
-    const urls = island.ready.priests.map(({ url }) => url)
-    const libraries = [first.citizen, second.citizen, PRESENT_CITIZEN]
-    citizens = libraries.map((library, place) => new CitizenProcess(library, `of release ${place + 1}`, urls))
+    citizens = [first, second, THIS_BUILD].map(
+      (each, place) => new CitizenProcess(island, each, `of release ${place + 1}`),
+    )
     if (release !== first) hasConsumed = consume()
-    await restart('beta', PROGRAM)
-    await restart('gamma', PROGRAM)
+    await restart('beta', THIS_BUILD)
+    await restart('gamma', THIS_BUILD)
     // Its priests know no watches.
     if (release === first) hasConsumed = consume()
     await work()
-    await restart('beta', release.program)
+    await restart('beta', release)
     await work()
     for (const each of citizens) each.order('hold')
     expect(await agree()).toEqual(levels)
@@ -151,14 +132,14 @@ describe.each(RELEASES)('an island of $commit with keys and values', ({ release,
         ['preside', 'gamma'],
       ])
         expect(await run(...words, '--at', island.urlOf(name))).toMatchObject(refused)
-    const file = join(dirname(island.dir), 'halfway.backup')
+    const file = join(island.folder, 'halfway.backup')
     const backup = await run('backup', '--to', file, '--at', island.urlOf('gamma'))
     expect(backup).toMatchObject(halfwayBackup)
     if (backup.code === 0) expect(await run('restore', file, '--dir', `${file}.island`)).toMatchObject({ code: 0 })
   })
 
   test('has the latest level once all are upgraded', async () => {
-    await replaceGod(PROGRAM)
+    await replaceGod()
     await restart('alpha')
     await restart('beta')
     await untilRaised()
@@ -166,61 +147,54 @@ describe.each(RELEASES)('an island of $commit with keys and values', ({ release,
   })
 
   test('then grows, and no call has failed', async () => {
-    expect(await island.roll('add', 'delta', 'epsilon')).toMatchObject({ code: 0, said: [{ seats: { length: 5 } }] })
+    expect(await island.run('roll', 'add', 'delta', 'epsilon')).toMatchObject({
+      code: 0,
+      said: [{ seats: { length: 5 } }],
+    })
     await island.comesTo(...NAMES, 'delta', 'epsilon')
     expect(await run('preside', 'delta', '--dir', island.dir)).toMatchObject({ code: 0 })
     await work()
     const counts = await Promise.all(citizens.map((each) => each.stop()))
     await agree()
     const counted = counts.reduce((sum, each) => sum + each)
-    expect((await run('inquire', 'counter', '--dir', island.dir)).said[0]?.value).toBe(`${counted}`)
+    expect((await run('inquire', 'counter', ...island.target)).said[0]?.value).toBe(`${counted}`)
     await hasConsumed(counted)
   })
 
   test('is refused by the older release from then on', async () => {
-    expect(await island.decree('put', 'x', 'in a session with an id')).toMatchObject({ code: 0 })
+    expect(await island.run('decree', 'put', 'x', 'in a session with an id')).toMatchObject({ code: 0 })
     expect(await run('audit', island.dir)).toMatchObject({ code: 0, said: [{ ok: true }] })
     expect(await run('down', '--dir', island.dir)).toMatchObject({ code: 0 })
-    island.program = release.program
     const format = `format ${LATEST_LEVEL}`
-    const old = island.startPriest('alpha')
+    const old = island.startPriest('alpha', { release })
     expect(await old.end()).toBe(2)
     expect(old.said.at(-1)).toMatchObject({ error: { code: 'USAGE', message: expect.stringContaining(format) } })
   })
 })
 
 describe.each([
-  { name: '86f9fde1', level: 4 },
-  { name: '0.4.0', level: 5 },
-  { name: '0.5.0', level: 6 },
-  { name: '0.6.0', level: 7 },
-] as const)('an island of $name with leases, locks and keys that expire', ({ name, level }) => {
-  let release: Release
+  // It has no `serve`.
+  { release: '86f9fde1', level: 4, mode: 'up' },
+  { release: '0.4.0', level: 5, mode: 'serve' },
+  { release: '0.5.0', level: 6, mode: 'serve' },
+  { release: '0.6.0', level: 7, mode: 'serve' },
+] as const)('$release under $mode, with leases, locks and keys that expire,', ({ release, level, mode }) => {
   let citizens: readonly CitizenProcess[] = []
   let hasConsumed: ReturnType<typeof consume>
   const work = () => Promise.all(citizens.map((each) => each.more(ROUNDS / 2)))
   beforeAll(async () => {
-    release = new Release(name)
-    const store = (dir: string) => {
-      unpack(`${name}-data.tar.gz`, dirname(dir))
-      renameSync(join(dirname(dir), `level-${level}`), dir)
-    }
-    await begin(release, store, '--no-restart')
+    await begin(mode, release, `level-${level}`, ...(mode === 'up' ? ['--no-restart'] : []))
+    await island.all('have the stored ledgers, which are cut', ({ keptFrom = 1 }) => keptFrom > 1)
   })
-  afterAll(async () => {
-    for (const each of citizens) each.kill()
-    await island.remove()
-    release.remove()
-  })
+  afterAll(() => island.remove())
 
   // Both releases carry out the stored decrees again, so equal digests show that they answer each of them alike.
   test('has priests of both releases under load, which have the same digests', async () => {
-    const urls = island.ready.priests.map(({ url }) => url)
-    citizens = [release.citizen, PRESENT_CITIZEN].map((library, at) => new CitizenProcess(library, `of ${at}`, urls))
+    citizens = [release, THIS_BUILD].map((each, at) => new CitizenProcess(island, each, `of ${at}`))
     hasConsumed = consume()
     for (const priest of ['beta', 'gamma']) {
       await work()
-      await restart(priest, PROGRAM)
+      await restart(priest, THIS_BUILD)
     }
     await work()
     for (const each of citizens) each.order('hold')
@@ -234,12 +208,12 @@ describe.each([
   })
 
   test('has the latest level and every acknowledged write once all are upgraded', async () => {
-    await restart('alpha', PROGRAM)
+    await restart('alpha', THIS_BUILD)
     await untilRaised()
     await work()
     const counted = (await Promise.all(citizens.map((each) => each.stop()))).reduce((sum, each) => sum + each)
     await agree()
-    expect((await run('inquire', 'counter', '--dir', island.dir)).said[0]?.value).toBe(`${counted}`)
+    expect((await run('inquire', 'counter', ...island.target)).said[0]?.value).toBe(`${counted}`)
     await hasConsumed(counted)
   })
 })
@@ -249,8 +223,8 @@ describe('an island with a law of its own', () => {
 
   test('is upgraded: god restarts each priest with the newer release, and the balances stay', async () => {
     const law = ['--law', resolve(__dirname, '../../../../testing/law/bytes-bank.js')]
-    await begin(first, (dir) => first.copyIsland('own-law', dir), ...law)
-    await replaceGod(PROGRAM, ...law)
+    await begin('up', first, 'own-law', ...law)
+    await replaceGod(...law)
     const citizen = island.citizen()
     const ask = (question: object) => Buffer.from(JSON.stringify(question))
     const answered = (answer: Uint8Array) => JSON.parse(Buffer.from(answer).toString())
@@ -266,7 +240,8 @@ describe('an island with a law of its own', () => {
       const balances = ['acc0', 'acc1', 'acc2', 'acc3', 'acc4'].map(
         async (account) => answered((await citizen.inquire(ask({ account }))).answer).balance,
       )
-      const stored = Object.values(first.balances)
+      const expected = JSON.parse(readFileSync(join(island.folder, 'stored/expected.json'), 'utf8'))
+      const stored = Object.values<number>(expected.balances)
       expect(await Promise.all(balances)).toEqual(stored.map((was, i) => was + ([-4, 4][i] ?? 0)))
       expect(await run('audit', island.dir)).toMatchObject({ code: 0, said: [{ ok: true }] })
     } finally {

@@ -1,13 +1,10 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
-import { soon } from '../../../../testing/eventually.js'
 import { temporaryFolder } from '../../../../testing/folder.js'
 import { Authority } from '../../../../testing/messenger/authority.js'
-import { Command, PROGRAM } from '../../../../testing/processes/command.js'
-import { ownEnvironment, runShort } from '../../../../testing/processes/command-server.js'
+import { PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
+import { ownEnvironment, Process } from '../../../../testing/processes/process.js'
 
 const cwd = temporaryFolder()
 const write = (files: Readonly<Record<string, string>>) => {
@@ -26,12 +23,10 @@ beforeAll(() =>
 test('commands and programs need only the URL, have its rights, and write it into no log', async () => {
   const words = 'up --port 0 --priests 1 --secret-file secret --rights rights.json --log-level debug'.split(' ')
   const env = { ...ownEnvironment(), PARLIAMENT_URL: 'paxon://citizen:Sesame0123456789@127.0.0.1:1/END' }
-  const up = spawn(process.execPath, [PROGRAM, ...words], { cwd, env })
-  const ended = once(up, 'close')
+  const up = new Process([process.execPath, PROGRAM, ...words], { cwd, env })
   const printed: string[] = []
-  for (const stream of [up.stdout, up.stderr]) stream.on('data', (text) => printed.push(String(text)))
   try {
-    await soon('the island', once(up.stdout, 'data'))
+    await up.says(() => true)
     const { stdout: all } = await parliament('url --secret-file secret')
     const { stdout: billing } = await parliament('url --secret-file secret --rights rights.json --for billing')
     const citizen = await Citizen.connect(billing)
@@ -52,11 +47,11 @@ test('commands and programs need only the URL, have its rights, and write it int
     }
   } finally {
     up.kill('SIGTERM')
-    await soon('the end of up', ended)
+    await up.end()
   }
   const files = readdirSync(join(cwd, 'island'), { recursive: true }).map((path) => join(cwd, 'island', String(path)))
   const stored = files.filter((path) => statSync(path).isFile()).map((path) => readFileSync(path, 'latin1'))
-  expect([...printed, ...stored].join('')).not.toContain('Sesame')
+  expect([up.stdout, up.stderr, ...printed, ...stored].join('')).not.toContain('Sesame')
 })
 
 test('a priest is trusted only if its certificate is from an authority of the URL', async () => {
@@ -71,7 +66,9 @@ test('a priest is trusted only if its certificate is from an authority of the UR
     dir: 'data',
   })
   const flags = files.flatMap(([name, file]) => [`--${name}`, join(cwd, file)])
-  const priest = new Command([
+  const priest = new Process([
+    process.execPath,
+    PROGRAM,
     'priest',
     '--name',
     'alpha',
@@ -80,9 +77,10 @@ test('a priest is trusted only if its certificate is from an authority of the UR
     '--god',
     'wss://127.0.0.1:1',
     ...flags,
+    '--json',
   ])
   try {
-    const { peer: at } = await priest.line('said', ({ event }) => event === 'listening')
+    const { peer: at } = await priest.says('listening')
     const urlWith = async (ca: string) =>
       (await parliament(`url --at ${at} --secret-file secret --tls-ca ${ca}`)).stdout
     const [ours, theirs] = [await urlWith('ours'), await urlWith('theirs')]
