@@ -13,6 +13,8 @@ const PROGRAMS = [
   'docker',
   'ip',
   'micromamba',
+  'mkfs.ext4',
+  'mkfs.xfs',
   'nft',
   'nginx',
   'openssl',
@@ -22,7 +24,7 @@ const PROGRAMS = [
 ]
 
 /** Runs a copy of `.ci/run` among stand-ins for all scripts and programs. Its `apt-get` installs nothing. */
-function runCi({ lacking = '', user = 0, failing = '', hash = 'abcdef0', flags = [] as string[] } = {}) {
+function runCi({ lacking = '', user = 0, failing = '', code = 1, hash = 'abcdef0', flags = [] as string[] } = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'ci-'))
   const standIn = (path: string, text: string) => {
     mkdirSync(dirname(join(folder, path)), { recursive: true })
@@ -31,7 +33,7 @@ function runCi({ lacking = '', user = 0, failing = '', hash = 'abcdef0', flags =
   try {
     cpSync(join(ROOT, '.ci'), join(folder, 'clone/.ci'), { recursive: true })
     for (const name of readdirSync(join(ROOT, 'scripts')))
-      standIn(`clone/scripts/${name}`, `[ "${name} $1" != "${failing}" ]`)
+      standIn(`clone/scripts/${name}`, `[ "${name} $1" != "${failing}" ] || { echo its reason; exit ${code}; }`)
     for (const name of [...PROGRAMS, 'apt-get']) if (name !== lacking) standIn(`bin/${name}`, '')
     standIn('bin/id', `echo ${user}`)
     standIn('bin/git', `echo ${hash}`)
@@ -60,6 +62,11 @@ test.each([[[]], [['--all']]])('with the flags %j it runs each suite and each sc
 test('a part that fails makes the run fail, and the later parts still run', () => {
   const { status, stdout } = runCi({ failing: 'test-suite packed' })
   expect([status, stdout]).toEqual([1, expect.stringMatching(/containers.* 1 failed\n$/s)])
+})
+
+test('a script that cannot run here is named as skipped', () => {
+  const { status, stdout } = runCi({ failing: 'test-system power', code: 77 })
+  expect([status, stdout]).toEqual([0, expect.stringContaining('\nskipped  its reason\n')])
 })
 
 test('the seeds follow from the commit', () => {

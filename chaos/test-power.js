@@ -1,0 +1,170 @@
+import assert from 'node:assert/strict'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { eventually } from '../testing/eventually.js'
+import { Cluster, NAMES } from '../testing/processes/cluster.js'
+import { isOnPath } from '../testing/processes/machine.js'
+import { Process } from '../testing/processes/process.js'
+import { createDisk, cutPower, REFUSED } from './disk-image.js'
+import { Random } from './random.js'
+
+/**
+ * Three priests of `serve`, each on a real file system in an image file, lose power together: after the founding, under
+ * load, after a backup, and while they start. Every acknowledged write must be stored, and a watch must get it once. At
+ * the end their syncs are switched off, and the same check must find a loss.
+ *
+ *     node chaos/test-power.js [--fs ext4|xfs] [--rounds 3] [--seed N]
+ *
+ * It needs Linux, root, loop devices, python3 and cc. Without them it exits with 77, which `.ci/run` counts as skipped.
+ */
+const SKIPPED = 77
+/** The kernel ends all mounts and priests together with the test. */
+const NAMESPACES = ['--mount', '--pid', '--mount-proc', '--kill-child']
+const DEADLINE_MS = 90_000
+const LANES = 16
+/** The increments before a cut. With their padding, those of one round always fit into the history. */
+const [INCREMENTS_MIN, INCREMENTS_MAX, SENT_MAX] = [500, 3_000, 8_000]
+const FLAGS = ['--snapshot-every', '500', '--history', '48MiB']
+const NO_SYNCS = 'int fsync(int fd) { return 0; } int fdatasync(int fd) { return 0; }'
+
+const TEXT = { type: 'string' }
+const { values } = parseArgs({ options: { fs: TEXT, rounds: TEXT, seed: TEXT, inside: TEXT } })
+const { fs = 'ext4', rounds = 3, seed = Date.now() % 1_000_000 } = values
+assert(['ext4', 'xfs'].includes(fs) && rounds >= 1, '--fs is ext4 or xfs, and --rounds is at least 1.')
+const random = new Random(Number(seed))
+
+class LostWrites extends Error {}
+
+async function test(folder) {
+  const disks = NAMES.slice(0, 3).map((name) => join(folder, name))
+  try {
+    for (const disk of disks) createDisk(disk, fs)
+  } catch ({ message }) {
+    skip(`a way to make and mount an image: ${message.replaceAll('\n', ' ')}`)
+  }
+  console.log(`power on ${fs}: seed ${seed}`)
+  const runner = []
+  const hosts = disks.map((disk) => ({ disk: join(disk, 'data'), runner }))
+  const cluster = new Cluster({ dir: join(folder, 'cluster'), hosts, deadlineMs: DEADLINE_MS })
+  // Nothing runs `found` after a cut, since that could hide the loss of the founding.
+  const startAll = (flags) => cluster.names.map((name) => cluster.startPriest(name, { flags }))
+  async function cut() {
+    await cluster.stop('SIGKILL')
+    cutPower(disks)
+    startAll(FLAGS)
+  }
+
+  await cluster.start()
+  assert.throws(() => cutPower([cluster.diskOf('alpha')]), { status: REFUSED })
+  await cut()
+  for (let round = 0; round < rounds; round++) {
+    const backup = round % 3 === 1 && join(disks[0], `${round}.backup`)
+    const count = await writeThrough(cluster, `${round}/`, random.between(INCREMENTS_MIN, INCREMENTS_MAX), async () => {
+      if (backup) await cluster.json('backup', '--to', backup)
+      await cut()
+      if (round % 3 === 2) await pause(random.between(300, 3_000)).then(cut)
+    })
+    if (backup) assert.equal(await cluster.spawn('export', backup).end(DEADLINE_MS), 0, 'The backup is not whole.')
+    console.log(`round ${round + 1}: all ${count} acknowledged increments are stored and watched`)
+  }
+
+  const library = join(folder, 'no-syncs.so')
+  execFileSync('cc', ['-shared', '-fPIC', '-o', library, '-x', 'c', '-'], { input: NO_SYNCS })
+  runner.push('env', `LD_PRELOAD=${library}`, 'UV_USE_IO_URING=0')
+  await cluster.stop()
+  // Without snapshots the priests can start again, so the loss shows in their answers.
+  startAll([])
+  await assert.rejects(async () => {
+    // The kernel may happen to write its cache back just before one cut.
+    for (const attempt of [1, 2, 3]) await writeThrough(cluster, `unsynced-${attempt}/`, 100, cut)
+  }, LostWrites)
+  console.log('without syncs, the same check finds lost writes')
+}
+
+/** Calls `cut` under load, after so many increments. @returns how many were acknowledged @throws if one is lost */
+async function writeThrough(cluster, prefix, increments, cut) {
+  const writer = await whenReady(cluster)
+  const events = writer.watch({ prefix })
+  const { cursor } = (await events.next()).value
+  await events.return()
+  const acknowledged = Array(LANES).fill(0)
+  const total = () => acknowledged.reduce((sum, count) => sum + count)
+  let sent = 0
+  const lanes = Promise.allSettled(
+    acknowledged.map(async (_, lane) => {
+      while (sent++ < SENT_MAX) {
+        const padding = writer.put(`padding/${lane}`, 'x'.repeat((sent * 997) % 4_000))
+        await Promise.all([padding, writer.increment(prefix + lane).then(() => acknowledged[lane]++)])
+      }
+    }),
+  )
+  await eventually('the writes before the cut', () => total() >= increments, DEADLINE_MS)
+  await cut()
+  await lanes
+
+  const reader = await whenReady(cluster)
+  await reader.put(`${prefix}end`, '')
+  const stored = await Promise.all(acknowledged.map(async (_, lane) => Number((await reader.get(prefix + lane)).value)))
+  for (const [lane, count] of acknowledged.entries()) {
+    const finding = `${prefix}${lane}: ${count} increments were acknowledged, and ${stored[lane]} are stored.`
+    if (stored[lane] < count) throw new LostWrites(finding)
+    assert(stored[lane] <= count + 1, finding)
+  }
+  assert.deepEqual(await watched(reader, prefix, cursor), stored)
+  return total()
+}
+
+/** @returns how many increments of each lane a watch gets after the cursor */
+async function watched(reader, prefix, after) {
+  const counts = Array(LANES).fill(0)
+  for await (const event of reader.watch({ prefix }, { after, signal: AbortSignal.timeout(DEADLINE_MS) })) {
+    assert.notEqual(event.kind, 'state', 'The watch got the state in place of the changes.')
+    for (const { key, value } of event.changes ?? []) {
+      if (key === `${prefix}end`) return counts
+      assert.equal(Number(value), ++counts[key.slice(prefix.length)], 'The watch skipped or repeated a change.')
+    }
+  }
+}
+
+/** @returns a client, once all priests say that they are ready */
+async function whenReady(cluster) {
+  for (const { name, url } of cluster.priests) {
+    const priest = cluster.processOf(name)
+    await priest.says('listening', DEADLINE_MS)
+    const isReady = async () => (await fetch(`${url.replace('wss', 'http')}/ready`).catch(() => null))?.ok === true
+    await eventually(`${name} is ready`, isReady, DEADLINE_MS).catch(({ message }) =>
+      assert.fail(`${message}\n${priest}`),
+    )
+  }
+  return cluster.citizen(undefined, { deadlineMs: DEADLINE_MS })
+}
+
+function skip(lacking) {
+  console.log(`the loss of power on ${fs}, for lack of ${lacking}`)
+  process.exit(SKIPPED)
+}
+
+/** Runs this script again in namespaces of its own. @returns its exit code */
+async function inNamespaces() {
+  for (const program of ['python3', 'cc']) if (!isOnPath(program)) skip(program)
+  if (spawnSync('unshare', [...NAMESPACES, 'true']).status !== 0) skip('the right to mount')
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'parliament-power-')))
+  const inner = new Process(['unshare', ...NAMESPACES, ...process.argv, '--inside', folder], { stdio: 'inherit' })
+  for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => inner.kill('SIGKILL'))
+  const { code } = await inner.ended
+  if (code === 1) console.error(`The images and the logs are in ${folder}.`)
+  else rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+  return code ?? 130
+}
+
+if (values.inside === undefined) process.exitCode = await inNamespaces()
+else
+  await test(values.inside).catch((failure) => {
+    console.error(failure.message)
+    process.exitCode = 1
+  })
+process.exit()
