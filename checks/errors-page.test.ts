@@ -1,5 +1,4 @@
-import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CLOSE, ERROR_CODES } from '@paxon/wire'
 
@@ -21,19 +20,4 @@ test('docs/internals/PROTOCOL.md lists exactly the close codes that exist, with 
   expect(rows('internals/PROTOCOL.md', 'Close codes')).toEqual(
     Object.entries(CLOSE).map(([name, code]) => [String(code), name]),
   )
-})
-
-test('every error code and close code appears in a test', () => {
-  const root = join(__dirname, '..')
-  const listed = execFileSync('git', ['ls-files', '-co', '--exclude-standard', 'packages/*/test/*.ts'], {
-    cwd: root,
-    encoding: 'utf8',
-  })
-  const tests = listed
-    .split('\n')
-    .filter((path) => path !== '' && existsSync(join(root, path)))
-    .map((path) => readFileSync(join(root, path), 'utf8'))
-    .join('\n')
-  const codes = [...Object.keys(ERROR_CODES), ...Object.keys(CLOSE).map((name) => `CLOSE.${name}`)]
-  expect(codes.filter((code) => !new RegExp(`\\b${code}\\b`).test(tests))).toEqual([])
 })

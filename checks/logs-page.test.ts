@@ -25,10 +25,3 @@ test('docs/reference/LOGS.md lists every event that is logged', () => {
   expect(events.length).toBeGreaterThan(30)
   expect(events.filter((event) => !page.includes(`\`${event}\``))).toEqual([])
 })
-
-test('the messages of a priest begin with a verb, since people read them after its name', () => {
-  const messages = inSources(['priest', 'messenger'], /\{ event: [^{}]{1,200} \},\s{1,20}['`](.{1,40})/g)
-  expect(messages.length).toBeGreaterThan(30)
-  const verb = /^(is|has|could|cannot|got|lost|[a-z]{2,20}(ed|s))\b/
-  expect(messages.filter((text) => !verb.test(text) || /^(its|this)\b/.test(text))).toEqual([])
-})

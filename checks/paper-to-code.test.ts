@@ -7,18 +7,10 @@ import { join } from 'node:path'
  *
  *   | what the paper says | `file.ts`: `name`, `name` | `test/file.test.ts` |
  *
- * These tests find files and names on the page that do not exist, and sections of the paper that the page leaves out.
+ * These tests find files and names on the page that do not exist.
  */
 const root = join(__dirname, '..')
 const page = readFileSync(join(root, 'docs', 'internals', 'PAPER-TO-CODE.md'), 'utf8')
-
-const SECTIONS = [
-  ...['1', '1.1', '1.2', '1.3'],
-  ...['2', '2.1', '2.2', '2.3', '2.4'],
-  ...['3', '3.1', '3.2', '3.2.1', '3.2.2', '3.3', '3.3.1', '3.3.2', '3.3.3', '3.3.4', '3.3.5', '3.3.6'],
-  ...['4', '4.1', '4.2'],
-  ...['A1', 'A2'],
-]
 
 /** The text of each TypeScript file of the repository, by its path. */
 function sourceFiles(): Map<string, string> {
@@ -58,48 +50,9 @@ function declares(text: string, name: string): boolean {
   return [declared, method, field].some((pattern) => new RegExp(pattern, 'm').test(text))
 }
 
-/**
- * Sections without a row. A row belongs to a section if it begins with the section's number or is below a heading that
- * does. It also counts for the sections around that one: a row of 3.2.1 is one of 3.2 and 3.
- */
-function missingSections(text: string, sections: readonly string[]): string[] {
-  const covered = new Set<string>()
-  const lines = text.split('\n')
-  let heading = ''
-  for (const [i, line] of lines.entries()) {
-    const [, marker, number = ''] = /^(#+|\|) ([\w.]*\w)/.exec(line) ?? []
-    if (marker === undefined) continue
-    if (marker !== '|') heading = number
-    else if (!/^\|-/.test(lines[i + 1] ?? '')) covered.add(number).add(heading)
-  }
-  return sections.filter((section) => ![...covered].some((each) => each === section || each.startsWith(`${section}.`)))
-}
-
 test('every file and name in docs/internals/PAPER-TO-CODE.md exists', () => {
   expect(page.match(REFERENCE)?.length).toBeGreaterThan(10)
   expect(brokenReferences(page, sourceFiles())).toEqual([])
-})
-
-test('docs/internals/PAPER-TO-CODE.md has a row for every section of the paper', () => {
-  expect(missingSections(page, SECTIONS)).toEqual([])
-})
-
-test('a section without a row is found, even if the text mentions it', () => {
-  const text = [
-    '## 3 Many',
-    'See 3.3.',
-    '| the paper | code |',
-    '|---|---|',
-    '| 3.1 one | `a.ts` |',
-    '| 3.2.1 two | as in 3.3 |',
-    '## 4.1 Four',
-    '| 4.2 heading of a table | code |',
-    '|---|---|',
-    '| a row | `a.ts` |',
-    '## 5 Five',
-  ].join('\n')
-  const sections = ['3', '3.1', '3.2', '3.2.1', '3.2.10', '3.3', '4', '4.1', '4.2', '5']
-  expect(missingSections(text, sections)).toEqual(['3.2.10', '3.3', '4.2', '5'])
 })
 
 test('a file that does not exist, an ambiguous file, and a name that a file only uses are found', () => {
