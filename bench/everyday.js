@@ -6,10 +6,9 @@
 import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { cpuMs, residentBytes } from '../testing/processes/machine.js'
+import { cpuMs, isOnPath, residentBytes } from '../testing/processes/machine.js'
 import { keyOf, load, runBenchmark, VALUE } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
-import { isOnPath } from './peers/servers.js'
 import { startServed } from './product.js'
 import { machine, markdown, median, whole } from './report.js'
 

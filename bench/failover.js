@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { Citizen } from 'paxon/client'
-import { eventually, Parliament } from '../chaos/parliament.js'
+import { Cluster } from '../testing/processes/cluster.js'
 import { signal } from '../testing/processes/machine.js'
 import { keyOf, runBenchmark, VALUE } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
@@ -120,12 +120,8 @@ async function startWatch(at, access, writer) {
 
 /** Waits until all priests answer and name the same president. @returns their statuses */
 async function whole(parliament) {
-  let all
-  const agree = async () => {
-    all = await parliament.statuses()
-    return all.every((status) => status?.president && status.president === all[0].president)
-  }
-  await eventually(agree, RECOVERY_MS, 'The priests did not agree on a president')
+  const agrees = ({ president }, first) => president !== null && president === first.president
+  const all = await parliament.all('name one president', agrees, RECOVERY_MS)
   await parliament.settled(0, RECOVERY_MS)
   return all
 }
@@ -230,9 +226,9 @@ function parseOptions() {
 const { rounds, ttlMs } = parseOptions()
 await runBenchmark(async (folder, started) => {
   console.log(machine())
-  const parliament = new Parliament(join(folder, 'island'), 3, [], { isServed: true })
-  await started(Promise.resolve({ stop: () => parliament.end() }))
-  await parliament.ready()
+  const parliament = new Cluster({ dir: join(folder, 'island'), restart: true, spawn: { detached: true } })
+  await started(Promise.resolve(parliament))
+  await parliament.start()
   const rows = []
   for (const { role, fault, share } of CASES) {
     const act = (round) => failOnce(parliament, { role, fault }, ttlMs, `${role}-${fault}-${round}`)

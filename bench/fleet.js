@@ -6,10 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { signal } from '../testing/processes/machine.js'
+import { clientFileOf } from '../testing/processes/releases.js'
 import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
 import { isInstalled } from './peers/servers.js'
-import { citizenIn, startServed } from './product.js'
+import { startServed } from './product.js'
 import { machine, markdown, median, whole } from './report.js'
 
 /**
@@ -61,7 +62,7 @@ const loopbackBytes = () =>
 /** Starts the processes of the clients. `ask` gives each an order of fleet-clients.js, and gathers their answers. */
 function startClients(clone) {
   const children = Array.from({ length: processes }, () =>
-    fork(new URL('fleet-clients.js', import.meta.url), [citizenIn(clone)], { serialization: 'advanced' }),
+    fork(new URL('fleet-clients.js', import.meta.url), [clientFileOf(clone)], { serialization: 'advanced' }),
   )
   const ends = children.map((child) => once(child, 'exit'))
   const ask = (order, argumentOf = () => null) =>

@@ -1,37 +1,24 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
-import { builtProgram } from '../scripts/build-stamp.cjs'
-import { startServe } from '../testing/processes/serve.js'
-import { startUp } from '../testing/processes/up.js'
+import { Cluster } from '../testing/processes/cluster.js'
+import { clientFileOf, libraryOf, THIS_BUILD } from '../testing/processes/releases.js'
 import { runBenchmark } from './measure.js'
 
-const REPOSITORY = fileURLToPath(new URL('..', import.meta.url))
-/** Older versions have no bundles. */
-const hasBundles = (clone) => existsSync(join(clone, 'dist/parliament.js'))
-export const commandIn = (clone = REPOSITORY) =>
-  clone === REPOSITORY
-    ? builtProgram()
-    : join(clone, hasBundles(clone) ? 'bin/paxon.js' : 'packages/parliament/bin/parliament.js')
-export const citizenIn = (clone) =>
-  join(clone, hasBundles(clone) ? 'dist/entries/client.js' : 'packages/citizen/dist/index.js')
-export const libraryIn = (clone = REPOSITORY) => import(pathToFileURL(citizenIn(clone)).href)
-
 /** Whether the packages are built. @param {string} clone folder of a clone of this repository */
-export const isBuilt = (clone = REPOSITORY) => existsSync(citizenIn(clone))
+export const isBuilt = (clone = THIS_BUILD) => existsSync(clientFileOf(clone))
 
 /** @param {string} name of a commit, a tag or a branch @returns {string | null} its hash, if this repository has it */
 export function commitOf(name) {
   const words = ['rev-parse', '--verify', '--end-of-options', `${name}^{commit}`]
-  const { status, stdout } = spawnSync('git', words, { cwd: REPOSITORY, encoding: 'utf8' })
+  const { status, stdout } = spawnSync('git', words, { cwd: THIS_BUILD, encoding: 'utf8' })
   return status === 0 ? stdout.trim() : null
 }
 
 /** Clones this repository into a new folder, and builds a commit there. @returns that folder */
 export function buildCommit(commit, clone) {
   console.error(`Installing and building ${commit} …`)
-  execFileSync('git', ['clone', '--quiet', '--shared', '--no-checkout', REPOSITORY, clone])
+  execFileSync('git', ['clone', '--quiet', '--shared', '--no-checkout', THIS_BUILD, clone])
   const run = (program, ...words) => execFileSync(program, words, { cwd: clone, stdio: 'pipe' })
   run('git', 'checkout', '--detach', commit)
   run('npm', 'ci', '--ignore-scripts', '--prefer-offline', '--no-audit')
@@ -49,26 +36,35 @@ export function buildCommit(commit, clone) {
  * @returns {Promise<import('./measure.js').Side & { urls: Map<string, string>, readyMs: number }>} `urls`: where
  *   clients find each priest, by its name
  */
-export async function startProduct(folder, flags = [], clone = REPOSITORY, secret = undefined) {
-  const begin = performance.now()
-  const up = startUp([process.execPath, commandIn(clone)], folder, ['--log-level', 'error', ...flags])
-  const priests = await up.ready()
-  return { ...sideOf(priests, clone, { secret }), readyMs: performance.now() - begin, stop: up.end }
+export const startProduct = (folder, flags = [], clone = THIS_BUILD, secret = undefined) => {
+  const spawn = { stdio: ['ignore', 'pipe', 'inherit'] }
+  return sideOf({ mode: 'up', dir: folder, release: clone, access: { secret }, spawn }, [
+    '--log-level',
+    'error',
+    ...flags,
+  ])
 }
 
 /** Runs three priests of `parliament serve`, with TLS and its default log. None is restarted. See `startProduct`. */
-export async function startServed(folder, flags = [], clone = REPOSITORY) {
-  const { ready, access, elections, end } = startServe([process.execPath, commandIn(clone)], folder, flags)
-  return { ...sideOf(await ready(), clone, access()), access: access(), elections, stop: end }
-}
+export const startServed = (folder, flags = [], clone = THIS_BUILD) =>
+  sideOf({ dir: folder, release: clone, spawn: { detached: true } }, flags)
 
-function sideOf(priests, clone, access) {
-  const all = priests.map(({ url }) => url)
+/** Starts a cluster, and gives it the shape that etcd and the baseline have too. */
+async function sideOf(options, flags) {
+  const cluster = new Cluster(options)
+  const begin = performance.now()
+  const { priests } = await cluster.start(...flags)
+  const { access } = cluster
   return {
+    cluster,
+    access,
+    readyMs: performance.now() - begin,
     urls: new Map(priests.map(({ name, url }) => [name, url])),
     pids: priests.map(({ pid }) => pid),
-    connect: async ({ at = all, learn, deadlineMs } = {}) =>
-      await (await libraryIn(clone)).Citizen.connect({ at, ...access, learn, deadlineMs }),
+    connect: async ({ at = cluster.urls, learn, deadlineMs } = {}) =>
+      await (await libraryOf(cluster.release)).Citizen.connect({ at, ...access, learn, deadlineMs }),
+    elections: () => cluster.elections(),
+    stop: () => cluster.stop(),
   }
 }
 

@@ -1,5 +1,7 @@
 import { availableParallelism, cpus } from 'node:os'
 
+export { markdown, median, quantile, whole } from '../testing/figures.js'
+
 /** The numbers of puts in flight with which the product is compared with the baseline. */
 export const IN_FLIGHT = [1, 64, 256]
 
@@ -13,27 +15,10 @@ export const CLIENTS = 256
  * @typedef {Record<string, Turn[]>} Turns by side; each has one for each round
  */
 
-/** @param {number[]} values not empty @param {number} part from 0 to 1 */
-export function quantile(values, part) {
-  const sorted = values.toSorted((a, b) => a - b)
-  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * part))]
-}
-
-/** @param {number[]} values not empty */
-export const median = (values) => quantile(values, 0.5)
-
 export function machine() {
   const model = cpus()[0]?.model ?? 'unknown'
   return `${availableParallelism()} cores (${model}), Node ${process.versions.node} on ${process.platform}`
 }
-
-export const whole = (value) => Math.round(value).toLocaleString('en-US')
-
-/** @param {string[]} head @param {string[][]} rows */
-export const markdown = (head, rows) =>
-  [head, null, ...rows]
-    .map((cells) => (cells === null ? `${'|---'.repeat(head.length)}|` : `| ${cells.join(' | ')} |`))
-    .join('\n')
 
 /**
  * The product's decrees a second divided by the other side's, for each round. Both sides of a ratio come from the same

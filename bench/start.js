@@ -1,12 +1,11 @@
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { builtProgram } from '../scripts/build-stamp.cjs'
-import { startUp } from '../testing/processes/up.js'
+import { Cluster } from '../testing/processes/cluster.js'
+import { Process } from '../testing/processes/process.js'
 import { runBenchmark } from './measure.js'
 import { median } from './report.js'
 
@@ -58,10 +57,10 @@ await runBenchmark(async (folder, started) => {
 
   async function up(from) {
     const begin = performance.now()
-    const { ready, end } = startUp([process.execPath, programOf(from)], newFolder(), ['--log-level', 'error'])
-    await started(Promise.resolve({ stop: end }))
-    const [{ url }] = await ready()
-    return { ms: performance.now() - begin, url, end }
+    const cluster = new Cluster({ mode: 'up', dir: newFolder(), command: [process.execPath, programOf(from)] })
+    await started(Promise.resolve(cluster))
+    await cluster.start('--log-level', 'error')
+    return { ms: performance.now() - begin, url: cluster.urls[0], end: () => cluster.stop() }
   }
 
   async function upMs(from) {
@@ -74,19 +73,12 @@ await runBenchmark(async (folder, started) => {
     const begin = performance.now()
     // Nothing listens at the address of its god.
     const flags = ['--name', 'alpha', '--dir', newFolder(), '--listen', '127.0.0.1:0', '--god', 'ws://127.0.0.1:1']
-    const priest = spawn(process.execPath, [programOf(from), 'priest', ...flags], {
-      stdio: ['ignore', 'pipe', 'inherit'],
-    })
-    const ended = once(priest, 'exit')
-    const stop = () => priest.kill() && ended
-    await started(Promise.resolve({ stop }))
-    for await (const line of createInterface({ input: priest.stdout })) {
-      if (!line.includes('"event":"listening"')) continue
-      const ms = performance.now() - begin
-      await stop()
-      return ms
-    }
-    throw new Error('the priest has ended before it listened')
+    const priest = new Process([process.execPath, programOf(from), 'priest', ...flags])
+    await started(Promise.resolve(priest))
+    await priest.says('listening')
+    const ms = performance.now() - begin
+    await priest.stop()
+    return ms
   }
 
   for (const [type, load] of [

@@ -2,27 +2,24 @@
 // node bench/tls.js [ROUNDS] [SECONDS of each turn]
 //
 // Two parliaments of three processes each, with a secret and one client, are loaded in turn.
-import { execFileSync, spawn } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { Citizen } from 'paxon/client'
-import { builtProgram } from '../scripts/build-stamp.cjs'
+import { Cluster } from '../testing/processes/cluster.js'
 import { compareTwo, load } from './measure.js'
 
-const COMMAND = builtProgram()
 const MAKE_CERTIFICATES = fileURLToPath(new URL('../testing/make-certificates.sh', import.meta.url))
 const NAMES = ['alpha', 'beta', 'gamma']
 const WARM_UP_SECONDS = 5
 
 const [rounds = 20, seconds = 0.5] = process.argv.slice(2).map(Number)
-const dir = mkdtempSync(join(tmpdir(), 'parliament-tls-'))
+// `serve` always has TLS, so both sides are a god and plain priests.
+const cluster = new Cluster()
+const dir = cluster.folder
 const secret = randomBytes(32).toString('hex')
-const children = []
 const citizens = []
 try {
   writeFileSync(join(dir, 'secret'), secret)
@@ -35,23 +32,14 @@ try {
   await compareTwo([plain, tls], { rounds, seconds })
 } finally {
   for (const citizen of citizens) citizen.close()
-  await Promise.all(children.map((child) => child.kill() && once(child, 'exit')))
-  rmSync(dir, { recursive: true, force: true })
+  await cluster.remove()
 }
 
 /** @returns {Promise<{ pid: number, url: string }>} once the process listens */
-function start(...words) {
-  const common = ['--listen', '127.0.0.1:0', '--secret-file', join(dir, 'secret'), '--json']
-  const child = spawn(process.execPath, [COMMAND, ...words, ...common], { stdio: ['ignore', 'pipe', 'ignore'] })
-  children.push(child)
-  return new Promise((resolve, reject) => {
-    createInterface({ input: child.stdout }).on('line', (line) => {
-      const { event, god, citizens, error } = JSON.parse(line)
-      if (event === 'listening') resolve({ pid: child.pid, url: god ?? citizens })
-      else if (error !== undefined) reject(new Error(error.message))
-    })
-    child.once('close', (code) => reject(new Error(`parliament ${words[0]} has ended with ${code}`)))
-  })
+async function start(...words) {
+  const started = cluster.spawn(...words, '--listen', '127.0.0.1:0', '--secret-file', join(dir, 'secret'))
+  const { god, citizens } = await started.says('listening')
+  return { pid: started.pid, url: god ?? citizens }
 }
 
 async function found(folder, flags, tls) {

@@ -8,8 +8,8 @@ import { isInquiry, replyOf } from './history.js'
  *
  * @typedef {import('./history.js').Call} Call
  * @typedef {import('./history.js').Reply} Reply
- * @typedef {import('./parliament.js').Ledger} Ledger
- * @typedef {import('./parliament.js').Body} Body
+ * @typedef {import('./ledgers.js').Ledger} Ledger
+ * @typedef {import('./ledgers.js').Body} Body
  */
 
 /** How many calls are shown for a history that is not linearizable. */

@@ -1,9 +1,9 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { signal } from '../testing/processes/machine.js'
-import { eventually, pause } from './parliament.js'
 
 /**
- * @typedef {import('./parliament.js').Parliament} Parliament
- * @typedef {import('./parliament.js').Status} Status
+ * @typedef {import('../testing/processes/cluster.js').Cluster} Cluster
+ * @typedef {import('../testing/processes/cluster.js').Status} Status
  * @typedef {import('./history.js').HistoryFile} HistoryFile
  * @typedef {import('./random.js').Random} Random
  * @typedef {{ kill: number, freeze: number, president: boolean, brief?: true, staggered?: number }} Round how many
@@ -63,7 +63,7 @@ export class FaultInjector {
   /** Names of the priests that are down at present. @type {Set<string>} */
   #down = new Set()
 
-  /** @param {Parliament} parliament @param {HistoryFile} history @param {Random} random */
+  /** @param {Cluster} parliament @param {HistoryFile} history @param {Random} random */
   constructor(parliament, history, random) {
     this.#parliament = parliament
     this.#history = history
@@ -72,9 +72,9 @@ export class FaultInjector {
 
   /** Runs one round. Returns when all victims take part again. @param {Round} round */
   async run({ kill, freeze, president, brief, staggered = 0 }) {
-    await this.#allTakePart()
+    await allTakePart(this.#parliament)
     await pause(this.#random.between(0, QUIET_MS))
-    const all = await this.#allTakePart()
+    const all = await allTakePart(this.#parliament)
     const victims = this.#draw(all, kill + freeze, president)
     // The president comes first, so in a round with both kinds of fault it is frozen rather than killed.
     const isStaggered = this.#random.next() < staggered
@@ -102,14 +102,11 @@ export class FaultInjector {
   async #kill({ name, pid, president }) {
     signal(pid, 'SIGKILL')
     this.#addEvent('killed', name, name === president)
-    /** @param {(status: Status) => boolean} condition holds of the new process */
-    const restarted = (condition) => async () => {
-      const status = await this.#parliament.status(name)
-      return status !== null && status.pid !== pid && condition(status)
-    }
-    await eventually(restarted(hasOpenedLedger), BACK_MS, `${name} was killed and did not come back`)
+    const restarted = (what, is) =>
+      this.#parliament.becomes(name, what, (status) => status.pid !== pid && is(status), BACK_MS)
+    await restarted('is back after its kill', hasOpenedLedger)
     this.#addUp(name)
-    await eventually(restarted(takesPart), BACK_MS, `${name} came back but did not take part`)
+    await restarted('takes part after its kill', takesPart)
   }
 
   /** @param {Status} victim */
@@ -135,19 +132,15 @@ export class FaultInjector {
     const count = this.#parliament.priests.length
     this.#history.addEvent({ what, name, wasPresident, majority: count - this.#down.size > count / 2 })
   }
-
-  /** @returns {Promise<Status[]>} of all priests, once all take part under the same president */
-  async #allTakePart() {
-    /** @type {Status[]} */
-    let all = []
-    const agreed = async () => {
-      all = await this.#parliament.statuses()
-      return all.every((status) => status !== null && takesPart(status) && status.president === all[0].president)
-    }
-    await eventually(agreed, BACK_MS, 'the priests did not all take part under one president')
-    return all
-  }
 }
+
+/** @param {Cluster} parliament @returns {Promise<Status[]>} of all priests, once all take part under one president */
+export const allTakePart = (parliament) =>
+  parliament.all(
+    'take part under one president',
+    (status, first) => takesPart(status) && status.president === first.president,
+    BACK_MS,
+  )
 
 /**
  * From then on the priest can vote, and a majority counts as up, even if this priest still has to catch up. It answers

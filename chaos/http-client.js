@@ -1,16 +1,23 @@
+import { request } from 'node:https'
+import { json as readJson } from 'node:stream/consumers'
 import { ParliamentError } from 'paxon/client'
 
 /**
- * A client that has nothing but `fetch`, and follows docs/reference/HTTP.md. It has the calls of a `Citizen` that a
+ * A client that has nothing but HTTPS, and follows docs/reference/HTTP.md. It has the calls of a `Citizen` that a
  * load uses. Each call is one request. After a failure the next one goes to another priest.
  */
 export class HttpClient {
   #urls
+  #access
   #deadlineMs
   #seen = 0
 
-  /** @param {{ at: string | readonly string[], deadlineMs?: number }} options */
-  constructor({ at, deadlineMs }) {
+  /**
+   * @param {{ ca: string, bearer: string }} access
+   * @param {{ at: string | readonly string[], deadlineMs?: number }} options
+   */
+  constructor({ ca, bearer }, { at, deadlineMs }) {
+    this.#access = { ca, headers: { authorization: `Bearer ${bearer}` } }
     this.#urls = [at].flat().map((url) => url.replace(/^ws/, 'http'))
     this.#deadlineMs = deadlineMs
   }
@@ -45,10 +52,16 @@ export class HttpClient {
       if (this.#urls[0] === url) this.#urls.push(this.#urls.shift())
       return new ParliamentError(code, message, outcome)
     }
-    const { status, json } = await fetch(`${url}/v1/${path}`, { method, body })
-      .then(async (answer) => ({ status: answer.status, json: await answer.json() }))
-      .catch(({ message, cause }) => {
-        throw failure('UNREACHABLE', message, cause?.code === 'ECONNREFUSED' ? 'none' : 'unknown')
+    // `fetch` cannot be given an authority.
+    const answered = new Promise((resolve, reject) =>
+      request(`${url}/v1/${path}`, { method, ...this.#access }, resolve)
+        .on('error', reject)
+        .end(body),
+    )
+    const { status, json } = await answered
+      .then(async (answer) => ({ status: answer.statusCode, json: await readJson(answer) }))
+      .catch(({ message, code }) => {
+        throw failure('UNREACHABLE', message, code === 'ECONNREFUSED' ? 'none' : 'unknown')
       })
     if (![200, 409, 410, 503, 504].includes(status)) throw new Error(`${path}: ${status} ${JSON.stringify(json)}`)
     if (status !== 200) throw failure(json.error.code, json.error.message, status === 504 ? 'unknown' : 'none')

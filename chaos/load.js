@@ -1,5 +1,5 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { Citizen, ParliamentError } from 'paxon/client'
-import { clientOf, pause } from './parliament.js'
 
 /**
  * @typedef {import('./history.js').Wish} Wish
@@ -129,7 +129,7 @@ export class Load {
    */
   async readStates(urls = this.#urls) {
     for (const url of urls) {
-      const client = clientOf(url, this.#options)
+      const client = new Citizen({ at: url, learn: false, ...this.#options })
       try {
         const { decree, entries } = await stateOf(client, this.highest)
         for (const key of this.#keys) {

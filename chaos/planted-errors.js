@@ -6,7 +6,7 @@ import { isInquiry, replyOf } from './history.js'
  * were just found correct, and reports those that the checker does not find.
  *
  * @typedef {import('./history.js').Call} Call
- * @typedef {import('./parliament.js').Ledger} Ledger
+ * @typedef {import('./ledgers.js').Ledger} Ledger
  * @typedef {{ calls: Call[], ledgers: Ledger[] }} Run
  * @typedef {Record<string, (run: Run) => void>} PlantedErrors
  */

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { Cluster } from '../testing/processes/cluster.js'
 import { summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
 import { readHistory } from './history.js'
-import { readLedger } from './parliament.js'
+import { ledgersOf } from './ledgers.js'
 
 /**
  * Checks again the history that a failed kill test has left, with the ledgers in the folder beside it if they still
@@ -17,10 +18,8 @@ if (path === undefined || !existsSync(path)) {
   process.exit(2)
 }
 const history = readHistory(path)
-const island = join(dirname(path), 'island')
-const ledgers = existsSync(island)
-  ? await Promise.all(history.head.priests.map((name) => readLedger(join(island, name), name)))
-  : []
+const cluster = new Cluster({ mode: history.head.mode, dir: join(dirname(path), 'island') })
+const ledgers = existsSync(cluster.dir) ? await ledgersOf(cluster, history.head.priests) : []
 const { outagesMs, ...summary } = summarize(history)
 console.log(JSON.stringify({ ...history.head, ...summary, longestOutageMs: outagesMs[0], ledgers: ledgers.length }))
 const errors = errorsIn(history.calls, ledgers)

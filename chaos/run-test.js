@@ -1,28 +1,38 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Cluster } from '../testing/processes/cluster.js'
 import { auditSummary } from './bounds.js'
 import { HistoryFile } from './history.js'
-import { Parliament } from './parliament.js'
+import { audit } from './ledgers.js'
 
-/** @typedef {(parliament: Parliament, file: HistoryFile) => Promise<void>} Run throws if the test fails */
+/** @typedef {(parliament: Cluster, file: HistoryFile) => Promise<void>} Run throws if the test fails */
 
 /** A snapshot about every second, and as little history as a ledger can have. */
 const CUTTING = ['--snapshot-every', '500', '--history', '0MiB']
+/** Longer than the deadline that any test gives a command. */
+const COMMAND_MS = 180_000
 
 /**
  * Runs a test on a new parliament, ends and audits that, and ends this process. A failed test leaves its folder.
- * @param {{ test: string, seed: number, priests: number, isCut: boolean, isServed?: boolean, lastNames?: string[] }}
+ * @param {{ test: string, seed: number, priests: number, isCut: boolean, mode?: 'serve' | 'up', lastNames?: string[] }}
  *   options `lastNames`: the priests at the end, if the test changes the roll
  * @param {Run} run
  */
-export async function runTest({ test, seed, priests, isCut, isServed, lastNames }, run) {
+export async function runTest({ test, seed, priests, isCut, mode = 'serve', lastNames }, run) {
   const folder = mkdtempSync(join(tmpdir(), `parliament-${test}-`))
   const path = join(folder, 'history.jsonl')
   const flags = ['--messagebook', ...(isCut ? CUTTING : [])]
-  const parliament = new Parliament(join(folder, 'island'), priests, flags, { isServed })
+  const parliament = new Cluster({
+    mode,
+    count: priests,
+    dir: join(folder, 'island'),
+    restart: true,
+    deadlineMs: COMMAND_MS,
+    spawn: { detached: true },
+  })
   const abort = () =>
-    void parliament.end().finally(() => {
+    void parliament.stop().finally(() => {
       rmSync(folder, { recursive: true, force: true })
       process.exit(130)
     })
@@ -30,16 +40,16 @@ export async function runTest({ test, seed, priests, isCut, isServed, lastNames 
   console.log(`${test}: seed ${seed}`)
   let failure = null
   try {
-    await parliament.ready()
-    const names = lastNames ?? parliament.priests.map(({ name }) => name)
-    await run(parliament, new HistoryFile(path, { test, seed, priests: names }))
+    await parliament.start(...flags)
+    const names = lastNames ?? parliament.names
+    await run(parliament, new HistoryFile(path, { test, seed, mode, priests: names }))
   } catch (error) {
     failure = error
   }
-  const killed = await parliament.end()
+  const killed = await parliament.stop()
   if (killed > 0) failure ??= new Error(`${killed} priests did not end when they were told to, and had to be killed.`)
   try {
-    if (failure === null) console.log(auditSummary(await parliament.audit()))
+    if (failure === null) console.log(auditSummary(await audit(parliament.dir)))
   } catch (error) {
     failure = error
   }

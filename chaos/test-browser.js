@@ -6,8 +6,8 @@ import { fileURLToPath } from 'node:url'
 import { isDeepStrictEqual } from 'node:util'
 import { build } from 'esbuild'
 import { Site } from '../testing/browser.js'
+import { Cluster } from '../testing/processes/cluster.js'
 import { signal } from '../testing/processes/machine.js'
-import { clientOf, Parliament } from './parliament.js'
 
 /**
  * Runs the client library in a page of a real, headless browser, against real priests that have a secret. With a folder
@@ -57,12 +57,11 @@ function expectResult(what, result, expected) {
 }
 
 /**
- * @param {Parliament} parliament
+ * @param {Cluster} parliament
  * @param {Site} pages
  * @param {Site} foreignPages of an origin that is not allowed
  */
 async function run(parliament, pages, foreignPages) {
-  await parliament.ready()
   const options = { at: parliament.urls, secret }
   expectResult('reads and writes', await show(pages, { scenario: 'readsAndWrites', ...options }), {
     value: 'is here',
@@ -85,7 +84,7 @@ async function run(parliament, pages, foreignPages) {
     wasHeld: true,
   })
   // A priest keeps changes only while somebody watches there. Otherwise the page's watch could skip to the state.
-  const watchers = parliament.urls.map((url) => clientOf(url, { secret }))
+  const watchers = parliament.names.map((name) => parliament.citizen(name))
   await Promise.all(watchers.map((watcher) => watcher.watch({ key: 'other' }).next()))
   pages.onProgress = async (writes) => {
     if (Number(writes) !== KILL_AFTER) return
@@ -119,9 +118,10 @@ const foreignPages = new Site()
 await pages.open()
 await foreignPages.open()
 const origins = ['127.0.0.1', OTHER_HOST].flatMap((host) => ['--allow-origin', `http://${host}:${pages.port}`])
-const parliament = new Parliament(join(folder, 'island'), 3, ['--secret-file', secretFile, ...origins], { secret })
+const parliament = new Cluster({ mode: 'up', dir: join(folder, 'island'), access: { secret } })
 let failed = false
 try {
+  await parliament.start('--secret-file', secretFile, ...origins)
   await run(parliament, pages, foreignPages)
 } catch (failure) {
   failed = true
@@ -129,6 +129,6 @@ try {
 }
 pages.close()
 foreignPages.close()
-await parliament.end()
+await parliament.stop()
 rmSync(folder, { recursive: true, force: true })
 process.exit(failed ? 1 : 0)

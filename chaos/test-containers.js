@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '../testing/eventually.js'
 import { missedBounds, summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
 import { unexpectedAlarms } from './containers/alarms.js'
@@ -15,7 +16,6 @@ import { testFirstStart, testStory, WITH_CITIZENS } from './containers/story-tes
 import { patternOf, Shell, stepsOf } from './containers/walkthrough.js'
 import { HistoryFile, readHistory } from './history.js'
 import { Load } from './load.js'
-import { eventually } from './parliament.js'
 import { undetectedErrors } from './planted-errors.js'
 import { Random } from './random.js'
 
@@ -110,7 +110,7 @@ async function runCommand(line) {
 async function waitForOutput(line, from) {
   const pattern = patternOf(line)
   const found = () => shell.output.slice(from).find((text) => pattern.test(text))
-  await eventually(async () => found() !== undefined, SEEN_MS_MAX, `No output like "${line}" appeared`)
+  await eventually(`output like "${line}"`, async () => found() !== undefined, SEEN_MS_MAX)
   console.log(`    ${found().replace(/secret=\w+/, 'secret=…')}`)
 }
 

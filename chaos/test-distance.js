@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFile, spawn } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -11,7 +11,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
 import { Citizen } from 'paxon/client'
-import { COMMAND } from './parliament.js'
+import { Process } from '../testing/processes/process.js'
+import { programOf } from '../testing/processes/releases.js'
 
 /**
  * God and three priests with TLS and a secret, each behind a proxy on 127.0.0.1 that delays everything. The parliament
@@ -52,7 +53,7 @@ const serverFlags = [
   '--listen',
   '127.0.0.1:0',
 ]
-/** @type {Map<string, import('node:child_process').ChildProcess>} */
+/** @type {Map<string, Process>} */
 const processes = new Map()
 const say = (text) => console.log(`${(performance.now() / 1000).toFixed(1).padStart(6)} s  ${text}`)
 
@@ -89,9 +90,9 @@ async function farAway() {
 
 /** Starts god or a priest, and tells its proxy the port. */
 function start(name, proxy, args) {
-  const child = spawn(process.execPath, [COMMAND, ...args, ...serverFlags], { stdio: ['ignore', 'pipe', 'pipe'] })
-  processes.set(name, child)
-  for (const input of [child.stdout, child.stderr])
+  const started = new Process([process.execPath, programOf(), ...args, ...serverFlags])
+  processes.set(name, started)
+  for (const input of [started.child.stdout, started.child.stderr])
     createInterface({ input }).on('line', (text) => {
       const line = text.startsWith('{') ? JSON.parse(text) : { level: 'error', msg: text }
       if (line.event === 'entered') proxy.port = line.port
@@ -118,7 +119,7 @@ async function test() {
     at.push(proxy.url)
   }
   const command = async (...args) => {
-    const { stdout } = await run(process.execPath, [COMMAND, ...args, '--json', '--at', at.join(','), ...flags])
+    const { stdout } = await run(process.execPath, [programOf(), ...args, '--json', '--at', at.join(','), ...flags])
     return stdout
       .trim()
       .split('\n')
@@ -160,8 +161,7 @@ const failure = await Promise.race([
   pause(LIMIT_MS + seconds * 1000, 'It has taken too long.'),
   interrupted.then(() => 'It was interrupted.'),
 ])
-const running = [...processes.values()].filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null)
-await Promise.all(running.map((child) => child.kill('SIGKILL') && once(child, 'exit')))
+await Promise.all([...processes.values()].map((each) => each.stop('SIGKILL')))
 rmSync(folder, { recursive: true, force: true })
 if (failure !== null) console.error(failure)
 process.exit(failure === null ? 0 : 1)

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { runTrials } from '../bench/gray/run-trials.js'
-import { table } from '../bench/gray/table.js'
-import { SLOW_MS } from '../bench/gray/writer.js'
+import { runTrials } from '../testing/gray/run-trials.js'
+import { table } from '../testing/gray/table.js'
+import { SLOW_MS } from '../testing/gray/writer.js'
 
 /**
  * Runs some faults of bench/gray.js, two at a time, and checks that writes go on and that none is lost. The bounds are

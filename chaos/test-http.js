@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { ParliamentError } from 'paxon/client'
 import { summarize } from './bounds.js'
@@ -5,13 +6,13 @@ import { errorsIn } from './checker.js'
 import { FaultInjector, ROUNDS } from './faults.js'
 import { readHistory } from './history.js'
 import { HttpClient } from './http-client.js'
+import { ledgersOf } from './ledgers.js'
 import { Load } from './load.js'
-import { pause } from './parliament.js'
 import { Random } from './random.js'
 import { runTest } from './run-test.js'
 
 /**
- * Kills real priests while clients that have nothing but `fetch` read, write and compete for locks. The answers must be
+ * Kills priests of `serve` while clients with nothing but HTTPS read, write and compete for locks. The answers must be
  * linearizable and agree with the ledgers, no write that was answered with 503 may have happened, and no two clients
  * may rely on one lock at the same time. `--seed N` kills the same priests in the same order as an earlier run.
  */
@@ -32,14 +33,15 @@ const seed = Number(values.seed ?? Date.now() % 1_000_000)
 /** @type {import('./run-test.js').Run} */
 async function run(parliament, file) {
   const { urls } = parliament
-  const load = new Load(urls, file, new Random(seed + 1), { pauseMs: 400, Client: HttpClient })
+  const Client = HttpClient.bind(null, { ...parliament.access.tls, bearer: (await parliament.json('token')).token })
+  const load = new Load(urls, file, new Random(seed + 1), { pauseMs: 400, Client, ...parliament.access })
   const faults = new FaultInjector(parliament, file, new Random(seed))
   /** @type {Hold[]} */
   const holds = []
   let isOver = false
   const workers = Promise.all(
     Array.from({ length: WORKERS }, async (_, i) => {
-      const client = new HttpClient({ at: [...urls.slice(i % urls.length), ...urls.slice(0, i % urls.length)] })
+      const client = new Client({ at: [...urls.slice(i % urls.length), ...urls.slice(0, i % urls.length)] })
       const random = new Random(seed + 2 + i)
       while (!isOver) await holdOnce(client, random, holds).catch(pauseAfterFailure)
     }),
@@ -62,7 +64,7 @@ async function run(parliament, file) {
   await pause(2 * TTL_MS)
   await parliament.settled(load.highest, SETTLE_MS)
   await load.readStates()
-  const ledgers = await parliament.ledgers()
+  const ledgers = await ledgersOf(parliament)
   file.close()
   const history = readHistory(file.path)
   const errors = [...errorsIn(history.calls, ledgers), ...lockErrors(holds)]

@@ -1,11 +1,8 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { Cluster } from '../testing/processes/cluster.js'
 import { cpuMs, residentBytes } from '../testing/processes/machine.js'
-import { Parliament } from './parliament.js'
 
 /**
  * Measures the CPU time and memory of three priests without any clients. What a process pays for waking up differs from
@@ -26,13 +23,16 @@ async function percentsOf(pids) {
   return pids.map((pid, i) => (100 * (cpuMs(pid) - before[i])) / (performance.now() - began))
 }
 
-/** @param {Parliament} parliament @throws if a priest costs too much */
+/** @param {Cluster} parliament @throws if a priest costs too much */
 async function measure(parliament) {
   const bare = fork(new URL('./heartbeats.js', import.meta.url))
   const periods = []
   let priests
   try {
-    await Promise.all([parliament.ready(), once(bare, 'message', { signal: AbortSignal.timeout(60_000) })])
+    await Promise.all([
+      parliament.start('--log-level', 'error'),
+      once(bare, 'message', { signal: AbortSignal.timeout(60_000) }),
+    ])
     priests = await parliament.statuses()
     await pause(SETTLE_SECONDS * 1000)
     while (periods.length < PERIODS) periods.push(await percentsOf([...priests, bare].map(({ pid }) => pid)))
@@ -56,17 +56,15 @@ async function measure(parliament) {
     )
 }
 
-const folder = mkdtempSync(join(tmpdir(), 'parliament-idle-'))
-const parliament = new Parliament(join(folder, 'island'), 3)
-const abort = () => void parliament.end().finally(() => process.exit(130))
+const parliament = new Cluster({ mode: 'up' })
+const abort = () => void parliament.stop().finally(() => process.exit(130))
 process.once('SIGINT', abort).once('SIGTERM', abort)
 try {
   await measure(parliament)
-  await parliament.end()
-  rmSync(folder, { recursive: true, force: true })
+  await parliament.remove()
 } catch (failure) {
   console.error(failure instanceof Error ? failure.message : failure)
-  console.error(`The logs are in ${folder}.`)
-  await parliament.end()
+  console.error(`The logs are in ${parliament.dir}.`)
+  await parliament.stop()
   process.exitCode = 1
 }

@@ -3,6 +3,7 @@ import { countFaults, missedBounds, missedFaults, summarize } from './bounds.js'
 import { errorsIn, KeyValueModel } from './checker.js'
 import { FaultInjector, ROUNDS } from './faults.js'
 import { readHistory } from './history.js'
+import { ledgersOf } from './ledgers.js'
 import { Load } from './load.js'
 import { undetectedErrors } from './planted-errors.js'
 import { Random } from './random.js'
@@ -81,7 +82,7 @@ async function run(parliament, file) {
   await parliament.settled(load.highest, deadline - performance.now())
   const settledMs = performance.now() - faults.lastBackMs
   await load.readStates()
-  const ledgers = await parliament.ledgers()
+  const ledgers = await ledgersOf(parliament)
   file.close()
   check(readHistory(file.path), ledgers, settledMs)
 }
@@ -119,4 +120,4 @@ function ledgersText(ledgers) {
   return `${text(passedTo)} decrees have passed, and the ledgers begin with ${ledgers.map(({ keptFrom }) => text(keptFrom)).join('; ')}`
 }
 
-await runTest({ test, seed, priests, isCut: values.cut === true, isServed: values.serve }, run)
+await runTest({ test, seed, priests, isCut: values.cut === true, mode: values.serve ? 'serve' : 'up' }, run)

@@ -1,11 +1,8 @@
-import { spawn } from 'node:child_process'
-import { closeSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { rmSync } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { Citizen } from 'paxon/client'
-import { cpuMs, freePorts, signal } from '../testing/processes/machine.js'
-import { COMMAND, eventually, pause } from './parliament.js'
+import { Cluster } from '../testing/processes/cluster.js'
+import { cpuMs, signal } from '../testing/processes/machine.js'
 
 /**
  * Measures how long a parliament of five with little processor time is without a president when its president dies in
@@ -14,7 +11,6 @@ import { COMMAND, eventually, pause } from './parliament.js'
  * `--share` is the part of a core that each priest gets, and `--runs` how often both are measured.
  */
 const EXTRA_MS_MAX = 2_000
-const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 /** The priest that loses its ledger. */
 const LOSER = 'delta'
 const DEADLINE_MS = 300_000
@@ -60,109 +56,44 @@ function limit(/** @type {number} */ pid, /** @type {number} */ share) {
   }
 }
 
-/** A god and five priests as processes of their own, which nobody starts again. */
-class Priests {
-  /** @type {Map<string, { pid: number, release: () => void }>} */
-  #running = new Map()
-  #folder
-  #ports
-
-  constructor(/** @type {string} */ folder, /** @type {number[]} */ ports) {
-    this.#folder = folder
-    this.#ports = ports
-    mkdirSync(folder, { recursive: true })
-    this.#spawn('god', ['god', '--listen', `127.0.0.1:${ports[0]}`, '--found', NAMES.join(',')])
-    for (const name of NAMES) this.start(name)
-  }
-
-  get urls() {
-    return this.#ports.slice(1).map((port) => `ws://127.0.0.1:${port}`)
-  }
-
-  start(/** @type {string} */ name) {
-    const [god] = this.#ports
-    const port = this.#ports[1 + NAMES.indexOf(name)]
-    const at = ['--god', `ws://127.0.0.1:${god}`, '--listen', `127.0.0.1:${port}`]
-    this.#spawn(name, ['priest', '--name', name, '--dir', join(this.#folder, 'island'), ...at])
-  }
-
-  #spawn(/** @type {string} */ name, /** @type {string[]} */ words) {
-    const log = openSync(this.#logOf(name), 'a')
-    const { pid = 0 } = spawn(process.execPath, [COMMAND, ...words], { stdio: ['ignore', log, log] })
-    closeSync(log)
-    this.#running.set(name, { pid, release: () => {} })
-  }
-
-  #logOf(/** @type {string} */ name) {
-    return join(this.#folder, `${name}.log`)
-  }
-
-  limitAll(/** @type {number} */ share) {
-    for (const name of NAMES) {
-      const priest = this.#running.get(name)
-      if (priest !== undefined) priest.release = limit(priest.pid, share)
-    }
-  }
-
-  loseLedger(/** @type {string} */ name) {
-    rmSync(join(this.#folder, 'island', name), { recursive: true, force: true })
-  }
-
-  kill(/** @type {string} */ name) {
-    const priest = this.#running.get(name)
-    this.#running.delete(name)
-    priest?.release()
-    if (priest !== undefined) signal(priest.pid, 'SIGKILL')
-  }
-
-  /** @returns {string | undefined} who has proposed to give a priest its vote back */
-  readmitter() {
-    return NAMES.find((name) => readFileSync(this.#logOf(name), 'utf8').includes('"event":"readmits"'))
-  }
-
-  end() {
-    for (const name of [...this.#running.keys()]) this.kill(name)
-  }
-}
-
 /**
  * @param {number} share of a core, for each priest
  * @param {boolean} withReadmission
  * @returns {Promise<number>} how long it took from the death of the president to the next decree, ms
  */
 async function measure(share, withReadmission) {
-  const folder = mkdtempSync(join(tmpdir(), 'parliament-readmission-'))
-  const priests = new Priests(folder, await freePorts(1 + NAMES.length))
-  const citizen = new Citizen({ at: priests.urls, deadlineMs: DEADLINE_MS })
+  const cluster = new Cluster({ count: 5 })
+  let releases = []
   const end = () => {
-    citizen.close()
-    priests.end()
-    rmSync(folder, { recursive: true, force: true })
+    for (const release of releases) release()
+    return cluster.remove()
   }
-  const abort = () => {
-    end()
-    process.exit(130)
-  }
+  const abort = () => void end().finally(() => process.exit(130))
   process.once('SIGINT', abort).once('SIGTERM', abort)
   try {
+    await cluster.start()
+    const citizen = cluster.citizen(undefined, { deadlineMs: DEADLINE_MS })
     for (let i = 0; i < 100; i++) await citizen.put(`key ${i}`, 'x')
-    priests.kill(LOSER)
-    if (withReadmission) priests.loseLedger(LOSER)
-    priests.start(LOSER)
-    priests.limitAll(share)
-    if (withReadmission) {
-      await eventually(async () => priests.readmitter() !== undefined, DEADLINE_MS, 'nobody proposed a readmission')
-      await pause(PROPOSED_MS)
-    } else await pause(SETTLE_MS)
-    const president = withReadmission ? priests.readmitter() : (await citizen.status()).president
-    if (president == null) throw new Error('There is no president to kill.')
-    priests.kill(president)
+    await cluster.stopPriest(LOSER, 'SIGKILL')
+    if (withReadmission) rmSync(cluster.folderOf(LOSER), { recursive: true })
+    cluster.startPriest(LOSER)
+    releases = cluster.priests.map(({ pid }) => limit(pid, share))
+    const readmits = (name) =>
+      cluster
+        .processOf(name)
+        .says('readmits', DEADLINE_MS)
+        .then(() => pause(PROPOSED_MS, name))
+    const president = withReadmission
+      ? await Promise.any(cluster.names.map(readmits))
+      : (await pause(SETTLE_MS).then(() => citizen.status())).president
+    if (president === null) throw new Error('There is no president to kill.')
+    cluster.processOf(president).kill('SIGKILL')
     const died = performance.now()
     await citizen.put('after', 'x')
     return Math.round(performance.now() - died)
   } finally {
     process.off('SIGINT', abort).off('SIGTERM', abort)
-    end()
+    await end()
   }
 }
 

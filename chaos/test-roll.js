@@ -1,15 +1,18 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { Citizen } from 'paxon/client'
+import { eventually } from '../testing/eventually.js'
 import { signal } from '../testing/processes/machine.js'
 import { errorsIn } from './checker.js'
+import { allTakePart } from './faults.js'
 import { readHistory, replyOf } from './history.js'
+import { ledgersOf } from './ledgers.js'
 import { Load } from './load.js'
-import { eventually, pause } from './parliament.js'
 import { Random } from './random.js'
 import { runTest } from './run-test.js'
 
 /**
- * Changes the roll of real priests from 1 to 3 to 5 to 3, until none of the first is left. Meanwhile sixteen clients
+ * Changes the roll of priests of `serve` from 1 to 3 to 5 to 3, until none of the first is left. Meanwhile sixteen clients
  * read and write, priests are killed, and a client that was given one address holds a lock and watches. No call may
  * fail, the lock may not be lost, the watch may miss nothing, and the audit must find no violation.
  *
@@ -23,7 +26,7 @@ const CHANGES = [
   ['remove alpha beta', 'gamma delta epsilon'],
   ['replace gamma zeta', 'delta epsilon zeta'],
 ]
-/** Longer than any interruption: god waits up to 5 s before it restarts a priest, and the machine may be busy. */
+/** Longer than any interruption: a killed priest starts again, and the machine may be busy. */
 const PATIENCE_MS = 40_000
 /** How many writes must be acknowledged under each roll. */
 const WRITES_PER_ROLL = 1_500
@@ -43,13 +46,13 @@ const text = (count) => count.toLocaleString('en-US')
 /** @type {import('./run-test.js').Run} */
 async function run(parliament, file) {
   const [at] = parliament.urls
-  const witness = new Citizen({ at, deadlineMs: PATIENCE_MS })
+  const witness = new Citizen({ at, ...parliament.access, deadlineMs: PATIENCE_MS })
   const lock = await witness.acquire('held throughout', { ttlMs: PATIENCE_MS / 2 })
   const watch = new Watch(witness)
-  const load = new Load([at], file, new Random(seed + 1), { patienceMs: PATIENCE_MS })
+  const load = new Load([at], file, new Random(seed + 1), { ...parliament.access, patienceMs: PATIENCE_MS })
   const write = async (count) => {
     const goal = load.acknowledged + count
-    await eventually(async () => load.acknowledged >= goal, 4 * PATIENCE_MS, `${count} more writes did not pass`)
+    await eventually(`${count} more writes pass`, async () => load.acknowledged >= goal, 4 * PATIENCE_MS)
   }
   await write(values.cut === true ? CUT_WRITES : WRITES_PER_ROLL)
   for (const [place, [words, roll]] of CHANGES.entries()) {
@@ -64,52 +67,48 @@ async function run(parliament, file) {
   const { holders } = await witness.lockStatus(lock.name)
   if (holders[0]?.token !== lock.token || !(await lock.release())) throw new Error('The lock was lost.')
   const { decree } = await witness.put(`${WATCHED}end`, '')
-  await eventually(async () => watch.reached(decree), PATIENCE_MS, 'the watch did not get the last write')
+  await eventually('the watch gets the last write', async () => watch.reached(decree), PATIENCE_MS)
   witness.close()
   await parliament.settled(decree, PATIENCE_MS)
   await load.readStates(parliament.urls)
-  const ledgers = await parliament.ledgers()
+  const ledgers = await ledgersOf(parliament)
   file.close()
   check(readHistory(file.path).calls, ledgers, watch)
 }
 
-/** Runs `parliament roll …`, and kills a priest while the change is under way. @returns the name of that priest */
+/** Changes the roll as an operator does, and kills a priest meanwhile. @returns the name of that priest */
 async function change(parliament, citizen, words, roll, isPresident) {
   const target = await victim(parliament, isPresident)
+  // The charter names only the founder, which may be gone.
+  const flags = ['--at', parliament.urls.join()]
+  const newcomers = roll.filter((name) => !parliament.names.includes(name)).map((name) => ({ name }))
+  for (const name of await parliament.addHosts(...newcomers)) parliament.startPriest(name, { flags })
   const killing = async () => {
     const isNear = async () => {
       const { wanted, unready } = await citizen.roll()
       return isSame(wanted, roll) && (unready.length === 0 || unready.some(({ lag }) => lag > 0))
     }
-    await eventually(isNear, PATIENCE_MS, 'the newcomers did not come')
+    await eventually('the newcomers come', isNear, PATIENCE_MS)
     await pause(random.between(0, KILL_WITHIN_MS))
-    await kill(target, roll.includes(target.name) ? parliament : null)
+    await kill(target, parliament)
   }
-  const [{ seats }] = await Promise.all([parliament.command('roll', ...words, '--deadline', '2m'), killing()])
+  const [{ seats }] = await Promise.all([parliament.json('roll', ...words, ...flags, '--deadline', '2m'), killing()])
   const seated = seats.map(({ name }) => name)
   if (!isSame(seated, roll)) throw new Error(`After "roll ${words.join(' ')}" the roll is ${seated.join(', ')}.`)
-  await parliament.comesTo(roll)
+  for (const name of parliament.names) if (!roll.includes(name)) await parliament.retire(name)
   return target.name
 }
 
 /** The status of the president or of another priest, once all take part. The only priest is the victim in any case. */
 async function victim(parliament, isPresident) {
-  let all = []
-  const takePart = async () => {
-    all = await parliament.statuses()
-    return all.every(
-      (one) => one?.role === 'legislator' && one.president !== null && one.president === all[0].president,
-    )
-  }
-  await eventually(takePart, PATIENCE_MS, 'the priests did not all take part under one president')
+  const all = await allTakePart(parliament)
   return random.pick(all.filter(({ name, president }) => all.length === 1 || (name === president) === isPresident))
 }
 
-/** @param parliament waits until the priest is back there; null for one that is being removed */
+/** Waits until the priest is back. */
 async function kill({ name, pid }, parliament) {
   signal(pid, 'SIGKILL')
-  const isBack = async () => ![undefined, pid].includes((await parliament.status(name))?.pid)
-  if (parliament !== null) await eventually(isBack, PATIENCE_MS, `${name} was killed and did not come back`)
+  await parliament.becomes(name, 'is back after its kill', (status) => status.pid !== pid, PATIENCE_MS)
   return name
 }
 

@@ -3,19 +3,15 @@
  * restarts, backups and stalls: ./scripts/test-system watches
  */
 import { deepStrictEqual } from 'node:assert'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Citizen } from 'paxon/client'
-import { builtProgram } from '../scripts/build-stamp.cjs'
-import { startServe } from '../testing/processes/serve.js'
+import { Cluster } from '../testing/processes/cluster.js'
 
 const DEADLINE_MS = 60_000
-const folder = mkdtempSync(join(tmpdir(), 'paxon-watches-'))
-const served = startServe([process.execPath, builtProgram()], folder, [], { restart: true })
-const urls = (await served.ready()).map(({ url }) => url)
-const connect = (at = urls) => new Citizen({ at, ...served.access(), learn: false, deadlineMs: DEADLINE_MS })
+const served = new Cluster({ restart: true, deadlineMs: DEADLINE_MS, spawn: { detached: true } })
+await served.start()
+const { urls, folder } = served
+const connect = (at = urls) => served.citizen(undefined, { at, learn: false, deadlineMs: DEADLINE_MS })
 const writer = connect()
 /** `decree key length` of each change that was acknowledged and not compared yet. */
 const written = []
@@ -86,7 +82,7 @@ try {
   await row('it starts three writes late', 'off', () => write(1))
   await row('it is off during a rolling restart and two backups', 'off', async () => {
     for (const url of urls) await write(223).then(() => kill(url))
-    for (const name of ['one', 'two']) await served.run('backup', '--to', join(folder, `${name}.backup`))
+    for (const name of ['one', 'two']) await served.json('backup', '--to', join(folder, `${name}.backup`))
   })
   await row('it is off for 40,000 changes and a kill of all priests', 'off', () =>
     write(13_334).then(() => kill(...urls)),
@@ -96,7 +92,5 @@ try {
   console.error(`FAILED: ${message}`)
   process.exitCode = 1
 } finally {
-  writer.close()
-  await served.end()
-  rmSync(folder, { recursive: true, force: true })
+  await served.remove()
 }

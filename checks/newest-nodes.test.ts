@@ -1,8 +1,6 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { freePorts } from '../testing/processes/machine.js'
+import { Cluster } from '../testing/processes/cluster.js'
 import { Sandbox } from './packed/sandbox.js'
 
 /**
@@ -13,7 +11,6 @@ const PLATFORM = `${process.platform}-${process.arch}`
 const PACKAGE = PLATFORM === 'darwin-arm64' ? `node-bin-${PLATFORM}` : `node-${PLATFORM}`
 const ROOT = join(__dirname, '..')
 const PROGRAM = join(ROOT, 'bin/paxon.js')
-const NAMES = ['alpha', 'beta', 'gamma']
 const ROUNDS = 10
 
 /** A client would hide a failed dial by its retry. The pauses let a priest's hello arrive before it is read. */
@@ -47,20 +44,14 @@ test.each(MAJORS)('on the newest Node %d, no dial fails in a healthy parliament'
   expect((await sandbox.run(folder, node, '--version')).stdout).toBe(`v${newest}\n`)
 
   const parliament = (...args: string[]) => sandbox.run(folder, node, PROGRAM, ...args, '--charter', 'charter')
-  const ports = (await freePorts(NAMES.length)).map(String)
-  const hosts = NAMES.map((name, at) => `${name}=127.0.0.1:${ports[at]}`)
-  await parliament('init', ...hosts)
-  let log = ''
-  const priests = hosts.map((host, at) => {
-    const args = [PROGRAM, 'serve', '--charter', 'charter', '--host', host, '--dir', `data-${at}`]
-    const child = spawn(node, args, sandbox.optionsIn(folder))
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (log += text))
-    return { child, closed: once(child, 'close') }
-  })
+  const cluster = new Cluster({ dir: folder, command: [node, PROGRAM], spawn: sandbox.optionsIn(folder) })
   try {
-    await parliament('found')
-    expect(log).toContain('"listening"')
-    const healthyFrom = log.length
+    await cluster.start()
+    const ports = cluster.urls.map((url) => new URL(url).port)
+    const priests = cluster.names.map((name) => cluster.processOf(name))
+    await Promise.all(priests.map((priest) => priest.says('listening')))
+    const failures = () => priests.map((priest) => priest.count('"tls failed"'))
+    const atFirst = failures()
     for (let run = 0; run < 3; run++)
       expect(await parliament('health', '--deadline', '30s')).toMatchObject({
         stdout: expect.stringMatching(/^healthy/),
@@ -69,10 +60,9 @@ test.each(MAJORS)('on the newest Node %d, no dial fails in a healthy parliament'
     sandbox.write(folder, { 'dials.mjs': DIALS })
     const dialled = await sandbox.run(folder, node, 'dials.mjs', ...ports)
     expect(dialled.stdout).toBe('connected\n'.repeat(ROUNDS * ports.length))
-    expect(log.slice(healthyFrom)).not.toContain('"tls failed"')
-    expect(log).not.toMatch(/\(node:\d+\)/)
+    expect(failures()).toEqual(atFirst)
+    for (const { stdout, stderr } of priests) expect(stdout + stderr).not.toMatch(/\(node:\d+\)/)
   } finally {
-    for (const { child } of priests) child.kill('SIGKILL')
-    await Promise.all(priests.map(({ closed }) => closed))
+    await cluster.stop('SIGKILL')
   }
 })

@@ -62,6 +62,7 @@ describe('each rule finds its violations:', () => {
     ['no notes about things to do later', 'docs/a.md', 'FIXME'],
     ['no comment silences the type checker or the linter', 'packages/a/src/a.ts', '// @ts-ignore'],
     ['no comment silences the type checker or the linter', 'bench/a.js', '// biome-ignore lint: why'],
+    ['chaos/ and bench/ share code only through testing/', 'bench/a.js', "import { x } from '../chaos/x.js'"],
     ['only tests expect type errors', 'packages/a/src/a.ts', '// @ts-expect-error'],
   ])('%s in %s: %s', (name, path, text) => {
     expect(brokenRules(path, text)).toEqual([name])

@@ -51,6 +51,11 @@ export function rules(root: string): Rule[] {
       violations: matches(/@ts-(?:ignore|nocheck)\b|\b(?:biome|eslint|prettier)-(?:ignore|disable)\b/g),
     },
     {
+      name: 'chaos/ and bench/ share code only through testing/',
+      appliesTo: (path) => /^(?:chaos|bench|testing)\//.test(path) && isCode(path),
+      violations: matches(/from '(?:\.\.\/)+(?:chaos|bench)\//g),
+    },
+    {
       name: 'only tests expect type errors',
       appliesTo: (path) => isCode(path) && !isTest(path),
       violations: matches(/@ts-expect-error\b/g),

@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { freePort } from '../../testing/processes/machine.js'
-import { commandIn } from '../product.js'
+import { programOf } from '../../testing/processes/releases.js'
 import { CASES } from './cases.js'
 import { Client } from './client.js'
 
@@ -54,7 +54,7 @@ function startPriest(folder, god) {
 async function run(act) {
   const folder = mkdtempSync(join(tmpdir(), 'parliament-memory-'))
   const at = `127.0.0.1:${await freePort()}`
-  const command = commandIn(clone)
+  const command = programOf(clone)
   const god = spawn(process.execPath, [command, 'god', '--found', 'alpha', '--listen', at], { stdio: 'ignore' })
   let priest = startPriest(folder, at)
   const clients = []

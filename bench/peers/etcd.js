@@ -1,9 +1,10 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { makeCertificate } from '../../testing/certificate.js'
 import { freePorts } from '../../testing/processes/machine.js'
 import { BareEtcdClient } from './bare-etcd-client.js'
-import { libraryVersion, makeCertificate, programVersion, startServers } from './servers.js'
+import { libraryVersion, programVersion, startServers } from './servers.js'
 
 const MEMBERS = ['one', 'two', 'three']
 const START_MS = 20_000

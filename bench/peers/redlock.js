@@ -1,7 +1,8 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { makeCertificate } from '../../testing/certificate.js'
 import { freePorts } from '../../testing/processes/machine.js'
-import { libraryVersion, makeCertificate, programVersion, startServers } from './servers.js'
+import { libraryVersion, programVersion, startServers } from './servers.js'
 
 const PROGRAM = 'redis-server'
 /** The default of the product. */

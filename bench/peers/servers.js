@@ -1,16 +1,12 @@
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
-import { delimiter, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { isOnPath } from '../../testing/processes/machine.js'
+import { Process } from '../../testing/processes/process.js'
 
 const NEEDS = {
   etcd: { program: 'etcd', libraries: ['etcd3'] },
   redlock: { program: 'redis-server', libraries: ['redlock', 'ioredis'] },
 }
-
-export const isOnPath = (program, path = process.env.PATH ?? '') =>
-  path.split(delimiter).some((folder) => existsSync(join(folder, program)))
 
 const manifestOf = (library) => new URL(`node_modules/${library}/package.json`, import.meta.url)
 
@@ -33,14 +29,6 @@ export const libraryVersion = (name) => `${name} ${JSON.parse(readFileSync(manif
 export const programVersion = (program) =>
   execFileSync(program, ['--version'], { encoding: 'utf8' }).match(/\d+\.\d+\.\d+/)?.[0]
 
-/** Makes a certificate for this machine and these hosts. @returns its files, and the text of its authority */
-export function makeCertificate(folder, hosts = []) {
-  const script = fileURLToPath(new URL('../../testing/make-certificates.sh', import.meta.url))
-  execFileSync('sh', [script, folder, 'tls', ...hosts])
-  const [cert, key, ca] = ['tls.crt', 'tls.key', 'ca.crt'].map((name) => join(folder, 'tls', name))
-  return { cert, key, ca: readFileSync(ca, 'utf8') }
-}
-
 /**
  * Starts one process for each list of arguments. Their data are thrown away, so `stop` kills them.
  *
@@ -51,13 +39,9 @@ export function makeCertificate(folder, hosts = []) {
  * @returns {Promise<{ pids: number[], stop: () => Promise<void>, ready: T }>}
  */
 export async function startServers(program, argLists, whenReady) {
-  const servers = argLists.map((args) => spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] }))
-  const exits = servers.map((server) => once(server, 'exit'))
-  const stop = async () => {
-    for (const server of servers) server.kill('SIGKILL')
-    await Promise.allSettled(exits)
-  }
-  const failed = Promise.race(exits).then(([code]) => {
+  const servers = argLists.map((args) => new Process([program, ...args], { stdio: ['ignore', 'ignore', 'inherit'] }))
+  const stop = async () => void (await Promise.all(servers.map((server) => server.stop('SIGKILL'))))
+  const failed = Promise.race(servers.map(({ ended }) => ended)).then(({ code }) => {
     throw new Error(`${program} ended with exit code ${code} before it was ready`)
   })
   try {

@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { eventually } from '../parliament.js'
+import { eventually } from '../../testing/eventually.js'
 import { compose, docker, logOf, runOutside } from './docker.js'
 
 /** Tests of the image and of docker-compose.yml that docs/operations/CONTAINERS.md does not contain. */
@@ -89,9 +89,9 @@ async function endBy(signal, expectedCode) {
 
 const logged = (event) =>
   eventually(
+    `The priest that is the first process logs "${event}"`,
     async () => (await logOf(SIGNALLED)).some((line) => line.event === event),
     SEEN_MS_MAX,
-    `The priest that is the first process did not log "${event}"`,
   )
 
 const runService = (...words) => compose('run', '--rm', '-T', ...words)
@@ -152,7 +152,7 @@ export async function testResume(parliament, upTo, backMs) {
   await compose('start', 'delta')
   const restarts = async () => Number(await docker('inspect', '--format', '{{.RestartCount}}', DELTA))
   const isRestarted = async () => (await restarts()) >= RESTARTS
-  await eventually(isRestarted, RESTARTED_MS_MAX, `Docker did not restart a priest with STOPPED.json ${RESTARTS} times`)
+  await eventually(`Docker restarts a priest with STOPPED.json ${RESTARTS} times`, isRestarted, RESTARTED_MS_MAX)
   await compose('stop', 'delta')
   if ((await logsSince('entered')).length > 0) throw new Error('A priest with STOPPED.json took part without --resume.')
   const ends = await logsSince('ended')
@@ -163,7 +163,7 @@ export async function testResume(parliament, upTo, backMs) {
 
   await compose('run', '-d', '--no-deps', '--use-aliases', '--name', RESUMED, 'delta', 'priest', '--resume')
   const hasEntered = async () => (await logOf(RESUMED)).some(({ event }) => event === 'entered')
-  await eventually(hasEntered, SEEN_MS_MAX, 'A priest that was started with --resume did not log "entered"')
+  await eventually('A priest that was started with --resume logs "entered"', hasEntered, SEEN_MS_MAX)
   await docker('stop', RESUMED)
   await docker('rm', RESUMED)
   await compose('up', '-d', '--no-deps', 'delta')
@@ -183,7 +183,7 @@ export async function testOnePort(connection) {
   const value = `outside ${Date.now()}`
   for (const name of ['beta', 'gamma', 'delta', 'epsilon']) {
     await compose(...ONE_PORT_FILES, 'up', '-d', '--no-deps', name)
-    await eventually(() => takesPart(name), SEEN_MS_MAX, `${name} was replaced and did not take part again`)
+    await eventually(`${name}, which was replaced, takes part again`, () => takesPart(name), SEEN_MS_MAX)
   }
   // Alpha must forward the requests, so it may not be the president.
   await compose(...ONE_PORT_FILES, 'exec', '-T', 'beta', 'parliament', 'preside', 'beta')

@@ -1,7 +1,7 @@
+import { eventually } from '../../testing/eventually.js'
 import { errorsIn } from '../checker.js'
 import { HistoryFile, readHistory } from '../history.js'
 import { Load } from '../load.js'
-import { eventually } from '../parliament.js'
 import { Random } from '../random.js'
 import { compose } from './docker.js'
 
@@ -36,14 +36,14 @@ export async function testCutLedgers(parliament, path, { seed, secret }) {
     // Decrees are cut up to the older of two snapshots.
     await nextSnapshot(parliament, await nextSnapshot(parliament, 0))
     const areEnough = async () => load.highest >= DECREES_MIN
-    await eventually(areEnough, DECREES_MS_MAX, `the clients did not get to decree ${DECREES_MIN}`)
+    await eventually(`the clients get to decree ${DECREES_MIN}`, areEnough, DECREES_MS_MAX)
     await compose('kill', ...KILLED)
     await compose('start', ...KILLED)
     const areCut = async () => {
       const statuses = await parliament.statuses()
       return KILLED.every((name) => (statuses.find((status) => status?.name === name)?.keptFrom ?? 1) > 1)
     }
-    await eventually(areCut, SAVED_MS_MAX, `the ledgers of ${KILLED.join(' and ')} were not cut`)
+    await eventually(`the ledgers of ${KILLED.join(' and ')} are cut`, areCut, SAVED_MS_MAX)
   } finally {
     await load.stop()
   }
@@ -71,6 +71,6 @@ async function nextSnapshot(parliament, after) {
     )
     return decrees.every((decree) => decree > after)
   }
-  await eventually(areSaved, SAVED_MS_MAX, `the priests did not all save a snapshot after decree ${after}`)
+  await eventually(`the priests all save a snapshot after decree ${after}`, areSaved, SAVED_MS_MAX)
   return Math.max(...decrees)
 }

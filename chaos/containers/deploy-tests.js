@@ -4,7 +4,7 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { eventually } from '../parliament.js'
+import { eventually } from '../../testing/eventually.js'
 import { docker, ROOT, runOutside } from './docker.js'
 
 /** Runs deploy/kubernetes in containers that stand for pods. */
@@ -94,7 +94,7 @@ async function growAndShrink() {
     const { learners } = JSON.parse(await docker('exec', one, 'parliament', 'roll', '--json'))
     return NEWCOMERS.every((name) => learners.includes(name))
   }
-  await eventually(areLearning, BACK_MS_MAX, 'The new pods did not become learners')
+  await eventually('The new pods become learners', areLearning, BACK_MS_MAX)
   await probesAnswer(NEWCOMERS, NOT_READY)
   deepStrictEqual(await changeRoll(one, 'add', ...NEWCOMERS), [...PRIESTS, ...NEWCOMERS])
   await probesAnswer(NEWCOMERS, READY)
@@ -107,7 +107,7 @@ async function growAndShrink() {
     console.log(`  five pods and three again: ${said}`)
     return said.startsWith('healthy')
   }
-  await eventually(isHealthy, BACK_MS_MAX, 'The three pods did not become healthy')
+  await eventually('The three pods become healthy', isHealthy, BACK_MS_MAX)
 }
 
 const startPriest = (name) => runPod(name, podOf('StatefulSet', name), ['--detach', '--network-alias', hostOf(name)])
@@ -133,7 +133,7 @@ async function probesAnswer(names, status) {
   const script = "fetch('http://127.0.0.1:4701/ready').then(({ status }) => process.stdout.write(String(status)))"
   for (const name of names) {
     const answers = async () => (await docker('exec', name, 'node', '-e', script).catch(() => null)) === status
-    await eventually(answers, BACK_MS_MAX, `GET /ready of ${name} did not answer ${status}`)
+    await eventually(`GET /ready of ${name} answers ${status}`, answers, BACK_MS_MAX)
   }
 }
 

@@ -1,9 +1,16 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { COMMAND, clientOf, eventually, OUTPUT_BYTES_MAX, parseLedger, statusOf } from '../parliament.js'
+import { Citizen } from 'paxon/client'
+import { eventually } from '../../testing/eventually.js'
+import { statusOf } from '../../testing/processes/cluster.js'
+import { programOf } from '../../testing/processes/releases.js'
+import { OUTPUT_BYTES_MAX, parseLedger } from '../ledgers.js'
 
-/** @typedef {import('../parliament.js').Ledger} Ledger @typedef {import('../parliament.js').Status} Status */
+/**
+ * @typedef {import('../ledgers.js').Ledger} Ledger
+ * @typedef {import('@paxon/citizen').PriestStatus} Status
+ */
 
 const run = promisify(execFile)
 
@@ -20,7 +27,7 @@ export const compose = (...words) => docker('compose', ...words)
 
 /** Runs the command line on this machine, outside of all containers. @returns the first line that it prints, parsed */
 export async function runOutside(...words) {
-  const { stdout } = await run(process.execPath, [COMMAND, ...words, '--json'], { cwd: ROOT })
+  const { stdout } = await run(process.execPath, [programOf(), ...words, '--json'], { cwd: ROOT })
   return JSON.parse(stdout.trim().split('\n')[0])
 }
 
@@ -44,7 +51,7 @@ export class ComposeParliament {
 
   /** @param {{ secret?: string }} options of the clients */
   constructor(options = {}) {
-    this.#clients = this.urls.map((url) => clientOf(url, options))
+    this.#clients = this.urls.map((url) => new Citizen({ at: url, learn: false, ...options }))
   }
 
   /** @returns {Promise<(Status | null)[]>} null for a priest that does not answer */
@@ -61,7 +68,7 @@ export class ComposeParliament {
       return statuses.every(isCaughtUp)
     }
     try {
-      await eventually(allAre, deadlineMs, '')
+      await eventually('all have caught up', allAre, deadlineMs)
     } catch {
       const behind = this.names.filter((_, index) => !isCaughtUp(statuses[index]))
       throw new Error(`${behind.join(', ')} did not catch up to decree ${upTo} within ${deadlineMs / 1000} s.`)
@@ -87,7 +94,7 @@ export class ComposeParliament {
       for (const name of this.names) ledgers.push(await this.#ledger(name))
       return ledgers.every(({ passedTo }) => passedTo === ledgers[0].passedTo)
     }
-    await eventually(settled, deadlineMs, `the five priests did not all come to hold decree ${upTo}`)
+    await eventually(`the five priests all hold decree ${upTo}`, settled, deadlineMs)
     return ledgers
   }
 

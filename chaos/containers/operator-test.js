@@ -1,7 +1,7 @@
 import { deepStrictEqual, doesNotMatch, match, rejects, strictEqual } from 'node:assert'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { eventually } from '../parliament.js'
+import { eventually } from '../../testing/eventually.js'
 import { docker, ROOT } from './docker.js'
 import { Machines } from './machines.js'
 import { testChamberWithTls } from './tls.js'
@@ -85,7 +85,7 @@ async function operate(machines, follow) {
   const untilDaily = async (count) => {
     // The service looks at its start, and then only once a minute.
     await docker('restart', backup)
-    await eventually(async () => (await daily()) === count, WAIT_MS_MAX, `There were not ${count} daily backups`)
+    await eventually(`${count} daily backups`, async () => (await daily()) === count, WAIT_MS_MAX)
   }
 
   const installed = await follow('Install 1')
@@ -189,7 +189,7 @@ async function untilBackupIs(state, container) {
   await docker('restart', container)
   const hasState = async () =>
     (await docker('exec', container, 'sh', '-c', `${check} && echo healthy || echo unhealthy`)) === state
-  await eventually(hasState, WAIT_MS_MAX, `${container} did not become ${state}`)
+  await eventually(`${container} becomes ${state}`, hasState, WAIT_MS_MAX)
 }
 
 /**

@@ -2,7 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { eventually, OUTPUT_BYTES_MAX } from '../parliament.js'
+import { eventually } from '../../testing/eventually.js'
+import { OUTPUT_BYTES_MAX } from '../ledgers.js'
 import { compose, docker, logOf, ROOT } from './docker.js'
 
 /** What a new user does: start everything from a clone, kill containers, and read the logs. */
@@ -100,19 +101,19 @@ const president = async (names) =>
 
 /** @returns the first line with these fields that any of the named containers has logged */
 async function oneLogs(names, span, fields) {
-  const what = `${names.join(' or ')} did not log ${JSON.stringify(fields)}`
+  const what = `${names.join(' or ')} logs ${JSON.stringify(fields)}`
   const matches = (line) => Object.entries(fields).every(([name, value]) => isDeepStrictEqual(line[name], value))
   let found
   const isLogged = async () => {
     found = (await linesOf(names, span)).find(matches)
     return found !== undefined
   }
-  await eventually(isLogged, SEEN_MS_MAX, what).catch(async (failure) => {
+  await eventually(what, isLogged, SEEN_MS_MAX).catch(async (failure) => {
     console.error(await compose(...WITH_CITIZENS, 'logs', '--tail', `${SHOWN_LINES}`))
     throw failure
   })
   if (found.time > span.limit)
-    throw new Error(`${what} until ${found.time - span.limit + TOLD_MS_MAX} ms after the kill.`)
+    throw new Error(`${what} only ${found.time - span.limit + TOLD_MS_MAX} ms after the kill.`)
   console.log(`    ${found.priest ?? found.citizen} ${found.msg}`)
   return found
 }

@@ -1,7 +1,8 @@
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { RollStatus } from '@paxon/citizen'
-import { canMakeHosts, Hosts, type Started } from './hosts.js'
+import type { Process } from '../../testing/processes/process.js'
+import { canMakeHosts, Hosts } from './hosts.js'
 import type { Sandbox } from './sandbox.js'
 
 const [A, B, C, D] = ['a.example.org', 'b.example.org', 'c.example.org', 'd.example.org']
@@ -28,7 +29,7 @@ export function followDeployment(sandbox: Sandbox, tarball: string, node: string
   const blocks = [...blocksOf('DEPLOYMENT'), ...blocksOf('SECURITY').filter(({ name }) => name === 'SECURITY: TLS')]
   const prefix = sandbox.folder('global')
   const hosts = new Hosts(sandbox, [A, B, C, D, DESK], [join(prefix, 'bin'), dirname(node)])
-  const priests = new Map<string, Started & { readonly line: string }>()
+  const priests = new Map<string, { readonly priest: Process; readonly line: string }>()
 
   const parliament = (words: string) => hosts.run(DESK, `parliament ${words} --charter charter --deadline 60s`)
   const roll = async () => {
@@ -39,25 +40,24 @@ export function followDeployment(sandbox: Sandbox, tarball: string, node: string
     hosts.run(DESK, `curl -fsS --retry 120 --retry-delay 1 --retry-all-errors http://${host}:4701${path}`)
 
   async function startPriest(host: string, line: string): Promise<void> {
-    const priest = { ...hosts.start(host, line), line }
-    priests.set(host, priest)
+    const priest = hosts.start(host, line)
+    priests.set(host, { priest, line })
     const failed = priest.ended.then(({ stdout, stderr }) => Promise.reject(new Error(`${line}\n${stdout}${stderr}`)))
     await Promise.race([untilOk(host, '/live'), failed])
   }
 
   async function stopPriest(host: string): Promise<void> {
-    priests.get(host)?.child.kill('SIGTERM')
-    expect(await priests.get(host)?.ended).toMatchObject({ code: 0 })
+    priests.get(host)?.priest.kill('SIGTERM')
+    expect(await priests.get(host)?.priest.ended).toMatchObject({ code: 0 })
   }
 
-  /** Runs each line where its comment says, and gives what those that end have printed. */
+  /** Runs each line on the host that its comment names or else at the desk, and gives what those that end have printed. */
   async function follow(lines: readonly string[]): Promise<string[]> {
     const printed: string[] = []
     for (const line of lines) {
       const [, host] = /# on (\S+), at every start$/.exec(line) ?? []
       if (host !== undefined) await startPriest(host, line)
-      else if (/# once\b/.test(line)) printed.push(await hosts.run(DESK, line))
-      else throw new Error(`No comment says where and when this line runs: ${line}`)
+      else printed.push(await hosts.run(DESK, line))
       if (line.includes('copy ./charter to each machine'))
         for (const to of [A, B, C, D])
           cpSync(join(hosts.folderOf(DESK), 'charter'), join(hosts.folderOf(to), 'charter'), { recursive: true })

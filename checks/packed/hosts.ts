@@ -1,7 +1,7 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
+import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
-import type { Ended, Sandbox } from './sandbox.js'
+import { Process } from '../../testing/processes/process.js'
+import type { Sandbox } from './sandbox.js'
 
 const UNSHARE = ['--user', '--map-root-user', '--net', '--mount', '--propagation', 'private']
 /** `ip` keeps the names of its namespaces in /run, so it gets a /run of its own. */
@@ -22,20 +22,14 @@ export const canMakeHosts = (): boolean =>
     env: { PATH: SYSTEM_PATH },
   }).status === 0
 
-/** A line of shell that was started on a host. */
-export interface Started {
-  readonly child: ChildProcess
-  readonly ended: Promise<Ended>
-}
-
 /**
  * Machines that are network namespaces, each with a folder. They find each other by a hosts file that only they see,
  * and have no route to anything else.
  */
 export class Hosts {
-  private readonly started: Started[] = []
+  private readonly started: Process[] = []
   /** The process that keeps the namespaces. It ends when its stdin is closed. */
-  private keeper: ChildProcess | null = null
+  private keeper: Process | null = null
   private readonly sandbox: Sandbox
   private readonly names: readonly string[]
   /** Folders with the programs that are installed on each host. */
@@ -52,10 +46,8 @@ export class Hosts {
     const lines = this.names.map((name, n) => `${addressOf(n)} ${name}\n`)
     this.sandbox.write(folder, { hosts: `127.0.0.1 localhost\n${lines.join('')}` })
     const script = `${SWITCH}${this.names.map(plug).join('')}; mount -n --bind hosts /etc/hosts; echo made; exec cat`
-    const { child, ended } = this.spawn(folder, 'unshare', [...UNSHARE, 'sh', '-ec', script])
-    const failed = ended.then(({ stderr }) => Promise.reject(new Error(`The hosts cannot be made: ${stderr}`)))
-    await Promise.race([once(child.stdout, 'data'), failed])
-    this.keeper = child
+    this.keeper = this.spawn(folder, 'unshare', [...UNSHARE, 'sh', '-ec', script])
+    await this.keeper.line('made')
   }
 
   folderOf(host: string): string {
@@ -64,7 +56,7 @@ export class Hosts {
   }
 
   /** Each program on the way replaces itself by the next, so signals reach that of the line. */
-  start(host: string, line: string): Started {
+  start(host: string, line: string): Process {
     if (this.keeper === null) throw new Error('The hosts are not open.')
     const folder = this.folderOf(host)
     const enter = [`--target=${this.keeper.pid}`, '--user', '--mount', '--net', '--preserve-credentials']
@@ -85,12 +77,11 @@ export class Hosts {
   }
 
   private spawn(cwd: string, program: string, args: readonly string[]) {
-    const child = spawn(program, args, { cwd, env: { PATH: [...this.path, SYSTEM_PATH].join(':'), HOME: cwd } })
-    const output = { stdout: '', stderr: '' }
-    child.stdout.setEncoding('utf8').on('data', (text) => (output.stdout += text))
-    child.stderr.setEncoding('utf8').on('data', (text) => (output.stderr += text))
-    const ended = once(child, 'close').then(([code]): Ended => ({ code, ...output }))
-    this.started.push({ child, ended })
-    return { child, ended }
+    const started = new Process([program, ...args], {
+      cwd,
+      env: { PATH: [...this.path, SYSTEM_PATH].join(':'), HOME: cwd },
+    })
+    this.started.push(started)
+    return started
   }
 }

@@ -1,8 +1,7 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../testing/processes/machine.js'
+import { Process } from '../../testing/processes/process.js'
 import { startParliament } from './parliament.js'
 import type { Sandbox } from './sandbox.js'
 
@@ -35,15 +34,14 @@ export function followReadme(sandbox: Sandbox, folder: string, node: string): vo
     )
     const run = (...words: string[]) => sandbox.run(folder, node, parliament, ...words)
     await run(...init)
-    const priest = spawn(node, [parliament, ...serve], { ...sandbox.optionsIn(folder), stdio: 'ignore' })
-    const ended = once(priest, 'close')
+    const priest = new Process([node, parliament, ...serve], sandbox.optionsIn(folder))
     try {
       expect((await run(...found)).stdout).toMatch(/^healthy/m)
       await run('put', 'colour', 'blue', '--charter', 'charter')
       expect((await run('get', 'colour', '--charter', 'charter')).stdout).toBe('blue')
     } finally {
-      priest.kill()
+      priest.kill('SIGTERM')
     }
-    expect(await ended).toEqual([0, null])
+    expect(await priest.end()).toBe(0)
   })
 }

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
+import { delimiter, join } from 'node:path'
 import { eventually } from '../eventually.js'
 
 /** @param {number} pid @param {NodeJS.Signals | 0} name @returns {boolean} whether the process exists */
@@ -54,3 +55,7 @@ export async function freePorts(count) {
 }
 
 export const freePort = async () => Number((await freePorts(1))[0])
+
+/** @param {string} program */
+export const isOnPath = (program, path = process.env.PATH ?? '') =>
+  path.split(delimiter).some((folder) => existsSync(join(folder, program)))

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { median } from '../report.js'
+import { median } from '../figures.js'
 import { succeeds } from './systems.js'
 
 export const PREFIX = 'written/'

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { isOnPath } from '../peers/servers.js'
+import { isOnPath } from '../processes/machine.js'
 import { seconds } from './table.js'
 
 /**

@@ -1,4 +1,4 @@
-import { markdown, median, whole } from '../report.js'
+import { markdown, median, whole } from '../figures.js'
 import { faultOf } from './faults.js'
 
 /** If the timers of a trial were so late, the servers have probably waited for the processor too. */

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { NAMES } from '../../testing/processes/serve.js'
+import { NAMES } from '../processes/cluster.js'
 
 /**
  * @typedef {{ name: string, ip: string, pid: number, runner: string[], disk: string, isNarrow?: boolean }} Host `pid`:

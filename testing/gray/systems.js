@@ -7,9 +7,9 @@ import https from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { startServe } from '../../testing/processes/serve.js'
-import { makeCertificate } from '../peers/servers.js'
-import { commandIn, libraryIn } from '../product.js'
+import { makeCertificate } from '../certificate.js'
+import { Cluster } from '../processes/cluster.js'
+import { libraryOf } from '../processes/releases.js'
 import { PEER_PORT } from './hosts.js'
 
 /**
@@ -35,10 +35,10 @@ const PROBE_MS = 3_000
 export async function startPaxon(hosts, folder, clone) {
   const addressOf = ({ ip }) => `${ip}:${PEER_PORT}`
   const places = hosts.map((host) => ({ address: addressOf(host), runner: host.runner }))
-  const served = startServe([process.execPath, commandIn(clone)], folder, [], { hosts: places })
-  const at = (await served.ready()).map(({ url }) => url)
-  const access = served.access()
-  const { Citizen } = await libraryIn(clone)
+  const served = new Cluster({ dir: folder, release: clone, hosts: places, spawn: { detached: true } })
+  await served.start()
+  const { urls: at, access } = served
+  const { Citizen } = await libraryOf(clone)
   const [writer, holder] = [1, 2].map(() => new Citizen({ at, ...access }))
   let another
   function through(host, use) {
@@ -53,7 +53,7 @@ export async function startPaxon(hosts, folder, clone) {
     },
     lock: (await holder.acquire('gray')).signal,
     president: () => writer.status().then(({ president }) => hosts.find(({ name }) => name === president)),
-    elections: served.elections,
+    elections: () => served.elections(),
     ready: (host) => request(`https://${addressOf(host)}/ready`, access.tls),
     putAt: (host) => through(host, (citizen) => citizen.put('probe', '')),
     keysAt: (host, prefix) =>
