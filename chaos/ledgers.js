@@ -1,5 +1,8 @@
 import { execFile } from 'node:child_process'
+import { existsSync, mkdirSync, symlinkSync } from 'node:fs'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { NAMES } from '../testing/processes/cluster.js'
 import { programOf } from '../testing/processes/releases.js'
 
 /**
@@ -18,8 +21,13 @@ const run = promisify(execFile)
 export const ledgersOf = (cluster, names = cluster.names) =>
   Promise.all(names.map((name) => readLedger(cluster.folderOf(name), name)))
 
-/** @returns the report of `parliament audit --trace --json` */
-export async function audit(folder) {
+/** @returns the report of `parliament audit --trace --json` on all ledgers, also those of retired priests */
+export async function audit(cluster) {
+  // Under `serve` each priest has a disk of its own, and the audit takes one folder.
+  const folder = join(cluster.folder, 'ledgers')
+  mkdirSync(folder)
+  for (const name of NAMES)
+    if (existsSync(cluster.folderOf(name))) symlinkSync(cluster.folderOf(name), join(folder, name))
   const words = ['--max-old-space-size=4096', programOf(), 'audit', folder, '--trace', '--json']
   const { stdout } = await run(process.execPath, words, { maxBuffer: OUTPUT_BYTES_MAX }).catch((error) => error)
   return JSON.parse(stdout)

@@ -49,7 +49,7 @@ export async function runTest({ test, seed, priests, isCut, mode = 'serve', last
   const killed = await parliament.stop()
   if (killed > 0) failure ??= new Error(`${killed} priests did not end when they were told to, and had to be killed.`)
   try {
-    if (failure === null) console.log(auditSummary(await audit(parliament.dir)))
+    if (failure === null) console.log(auditSummary(await audit(parliament)))
   } catch (error) {
     failure = error
   }
