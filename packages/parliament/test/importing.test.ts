@@ -4,9 +4,11 @@ import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import fc from 'fast-check'
 import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.js'
-import { entriesIn, type Format, readEntries } from '../src/importing/read-entries.js'
+import { entriesIn, type Format as AnyFormat, readEntries } from '../src/importing/read-entries.js'
 
 /** How `import` reads its files. */
+
+type Format = Exclude<AnyFormat, 'yaml'>
 
 const read = (text: string | Uint8Array, format: Format | null = null, prefix = '') => [
   ...entriesIn(typeof text === 'string' ? Buffer.from(text) : text, { format, prefix }),
@@ -188,9 +190,6 @@ describe('nested JSON', () => {
 
   test.each<[string, string, RegExp]>([
     ['two equal keys', '{"a::b":"1",\n"a":{"b":"2"}}', /"a::b" twice.*line 1.*line 2, column 6/],
-    ['null', '{"a":{"b":null}}', /null.*"a::b".*column 11/],
-    ['an empty list', '{"a":{"b":[]}}', /empty list.*"a::b".*column 11/],
-    ['an empty object', '{"a":{}}', /empty object.*"a".*column 6/],
     ['a wrong bracket', '{"a":["1"}}', /closing bracket.*column 10/],
     ['a list around it', '[{"a":"1"}]', /one object/],
     ['too many levels', `{"a":${'['.repeat(100_000)}`, /32 levels/],

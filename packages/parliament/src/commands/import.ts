@@ -15,7 +15,7 @@ const settings = {
     isFlagOnly: true,
   }),
   format: value<Format | null>(
-    'list (what list --json prints), object (JSON), env, properties, consul or etcd',
+    'list (what list --json prints), object (JSON), yaml, env, properties, consul or etcd',
     oneOf(FORMATS),
     {
       default: null,
@@ -23,7 +23,7 @@ const settings = {
       isFlagOnly: true,
     },
   ),
-  separator: value<string | null>('read a nested JSON object, and join its names with this text', (given) => given, {
+  separator: value<string | null>('read nested JSON, and join its names with this text; YAML has / by default', (given) => given, {
     default: null,
     isFlagOnly: true,
   }),
@@ -37,7 +37,7 @@ export const importKeys = command({
   describe: 'write all keys of a file, after it has checked all of them. It can be repeated after an interruption',
   settings,
   args: {
-    file: 'what list --json prints, a JSON object, an env or .properties file, or an export of Consul or etcd; by default stdin',
+    file: 'what list --json prints, a JSON object, a YAML, env or .properties file, or an export of Consul or etcd; by default stdin',
   },
   examples: [
     ['import .env --prefix app/', 'PORT=80 becomes the key app/PORT'],
@@ -53,9 +53,9 @@ export const importKeys = command({
     const { format } = values
     const prefix = partOfKeys('--prefix', values.prefix) ?? ''
     const separator = partOfKeys('--separator', values.separator)
-    if (separator !== null && format !== null && format !== 'object')
-      throw new ParliamentError('USAGE', `--separator is for a JSON object, not for --format ${format}: give one`)
-    const entries = await readEntries(file, { format, prefix, separator, onExpiring })
+    if (separator !== null && format !== null && format !== 'object' && format !== 'yaml')
+      throw new ParliamentError('USAGE', `--separator is for a JSON object or YAML, not for --format ${format}: give one`)
+    const entries = await readEntries(file, { format, prefix, separator, onNote: printNote })
     const keys = counted(entries.size, 'key')
     if (values['dry-run']) {
       await printLines(linesOf(entries, json))
@@ -79,9 +79,6 @@ export const importKeys = command({
     return EXIT.DONE
   },
 })
-
-const onExpiring = (count: number): void =>
-  printNote(`warning: import drops the TTL or lease of ${counted(count, 'key')}, since what it writes never expires`)
 
 function partOfKeys(name: string, given: string | null): string | null {
   if (given === '')

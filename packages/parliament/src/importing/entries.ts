@@ -20,6 +20,8 @@ export class ImportEntries {
   readonly all = new Map<string, string>()
   /** How many of them had a TTL or a lease where they come from. */
   expiring = 0
+  /** The nested settings without a value: `null`, `{}` and `[]`. */
+  skipped: { readonly first: string; count: number } | null = null
   private readonly prefix: string
   /** Where each key of `all` stands in the text, in the same order. */
   private readonly offsets: number[] = []
@@ -49,6 +51,11 @@ export class ImportEntries {
     if (this.all.size === IMPORT_KEYS_MAX) throw tooManyKeys()
     this.all.set(key, value)
     this.offsets.push(offset)
+  }
+
+  skip(name: string): void {
+    this.skipped ??= { first: name, count: 0 }
+    this.skipped.count += 1
   }
 
   fault(offset: number, what: string, advice: string): RangeError {

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { quoted } from '@paxon/wire'
 import { refuseWindowsPath } from '../settings/json-input.js'
 import type { ImportEntries } from './entries.js'
-import { type Field, type FlatObject, JsonObjects, noText } from './json-objects.js'
+import { type Field, type FlatObject, JsonObjects } from './json-objects.js'
 
 // What the objects mean in the formats that are JSON.
 
@@ -10,9 +10,10 @@ export type JsonFormat = 'list' | 'object' | 'consul' | 'etcd'
 
 /**
  * @param given null to tell it from the first object
+ * @returns the format that it has read
  * @throws RangeError as {@link ImportEntries} does
  */
-export function readJson(entries: ImportEntries, given: JsonFormat | null, separator: string | null): void {
+export function readJson(entries: ImportEntries, given: JsonFormat | null, separator: string | null): JsonFormat {
   let format = given
   for (const object of new JsonObjects(entries, separator)) {
     format ??= formatOf(entries, object)
@@ -24,6 +25,7 @@ export function readJson(entries: ImportEntries, given: JsonFormat | null, separ
   // etcd leaves an empty value out, so such a dump looks like one of empty values.
   if (format === 'etcd' && given === null && [...entries.all.values()].every((value) => value === ''))
     throw new RangeError('has no values: dump them without --keys-only, or give --format etcd if all are empty')
+  return format ?? 'list'
 }
 
 const isOfEtcd = (object: FlatObject): boolean =>
@@ -50,6 +52,10 @@ function formatOf(entries: ImportEntries, object: FlatObject): JsonFormat {
 function addFields(entries: ImportEntries, { fields, at, stands }: FlatObject, takesLiterals: boolean): void {
   if (stands !== 'alone') throw entries.fault(at, 'has more than the object', 'write one object only')
   for (const field of fields) {
+    if (takesLiterals && field.value === null) {
+      entries.skip(field.name)
+      continue
+    }
     refuseWindowsPath(entries.text, field.from, field.to)
     const isLiteral = takesLiterals && ['number', 'boolean'].includes(typeof field.value)
     // As it is written, since a number such as 1.10 or a long id would not come back from JSON.parse as it was.
@@ -84,7 +90,8 @@ const fieldOf = ({ fields }: FlatObject, name: string): Field | undefined =>
 
 function textIn(entries: ImportEntries, { value, from }: Field, key: string): string {
   if (typeof value === 'string') return value
-  throw noText(entries, from, value === null ? 'null' : `a ${typeof value}`, key)
+  const what = value === null ? 'null' : `a ${typeof value}`
+  throw entries.fault(from, `has ${what} for ${quoted(key)}`, 'values are texts, so write one in quotation marks')
 }
 
 function base64In(entries: ImportEntries, field: Field, key: string): string {

@@ -94,7 +94,7 @@ export class JsonObjects extends JsonReader {
         if (this.nameChars > IMPORT_BYTES_MAX) throw tooManyBytes(' in its joined keys')
         if (fields.push(this.field(name, at)) > IMPORT_KEYS_MAX) throw tooManyKeys()
       } else if (this.takes(closing))
-        throw noText(this.entries, from, closing === '}' ? 'an empty object' : 'an empty list', name)
+        this.entries.skip(name)
       else if (depth === JSON_DEPTH_MAX)
         throw this.entries.fault(from, `has more than ${JSON_DEPTH_MAX} levels`, 'nest less')
       else this.members(fields, name + this.separator, closing, depth + 1)
@@ -112,6 +112,3 @@ export class JsonObjects extends JsonReader {
     return { name, value, at, from, to }
   }
 }
-
-export const noText = (entries: ImportEntries, at: number, what: string, key: string): RangeError =>
-  entries.fault(at, `has ${what} for ${quoted(key)}`, 'values are texts, so write one in quotation marks')

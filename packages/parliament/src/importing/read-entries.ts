@@ -1,12 +1,13 @@
 import { createReadStream } from 'node:fs'
-import { fileText, ParliamentError } from '@paxon/wire'
+import { fileText, ParliamentError, quoted } from '@paxon/wire'
+import { counted } from '../output/print-and-exit-codes.js'
 import { statOf } from '../stat-of.js'
 import { IMPORT_BYTES_MAX, ImportEntries, tooManyBytes } from './entries.js'
 import { readEnv } from './env-format.js'
 import { readJson } from './json-formats.js'
 import { propertiesText, readProperties } from './properties-format.js'
 
-export const FORMATS = ['list', 'object', 'env', 'properties', 'consul', 'etcd'] as const
+export const FORMATS = ['list', 'object', 'yaml', 'env', 'properties', 'consul', 'etcd'] as const
 export type Format = (typeof FORMATS)[number]
 
 interface Reading {
@@ -14,10 +15,10 @@ interface Reading {
   readonly format: Format | null
   /** Is put before each key. */
   readonly prefix: string
-  /** Joins the names of nested JSON. The format is `object` then. */
+  /** Joins the names of nested settings. Unless the format is `yaml`, it is `object` then. */
   readonly separator?: string | null
-  /** Called if the file gives keys a TTL or a lease, which are not read. */
-  readonly onExpiring?: (count: number) => void
+  /** Hears what was guessed, and what the file has that is not read. */
+  readonly onNote?: (note: string) => void
 }
 
 /**
@@ -26,32 +27,65 @@ interface Reading {
  * @throws ParliamentError USAGE
  */
 export async function readEntries(file: string | null, reading: Reading): Promise<ReadonlyMap<string, string>> {
-  const format = reading.format ?? (/\.properties$/i.test(file ?? '') ? 'properties' : null)
+  const extension = /\.(\w+)$/.exec(file ?? '')?.[1]?.toLowerCase() ?? ''
+  const format = reading.format ?? (extension === 'properties' ? extension : null)
   try {
-    return entriesIn(await bytesOf(file), { ...reading, format })
+    const bytes = await bytesOf(file)
+    const isYaml = format === null && /^ya?ml$/.test(extension) && !NOT_YAML.test(firstLineOf(fileText(bytes)))
+    if (format !== 'yaml' && !isYaml) return entriesIn(bytes, { ...reading, format }, extension)
+    const entries = new ImportEntries(fileText(bytes), reading.prefix)
+    if (entries.text.trim() === '') throw new RangeError('is empty: if it may have no keys, write {}')
+    const { readYaml } = await import('./yaml-format.js')
+    readYaml(entries, reading.separator ?? '/')
+    return withNotes(entries, reading)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     throw new ParliamentError('USAGE', `nothing was written, since ${file ?? 'stdin'} ${error.message}`)
   }
 }
 
-/** @throws RangeError which ends a sentence that begins with the name of the file */
-export function entriesIn(
-  bytes: Uint8Array,
-  { format, prefix, separator = null, onExpiring }: Reading,
-): ReadonlyMap<string, string> {
+/** Reads all formats but YAML. @throws RangeError which ends a sentence that begins with the name of the file */
+export function entriesIn(bytes: Uint8Array, reading: Reading & { readonly format: Exclude<Format, 'yaml'> | null }, extension = ''): ReadonlyMap<string, string> {
+  const { format, prefix, separator = null } = reading
   const text = format === 'properties' ? propertiesText(bytes) : fileText(bytes)
   const entries = new ImportEntries(format === 'env' || format === 'properties' ? text : bareJson(text), prefix)
   const first = entries.text.trimStart().charAt(0)
   // In a pipe this mostly means that the command before has failed.
   if (first === '' && format !== 'list' && format !== 'env' && format !== 'properties')
     throw new RangeError('is empty: if it may have no keys, give --format list or --format env')
-  if (separator !== null) readJson(entries, 'object', separator)
-  else if (format === 'properties') readProperties(entries)
-  else if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
-  else readJson(entries, format, null)
-  if (entries.expiring > 0) onExpiring?.(entries.expiring)
-  return entries.all
+  let read = format ?? 'env'
+  try {
+    if (separator !== null) readJson(entries, 'object', separator)
+    else if (format === 'properties') readProperties(entries)
+    else if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
+    else read = readJson(entries, format, null)
+  } catch (error) {
+    throw (format === null && error instanceof RangeError && otherFormatError(entries.text, extension)) || error
+  }
+  if (format === null && separator === null && read !== extension) reading.onNote?.(`guessed --format ${read}`)
+  return withNotes(entries, reading)
+}
+
+function withNotes({ all, expiring, skipped }: ImportEntries, { onNote }: Reading): ReadonlyMap<string, string> {
+  if (expiring > 0) onNote?.(`warning: import drops the TTL or lease of ${counted(expiring, 'key')}, since what it writes never expires`)
+  if (skipped !== null) onNote?.(`skipped ${counted(skipped.count, 'setting')} with null, {} or [], such as ${quoted(skipped.first)}`)
+  return all
+}
+
+/** JSON and env files are read as such under any name. */
+const NOT_YAML = /^(?:\{\s*(?:"|$)|\[|(?:export\s+)?[^\s:=]+\s*=)/
+
+/** The beginning of the first line that is no comment. */
+const firstLineOf = (text: string): string => /^[ \t]*([^\s#;].{0,200})/m.exec(text)?.[1] ?? ''
+
+/** A file of another format is not broken, so it must not get the advice to mend a line. */
+function otherFormatError(text: string, extension: string): RangeError | null {
+  const unread = (name: string) => new RangeError(`looks like ${name}, which import does not read: convert it to JSON or YAML`)
+  const line = firstLineOf(text)
+  if (/^(?:toml|ini|xml|hcl|csv|tsv)$/.test(extension)) return unread(extension.toUpperCase())
+  if (line.startsWith('<')) return unread('XML')
+  if (/^(?:---|%YAML|[\w./-]+:(?:\s|$))/.test(line)) return new RangeError('looks like YAML: give --format yaml')
+  return !line.startsWith('{') && /^\[\[?[a-z][\w. "-]*\]\]?[ \t]*$/im.test(text) ? unread('TOML or INI') : null
 }
 
 /** A comment or a fence of Markdown, on a line of its own. No line of JSON begins so. */

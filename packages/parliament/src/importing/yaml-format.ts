@@ -1,0 +1,133 @@
+import { quoted } from '@paxon/wire'
+import { Composer, isAlias, isMap, isScalar, isSeq, Lexer, type ParsedNode, Parser, visit } from 'yaml'
+import { JSON_DEPTH_MAX } from '../settings/json-input.js'
+import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes } from './entries.js'
+
+/** The parser keeps a tree of the whole text, which can take several hundred times its size. */
+export const YAML_BYTES_MAX = 1024 * 1024
+
+const NULL = /^(?:~|null|Null|NULL|)$/
+/** Any other tag, such as `!Ref` or `!!binary`, means something else than its text. */
+const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp|map|seq))$/
+
+type Members = Map<string, { readonly at: number; readonly value: ParsedNode | null }>
+
+/** Reads a mapping like nested JSON. Each scalar stays as it was typed. @throws RangeError as `entries` does */
+export function readYaml(entries: ImportEntries, separator: string): void {
+  if (Buffer.byteLength(entries.text) > YAML_BYTES_MAX)
+    throw new RangeError(`has more than ${YAML_BYTES_MAX / 2 ** 20} MiB of YAML: divide it, or convert it to JSON`)
+  const root = rootOf(entries)
+  if (root !== undefined) new YamlTree(entries, separator, root).addMembers(root, '', 1)
+}
+
+function rootOf(entries: ImportEntries): ParsedNode | undefined {
+  let root: ParsedNode | undefined
+  // The library's own search for equal keys takes quadratic time, and its messages may quote a secret.
+  for (const { contents, errors: [error] } of new Composer({ schema: 'failsafe', uniqueKeys: false }).compose(tokensOf(entries), true)) {
+    if (error !== undefined)
+      throw entries.fault(error.pos[0], `is not valid YAML (${error.code.toLowerCase().replaceAll('_', ' ')})`, 'indent with spaces, and put quotation marks around a value with special characters')
+    if (contents === null || isNull(contents)) continue
+    if (root !== undefined) throw entries.fault(contents.range[0], 'has a second document', 'import each by itself')
+    if (!isMap(contents)) throw entries.fault(contents.range[0], 'has no mapping', 'write lines such as "colour: blue"')
+    root = contents
+  }
+  return root
+}
+
+/** It stops at deep nesting, before the parser could run out of stack. */
+function* tokensOf(entries: ImportEntries) {
+  const parser = new Parser()
+  // A lone carriage return ends a line in YAML, but not for this library.
+  for (const lexeme of new Lexer().lex(entries.text.replace(/\r(?!\n)/g, '\n'))) {
+    yield* parser.next(lexeme)
+    if (parser.stack.length > 2 * JSON_DEPTH_MAX) throw tooDeep(entries, parser.offset)
+  }
+  yield* parser.end()
+}
+
+class YamlTree {
+  private readonly entries: ImportEntries
+  private readonly separator: string
+  /** What each alias stands for. */
+  private readonly targets = new Map<unknown, ParsedNode | undefined>()
+  /** Of the tree with its aliases written out, which a few lines can make enormous. */
+  private readonly size = { nodes: 0, chars: 0 }
+
+  constructor(entries: ImportEntries, separator: string, root: ParsedNode) {
+    this.entries = entries
+    this.separator = separator
+    const anchors = new Map<string, ParsedNode>()
+    visit(root, {
+      Node: (_, node) => {
+        if (isAlias(node)) this.targets.set(node, anchors.get(node.source))
+        else if (node.anchor !== undefined) anchors.set(node.anchor, node as ParsedNode)
+        if (node.tag !== undefined && !PLAIN_TAG.test(node.tag))
+          throw entries.fault(node.range?.[0] ?? 0, 'has a tag, which begins with "!",', 'remove it, or put the whole value in quotation marks')
+      },
+    })
+  }
+
+  /** @returns how many members it has */
+  addMembers(collection: ParsedNode, path: string, depth: number): number {
+    const members = this.membersOf(collection, depth)
+    for (const [name, { at, value }] of members) {
+      const [key, node] = [path + name, this.resolved(value)]
+      this.size.chars += key.length + (isScalar(node) ? node.source.length : 0)
+      if (this.size.chars > IMPORT_BYTES_MAX) throw tooManyBytes(' once its aliases and keys are written out')
+      if (node === null || isNull(node)) this.entries.skip(key)
+      else if (isScalar(node)) this.entries.add(key, node.source, at)
+      else if (this.addMembers(node, key + this.separator, depth + 1) === 0) this.entries.skip(key)
+    }
+    return members.size
+  }
+
+  /** Own keys win over those that `<<` merges in, and of these the first. */
+  private membersOf(node: ParsedNode, depth: number): Members {
+    const { entries } = this
+    if (depth > JSON_DEPTH_MAX) throw tooDeep(entries, node.range[0])
+    if (isSeq(node)) return new Map(node.items.map((value, index) => [`${index}`, { at: (value.range ?? node.range)[0], value }]))
+    const members: Members = new Map()
+    const merged: Members[] = []
+    for (const pair of isMap(node) ? node.items : []) {
+      const [key, at] = [this.resolved(pair.key), (pair.key.range ?? node.range)[0]]
+      if (!isScalar(key)) throw entries.fault(at, 'has a key that is a list or a mapping', 'put a value such as {{ name }} in quotation marks')
+      // As from a web page. YAML would make it a part of the key, and so move the key to the top.
+      if (key.type === 'PLAIN' && /^[\s\u200B]/.test(key.source)) throw entries.fault(at, 'has an invisible character before a key', 'indent with ordinary spaces')
+      if (key.type === 'PLAIN' && key.source === '<<') merged.push(this.mergedBy(pair.value, at, depth))
+      else if (members.has(key.source)) throw entries.fault(at, `has the key ${quoted(key.source)} twice,`, 'remove one of them')
+      else members.set(key.source, { at, value: pair.value })
+    }
+    return merged.reduce(fillIn, members)
+  }
+
+  private mergedBy(value: ParsedNode | null, at: number, depth: number): Members {
+    const source = this.resolved(value)
+    const members: Members = new Map()
+    for (const each of isSeq(source) ? source.items : [source]) {
+      const map = this.resolved(each)
+      if (!isMap(map)) throw this.entries.fault(at, 'merges something that is no mapping', 'write <<: *NAME')
+      fillIn(members, this.membersOf(map, depth + 1))
+    }
+    return members
+  }
+
+  private resolved(node: ParsedNode | null): ParsedNode | null {
+    if (++this.size.nodes > IMPORT_KEYS_MAX)
+      throw new RangeError(`has more than ${IMPORT_KEYS_MAX} keys and values once its aliases are written out: use fewer`)
+    if (!isAlias(node)) return node
+    const target = this.targets.get(node)
+    if (target !== undefined) return target
+    throw this.entries.fault(node.range[0], 'has an alias without an anchor', 'put a value that begins with * in quotation marks')
+  }
+}
+
+function fillIn(members: Members, from: Members): Members {
+  for (const [name, member] of from) if (!members.has(name)) members.set(name, member)
+  return members
+}
+
+const isNull = (node: ParsedNode): boolean =>
+  isScalar(node) && (node.tag?.endsWith(':null') ?? (node.type === 'PLAIN' && NULL.test(node.source)))
+
+const tooDeep = (entries: ImportEntries, at: number): RangeError =>
+  entries.fault(at, `has more than ${JSON_DEPTH_MAX} levels`, 'nest less, and let no alias contain itself')

@@ -1,0 +1,84 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { readEntries } from '../src/importing/read-entries.js'
+
+/** Files of settings: YAML, what has no value, and what `import` says about formats. */
+
+const folder = mkdtempSync(join(tmpdir(), 'settings-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+async function read(text: string | Buffer, name = 'app.YML', more = {}) {
+  const notes: string[] = []
+  writeFileSync(join(folder, name), text)
+  const entries = await readEntries(join(folder, name), { format: null, prefix: '', onNote: (note) => notes.push(note), ...more })
+  return { keys: Object.fromEntries(entries), notes }
+}
+
+const YAML = `%YAML 1.1
+---
+base: &base {on: no, version: 1.10} # why
+db:
+  version: 0755
+  <<: *base
+  hosts: [grün, ~, "a\\tb", k: v]
+text: |
+  one
+  two
+none:
+empty: {}
+list: []
+quoted: 'null'
+tagged: !!str null
+---
+`
+
+test('YAML is read as it was typed, however it was saved', async () => {
+  for (const saved of [YAML, `\uFEFF${YAML.replaceAll('\n', '\r\n')}`, YAML.replaceAll('\n', '\r'), Buffer.from(`\uFEFF${YAML}`, 'utf16le')])
+    expect(await read(saved)).toEqual({
+      keys: { 'base/on': 'no', 'base/version': '1.10', 'db/version': '0755', 'db/on': 'no', 'db/hosts/0': 'grün', 'db/hosts/2': 'a\tb', 'db/hosts/3/k': 'v', text: 'one\ntwo\n', quoted: 'null', tagged: 'null' },
+      notes: [expect.stringMatching(/4 .*"db\/hosts\/1"/)],
+    })
+  expect((await read('a: {b: c}', 'app', { format: 'yaml', separator: '.' })).keys).toEqual({ 'a.b': 'c' })
+})
+
+test('nested JSON without a value is skipped with one note', async () => {
+  expect(await read('{"a":{"b":null,"c":[],"d":{}},"e":1}', 'app.json', { separator: '/' })).toEqual({ keys: { e: '1' }, notes: [expect.stringContaining('3 ')] })
+})
+
+test.each([
+  ['app', 'a=1', 'env'],
+  ['app.yaml', '# why\na=1', 'env'],
+  ['app.yaml', '{"key":"a","value":"1","version":2}', 'list'],
+  ['app.toml', 'a = "1"', 'env'],
+])('%s with %j is guessed to be %s', async (name, text, format) => {
+  expect(await read(text, name)).toEqual({ keys: { a: '1' }, notes: [expect.stringContaining(`--format ${format}`)] })
+})
+
+const doubling = (first: string, next: (alias: string) => string) =>
+  Array.from({ length: 28 }, (_, i) => `a${i}: &a${i} ${i === 0 ? first : next(`*a${i - 1}`)}`).join('\n')
+
+test.each<[RegExp, string, string?]>([
+  [/"a" twice.*line 2/, 'a: {b: hush}\na: {c: hush}'],
+  [/tab.*line 2/, 'a:\n\tb: hush'],
+  [/invisible.*line 2/, 'a:\n\u00a0\u00a0b: hush'],
+  [/second document.*line 3/, 'a: 1\n---\nb: hush'],
+  [/no mapping/, '- hush'],
+  [/tag/, 'a: !hush'],
+  [/anchor/, 'a: *hush'],
+  [/quotation/, 'a: {{ hush }}'],
+  [/merges/, '<<: hush'],
+  [/32 levels/, 'a: &a [*a]'],
+  [/32 levels/, `a: ${'['.repeat(100_000)}`],
+  [/aliases/, doubling('{}', (alias) => `{<<: [${alias}, ${alias}]}`)],
+  [/128 MiB/, doubling('x'.repeat(100_000), (alias) => `[${alias}, ${alias}]`)],
+  [/1 MiB/, `a: ${'x'.repeat(2 ** 20)}`],
+  [/--format yaml/, '# why\na: hush', 'app'],
+  [/TOML, which/, '[db]\na = "hush"', 'app.toml'],
+  [/TOML or INI/, 'a = 1\r\n[db]\r\nb = "hush"', 'app'],
+  [/XML/, '<a>hush</a>', 'app'],
+])('a file is refused with %s, and without its values', async (message, text, ...[name]) => {
+  const error = await read(text, name).catch((thrown) => thrown)
+  expect(error).toMatchObject({ code: 'USAGE', message: expect.stringMatching(message) })
+  expect(error.message).not.toContain('hush')
+})
