@@ -11,7 +11,12 @@ afterAll(() => rmSync(folder, { recursive: true }))
 async function read(text: string | Buffer, name = 'app.YML', more = {}) {
   const notes: string[] = []
   writeFileSync(join(folder, name), text)
-  const entries = await readEntries(join(folder, name), { format: null, prefix: '', onNote: (note) => notes.push(note), ...more })
+  const entries = await readEntries(join(folder, name), {
+    format: null,
+    prefix: '',
+    onNote: (note) => notes.push(note),
+    ...more,
+  })
   return { keys: Object.fromEntries(entries), notes }
 }
 
@@ -34,16 +39,35 @@ tagged: !!str null
 `
 
 test('YAML is read as it was typed, however it was saved', async () => {
-  for (const saved of [YAML, `\uFEFF${YAML.replaceAll('\n', '\r\n')}`, YAML.replaceAll('\n', '\r'), Buffer.from(`\uFEFF${YAML}`, 'utf16le')])
+  for (const saved of [
+    YAML,
+    `\uFEFF${YAML.replaceAll('\n', '\r\n')}`,
+    YAML.replaceAll('\n', '\r'),
+    Buffer.from(`\uFEFF${YAML}`, 'utf16le'),
+  ])
     expect(await read(saved)).toEqual({
-      keys: { 'base/on': 'no', 'base/version': '1.10', 'db/version': '0755', 'db/on': 'no', 'db/hosts/0': 'grün', 'db/hosts/2': 'a\tb', 'db/hosts/3/k': 'v', text: 'one\ntwo\n', quoted: 'null', tagged: 'null' },
+      keys: {
+        'base/on': 'no',
+        'base/version': '1.10',
+        'db/version': '0755',
+        'db/on': 'no',
+        'db/hosts/0': 'grün',
+        'db/hosts/2': 'a\tb',
+        'db/hosts/3/k': 'v',
+        text: 'one\ntwo\n',
+        quoted: 'null',
+        tagged: 'null',
+      },
       notes: [expect.stringMatching(/4 .*"db\/hosts\/1"/)],
     })
   expect((await read('a: {b: c}', 'app', { format: 'yaml', separator: '.' })).keys).toEqual({ 'a.b': 'c' })
 })
 
 test('nested JSON without a value is skipped with one note', async () => {
-  expect(await read('{"a":{"b":null,"c":[],"d":{}},"e":1}', 'app.json', { separator: '/' })).toEqual({ keys: { e: '1' }, notes: [expect.stringContaining('3 ')] })
+  expect(await read('{"a":{"b":null,"c":[],"d":{}},"e":1}', 'app.json', { separator: '/' })).toEqual({
+    keys: { e: '1' },
+    notes: [expect.stringContaining('3 ')],
+  })
 })
 
 test.each([

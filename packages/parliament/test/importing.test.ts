@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import fc from 'fast-check'
 import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.js'
-import { entriesIn, type Format as AnyFormat, readEntries } from '../src/importing/read-entries.js'
+import { type Format as AnyFormat, entriesIn, readEntries } from '../src/importing/read-entries.js'
 
 /** How `import` reads its files. */
 

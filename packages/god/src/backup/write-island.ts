@@ -81,6 +81,8 @@ export interface WrittenIsland {
   readonly keys: number | null
   /** The law of the old parliament, which this one keeps. */
   readonly law: Founding['law']
+  /** For a law of your own: the revision of the state. A law with a higher one migrates it at the first start. */
+  readonly revision?: number
   /** The leases and locks that the old parliament had. */
   readonly leases: OldLeases
 }
@@ -131,6 +133,7 @@ export async function writeIslandWith(
     oldPriests: old.priests,
     keys: first.keys(),
     law: old.law,
+    ...(first.revision !== null && { revision: first.revision }),
     leases: first.leases(),
   }
 }

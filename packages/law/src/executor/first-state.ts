@@ -22,12 +22,17 @@ export interface FirstState {
  */
 export function firstStateOf(
   snapshot: Uint8Array,
-  { number, seats }: FirstState,
+  first: FirstState,
 ): { readonly snapshot: Uint8Array; readonly level: number } {
+  const executor = begunAnew(snapshot, first)
+  return { snapshot: executor.snapshot(), level: executor.level }
+}
+
+function begunAnew(snapshot: Uint8Array, { number, seats }: FirstState): LawExecutor {
   const executor = new LawExecutor(new UnreadLaw(), { seats, alpha: 1 })
   executor.restore(snapshot)
   executor.beginAnew(number, seats)
-  return { snapshot: executor.snapshot(), level: executor.level }
+  return executor
 }
 
 /**
@@ -43,19 +48,21 @@ export async function firstStateInPieces(
 ): Promise<{
   readonly pieces: AsyncIterable<Uint8Array>
   readonly level: number
+  readonly revision: number | null
   readonly leases: () => OldLeases
   readonly keys: () => number | null
 }> {
   const reader = new PieceReader(snapshot)
-  const { snapshot: head, level } = firstStateOf(await headWithoutSessions(reader), first)
+  const head = begunAnew(await headWithoutSessions(reader), first)
   const filter = new LeaseFilter(first.endLeases)
   async function* pieces(): AsyncGenerator<Uint8Array, undefined> {
-    yield head
+    yield head.snapshot()
     yield* first.law === KeyValueLaw.NAME ? filter.pass(reader.rest()) : reader.rest()
   }
   return {
     pieces: pieces(),
-    level,
+    level: head.level,
+    revision: first.law === KeyValueLaw.NAME ? null : head.terms.revision,
     leases: () => filter.found,
     keys: () => (first.law === KeyValueLaw.NAME ? filter.keys : null),
   }

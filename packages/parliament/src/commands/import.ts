@@ -23,10 +23,14 @@ const settings = {
       isFlagOnly: true,
     },
   ),
-  separator: value<string | null>('read nested JSON, and join its names with this text; YAML has / by default', (given) => given, {
-    default: null,
-    isFlagOnly: true,
-  }),
+  separator: value<string | null>(
+    'read nested JSON, and join its names with this text; YAML has / by default',
+    (given) => given,
+    {
+      default: null,
+      isFlagOnly: true,
+    },
+  ),
   'if-absent': { ...flag('write only the keys that do not exist, and say how many were skipped'), isFlagOnly: true },
   'dry-run': flag('check the file, and print its keys and values as list would; no parliament is asked'),
   ...citizenSettings,
@@ -54,7 +58,10 @@ export const importKeys = command({
     const prefix = partOfKeys('--prefix', values.prefix) ?? ''
     const separator = partOfKeys('--separator', values.separator)
     if (separator !== null && format !== null && format !== 'object' && format !== 'yaml')
-      throw new ParliamentError('USAGE', `--separator is for a JSON object or YAML, not for --format ${format}: give one`)
+      throw new ParliamentError(
+        'USAGE',
+        `--separator is for a JSON object or YAML, not for --format ${format}: give one`,
+      )
     const entries = await readEntries(file, { format, prefix, separator, onNote: printNote })
     const keys = counted(entries.size, 'key')
     if (values['dry-run']) {

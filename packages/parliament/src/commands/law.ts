@@ -1,3 +1,4 @@
+import type { Citizen, PriestStatus } from '@paxon/citizen'
 import { type Command, command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings, savingDeadlineOf, savingSettings } from '../settings/priests.js'
@@ -22,14 +23,46 @@ const resume = command({
   settings: citizenSettings,
   examples: [['law resume', 'after all priests were restarted, or to call the change off']],
   run: async ({ values, json }) => {
-    const { decree, wasPaused } = await asCitizen(values, async (citizen, signal) => {
+    const { decree, before, revision } = await asCitizen(values, async (citizen, signal) => {
       const { ownLaw } = await citizen.status({ signal })
-      return { wasPaused: ownLaw?.isPaused, ...(await citizen.resumeLaw({ signal })) }
+      const { decree } = await citizen.resumeLaw({ signal })
+      return { decree, before: ownLaw, revision: await revisionAsOf(decree, citizen, values.deadline, signal) }
     })
-    const what = wasPaused ? `The pause has ended at decree ${decree}` : `The law is not paused as of decree ${decree}`
-    print(json, { decree, isPaused: false }, `${what}. "parliament health" shows whether every priest runs the law.`)
+    const previousRevision = revisionIn(before)
+    const what = before?.isPaused
+      ? `The pause has ended at decree ${decree}`
+      : `The law is not paused as of decree ${decree}`
+    print(
+      json,
+      { decree, isPaused: false, revision, previousRevision },
+      `${what}: ${changeText(previousRevision, revision)}. "parliament health" shows whether every priest runs the law.`,
+    )
     return EXIT.DONE
   },
 })
+
+const revisionIn = (law: PriestStatus['ownLaw']): number | null =>
+  law === undefined ? null : (law.revisionInForce ?? 1)
+
+/** A follower may still be migrating. The law is resumed by now, so a priest that does not tell is no failure. */
+async function revisionAsOf(
+  decree: number,
+  citizen: Citizen,
+  deadlineMs: number,
+  signal: AbortSignal,
+): Promise<number | null> {
+  for (const end = performance.now() + deadlineMs; performance.now() < end; ) {
+    // It waits a moment for the last decree that the citizen has seen.
+    const status = await citizen.status({ signal }).catch(() => null)
+    if (status === null || status.applied >= decree) return revisionIn(status?.ownLaw)
+  }
+  return null
+}
+
+function changeText(from: number | null, to: number | null): string {
+  if (to === null) return 'no priest has told the revision'
+  if (from === null) return `revision ${to}`
+  return from === to ? `revision ${to}, unchanged` : `migrated from ${from} to ${to}`
+}
 
 export const lawCommands: readonly Command[] = [pause, resume]

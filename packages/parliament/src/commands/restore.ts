@@ -50,15 +50,16 @@ export const restore = command({
       endLeases,
       priests,
     })
-    const { parliament, decree, from, leases, keys } = restored
+    const { parliament, decree, from, leases, keys, revision } = restored
     const date = readBackupName(latest ?? file)?.date
     const facts = [`decree ${from.decree}`, date && `dated ${date}`, keys !== null && counted(keys, 'key')]
     print(
       json,
-      { parliament, decree, priests: restored.priests, from, leases, file: latest ?? undefined, date, keys },
+      { parliament, decree, priests: restored.priests, from, leases, file: latest ?? undefined, date, keys, revision },
       [
         `The backup${latest === null ? '' : ' with the highest decree'} is ${latest ?? (file === '-' ? 'on stdin' : file)}: ${facts.filter(Boolean).join(', ')}.`,
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
+        ...(revision === undefined ? [] : [revisionText(revision)]),
         ...oldLeasesText(leases),
         howToStart(restored, dir, null, charter, values.compose),
       ].join('\n'),
@@ -67,3 +68,6 @@ export const restore = command({
     return EXIT.DONE
   },
 })
+
+const revisionText = (revision: number): string =>
+  `The state has revision ${revision} of its law. Start the priests with that revision to keep it as it is. A higher one runs its migrate at once, so correct a bad migrate first.`

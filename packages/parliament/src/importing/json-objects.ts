@@ -93,8 +93,7 @@ export class JsonObjects extends JsonReader {
         this.nameChars += path.length
         if (this.nameChars > IMPORT_BYTES_MAX) throw tooManyBytes(' in its joined keys')
         if (fields.push(this.field(name, at)) > IMPORT_KEYS_MAX) throw tooManyKeys()
-      } else if (this.takes(closing))
-        this.entries.skip(name)
+      } else if (this.takes(closing)) this.entries.skip(name)
       else if (depth === JSON_DEPTH_MAX)
         throw this.entries.fault(from, `has more than ${JSON_DEPTH_MAX} levels`, 'nest less')
       else this.members(fields, name + this.separator, closing, depth + 1)

@@ -45,7 +45,11 @@ export async function readEntries(file: string | null, reading: Reading): Promis
 }
 
 /** Reads all formats but YAML. @throws RangeError which ends a sentence that begins with the name of the file */
-export function entriesIn(bytes: Uint8Array, reading: Reading & { readonly format: Exclude<Format, 'yaml'> | null }, extension = ''): ReadonlyMap<string, string> {
+export function entriesIn(
+  bytes: Uint8Array,
+  reading: Reading & { readonly format: Exclude<Format, 'yaml'> | null },
+  extension = '',
+): ReadonlyMap<string, string> {
   const { format, prefix, separator = null } = reading
   const text = format === 'properties' ? propertiesText(bytes) : fileText(bytes)
   const entries = new ImportEntries(format === 'env' || format === 'properties' ? text : bareJson(text), prefix)
@@ -67,8 +71,12 @@ export function entriesIn(bytes: Uint8Array, reading: Reading & { readonly forma
 }
 
 function withNotes({ all, expiring, skipped }: ImportEntries, { onNote }: Reading): ReadonlyMap<string, string> {
-  if (expiring > 0) onNote?.(`warning: import drops the TTL or lease of ${counted(expiring, 'key')}, since what it writes never expires`)
-  if (skipped !== null) onNote?.(`skipped ${counted(skipped.count, 'setting')} with null, {} or [], such as ${quoted(skipped.first)}`)
+  if (expiring > 0)
+    onNote?.(
+      `warning: import drops the TTL or lease of ${counted(expiring, 'key')}, since what it writes never expires`,
+    )
+  if (skipped !== null)
+    onNote?.(`skipped ${counted(skipped.count, 'setting')} with null, {} or [], such as ${quoted(skipped.first)}`)
   return all
 }
 
@@ -80,7 +88,8 @@ const firstLineOf = (text: string): string => /^[ \t]*([^\s#;].{0,200})/m.exec(t
 
 /** A file of another format is not broken, so it must not get the advice to mend a line. */
 function otherFormatError(text: string, extension: string): RangeError | null {
-  const unread = (name: string) => new RangeError(`looks like ${name}, which import does not read: convert it to JSON or YAML`)
+  const unread = (name: string) =>
+    new RangeError(`looks like ${name}, which import does not read: convert it to JSON or YAML`)
   const line = firstLineOf(text)
   if (/^(?:toml|ini|xml|hcl|csv|tsv)$/.test(extension)) return unread(extension.toUpperCase())
   if (line.startsWith('<')) return unread('XML')

@@ -23,9 +23,16 @@ export function readYaml(entries: ImportEntries, separator: string): void {
 function rootOf(entries: ImportEntries): ParsedNode | undefined {
   let root: ParsedNode | undefined
   // The library's own search for equal keys takes quadratic time, and its messages may quote a secret.
-  for (const { contents, errors: [error] } of new Composer({ schema: 'failsafe', uniqueKeys: false }).compose(tokensOf(entries), true)) {
+  for (const {
+    contents,
+    errors: [error],
+  } of new Composer({ schema: 'failsafe', uniqueKeys: false }).compose(tokensOf(entries), true)) {
     if (error !== undefined)
-      throw entries.fault(error.pos[0], `is not valid YAML (${error.code.toLowerCase().replaceAll('_', ' ')})`, 'indent with spaces, and put quotation marks around a value with special characters')
+      throw entries.fault(
+        error.pos[0],
+        `is not valid YAML (${error.code.toLowerCase().replaceAll('_', ' ')})`,
+        'indent with spaces, and put quotation marks around a value with special characters',
+      )
     if (contents === null || isNull(contents)) continue
     if (root !== undefined) throw entries.fault(contents.range[0], 'has a second document', 'import each by itself')
     if (!isMap(contents)) throw entries.fault(contents.range[0], 'has no mapping', 'write lines such as "colour: blue"')
@@ -62,7 +69,11 @@ class YamlTree {
         if (isAlias(node)) this.targets.set(node, anchors.get(node.source))
         else if (node.anchor !== undefined) anchors.set(node.anchor, node as ParsedNode)
         if (node.tag !== undefined && !PLAIN_TAG.test(node.tag))
-          throw entries.fault(node.range?.[0] ?? 0, 'has a tag, which begins with "!",', 'remove it, or put the whole value in quotation marks')
+          throw entries.fault(
+            node.range?.[0] ?? 0,
+            'has a tag, which begins with "!",',
+            'remove it, or put the whole value in quotation marks',
+          )
       },
     })
   }
@@ -85,16 +96,24 @@ class YamlTree {
   private membersOf(node: ParsedNode, depth: number): Members {
     const { entries } = this
     if (depth > JSON_DEPTH_MAX) throw tooDeep(entries, node.range[0])
-    if (isSeq(node)) return new Map(node.items.map((value, index) => [`${index}`, { at: (value.range ?? node.range)[0], value }]))
+    if (isSeq(node))
+      return new Map(node.items.map((value, index) => [`${index}`, { at: (value.range ?? node.range)[0], value }]))
     const members: Members = new Map()
     const merged: Members[] = []
     for (const pair of isMap(node) ? node.items : []) {
       const [key, at] = [this.resolved(pair.key), (pair.key.range ?? node.range)[0]]
-      if (!isScalar(key)) throw entries.fault(at, 'has a key that is a list or a mapping', 'put a value such as {{ name }} in quotation marks')
+      if (!isScalar(key))
+        throw entries.fault(
+          at,
+          'has a key that is a list or a mapping',
+          'put a value such as {{ name }} in quotation marks',
+        )
       // As from a web page. YAML would make it a part of the key, and so move the key to the top.
-      if (key.type === 'PLAIN' && /^[\s\u200B]/.test(key.source)) throw entries.fault(at, 'has an invisible character before a key', 'indent with ordinary spaces')
+      if (key.type === 'PLAIN' && /^[\s\u200B]/.test(key.source))
+        throw entries.fault(at, 'has an invisible character before a key', 'indent with ordinary spaces')
       if (key.type === 'PLAIN' && key.source === '<<') merged.push(this.mergedBy(pair.value, at, depth))
-      else if (members.has(key.source)) throw entries.fault(at, `has the key ${quoted(key.source)} twice,`, 'remove one of them')
+      else if (members.has(key.source))
+        throw entries.fault(at, `has the key ${quoted(key.source)} twice,`, 'remove one of them')
       else members.set(key.source, { at, value: pair.value })
     }
     return merged.reduce(fillIn, members)
@@ -113,11 +132,17 @@ class YamlTree {
 
   private resolved(node: ParsedNode | null): ParsedNode | null {
     if (++this.size.nodes > IMPORT_KEYS_MAX)
-      throw new RangeError(`has more than ${IMPORT_KEYS_MAX} keys and values once its aliases are written out: use fewer`)
+      throw new RangeError(
+        `has more than ${IMPORT_KEYS_MAX} keys and values once its aliases are written out: use fewer`,
+      )
     if (!isAlias(node)) return node
     const target = this.targets.get(node)
     if (target !== undefined) return target
-    throw this.entries.fault(node.range[0], 'has an alias without an anchor', 'put a value that begins with * in quotation marks')
+    throw this.entries.fault(
+      node.range[0],
+      'has an alias without an anchor',
+      'put a value that begins with * in quotation marks',
+    )
   }
 }
 

@@ -24,7 +24,10 @@ export async function latestBackupIn(folder: string): Promise<string | null> {
     try {
       backups.push({ file, date: named?.date ?? '', ...(await source.head()) })
     } catch (error) {
-      unread.push({ named, why: asErrno(error).message })
+      // A failed `backup > FILE` leaves an empty file. One with a date is a broken copy, and may be the latest.
+      const isEmpty = (await stat(file).catch(() => null))?.size === 0
+      if (isEmpty && named === null) warn(`${file} is empty, and is left out`)
+      else unread.push({ named, why: asErrno(error).message })
     } finally {
       await source.close()
     }

@@ -21,7 +21,9 @@ export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
   let law: unknown
   try {
     lendPackageTo(realpathSync(path))
-    const { default: UserLaw } = (await import(pathToFileURL(path).href)) as { readonly default: new () => unknown }
+    const { default: exported } = await import(pathToFileURL(path).href)
+    // A module that was compiled to CommonJS has its default export one level down.
+    const UserLaw: new () => unknown = exported?.__esModule ? (exported.default ?? exported) : exported
     law = isDefinedLaw(UserLaw) ? UserLaw : new UserLaw()
   } catch (error) {
     if (!existsSync(path))

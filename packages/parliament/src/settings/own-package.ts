@@ -1,4 +1,6 @@
+import { existsSync } from 'node:fs'
 import Module, { createRequire } from 'node:module'
+import { delimiter, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
 type Resolve = (specifier: string, context: object) => unknown
@@ -12,7 +14,7 @@ const { registerHooks } = Module as {
  * that is running. This cannot wait until an import has failed, since Node remembers the failure.
  */
 export function lendPackageTo(law: string): void {
-  if (packageFor(law) !== null) return
+  if (canImportPackage(law)) return
   // The second place is the root of a clone, whose scoped packages run without bundles.
   const own = packageFor(import.meta.url) ?? packageFor(new URL('../../../../', import.meta.url).href)
   if (own === null) return
@@ -21,6 +23,14 @@ export function lendPackageTo(law: string): void {
     return registerHooks({ resolve: (name, context, next) => (name === 'paxon' ? found : next(name, context)) })
   const hook = `export const resolve = (name, context, next) => name === 'paxon' ? ${JSON.stringify(found)} : next(name, context)`
   Module.register(`data:text/javascript,${encodeURIComponent(hook)}`)
+}
+
+/** `require` also looks in NODE_PATH, as a global pnpm sets it, but `import` does not. */
+function canImportPackage(law: string): boolean {
+  for (let path = law; dirname(path) !== path; path = dirname(path))
+    if (existsSync(join(dirname(path), 'node_modules/paxon'))) return true
+  const isInNodePath = process.env.NODE_PATH?.split(delimiter).some((folder) => existsSync(join(folder, 'paxon')))
+  return !isInNodePath && packageFor(law) !== null
 }
 
 function packageFor(module: string): string | null {

@@ -28,7 +28,10 @@ test('import copies what list prints, and delete --prefix removes all of it and 
     { decree: expect.any(Number), result: { written: 2_500 } },
   ])
   const input = (await terminal.run(['list', 'old/', '--json'])).stdout
-  expect(await terminal.run(['import', '--prefix', 'copy/'], { input })).toMatchObject({ code: 0, stderr: expect.stringMatching(/^.*--format list\n$/) })
+  expect(await terminal.run(['import', '--prefix', 'copy/'], { input })).toMatchObject({
+    code: 0,
+    stderr: expect.stringMatching(/^.*--format list\n$/),
+  })
   expect(await citizen.get('copy/old/K2499')).toMatchObject({ value: '2499' })
   expect(await terminal.run(['delete', '', '--prefix'])).toMatchObject({ code: 2 })
   expect(await terminal.json(['delete', '--prefix', 'old/'])).toMatchObject([{ result: { deleted: 2_500 } }])

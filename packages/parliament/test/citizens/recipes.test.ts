@@ -1,0 +1,68 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { twoPrograms } from './two-programs.js'
+
+/** Runs the lines of TASKS and MOVING. */
+
+const page = (name: string) => readFileSync(join(__dirname, `../../../../docs/programs/${name}.md`), 'utf8')
+const recipe = (title: string) =>
+  `${
+    page('TASKS')
+      .split(`## ${title}\n`)[1]
+      ?.split(/```(?:js)?/)[1]
+  }`
+const run = (code: string, names: object): Promise<unknown> =>
+  new Function(...Object.keys(names), `return (async () => { ${code} })()`)(...Object.values(names))
+
+test('the recipes elect, list and count', async () => {
+  const { island, ada, soon, pause, read } = await twoPrograms()
+  const [stop, log] = [new AbortController(), jest.fn()]
+  const names = {
+    citizen: ada,
+    shutdown: stop.signal,
+    console: { log, error: log },
+    nextPlan: () => pause(20).then(() => 'ready'),
+  }
+  const running = ['Leader election', 'Service discovery', 'Each change exactly once'].map((title) =>
+    run(recipe(title), names),
+  )
+  await island.pass(200)
+  await soon(ada.put('orders/1', ''))
+  await island.pass(200)
+  stop.abort()
+  await soon(Promise.all(running))
+  expect([await read('plan'), await read('changes'), log.mock.calls]).toEqual(['ready', '1', [[['http://10.0.0.1']]]])
+})
+
+test('each call in the table for those who move in does its job', async () => {
+  const { ada, soon } = await twoPrograms()
+  const names = {
+    citizen: ada,
+    key: 'a/k',
+    text: 'v',
+    prefix: 'a/',
+    ifVersion: null,
+    ms: 5_000,
+    name: 'l',
+    names: ['l', 'm'],
+    work: () => 'done',
+  }
+  await soon(ada.put('a/z', ''))
+  const results: unknown[] = []
+  for (const [, code] of page('MOVING').matchAll(/`([^`]*citizen\.[^`]*)` \|$/gm))
+    results.push(await soon(run(`const got = await ${code}; return got.next ? (await got.next()).value : got`, names)))
+  expect(results).toMatchObject([
+    {},
+    'v',
+    { deleted: true },
+    { key: 'a/z' },
+    { ok: true },
+    'done',
+    { kind: 'state' },
+    { end: expect.anything() },
+    'done',
+    null,
+    'done',
+    { name: 'l' },
+  ])
+})
