@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs'
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -29,7 +29,14 @@ const LANES = 16
 /** The increments before a cut. With their padding, those of one round always fit into the history. */
 const [INCREMENTS_MIN, INCREMENTS_MAX, SENT_MAX] = [500, 3_000, 8_000]
 const FLAGS = ['--snapshot-every', '500', '--history', '48MiB']
-const NO_SYNCS = 'int fsync(int fd) { return 0; } int fdatasync(int fd) { return 0; }'
+/** For LD_PRELOAD: syncs do nothing while the file $NO_SYNCS exists. */
+const SYNC_SWITCH = `
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int fsync(int fd) { return access(getenv("NO_SYNCS"), F_OK) == 0 ? 0 : syscall(SYS_fsync, fd); }
+int fdatasync(int fd) { return access(getenv("NO_SYNCS"), F_OK) == 0 ? 0 : syscall(SYS_fdatasync, fd); }
+`
 
 const TEXT = { type: 'string' }
 const { values } = parseArgs({ options: { fs: TEXT, rounds: TEXT, seed: TEXT, inside: TEXT } })
@@ -47,15 +54,17 @@ async function test(folder) {
     skip(`a way to make and mount an image: ${message.replaceAll('\n', ' ')}`)
   }
   console.log(`power on ${fs}: seed ${seed}`)
-  const runner = []
+  const [library, noSyncs] = [join(folder, 'sync-switch.so'), join(folder, 'no-syncs')]
+  execFileSync('cc', ['-shared', '-fPIC', '-o', library, '-x', 'c', '-'], { input: SYNC_SWITCH })
+  const runner = ['env', `LD_PRELOAD=${library}`, `NO_SYNCS=${noSyncs}`, 'UV_USE_IO_URING=0']
   const hosts = disks.map((disk) => ({ disk: join(disk, 'data'), runner }))
   const cluster = new Cluster({ dir: join(folder, 'cluster'), hosts, deadlineMs: DEADLINE_MS })
-  // Nothing runs `found` after a cut, since that could hide the loss of the founding.
-  const startAll = (flags) => cluster.names.map((name) => cluster.startPriest(name, { flags }))
-  async function cut() {
+  // It does not run `found`, since that could hide the loss of the founding.
+  async function cut(flags = FLAGS) {
     await cluster.stop('SIGKILL')
     cutPower(disks)
-    startAll(FLAGS)
+    rmSync(noSyncs, { force: true })
+    for (const name of cluster.names) cluster.startPriest(name, { flags })
   }
 
   await cluster.start()
@@ -72,17 +81,22 @@ async function test(folder) {
     console.log(`round ${round + 1}: all ${count} acknowledged increments are stored and watched`)
   }
 
-  const library = join(folder, 'no-syncs.so')
-  execFileSync('cc', ['-shared', '-fPIC', '-o', library, '-x', 'c', '-'], { input: NO_SYNCS })
-  runner.push('env', `LD_PRELOAD=${library}`, 'UV_USE_IO_URING=0')
-  await cluster.stop()
-  // Without snapshots the priests can start again, so the loss shows in their answers.
-  startAll([])
-  await assert.rejects(async () => {
-    // The kernel may happen to write its cache back just before one cut.
-    for (const attempt of [1, 2, 3]) await writeThrough(cluster, `unsynced-${attempt}/`, 100, cut)
-  }, LostWrites)
-  console.log('without syncs, the same check finds lost writes')
+  // A ledger whose new page or snapshot is lost is given up. With neither, the loss shows in the answers.
+  const cutWithoutSnapshots = () => cut([])
+  await writeThrough(cluster, 'synced/', 100, cutWithoutSnapshots)
+  await assert.rejects(
+    async () => {
+      // The kernel may happen to write its cache back just before one cut.
+      for (const attempt of [1, 2, 3]) {
+        writeFileSync(noSyncs, '')
+        await writeThrough(cluster, `unsynced-${attempt}/`, 100, cutWithoutSnapshots)
+      }
+    },
+    (error) => {
+      console.log(`without syncs, the same check must fail: ${error.message}`)
+      return error instanceof LostWrites
+    },
+  )
 }
 
 /** Calls `cut` under load, after so many increments. @returns how many were acknowledged @throws if one is lost */
@@ -132,9 +146,12 @@ async function watched(reader, prefix, after) {
 
 /** @returns a client, once all priests say that they are ready */
 async function whenReady(cluster) {
+  const priests = cluster.names.map((name) => cluster.processOf(name))
+  await Promise.all(priests.map((priest) => priest.says('listening', DEADLINE_MS)))
+  const damaged = priests.filter(({ said }) => said.some(({ event }) => event === 'learner'))
+  if (damaged.length > 1) throw new LostWrites(`A majority has given up its ledgers.\n${damaged.join('\n')}`)
   for (const { name, url } of cluster.priests) {
     const priest = cluster.processOf(name)
-    await priest.says('listening', DEADLINE_MS)
     const isReady = async () => (await fetch(`${url.replace('wss', 'http')}/ready`).catch(() => null))?.ok === true
     await eventually(`${name} is ready`, isReady, DEADLINE_MS).catch(({ message }) =>
       assert.fail(`${message}\n${priest}`),
