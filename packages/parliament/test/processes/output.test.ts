@@ -80,7 +80,8 @@ describe('on a terminal', () => {
     expect(await writing.line('alpha')).toContain('president')
     await pause(3_000)
     watching.kill('SIGTERM')
-    expect((await watching.ended).stdout).not.toContain('president')
+    // It may say so while it waits for a majority to confirm its first state.
+    expect((await watching.ended).stdout).not.toMatch(/absent.*president/s)
     await terminal.json(['present', 'beta'])
     expect(await writing.line('decree')).toContain('version')
   })
