@@ -203,8 +203,9 @@ describe.each([
   })
 
   test('refuses to read the history at the older priest', async () => {
-    const at = island.ready.priests[0]?.url ?? ''
-    expect(await run('history', 'counter', '--at', at)).toMatchObject({ code: 2 })
+    const reach = (name: string) => island.citizen(name).history({ key: 'counter' }).reach()
+    await expect(reach('alpha')).rejects.toMatchObject({ code: 'BAD_REQUEST', message: expect.stringContaining('0.7') })
+    expect((await reach('beta')).to).toBeGreaterThan(0)
   })
 
   test('has the latest level and every acknowledged write once all are upgraded', async () => {

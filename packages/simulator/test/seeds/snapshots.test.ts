@@ -36,13 +36,17 @@ test('many runs cut their ledgers, and many do not', () => {
 })
 
 test('a parliament whose ledgers are cut again and again is clean, also if snapshots are damaged', async () => {
-  const lines: string[] = []
   const options = cutOften({ faults: { 'snapshot damage': 300, kill: 500, wipe: 1_000 } })
-  const outcome = await simulate({ ...options, onLine: (line) => lines.push(line) })
-  if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
-  expect(outcome.faults['snapshot damage']).toBeGreaterThan(0)
-  // The wiped ledger cannot get the first decrees any more.
-  expect(lines.join('\n')).toMatch(/received the snapshot of the law as of decree \d+/)
+  // Not every seed wipes a ledger after the others have cut their first decrees.
+  let hasBoth = false
+  for (let seed = 1; seed <= 12 && !hasBoth; seed++) {
+    const lines: string[] = []
+    const outcome = await simulate({ ...options, seed, onLine: (line) => lines.push(line) })
+    if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
+    const isReceived = lines.some((line) => line.includes('received the snapshot'))
+    hasBoth = isReceived && (outcome.faults['snapshot damage'] ?? 0) > 0
+  }
+  expect(hasBoth).toBe(true)
 })
 
 test('an audit of ledgers that were cut at different places raises no false alarm, and says what it checked', async () => {
