@@ -126,11 +126,7 @@ export function forbidRealTime(): () => void {
   const restorers = [
     replace(Math, 'random', forbidden('Math.random')),
     replace(performance, 'now', forbidden('performance.now')),
-    replace(
-      globalThis,
-      'Date',
-      new Proxy(Date, { construct: newDate, apply: forbidden('Date'), get: dateGet }),
-    ),
+    replace(globalThis, 'Date', new Proxy(Date, { construct: newDate, apply: forbidden('Date'), get: dateGet })),
     ...(['setTimeout', 'setInterval', 'setImmediate'] as const).map((name) =>
       replace(globalThis, name, forbidden(name)),
     ),
