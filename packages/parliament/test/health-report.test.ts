@@ -162,6 +162,7 @@ test.each<[string, StatusLine[], Evidence, code: string | null, problems: string
     true,
   ],
   ['a newcomer has no seat', rollOfOne({ noSeat: false }), { founders: ['beta'] }, null, [], true],
+  ['the president went after the trial', all(LEADERLESS), { trial: PASSED }, null, ['load'], false],
   ['all seem to lag', all({ applied: 9 }), { trial: PASSED }, null, ['load'], false],
   ['one lacks a decree that is due', [alpha, beta, line('gamma', { held: 3 })], { due: 4 }, null, ['lags'], false],
   ['the only ledger is damaged', [line('alpha', ALONE)], {}, 'NO_MAJORITY', ['lost', 'no vote'], false],

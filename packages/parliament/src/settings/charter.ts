@@ -48,7 +48,10 @@ export async function founderNames({ charter }: { readonly charter: string | nul
 }
 
 /** `--compose` of commands that print the next steps. deploy/compose/compose.yml sets its variable. */
-export const compose: Setting<boolean> = { ...flag('print the next steps for Docker Compose'), env: 'PARLIAMENT_COMPOSE' }
+export const compose: Setting<boolean> = {
+  ...flag('print the next steps for Docker Compose'),
+  env: 'PARLIAMENT_COMPOSE',
+}
 
 /** `--charter` of commands that write a new island. */
 export const restoredCharter = { ...charterDir, describe: 'a charter, whose founders are its priests' }

@@ -77,7 +77,11 @@ test('the only priest has a damaged ledger, and health and its log name the cure
 
 test('logs reads the lines of Compose and kubectl with their prefixes, and leaves other lines whole', () => {
   const line = '{"level":30,"time":1,"msg":"a | b"}'
-  const prefixes = ['priest-1  | ', '\u001b[36mpriest-1 | \u001b[0m2026-01-02T03:04:05.6Z ', '[pod/parliament-0/priest] ']
+  const prefixes = [
+    'priest-1  | ',
+    '\u001b[36mpriest-1 | \u001b[0m2026-01-02T03:04:05.6Z ',
+    '[pod/parliament-0/priest] ',
+  ]
   const input = [...prefixes.map((prefix) => prefix + line), 'backup-1  | done'].join('\n')
   expect(printed(['logs', '-', '--json'], input)).toBe(`${`${line}\n`.repeat(3)}{"msg":"backup-1  | done"}\n`)
 })

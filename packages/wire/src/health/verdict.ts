@@ -67,7 +67,8 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
   const failure = trial === undefined ? failureIn(all) : trial.passed ? null : trial
 
   // Without a president it is not known who is on the wrong side of a cut.
-  const isCutOff = (seat: Told) => failure === null && (seat.president === null || misses(witness ?? seat, seat.name))
+  const isLed = failure === null && 2 * toldIn(seats).filter((seat) => seat.president === null).length <= seats.length
+  const isCutOff = (seat: Told) => isLed && (seat.president === null || misses(witness ?? seat, seat.name))
   const voters = seats.filter((seat) => seat.pid !== null).filter((seat) => absenceOf(seat, isCutOff) === null)
   const lost = failure === null ? [] : lostForGood(seats, all)
   const store = told.map((one) => one.store ?? one.ownLaw?.memory).find(Boolean)
@@ -81,7 +82,8 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
         : (absenceOf(seat, isCutOff) ?? []),
     ),
     ...founderProblems(founders, all),
-    ...(failure === null ? lagProblems(voters, seats.length, due, late) : []),
+    ...(failure === null && !isLed ? [problem('load', null, UNSTEADY)] : []),
+    ...(isLed ? lagProblems(voters, seats.length, due, late) : []),
     ...voters.flatMap(machineProblems),
     ...told.flatMap(lawProblems),
     ...(isPaused ? [problem('law', null, 'the law is paused until "parliament law resume"')] : []),
@@ -126,6 +128,8 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
 export const isAtWork = ({ code, problems }: HealthReport): boolean =>
   (code === null || (code === 'REFUSED_BY_LAW' && problems.length > 0)) &&
   problems.every((each) => each.problem === 'store' || each.problem === 'memory')
+
+const UNSTEADY = 'most priests heard no president when they were asked, as during an election or under heavy load'
 
 const CAUSES: Partial<Record<ErrorCode, Problem['problem']>> = { DISK_FULL: 'disk', OVERLOADED: 'load' }
 
