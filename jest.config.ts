@@ -38,7 +38,7 @@ const config: Config = {
   projects: [
     project('quick', '{packages/*/test,checks}/**/*.test.ts', [
       '/test/(?:processes|seeds|load|browser)/',
-      '/checks/(?:packed|installed|newest-nodes|guides|openapi|workflows)[./]',
+      '/checks/(?:packed|installed|newest-nodes|guides|kubernetes|openapi|workflows)[./]',
     ]),
     // Real processes, started and killed by the command line.
     { ...project('processes', 'packages/*/test/processes/**/*.test.ts'), ...patient },
@@ -49,7 +49,7 @@ const config: Config = {
     // The chamber page in Chromium.
     { ...project('browser', 'packages/*/test/browser/**/*.test.ts'), ...patient },
     // The packages as npm installs and publishes them, and a client that a tool from npm generates.
-    project('packed', 'checks/{packed,installed,newest-nodes,guides,openapi,workflows}.test.ts'),
+    project('packed', 'checks/{packed,installed,newest-nodes,guides,kubernetes,openapi,workflows}.test.ts'),
   ],
 }
 

@@ -44,7 +44,7 @@ test('each of the three ways runs a priest and a backup, and none founds a parli
   const all = ['systemd', 'compose', 'kubernetes'].flatMap((way) =>
     readdirSync(join(root, 'deploy', way)).map((name) => `deploy/${way}/${name}`),
   )
-  expect(all.sort()).toEqual([...FILES].sort())
+  expect(all.sort()).toEqual([...FILES, 'deploy/kubernetes/restore.sh'].sort())
   expect(FILES.flatMap(commandsOf).map(([name]) => name)).toEqual(Array(3).fill(['serve', 'backup']).flat())
   for (const file of FILES) expect(withoutComments(read(file))).not.toMatch(/found/i)
 })

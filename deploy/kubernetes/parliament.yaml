@@ -1,7 +1,8 @@
 # Runs three priests, named after their pods, and a daily backup.
 #
 # Build the image from the Dockerfile and push it to a registry of your cluster. Replace paxon-parliament below, in two
-# places, with its name there. Then, with your namespace in place of `default`:
+# places, with its name there and a tag that never moves, or a restart could be an upgrade.
+# Then, with your namespace in place of `default`:
 #
 #   parliament init $(for n in 0 1 2; do echo parliament-$n=parliament-$n.parliament.default.svc; done)
 #   kubectl create secret generic parliament-charter --from-file=charter
@@ -52,6 +53,7 @@ spec:
   podManagementPolicy: Parallel
   # With Parallel, a rolling update replaces a pod although another one is down, and the disruption budget has no say:
   # one of three would be left. So delete the pods one by one, each after `parliament health` has ended with 0.
+  # Neither `kubectl apply` nor `kubectl rollout restart` replaces a pod.
   updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: parliament, part: priest } }
   template:
@@ -77,6 +79,7 @@ spec:
       containers:
         - name: priest
           image: paxon-parliament
+          imagePullPolicy: IfNotPresent
           args: ["serve", "--dir", "/data"]
           # Add any variable of "parliament serve --help", such as { name: PARLIAMENT_HOLD_LEVEL, value: "4" }.
           env:
@@ -142,6 +145,7 @@ spec:
           containers:
             - name: backup
               image: paxon-parliament
+              imagePullPolicy: IfNotPresent
               args: ["backup", "--to", "/backups", "--keep", "7", "--if-older", "1d"]
               env:
                 - { name: PARLIAMENT_CHARTER, value: /charter }

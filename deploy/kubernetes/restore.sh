@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# Restores the parliament of parliament.yaml, in the current namespace of kubectl.
+#
+#   bash restore.sh --fetch FOLDER     copies the daily backups into a new folder, and changes nothing
+#   bash restore.sh BACKUP [FLAG...]   replaces the data of all priests; the arguments are those of `parliament restore`
+#
+# It needs `parliament` on the PATH, and the charter in ./charter or PARLIAMENT_CHARTER. It stops at the first failure.
+# Each run makes a new parliament for all volumes, so after a failure run it again, and start no priest in between.
+set -euo pipefail
+
+fail() { echo "restore.sh: $1" >&2; exit 2; }
+[[ $# -ge 1 && ($1 != -* || ($1 == --fetch && $# == 2)) ]] || fail 'give a backup, or --fetch FOLDER'
+
+pod=parliament-restore
+state='The priests were not touched.'
+work=$(mktemp -d)
+close_volume() { kubectl delete pod "$pod" --ignore-not-found --timeout=2m; }
+finish() {
+  local status=$?
+  rm -rf "$work"
+  ((status == 0)) && return
+  close_volume || true
+  echo "restore.sh has failed. $state Remove the cause, and run it again." >&2
+}
+trap finish EXIT
+trap 'exit 130' INT TERM
+
+field() { kubectl get statefulset parliament -o "jsonpath={$1}"; }
+
+# Starts a pod with the image, the user and the restrictions of a priest, and with this volume at /data.
+open_volume() {
+  close_volume
+  field .spec.template.spec | node -e '
+    const [, name, claimName] = process.argv
+    const { containers, volumes, affinity, ...spec } = JSON.parse(fs.readFileSync(0))
+    const { args, env, ports, livenessProbe, readinessProbe, ...priest } = containers.find((each) => each.name === "priest")
+    priest.command = ["sleep", "infinity"]
+    priest.volumeMounts.push({ name: "scratch", mountPath: "/scratch" })
+    volumes.push({ name: "data", persistentVolumeClaim: { claimName } }, { name: "scratch", emptyDir: {} })
+    Object.assign(spec, { containers: [priest], volumes, restartPolicy: "Never", terminationGracePeriodSeconds: 1 })
+    console.log(JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec }))
+  ' "$pod" "$1" | kubectl create -f -
+  kubectl wait --for=condition=Ready --timeout=10m "pod/$pod"
+}
+
+# kubectl can cut a stream short and still exit with 0. So each copy has the checksum of gzip, and adopt must say so.
+if [[ $1 == --fetch ]]; then
+  [[ ! -e $2 ]] || fail "$2 exists: name a new folder"
+  open_volume parliament-backups
+  kubectl exec "$pod" -- tar -C /data --exclude=lost+found -czf - . >"$work/backups.tgz"
+  gzip -t "$work/backups.tgz"
+  close_volume
+  mkdir "$work/backups"
+  tar -C "$work/backups" -xzf "$work/backups.tgz"
+  chmod 700 "$work/backups"
+  mv "$work/backups" "$2"
+  ls -l "$2"
+  exit
+fi
+
+parliament restore "$@" --charter "${PARLIAMENT_CHARTER:-charter}" --dir "$work/restored" --json
+tar -C "$work" -czf "$work/restored.tgz" restored
+namespace=$(field .metadata.namespace)
+replicas=$(field .spec.replicas)
+folders=("$work"/restored/*/)
+count=${#folders[@]}
+((replicas <= count)) || fail "there are $replicas pods, but the charter names $count priests: correct its config.json"
+for ((n = 0; n < count; n++)); do
+  [[ -d $work/restored/parliament-$n ]] || fail "the charter does not name parliament-$n: correct its config.json"
+  kubectl get pvc "data-parliament-$n" >/dev/null || fail "apply parliament.yaml with $count replicas first"
+done
+
+state='Keep the priests stopped.'
+kubectl scale statefulset parliament --replicas=0
+kubectl wait --for=delete --timeout=5m pod -l app=parliament,part=priest ||
+  fail 'a priest may still run. If its node is dead, see to it that the machine is off, and run "kubectl delete node NAME"'
+for ((n = 0; n < count; n++)); do
+  open_volume "data-parliament-$n"
+  kubectl exec -i "$pod" -- sh -ec "tar -C /scratch -xzf -; parliament adopt /scratch/restored --charter /charter \
+    --dir /data --host parliament-$n=parliament-$n.parliament.$namespace.svc --json" <"$work/restored.tgz" | tee "$work/said"
+  grep -q '"hasSeat":true' "$work/said"
+done
+close_volume
+kubectl scale statefulset parliament --replicas="$count"
+echo 'Once the pods run, check them with: kubectl exec parliament-0 -- parliament health --wait 5m'
