@@ -51,13 +51,21 @@ export class ControlPlane {
     const launch = (line: string) => new Process(line.split(/\s+/), { cwd: folder, env })
     const succeeds = (line: string) => eventually(line, async () => (await launch(line).end()) === 0 || null, 120_000)
     this.processes.push(
-      launch(`etcd --listen-client-urls ${store} --advertise-client-urls ${store} --listen-peer-urls http://127.0.0.1:${peer}`),
+      launch(
+        `etcd --listen-client-urls ${store} --advertise-client-urls ${store} --listen-peer-urls http://127.0.0.1:${peer}`,
+      ),
       launch(`kube-apiserver --etcd-servers=${store} --bind-address=127.0.0.1 --advertise-address=127.0.0.1
         --endpoint-reconciler-type=none --secure-port=${port} --cert-dir=certs --token-auth-file=tokens
         --service-account-key-file=key --service-account-signing-key-file=key --service-account-issuer=test`),
     )
-    await succeeds('kubectl get --raw /readyz').catch((error) => Promise.reject(new Error(`${error}\n${this.processes}`)))
-    this.processes.push(launch('kube-controller-manager --kubeconfig=kubeconfig --secure-port=0 --leader-elect=false --flex-volume-plugin-dir=plugins'))
+    await succeeds('kubectl get --raw /readyz').catch((error) =>
+      Promise.reject(new Error(`${error}\n${this.processes}`)),
+    )
+    this.processes.push(
+      launch(
+        'kube-controller-manager --kubeconfig=kubeconfig --secure-port=0 --leader-elect=false --flex-volume-plugin-dir=plugins',
+      ),
+    )
     await succeeds('kubectl get serviceaccount default')
 
     const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/merge-patch+json' }
@@ -65,9 +73,16 @@ export class ControlPlane {
     const running = JSON.stringify({ status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] } })
     const mark = (line: string) => {
       const { type, object } = JSON.parse(line)
-      if (type === 'ADDED') request({ ...access, method: 'PATCH', path: `${PODS}/${object.metadata.name}/status` }).on('error', () => {}).end(running)
+      if (type === 'ADDED')
+        request({ ...access, method: 'PATCH', path: `${PODS}/${object.metadata.name}/status` })
+          .on('error', () => {})
+          .end(running)
     }
-    get({ ...access, path: `${PODS}?watch=1&resourceVersion=0` }, (input) => createInterface({ input }).on('line', mark).on('error', () => {})).on('error', () => {})
+    get({ ...access, path: `${PODS}?watch=1&resourceVersion=0` }, (input) =>
+      createInterface({ input })
+        .on('line', mark)
+        .on('error', () => {}),
+    ).on('error', () => {})
   }
 
   async stop(): Promise<void> {

@@ -14,7 +14,16 @@ test('five instances lead, register and consume through kills, freezes and an ou
   const instances = new Map<string, Process>()
   function start(me: string) {
     const options = JSON.stringify({ at: cluster.urls, ...cluster.access, failFast: me < 'd' })
-    instances.set(me, cluster.launch(['nice', process.execPath, join(__dirname, 'service-instance.js'), me, options]))
+    instances.set(
+      me,
+      cluster.launch([
+        'nice',
+        process.execPath,
+        join(__dirname, '../../../../testing/processes/service-instance.js'),
+        me,
+        options,
+      ]),
+    )
   }
   const comes = (what: string, is: () => Promise<boolean>) => eventually(what, async () => (await is()) || null, 60_000)
   let orders = 0
