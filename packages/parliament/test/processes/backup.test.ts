@@ -62,7 +62,7 @@ test('another parliament goes on from a backup, and clients are told or follow',
   const { parliament, priests } = await island.start()
   const put = await island.run('decree', 'put', 'colour', 'blue')
   const large = 'x'.repeat(300_000)
-  await island.run('decree', 'put', 'large', large)
+  await run('decree', 'put', 'large', large, ...island.target)
   const at = priests.map(({ url }) => url)
   const citizens = [new Citizen({ at }), new Citizen({ at, followRestore: true })] as const
   for (const citizen of citizens) await citizen.put('met', 'yes')
