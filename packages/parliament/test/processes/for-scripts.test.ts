@@ -92,7 +92,7 @@ test('no module is loaded that a read with --at does not need', async () => {
   const env = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(register)}` }
   await run('put', 'small', '3')
   const { stdout, stderr } = await terminal.run(['get', 'small', ...at], { env })
-  expect(stdout).toBe('3\n')
+  expect(stdout).toBe('3')
   // A bundle names its sources in comments.
   const sourcesOf = (url: string) => readFileSync(fileURLToPath(url), 'utf8').match(/(?<=^\/\/ )\S+\.js$/gm) ?? []
   const loaded = stderr

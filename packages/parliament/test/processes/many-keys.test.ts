@@ -96,7 +96,7 @@ test('get --wait prints the value once there is one, and gives up only at a dead
   const [waiting, interrupted] = [terminal.start(['get', '--wait', 'late']), terminal.start(['get', 'never', '--wait'])]
   await eventually('three watches', async () => (await watches()) >= before + 3 || null)
   await citizen.put('late', 'here')
-  expect(await soon('the value', waiting.ended)).toEqual({ code: 0, stdout: 'here\n', stderr: '' })
+  expect(await soon('the value', waiting.ended)).toEqual({ code: 0, stdout: 'here', stderr: '' })
   interrupted.kill('SIGINT')
   expect(await soon('the interruption', interrupted.ended)).toMatchObject({ code: 1, stdout: '' })
   expect(await terminal.run(['get', 'late', '--wait'])).toMatchObject({ code: 0, stdout: 'here' })

@@ -30,7 +30,7 @@ test('the commands under "Try it" in the README do what they say, one after anot
   for (const { command, told } of lines) {
     const { code, stdout, stderr } = await terminal.run([], { env, shell: command })
     expect({ command, code, stderr }).toEqual({ command, code: 0, stderr: '' })
-    if (command.includes(' get ')) expect(stdout).toBe(`${told}\n`)
+    if (command.includes(' get ')) expect(stdout).toBe(told)
   }
   const now = JSON.parse(readFileSync(terminal.path('island', 'island.json'), 'utf8')) as typeof first
   expect(now.priests.map(({ pid }) => pid)).not.toEqual(first.priests.map(({ pid }) => pid))
