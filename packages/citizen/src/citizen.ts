@@ -329,15 +329,19 @@ export class Citizen {
    * await citizen.put('nodes/a', 'http://10.0.0.1', { lease })
    */
   async lease(options?: LeaseOptions): Promise<Lease> {
-    const { ttlMs, limits } = leaseWishFrom(this.#calls.times(), options)
-    return await yielding(this.#parts.clock, this.#parts.leases.begin(ttlMs, limits))
+    const begin = async () => {
+      const { ttlMs, limits } = leaseWishFrom(this.#calls.times(), options)
+      return await this.#parts.leases.begin(ttlMs, limits)
+    }
+    return await yielding(this.#parts.clock, begin())
   }
 
   /**
    * Waits for a lock, runs `work`, and gives the lock back in every case. A program cannot take a lock twice: the
    * second call waits for the first. A program that stands still may lose the lock without knowing it. So send `token`
    * along with what you write elsewhere, and pass `signal` on to what takes long. docs/programs/LOCKS.md says more.
-   * With a list of up to 100 names, in any order, `work` begins once all are held, and `waitMs` covers the whole.
+   * With a list of up to 100 names, in any order, `work` begins once all are held, and `holdMs` counts from then.
+   * `waitMs` covers the whole.
    * @param options `deadlineMs` limits each request, and neither the waiting nor the work; `signal` ends the waiting
    * @returns what `work` returned
    * @throws ParliamentError `LOCKED` if others held the lock for `waitMs`; `LEASE_ENDED` if the lock was lost before
@@ -387,8 +391,9 @@ export class Citizen {
    * @param handle gets the changes that wait, the oldest first. It reads and writes as in {@link atomically}, and its
    * writes pass together with the cursor. It may run again, so its other effects happen at least once.
    * @throws ParliamentError `STATE_GONE` for a gap without `onGap`; `BAD_REQUEST` or `TOO_LARGE` if one change needs
-   * more than 125 reads and writes, or more than a decree or a deadline; others as {@link lead}. It also rejects with
-   * what `handle` or `onGap` throws. The cursor then stays.
+   * more than 125 reads and writes, more than a decree, or three times in a row more than `deadlineMs`;
+   * others as {@link lead}. It also rejects with
+   * what `handle` or `onGap` throws, except for a `ParliamentError` that may heal. The cursor then stays.
    * @example await citizen.consume('counter', { prefix: 'orders/' }, async (changes, tx) => {
    *   tx.put('count', String(Number((await tx.get('count')).value) + changes.length))
    * }, { signal: AbortSignal.timeout(1_000) })
@@ -396,7 +401,7 @@ export class Citizen {
   consume(
     name: string,
     what: Watched,
-    handle: (changes: readonly KeyChange[], tx: Tx) => unknown,
+    handle: (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => unknown,
     options?: ConsumeOptions,
   ): Promise<void> {
     return yielding(this.#parts.clock, consume(this.#parts, name, what, handle, options))

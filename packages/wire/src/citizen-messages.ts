@@ -148,6 +148,8 @@ const requestSchema = () =>
        * `after` it begins at the oldest one. A priest before 0.7 ignores this, and names no `reach`.
        */
       upTo: numberSchema.optional(),
+      /** A check follows. Before its answer, a priest from 0.7 on says by `watching` how far this watch has got. */
+      checks: z.literal(true).optional(),
       /** No majority has confirmed `seen`, so a priest without a vote refuses. Priests before 0.7 ignore it. */
       unconfirmed: z.literal(true).optional(),
     }),

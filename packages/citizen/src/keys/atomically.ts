@@ -179,7 +179,7 @@ const changedKeys = (before: States, now: States): string[] =>
 
 /** Checks the options. An ignored lock would let a program write that has lost it. */
 function fenceFrom(options: AtomicallyOptions | undefined): Fence {
-  if (['token', 'fence', 'held'].some((name) => name in Object(options)))
+  if (['token', 'tokens', 'fence', 'held'].some((name) => name in Object(options)))
     throw badRequest('To fence atomically by a lock, give it as { lock: held }.')
   checkCall('atomically', options, OF_ATOMICALLY)
   return fenceIn(options)

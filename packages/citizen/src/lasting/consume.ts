@@ -4,7 +4,7 @@ import { atomically } from '../keys/atomically.js'
 import type { Attempt, Tx } from '../keys/attempt.js'
 import { get } from '../keys/get-and-delete.js'
 import type { Entry } from '../keys/list.js'
-import type { HeldLock } from '../locks/held-lock.js'
+import { type HeldLock, OwnLock } from '../locks/held-lock.js'
 import { checkLockName } from '../locks/lock-option-checks.js'
 import { checkFunction } from '../options.js'
 import type { Parts } from '../parts.js'
@@ -12,7 +12,7 @@ import { topicFrom, type Watched } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { BACKLOG_CHANGES, Backlog, type Progress, progressIn, textOfProgress } from './backlog.js'
 import { type LeadOptions, lead } from './lead.js'
-import { type AttemptLimits, checkLasting, retrying } from './retry-loop.js'
+import { type AttemptLimits, checkLasting, report, retrying } from './retry-loop.js'
 
 /** Options of `consume`. */
 export interface ConsumeOptions extends LeadOptions {
@@ -26,10 +26,12 @@ export interface ConsumeOptions extends LeadOptions {
     | undefined
 }
 
-export type Handle = (changes: readonly KeyChange[], tx: Tx) => unknown
+export type Handle = (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => unknown
 
 /** A batch grows only while it takes less than this, ms, so that a `handle` that blocks does not cost the lock. */
 const BATCH_MS = 250
+/** One change gets so many deadlines, since an outage may have used up most of one. */
+const LATE_ATTEMPTS = 3
 const FIRST_BATCH_CHANGES = 16
 /** The cursor of a quiet prefix moves after so many decrees, bytes of the ledger or ms, to stay within the history. */
 const QUIET = { decrees: 1_000, bytes: 1024 * 1024, ms: 3_600_000 }
@@ -50,8 +52,8 @@ export async function consume(
   if (onGap !== undefined) checkFunction('onGap', onGap)
   if (isWithin(topic, name))
     throw badRequest(`The consumer ${quoted(name)} would consume its own cursor: give it a name outside of those keys.`)
-  const job: Job = { name, topic, handle, onGap, limit: FIRST_BATCH_CHANGES, hasFailed: false }
-  const term = (lock: HeldLock) =>
+  const job: Job = { name, topic, handle, onGap, onError, limit: FIRST_BATCH_CHANGES, hasFailed: false }
+  const term = (lock: OwnLock) =>
     retrying(parts, { ...ofLead, signal: lock.signal }, (limits) => new Consumer(parts, job, lock, limits).run())
   await lead(parts, name, term, ofLead)
 }
@@ -62,6 +64,7 @@ interface Job {
   readonly topic: Watched
   readonly handle: Handle
   readonly onGap: ConsumeOptions['onGap']
+  readonly onError: ConsumeOptions['onError']
   /** The most changes in the next batch. */
   limit: number
   /** The last batch has failed, so the next may end within a decree. */
@@ -72,7 +75,7 @@ interface Job {
 class Consumer {
   readonly #parts: Parts
   readonly #job: Job
-  readonly #lock: HeldLock
+  readonly #lock: OwnLock
   readonly #limits: AttemptLimits
   /** The value of the cursor's key, the decree that it names, and when it was written or read. */
   #stored: { readonly text: string | null; readonly decree: number; readonly at: number } = {
@@ -82,8 +85,9 @@ class Consumer {
   }
   /** The size of the priest's ledger, as it was first heard after the cursor had moved. */
   #ledgerBytes: number | null = null
+  #lateAttempts = 0
 
-  constructor(parts: Parts, job: Job, lock: HeldLock, limits: AttemptLimits) {
+  constructor(parts: Parts, job: Job, lock: OwnLock, limits: AttemptLimits) {
     this.#parts = parts
     this.#job = job
     this.#lock = lock
@@ -140,11 +144,12 @@ class Consumer {
     const [job, { clock }] = [this.#job, this.#parts]
     const { changes, progress, events } = backlog.batch(first, job.limit, job.hasFailed)
     const half = Math.ceil(changes.length / 2)
+    const deadlineAt = clock.now() + this.#parts.calls.deadlineMs(this.#limits.deadlineMs)
     try {
       let tookMs = 0
       await this.#commit(progress, async (tx) => {
         const begunAt = clock.now()
-        await job.handle([...changes], tx)
+        await job.handle([...changes], tx, this.#lock)
         tookMs = clock.now() - begunAt
       })
       backlog.drop(events, progress.count)
@@ -152,12 +157,14 @@ class Consumer {
       else if (tookMs < BATCH_MS && !job.hasFailed)
         job.limit = Math.min(BACKLOG_CHANGES, Math.max(job.limit, Math.ceil(1.5 * changes.length)))
       job.hasFailed = false
+      this.#lateAttempts = 0
     } catch (error) {
       job.limit = half
       job.hasFailed = true
       const maybeTooMuch =
         error instanceof ParliamentError && (error.code === 'BAD_REQUEST' || error.code === 'TOO_LARGE')
-      if (!maybeTooMuch || changes.length === 1) throw error
+      if (!maybeTooMuch) throw error
+      if (changes.length === 1 && (clock.now() < deadlineAt || ++this.#lateAttempts === LATE_ATTEMPTS)) throw error
     }
   }
 
@@ -178,11 +185,29 @@ class Consumer {
             `The consumer ${quoted(name)} may not write ${quoted(key)}: keep its results apart from its cursor and from the keys that it consumes.`,
           )
     }
-    // A deadline or a signal ends the transaction before its function, which must not run beside the next one.
-    await atomically(this.#parts, attempt, { ...this.#limits, lock: this.#lock }).finally(() =>
-      working?.catch(() => {}),
-    )
+    try {
+      await atomically(this.#parts, attempt, { ...this.#limits, lock: this.#lock })
+    } catch (error) {
+      await this.#outlast(working)
+      throw error
+    }
     this.#note(text, progress)
+  }
+
+  /** A deadline or a signal ends a transaction before its function, which must not run beside the next one. */
+  async #outlast(working: Promise<void> | undefined): Promise<void> {
+    const { clock, calls } = this.#parts
+    const stopTimer = clock.after(calls.deadlineMs(this.#limits.deadlineMs), () => {
+      const why = new ParliamentError(
+        'LEASE_ENDED',
+        `The consumer ${quoted(this.#job.name)} has given up its lock, since its function does not end.`,
+      )
+      report(this.#job, why)
+      OwnLock.placeOf(this.#lock).lost(why)
+      void this.#lock.release()
+    })
+    await working?.catch(() => {})
+    stopTimer()
   }
 
   #note(text: string, { cursor }: Progress): void {

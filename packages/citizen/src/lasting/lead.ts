@@ -1,7 +1,7 @@
 import { warn } from '@paxon/messenger'
 import { ParliamentError, quoted } from '@paxon/wire'
 import { abortedError, lockedError, lockLostError } from '../errors.js'
-import { type HeldLock, OwnLock } from '../locks/held-lock.js'
+import { OwnLock } from '../locks/held-lock.js'
 import { wishFrom } from '../locks/lock-option-checks.js'
 import { endingOf, type LockParts, resultOf, type Work } from '../locks/work-under-locks.js'
 import { checkFunction } from '../options.js'
@@ -17,7 +17,7 @@ export interface LeadOptions extends LastingOptions {
 export async function lead<T>(
   parts: LockParts & LoopParts,
   name: string,
-  work: Work<HeldLock, T>,
+  work: Work<OwnLock, T>,
   options: LeadOptions = {},
 ): Promise<T | undefined> {
   checkFunction('work', work)
@@ -43,5 +43,8 @@ export async function lead<T>(
   return last && resultOf<T | undefined>(last)
 }
 
-/** Whether work is expected to throw this when its signal has aborted, or the parliament is away. */
-const isOfLoss = (error: unknown): boolean => error instanceof ParliamentError || Object(error).name === 'AbortError'
+/** Whether work is expected to throw this when its signal has aborted. */
+const isOfLoss = (error: unknown): boolean =>
+  error instanceof ParliamentError
+    ? ['ABORTED', 'CLOSED', 'LEASE_ENDED'].includes(error.code)
+    : Object(error).name === 'AbortError'

@@ -1,6 +1,7 @@
-import type { Clock } from '@paxon/messenger'
+import { type Clock, warn } from '@paxon/messenger'
 import { type ErrorCode, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { SearchOptions } from '../connection/priest-search.js'
+import { refuseFence } from '../keys/fence.js'
 import { checkCall, checkFunction, deadlineFrom, OF_EVERY_CALL } from '../options.js'
 import type { OrderlyEnd } from '../orderly-end.js'
 import { anyOf, settleable, whenAborted } from '../signals.js'
@@ -41,6 +42,7 @@ const INCURABLE: ReadonlySet<ErrorCode> = new Set([
 
 /** @throws ParliamentError BAD_REQUEST, CLOSED */
 export function checkLasting({ end }: LoopParts, call: string, options: LastingOptions, more: OptionNames = {}): void {
+  refuseFence(call, options, 'give it the signal of the lock instead')
   checkCall(call, options, { ttlMs: true, onError: true, ...OF_EVERY_CALL, ...more })
   if (options.onError !== undefined) checkFunction('onError', options.onError)
   if (options.deadlineMs !== undefined) deadlineFrom(options.deadlineMs)
@@ -60,6 +62,7 @@ export async function retrying<T>(
   const { signal, detach } = anyOf([options.signal, end.signal])
   const mayHeal = ({ code }: ParliamentError) =>
     code === 'WRONG_PARLIAMENT' ? search.followRestore : !INCURABLE.has(code)
+  let hasWarned = false
   try {
     await clock.eventLoop?.pause()
     for (let pauseMs = PAUSE_MS_MIN; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
@@ -71,6 +74,13 @@ export async function retrying<T>(
         if (signal.aborted) break
         if (!mayHeal(error)) throw error
         report(options, error)
+        if (pauseMs === PAUSE_MS_MAX && options.onError === undefined && !hasWarned) {
+          hasWarned = true
+          warn(
+            'PAXON_RETRYING',
+            `A call of lead, register or consume keeps failing, and goes on trying: ${error.message}`,
+          )
+        }
       }
       if (clock.now() - begunAt > PAUSE_MS_MAX) pauseMs = PAUSE_MS_MIN
       await pause(clock, pauseMs * (0.5 + chance() / 2), signal)

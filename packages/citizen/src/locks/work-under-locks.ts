@@ -9,6 +9,7 @@ import { anyOf } from '../signals.js'
 import { type HeldLock, OwnLock } from './held-lock.js'
 import type { LeaseRenewer } from './lease-renewer.js'
 import { type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
+import { lockStatus } from './lock-status.js'
 import type { LockTaker } from './locks.js'
 
 /** Several locks that this program holds together. Give it to a write as `{ lock }`. */
@@ -67,7 +68,7 @@ export async function underLocks<T>(
 
 /** @returns null if one was lost before the last was granted. To take only that one again would break the order. */
 async function takeAll(
-  { locks, leases, clock }: LockParts,
+  { calls, locks, leases, clock }: LockParts,
   wishes: readonly Wish[],
   begunAt: number,
 ): Promise<OwnLock[] | null> {
@@ -84,8 +85,14 @@ async function takeAll(
       if (held === null) throw lockedError(wish.name, waitMs)
       all.push(held)
     }
-    // Somebody may have freed an earlier one during the wait, which only a renewal shows.
-    if (all.length > 1) await leases.renew([...new Set(all.map((held) => OwnLock.placeOf(held).lease))])
+    // Somebody may have freed an earlier one during the wait, which the next renewal would show too late.
+    await Promise.all(
+      all.slice(0, -1).map(async (held) => {
+        const { decree, holders } = await lockStatus(calls, held.name, limits)
+        if (!holders.some(({ token }) => token === held.token)) OwnLock.placeOf(held).notHeld(decree, false)
+      }),
+    )
+    for (const held of all) leases.check(OwnLock.placeOf(held).lease)
     if (limits?.signal?.aborted) throw abortedError(limits.signal, 'none')
     lost()?.signal.throwIfAborted()
     return all

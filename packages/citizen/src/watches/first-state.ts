@@ -31,6 +31,11 @@ export class FirstState {
     return this.#majority === 'silent'
   }
 
+  /** Whether a majority may still answer in time. */
+  get isAwaited(): boolean {
+    return this.#majority === 'unasked' || this.#majority === 'asked'
+  }
+
   ask(): void {
     if (this.#majority !== 'unasked') return
     const { clock, deadlineMs, latest } = this.#options

@@ -101,7 +101,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
   #state: 'new' | 'following' | 'paused' | 'over' = 'new'
   /** Null once the first event may be given, and where it needs no confirmation. */
   #first: FirstState | null
-  /** The decree of the last state that has arrived. */
+  /** The last decree as of which the first state is known to be right. */
   #stateDecree = 0
   /** The last request was one that only a voting priest serves. */
   #hasAskedVoter = false
@@ -174,20 +174,33 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     const room = this.wantsEachChange && { room: this.#granted }
     this.#hasAskedVoter = this.#first?.isUnconfirmed === true
     const voter = this.#hasAskedVoter && { unconfirmed: true as const }
-    return { type: 'watch', id, topic: this.topic, after, seen: this.#options.lastSeen.decree, ...room, ...voter }
+    const checks = after === null && this.#first?.isAwaited && { checks: true as const }
+    return {
+      type: 'watch',
+      id,
+      topic: this.topic,
+      after,
+      seen: this.#options.lastSeen.decree,
+      ...room,
+      ...voter,
+      ...checks,
+    }
   }
 
   received(reply: CitizenReply, by: string): void {
     if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return
     if (this.#waiting.length > 0) this.#options.clock.eventLoop?.turned()
+    const isHeldBack = this.#first !== null && this.#queue[0]?.kind === 'state'
     if (reply.type === 'state') this.#stateDecree = reply.decree
+    else if (isHeldBack && !this.#queue.some(({ kind }) => kind === 'change'))
+      this.#stateDecree = reply.type === 'event' ? reply.decree - 1 : reply.decree
     if (this.#first === null ? reply.type !== 'event' : reply.type === 'watching' && this.#queue.length === 0)
       this.#stopDeadline()
     // In a long replay of a quiet prefix, nothing else tells the program that the watch gets on.
     const hasGotOn = reply.type === 'watching' && reply.decree > (this.after ?? reply.decree)
     this.#parliament = null
     this.#after = reply.decree
-    if (hasGotOn) this.seen(reply.decree)
+    if (hasGotOn && !isHeldBack) this.seen(reply.decree)
     try {
       if (reply.type === 'state')
         this.#addState(this.#options.reader.state(reply.decree, reply.body, by, reply.isSplit), reply.lacks)

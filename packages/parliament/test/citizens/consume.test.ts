@@ -167,3 +167,30 @@ test('idle consumers write nothing, until 1,000 decrees, megabytes or an hour ha
   }
   expect(await read('c')).not.toBe(before)
 })
+
+test('a change is tried again if an outage has used up the time of its transaction', async () => {
+  const { island, bob, soon, consume, storeCursor, pause, comesTo } = await setUp()
+  await storeCursor()
+  await soon(bob.put('o/1', ''))
+  let runs = 0
+  const handle: Handle = async (changes, tx) => {
+    if (++runs === 1) island.host('alpha').freeze()
+    await count(changes, tx)
+    await pause(700)
+  }
+  consume(handle, { deadlineMs: 1_000 }).catch(() => {})
+  await island.pass(600)
+  island.host('alpha').thaw()
+  await comesTo('count', '1')
+})
+
+test('a handle that hangs loses the lock, and one that is always too slow rejects', async () => {
+  const { bob, soon, consume, storeCursor, pause, island } = await setUp()
+  await storeCursor()
+  await soon(bob.put('o/1', ''))
+  const onError = jest.fn()
+  void consume(() => new Promise(() => {}), { deadlineMs: 200, onError })
+  await island.pass(100)
+  await expect(soon(consume(() => pause(300), { deadlineMs: 200 }, bob))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  expect(onError.mock.calls).toMatchObject([[{ code: 'LEASE_ENDED' }]])
+})

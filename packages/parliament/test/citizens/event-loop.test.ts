@@ -63,6 +63,7 @@ test.each<[string, () => Promise<unknown>]>([
   ['an aborted acquire', () => citizen.acquire('a', { signal })],
   ['an aborted watch', () => citizen.watch({ key: 'a' }, { signal }).next()],
   ['an aborted Web Lock', () => citizen.locks.request('a', { signal }, () => {})],
+  ['a wrong lease', () => citizen.lease({ ttlMs: 1 })],
   ['a wrong put', () => citizen.put('', '')],
   ['a wrong typed put', () => citizen.json('k/').put('a', Number.NaN)],
   ['a wrong cas', () => citizen.cas('', { to: '', if: '' })],

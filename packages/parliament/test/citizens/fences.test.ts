@@ -44,6 +44,8 @@ test('a lock is refused where it could not be checked', async () => {
     () => ada.transact({ then: [], else: [{ put: 'a', value: '' }] }, { lock }),
     () => ada.cas('a', { ifAbsent: true, to: '', lock } as never),
     () => ada.atomically((tx) => tx.put('a', '', { lock } as never)),
+    () => ada.register('a', '', { lock } as never),
+    () => ada.atomically((tx) => tx.put('a', ''), { tokens: { l: lock.token } } as never),
     () => ada.propose(Buffer.from('{"op":"put","key":"a","value":""}'), { lock } as never),
   ])
     await expect(soon<unknown>(write())).rejects.toMatchObject({ code: 'BAD_REQUEST' })

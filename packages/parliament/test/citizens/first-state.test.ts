@@ -75,3 +75,16 @@ test('a write that is made just after the watch has begun comes as a change', as
   const [first] = await settled(island, Promise.all([events.next(), citizen.put('a', '1')]))
   expect(first.value).toMatchObject({ entries: [] })
 })
+
+test('a state that the writes of others have not touched is kept, with the changes after it', async () => {
+  const island = await Island.founded(...NAMES)
+  island.delayMs = () => 2
+  const [citizen, other] = [citizenOf(island, [island.follower.name]), citizenOf(island, [island.president.name])]
+  await settled(island, citizen.put('b', ''))
+  const { decree } = await settled(island, other.put('b', ''))
+  const events = citizen.watch({ key: 'a' })
+  const first = events.next()
+  await island.pass(3)
+  await settled(island, citizen.put('a', '1'))
+  expect((await settled(island, first)).value).toMatchObject({ entries: [], decree: decree - 1 })
+})

@@ -76,6 +76,23 @@ describe('lead', () => {
     expect([await read('last'), await holders('l'), work.mock.calls.length]).toEqual(['word', [], 1])
   })
 
+  test('reports a last write that fails after its signal', async () => {
+    const { ada, soon } = await twoPrograms()
+    const [stop, onError] = [new AbortController(), jest.fn()]
+    await soon(ada.lead('l', () => ada.put('', '').finally(() => stop.abort()), { signal: stop.signal, onError }))
+    expect(onError.mock.calls).toMatchObject([[{ cause: { code: 'BAD_REQUEST' } }]])
+  })
+
+  test('the shared loop warns once if it is refused again and again, and nobody listens', async () => {
+    const { island, ada, bob, soon } = await twoPrograms()
+    const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    await soon(bob.limitPrefix('n/', 1))
+    void ada.register('n/a', '')
+    await island.pass(6_000)
+    expect(warn).toHaveBeenCalledTimes(1)
+    warn.mockRestore()
+  })
+
   test('ends with its citizen, and gives up on what cannot heal', async () => {
     const { island, ada, soon } = await twoPrograms()
     const leading = ada.lead('l', aborted)
@@ -128,6 +145,17 @@ describe('a list of locks', () => {
     await island.pass(ms)
     void b.release()
     expect(await soon(working)).toMatchObject({ value: 1 })
+  })
+
+  test('ends by its deadline if an outage begins with the last grant', async () => {
+    const { island, ada, soon, cut, holders } = await twoPrograms({ deadlineMs: 500 })
+    island.delayMs = (from) => (from === 'ada' ? 20 : 0)
+    const working = ada.lock(['a', 'b'], () => 'worked', { ttlMs: 3_600_000 })
+    while ((await holders('b')).length === 0) await island.pass(1)
+    island.delayMs = () => 100_000
+    await island.pass(2)
+    cut('ada')
+    await expect(soon(working)).rejects.toMatchObject({ outcome: 'none' })
   })
 
   test('has 1 to 100 names', async () => {

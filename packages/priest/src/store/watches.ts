@@ -107,6 +107,8 @@ export class Watches {
   /** Those that wait for the law to come as far as their citizens have seen. */
   private readonly waiting = new Set<Watch>()
   private readonly far = new Set<Watcher>()
+  /** By citizen, the new watches that are told their place before its next check is answered. */
+  private readonly checking = new WeakMap<object, Set<Watch>>()
   private seenAt = 0
   /** The decree of the last `seen`, and the citizens whose mirrors were answered since then. */
   private seenDecree = 0
@@ -163,9 +165,13 @@ export class Watches {
     return 'served'
   }
 
-  /** A mirror of this citizen is being answered. @returns after how many ms it should ask again; null for as usual */
+  /** A check of this citizen is being answered. @returns after how many ms it should ask again; null for as usual */
   pace(citizen: object): number | null {
     this.paced.add(citizen)
+    for (const watch of this.checking.get(citizen) ?? [])
+      if (!this.waiting.has(watch) && !this.catchUp.readers.has(watch))
+        watch.watcher.push({ type: 'watching', id: watch.id, decree: this.options.keeper.number })
+    this.checking.delete(citizen)
     return this.watchers > CROWD ? PACE_MS : null
   }
 
@@ -218,6 +224,7 @@ export class Watches {
     this.count += 1
     this.watchBytes += bytesOf(watch)
     this.waiting.add(watch)
+    if (request.checks) this.checking.set(watcher, (this.checking.get(watcher) ?? new Set<Watch>()).add(watch))
   }
 
   more(watcher: Watcher, { id, room }: Extract<CitizenRequest, { type: 'more' }>): void {
@@ -402,6 +409,7 @@ export class Watches {
     this.watchBytes -= bytesOf(watch)
     this.law.tellsLocks = this.count > 0
     this.index.remove(watch.topic, watch)
+    this.checking.get(watch.watcher)?.delete(watch)
     this.waiting.delete(watch)
     this.catchUp.delete(watch)
   }

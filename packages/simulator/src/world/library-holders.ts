@@ -73,7 +73,7 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
   private async lead(lock: string, chance: Chance): Promise<void> {
     const { name, ttlMs, patienceMs, holdMs } = this.plan
     const stop = new AbortController()
-    const options = { ttlMs, signal: stop.signal }
+    const options = { ttlMs, signal: stop.signal, onError: () => {} }
     const stopTimer = this.process.clock.after(chance.waitMs(patienceMs + holdMs), () => stop.abort())
     void orNull(this.citizen.register(`candidate of ${lock}`, name, options).then(({ done }) => done))
     await orNull(this.citizen.lead(lock, (held) => this.hold(held, chance), options))
