@@ -21,8 +21,9 @@ export interface LinkOwner extends TouchOwner {
 }
 
 /**
- * Calls are sent to `current`, and `next` has not sent its welcome yet. The link leaves a priest only once it has a
- * better one, and the calls at the `previous` one are still answered there, even if `current` ends first.
+ * Calls are sent to `current`, and `next` has not sent its welcome yet. To leave a priest is to move to a better one:
+ * the calls at the `previous` one are still answered there, even if `current` ends first. To drop a priest is to end
+ * its connection at once, whether or not there is another.
  */
 type State =
   | { readonly is: 'no priest'; readonly previous: Previous | null }
@@ -200,6 +201,7 @@ export class Link implements PriestConnectionOwner {
 
   /** A call got an error, or too old an answer. @returns whether the link now looks for another priest */
   refused(connection: PriestConnection, code: ErrorCode, call: RefusedCall): boolean {
+    // Another priest helps only if the cause is local to this one. Other errors would be the same everywhere.
     if (!isLocal(code)) return false
     // The priest has lost its president, and will probably hear of the next one as soon as any other.
     if (code === 'OUTCOME_UNKNOWN' && call.failedEarly && !connection.presides) return false
@@ -219,7 +221,10 @@ export class Link implements PriestConnectionOwner {
     if (now - connection.heardAt > this.#options.times.graceMs) this.#drop(connection)
   }
 
-  /** All that had arrived by this time has been read. A priest owes a reply even to a call that has ended. */
+  /**
+   * Drops the priest if a reply is overdue, even one to a call that has ended.
+   * @param now the sockets have been read up to this time, so the reply is not just waiting in this process
+   */
   readTo(now: number): void {
     if (this.current !== null && this.current.replyDueAt <= now) this.#drop(this.current)
   }

@@ -18,7 +18,10 @@ export interface LawFacts {
   readonly isChecked: boolean
   /** A seat has other answers to the same decrees, and no majority is known for either. Ours may be the wrong ones. */
   readonly isDisputed: boolean
-  /** The priest has missed the last change of the law, so it may still run the old code. That lasts until the next. */
+  /**
+   * The priest has missed the last change of the law, so it may still run the old code. It stays unproven until it
+   * takes part in a later change of the law.
+   */
   readonly isUnproven: boolean
   /** `migrate` may have run and need not be deterministic, and no majority has shared its result yet. */
   readonly mayHaveMigrated: boolean
@@ -40,7 +43,10 @@ export interface Verdict {
   readonly why: keyof typeof CASES
   /** Whether the result of a write is held. A write is refused like a read, but it waits only for its own decree. */
   readonly holdsWrites: boolean
-  /** Whether the state may be read, also for watches, leases and sweeps. These are never held. */
+  /**
+   * Whether the state may be read, also for watches, leases and sweeps. These need no holding: only the built-in law
+   * has them, and it is never disputed or unconfirmed.
+   */
   readonly mayRead: boolean
   /** Whether the priest may count as ready. Replies that are held for just one round trip do not prevent that. */
   readonly isReady: boolean
@@ -67,7 +73,9 @@ export function verdictOn(facts: LawFacts): Verdict {
   return {
     action,
     why,
-    // A rebuild alone holds none: it comes to new decrees only after it has passed the one at which the law differed.
+    // A rebuild alone holds no writes. The law reaches a new write only after it has repeated the decree at which it
+    // differed, and if it differs there again, the action becomes `refuse`.
+    // `isDisputed` is left out, since a rebuild begins by forgetting the answers that were disputed.
     holdsWrites:
       action === 'hold' || (action === 'wait' && (!facts.isChecked || facts.isUnproven || facts.mayHaveMigrated)),
     mayRead,
