@@ -155,6 +155,17 @@ describe('the history', () => {
     expect(history.electedAt).toBe(5)
   })
 
+  test('tells what was so already from what it saw happen', () => {
+    const history = new PageHistory()
+    history.add(0, [priest('alpha', ALL), priest('beta', ALL), killed('gamma')])
+    history.add(1, healthy())
+    expect(history.happenings).toMatchObject([
+      { kind: 'return', isInitial: false },
+      { kind: 'election', isInitial: true },
+      { kind: 'absence', isInitial: true },
+    ])
+  })
+
   test('has the death of a president before its successor, whom the page hears of first', () => {
     const history = new PageHistory()
     const next = { ...ALL, president: 'gamma', ballot: [4, 'gamma'] } satisfies Partial<PriestStatus>

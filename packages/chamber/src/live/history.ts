@@ -20,6 +20,8 @@ export interface Happening {
   readonly at: number
   readonly kind: 'election' | 'absence' | 'return' | 'lost' | 'roll'
   readonly text: string
+  /** It was so at the first look, so the page does not know since when. */
+  readonly isInitial: boolean
 }
 
 /** What the page has seen since it was opened. Priests keep no such record for clients. */
@@ -32,12 +34,14 @@ export class PageHistory {
   samples: readonly Sample[] = []
   /** The latest first. */
   happenings: readonly Happening[] = []
+  private looks = 0
   private sampled: { readonly at: number; readonly passed: number } | null = null
   /** What was said last about each subject. */
   private readonly said = new Map<string, string>()
 
   add(at: number, priests: readonly LivePriest[]): void {
     if (priests.some(({ status, silence }) => status === null && silence === null)) return
+    this.looks++
     this.sample(at, priests)
     for (const priest of priests) {
       const absence = isOutOfSight(priest) ? null : absenceOf(priest)
@@ -72,11 +76,14 @@ export class PageHistory {
   }
 
   /** @param usual what is no news when the page opens @returns whether it was news */
-  private note(subject: string, happening: Happening, usual: string): boolean {
+  private note(subject: string, happening: Omit<Happening, 'isInitial'>, usual: string): boolean {
     const isNews = happening.text !== (this.said.get(subject) ?? usual)
     this.said.set(subject, happening.text)
     if (isNews)
-      this.happenings = [{ ...happening, text: asSentence(happening.text) }, ...this.happenings]
+      this.happenings = [
+        { ...happening, text: asSentence(happening.text), isInitial: this.looks === 1 },
+        ...this.happenings,
+      ]
         .sort((a, b) => b.at - a.at)
         .slice(0, HAPPENINGS_MAX)
     return isNews

@@ -80,8 +80,8 @@ export function showPlots({ history: { samples }, priests }: Follower): void {
 }
 
 export function showHappenings({ history }: Follower, now: number): void {
-  const items = history.happenings.map(({ at, kind, text }) =>
-    html('li', { class: kind }, text, html('small', {}, `${timeText(now - at)} ago`)),
+  const items = history.happenings.map(({ at, kind, text, isInitial }) =>
+    html('li', { class: kind }, text, html('small', {}, isInitial ? 'at page load' : `${timeText(now - at)} ago`)),
   )
   patch(byId('happenings'), html('h2', {}, 'What has happened'), html('ol', { tabindex: 0 }, ...items))
 }
