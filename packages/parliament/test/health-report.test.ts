@@ -150,6 +150,26 @@ const FOUNDERS = { trial: PASSED, founders: NAMES }
 test.each<[string, StatusLine[], Evidence, code: string | null, problems: string[], isAtWork: boolean]>([
   ['all is well', all({}), {}, null, [], true],
   ['a founder has no seat', rollOfOne({ noSeat: false }), FOUNDERS, null, ['no seat'], false],
+  ['a founder is of another parliament', rollOfOne({ parliament: 'b'.repeat(32) }), FOUNDERS, null, ['no seat'], false],
+  [
+    'a stranger has the name of a founder',
+    [...all({}), line('gamma', { parliament: 'b'.repeat(32) })],
+    FOUNDERS,
+    null,
+    [],
+    true,
+  ],
+  [
+    'two newcomers have not heard of their seats',
+    [
+      line('alpha', { ...LEADERLESS, ...hears('alpha') }),
+      ...all({ ...ALONE, applied: 9, why: 'its name is not on the roll' }).slice(1),
+    ],
+    {},
+    'NO_MAJORITY',
+    ['no vote', 'no vote'],
+    false,
+  ],
   ['a founder wants no seat', rollOfOne({ noSeat: true }), FOUNDERS, null, [], true],
   ['a founder is too old to tell', rollOfOne({}), FOUNDERS, null, [], true],
   ['a founder is wanted', rollOfOne({ noSeat: false }, { wanted: NAMES }), FOUNDERS, null, [], true],

@@ -136,6 +136,15 @@ test('it warns of a store that is 80% full at the priest that has got furthest',
   expect(problemTexts([older, UNREACHABLE]).join()).not.toContain('store')
 })
 
+test('it tells of a slow lookup and of a full store also if no parliament answers, or two', () => {
+  const unasked = { ...untoldLine('ws://gamma:4701', 'gamma'), unresolved: 'its lookup is slow' }
+  const store = { keys: 1, usedBytes: 100, limitBytes: 100, usedPercent: 100 }
+  const other = { ...PRESENT, parliament: 'f'.repeat(32), applied: 1, store }
+  const note = expect.stringContaining('gamma was not asked, since its lookup is slow')
+  expect(problemTexts([unasked, UNREACHABLE])).toEqual([note])
+  expect(problemTexts([PRESENT, other, unasked])).toEqual([note, expect.stringMatching(/ffffffff.*100% full/)])
+})
+
 test('the URL of a priest is never left out if its name is not known', () => {
   const [, , line] = statusTable([PRESENT, untoldLine('ws://127.0.0.1:4702', null)], false, 60)
   expect(line).toBe('?      ws://127.0.0.1:4702  unreachable')

@@ -1,6 +1,15 @@
 import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
-import { changeOf, judgeHealth, lawTrouble, rollOf, showInvisible, standingOf } from '@paxon/wire'
+import {
+  changeOf,
+  judgeHealth,
+  lawTrouble,
+  type Problem,
+  problemsWithoutVerdict,
+  rollOf,
+  showInvisible,
+  standingOf,
+} from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 import { wrap } from './wrap.js'
 
@@ -180,13 +189,17 @@ export const prefixTexts = (lines: readonly StatusLine[]): string[] =>
 
 const sizeText = (bytes: number): string => (bytes < 2 ** 20 ? `${(bytes / 2 ** 10).toFixed(1)} KiB` : megabytes(bytes))
 
-/** The verdict, with a line for each problem. There is none if all is well, or unless one parliament answers. */
+/** The verdict, with a line for each problem. There is none if all is well. */
 export function problemTexts(lines: readonly StatusLine[], founders?: readonly string[]): string[] {
-  if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size !== 1) return []
+  if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size !== 1)
+    return problemsWithoutVerdict(lines).map(problemText)
   const { summary, runbook, problems } = judgeHealth(lines, { founders })
   const all = runbook === null ? problems : [{ text: summary, runbook }, ...problems]
-  return all.map((each) => withoutControls(`Problem: ${each.text} (${each.runbook}).`))
+  return all.map(problemText)
 }
+
+const problemText = ({ text, runbook }: Pick<Problem, 'text' | 'runbook'>): string =>
+  withoutControls(`Problem: ${text} (${runbook}).`)
 
 /** Says where an old secret is still in use, while the secret is being changed; null where none is. */
 export function otherSecretsText(lines: readonly StatusLine[]): string | null {

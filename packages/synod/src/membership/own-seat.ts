@@ -8,7 +8,7 @@ export type SeatState = 'legislator' | 'learner' | 'catching up' | 'readmitted'
 export const NOT_ON_ROLL = 'its birth is not on the roll'
 const IS_REPLACED = 'another ledger has its seat'
 const IS_REMOVED = 'it was removed from the roll'
-const NAME_HAS_NO_SEAT = 'its name is not on the roll'
+export const NAME_HAS_NO_SEAT = 'its name is not on the roll'
 export const IS_WANTED_AGAIN = 'it was removed from the roll, and its name is wanted again'
 export const LAW_IS_BEHIND = 'its law is behind the decree that gave it its seat'
 

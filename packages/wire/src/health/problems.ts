@@ -1,4 +1,4 @@
-import { LAW_IS_BEHIND } from '@paxon/synod'
+import { LAW_IS_BEHIND, NAME_HAS_NO_SEAT } from '@paxon/synod'
 import { type PriestStatus, STORE_WARN_PERCENT } from '../citizen-messages.js'
 import { rollOf, standingOf } from './roll-standing.js'
 import { type Sighting, type Told, toldIn } from './sightings.js'
@@ -61,9 +61,12 @@ export function lostForGood(seats: readonly Sighting[], all: readonly Sighting[]
   const mayHeal = all.some((one) =>
     one.pid === null ? !seats.includes(one) : one.president !== null || isOpening(one),
   )
-  const lost = toldIn(seats).filter((one) => one.role === 'learner' && one.seats && !one.why?.includes(LAW_IS_BEHIND))
+  const lost = toldIn(seats).filter((one) => one.role === 'learner' && one.seats && !mayBeBehind(one))
   return !mayHeal && 2 * lost.length >= seats.length ? lost : []
 }
+
+/** Its ledger may be whole, and its law has only not reached the decree that gave it its seat. */
+const mayBeBehind = ({ why }: Told): boolean => [LAW_IS_BEHIND, NAME_HAS_NO_SEAT].some((text) => why?.includes(text))
 
 const isOpening = ({ state, seats }: Told): boolean => state === 'catching up' && seats === undefined
 
@@ -84,6 +87,19 @@ export const founderProblems = (founders: readonly string[], all: readonly Sight
       const text = `${name} is a founder in the charter, but has no seat: the roll has only ${seats?.join(', ')}`
       return problem('no seat', name, text)
     })
+
+/**
+ * The founders that answer only for another parliament.
+ * @param own the seats and the running priests of this one, which are judged as such
+ */
+export const strayProblems = (
+  founders: readonly string[],
+  all: readonly Sighting[],
+  own: readonly Sighting[],
+): Problem[] =>
+  founders
+    .filter((name) => toldIn(all).some((one) => one.name === name) && !own.some((one) => one.name === name))
+    .map((name) => problem('no seat', name, `${name} is a founder in the charter, but belongs to another parliament`))
 
 /** The last decree that a priest has both synced and carried out. Its law goes on while its disk hangs. */
 export const progressOf = ({ applied, held = applied }: PriestStatus): number => Math.min(applied, held)

@@ -13,6 +13,7 @@ import {
   problem,
   runbookAt,
   storeProblems,
+  strayProblems,
 } from './problems.js'
 import { changeOf, holdTexts, rollOf, standingOf } from './roll-standing.js'
 import { majorityIn, misses, type Sighting, seatedIn, type Told, toldIn } from './sightings.js'
@@ -82,6 +83,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
         : (absenceOf(seat, isCutOff) ?? []),
     ),
     ...founderProblems(founders, all),
+    ...strayProblems(founders, sightings, [...seats, ...told]),
     ...(failure === null && !isLed ? [problem('load', null, UNSTEADY)] : []),
     ...(isLed ? lagProblems(voters, seats.length, due, late) : []),
     ...voters.flatMap(machineProblems),
@@ -122,6 +124,18 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
     rollChange: changeOf(rollOf(all))?.state ?? null,
     text: `${health}: ${[summary, ...problems.map(({ text }) => text), ...notesOn(all, founders)].join('; ')}`,
   }
+}
+
+/** What can be said without a verdict, which needs the answers of exactly one parliament. */
+export function problemsWithoutVerdict(all: readonly Sighting[]): Problem[] {
+  const unasked = all.filter((one) => one.pid === null && one.unresolved)
+  const told = toldIn(all)
+  const stores = [...new Set(told.flatMap(({ parliament }) => parliament ?? []))].flatMap((id) =>
+    storeProblems(told.find((one) => one.parliament === id && one.store)?.store).map(({ text }) =>
+      problem('store', null, `in parliament ${id.slice(0, 8)}… ${text}`),
+    ),
+  )
+  return [...unasked.flatMap((one) => absenceOf(one, () => false) ?? []), ...stores]
 }
 
 /** Decrees pass, and what problems are left are those of size, which no waiting cures. */
