@@ -87,6 +87,8 @@ test.each<[RegExp, string, string?]>([
   [/tab.*line 2/, 'a:\n\tb: hush'],
   [/invisible.*line 2/, 'a:\n\u00a0\u00a0b: hush'],
   [/second document.*line 3/, 'a: 1\n---\nb: hush'],
+  [/Markdown/, '```yaml\na: hush\n```'],
+  [/no-break/, 'a:\u00a0hush\nb: 1'],
   [/no mapping/, '- hush'],
   [/tag/, 'a: !hush'],
   [/anchor/, 'a: *hush'],

@@ -31,7 +31,7 @@ function rootOf(entries: ImportEntries): ParsedNode | undefined {
       throw entries.fault(
         error.pos[0],
         `is not valid YAML (${error.code.toLowerCase().replaceAll('_', ' ')})`,
-        'indent with spaces, and put quotation marks around a value with special characters',
+        adviceFor(entries.text),
       )
     if (contents === null || isNull(contents)) continue
     if (root !== undefined) throw entries.fault(contents.range[0], 'has a second document', 'import each by itself')
@@ -39,6 +39,12 @@ function rootOf(entries: ImportEntries): ParsedNode | undefined {
     root = contents
   }
   return root
+}
+
+function adviceFor(text: string): string {
+  if (/^```/m.test(text)) return 'remove the fence of Markdown around it'
+  if (text.includes('\u00A0')) return 'replace its no-break spaces with ordinary ones'
+  return 'indent with spaces, and put quotation marks around a value with special characters'
 }
 
 /** It stops at deep nesting, before the parser could run out of stack. */

@@ -1,7 +1,7 @@
-import type { Citizen, ConsumeOptions, KeyChange, Tx } from '@paxon/citizen'
+import type { ConsumeOptions, KeyChange, Tx } from '@paxon/citizen'
 import { twoPrograms } from './two-programs.js'
 
-type Handle = Parameters<Citizen['consume']>[2]
+type Handle = (changes: readonly KeyChange[], tx: Tx) => unknown
 const orders = (length: number) => Array.from({ length }, (_, i) => [`o/${i}`, 'paid'] as const)
 const add = async (tx: Tx, key: string, by: number) => tx.put(key, `${Number((await tx.get(key)).value) + by}`)
 const count: Handle = (changes, tx) => add(tx, 'count', changes.length)
