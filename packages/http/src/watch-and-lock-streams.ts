@@ -26,8 +26,8 @@ export class Streams {
   private readonly limits: HttpLimits
   private readonly open = new Set<OpenRequest>()
   private histories = 0
-  /** The client that all streams share while they catch up at other priests. */
-  private relay: { readonly citizen: Citizen; streams: number } | null = null
+  /** The clients that streams share while they catch up at other priests, by the addresses of those. */
+  private readonly relays = new Map<string, { readonly citizen: Citizen; streams: number }>()
   private cancelLook: () => void = () => {}
 
   constructor(host: HttpHost, limits: HttpLimits) {
@@ -86,6 +86,9 @@ export class Streams {
         for await (const change of history) if (!write({ kind: 'change', ...change })) await request.drained()
       write({ kind: 'end', ...(await history.reach()) })
       request.endStream()
+    } catch (error) {
+      if (!(error instanceof ParliamentError) || error.code !== 'STATE_GONE') throw error
+      throw new ParliamentError(error.code, `${error.message} Or ask another priest, which may still have them.`)
     } finally {
       this.histories -= 1
     }
@@ -107,8 +110,12 @@ export class Streams {
   private async catchUpAt(peers: Peers, request: OpenRequest, what: Watched, options: WatchOptions) {
     const { clock, roundTripMs } = this.host
     const { signal } = request
-    this.relay ??= { citizen: new Citizen({ ...peers, clock, roundTripMs, learn: false }), streams: 0 }
-    const { relay } = this
+    const urls = [...peers.at].sort().join(' ')
+    const relay = this.relays.get(urls) ?? {
+      citizen: new Citizen({ ...peers, clock, roundTripMs, learn: false }),
+      streams: 0,
+    }
+    this.relays.set(urls, relay)
     relay.streams += 1
     try {
       let stop: Stop = { why: 'paused', place: options.after }
@@ -121,7 +128,7 @@ export class Streams {
       relay.streams -= 1
       if (relay.streams === 0) {
         relay.citizen.close()
-        this.relay = null
+        this.relays.delete(urls)
       }
     }
   }

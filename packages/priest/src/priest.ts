@@ -441,7 +441,7 @@ export class Priest {
 
   private peersFor(after: number): ReturnType<HttpHost['peersFor']> {
     const { parts, member } = this
-    if (parts === null || after + 1 >= (member?.store?.history.from ?? 0)) return null
+    if (parts === null || !member?.store?.history.lacksAfter(after)) return null
     const at = parts.messenger.connectedNames().flatMap((name) => parts.godClient.addresses.peerUrls.get(name) ?? [])
     return at.length === 0 ? null : { at, network: this.environment.network }
   }

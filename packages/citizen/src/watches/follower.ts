@@ -12,6 +12,8 @@ export interface Follower {
   readonly wantsConfirmations: boolean
   /** What a priest of this parliament is asked, to go on where the follower is. */
   request(id: number, parliament: string | null): CitizenRequest
+  /** False if this first reply shows that the priest's release is too old for that request. */
+  canBeginWith?(reply: CitizenReply): boolean
   /** A reply to that request. @param by the priest that sends it */
   received(reply: CitizenReply, by: string): void
   /** All events up to this decree have arrived. */

@@ -132,7 +132,7 @@ class Reading implements Follower {
     const isAlone = !this.hasBegun
     try {
       if (isAlone) await this.#begin()
-      while (this.reach === null) await this.#progress()
+      while (this.reach === null || (this.#needsReach && this.#error === null)) await this.#progress()
       return this.reach
     } finally {
       if (isAlone) this.end()
@@ -146,11 +146,15 @@ class Reading implements Follower {
     return { type: 'watch', id, topic, after, upTo: this.#upTo, seen: this.#upTo, room: this.#granted }
   }
 
+  canBeginWith(reply: CitizenReply): boolean {
+    return reply.type === 'watching' && reply.reach !== undefined
+  }
+
   received(reply: CitizenReply, by: string): void {
     if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return
     if (this.#isFirstReply) {
       if (reply.type !== 'watching' || reply.reach === undefined) return this.fail(tooOld(by))
-      this.reach ??= { from: reply.reach.from, to: this.#upTo, since: reply.reach.since }
+      if (this.#needsReach) this.reach = { from: reply.reach.from, to: this.#upTo, since: reply.reach.since }
       this.#isFirstReply = false
     }
     if (reply.type === 'state') return this.startOver()
@@ -184,6 +188,11 @@ class Reading implements Follower {
   seen(): void {}
   confirmed(): void {}
   delayed(): void {}
+
+  /** Whether no priest so far has had the first changes that are wanted. */
+  get #needsReach(): boolean {
+    return this.reach === null || (!this.#isComplete && this.reach.from > (this.after ?? 0) + 1)
+  }
 
   get #isComplete(): boolean {
     return this.reach !== null && (this.after ?? 0) >= this.#upTo

@@ -212,7 +212,8 @@ export class OtherPriests {
     const search = 'id' in reply ? searches.get(reply.id) : undefined
     if (!search?.at) return
     if (reply.type === 'error') return this.#tryNext(search, reply.code)
-    if (isLacking(search.follower, reply, search.at.hasBegun, version)) {
+    const isTooOld = !search.at.hasBegun && search.follower.canBeginWith?.(reply) === false
+    if (isTooOld || isLacking(search.follower, reply, search.at.hasBegun, version)) {
       search.lacking += 1
       return this.#tryNext(search)
     }

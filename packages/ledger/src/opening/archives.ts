@@ -10,15 +10,20 @@ export interface Archive {
   readonly before: number
 }
 
-/** @param folder the priest's own */
-export const archiveOf = (folder: string, before: number): Archive => ({
-  folder: `${folder}/archive/before-${before}`,
+/**
+ * @param folder the priest's own
+ * @param birth of the ledger, since a later one may go on from the same snapshot
+ */
+export const archiveOf = (folder: string, before: number, birth: string): Archive => ({
+  folder: `${folder}/archive/before-${before}-${birth}`,
   before,
 })
 
 /** The archives in a priest's folder, the oldest first. */
 export const archivesIn = (disk: Disk, folder: string): Archive[] =>
   (disk.list(`${folder}/archive`) ?? [])
-    .flatMap((name) => /^before-(\d+)$/.exec(name)?.[1] ?? [])
-    .map((before) => archiveOf(folder, Number(before)))
+    .flatMap((name) => {
+      const [, before, birth] = /^before-(\d+)-([0-9a-f]+)$/.exec(name) ?? []
+      return birth === undefined ? [] : archiveOf(folder, Number(before), birth)
+    })
     .sort((a, b) => a.before - b.before)

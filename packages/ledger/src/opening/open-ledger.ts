@@ -155,7 +155,7 @@ class LedgerOpening {
   }
 
   private archiveFor({ owner }: Opening): string {
-    return archiveOf(this.options.folder, owner.kept?.from ?? 1).folder
+    return archiveOf(this.options.folder, owner.kept?.from ?? 1, owner.me.birth).folder
   }
 
   /** It comes before the fresh page. So after a crash, its folder tells the next opening not to remove the cut pages. */

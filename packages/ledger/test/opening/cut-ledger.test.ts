@@ -259,6 +259,27 @@ describe('an opening that finds a snapshot of more than the ledger holds', () =>
     }
   })
 
+  test.each([0, 5])('leaves the archive of an earlier birth alone (decrees of the later one: %d)', (count) => {
+    const { machine, ledger } = cutLedger()
+    machine.keepsAll = true
+    const goOn = (from: Ledger) => {
+      receiveAgreed(machine, from, 99)
+      machine.kill()
+      const { archive } = machine.open().opened
+      machine.kill()
+      return archive
+    }
+    const pages = `${goOn(ledger)}/ledger`
+    const archived = machine.disk.list(pages)
+    expect(archived).not.toBeNull()
+    for (const name of machine.disk.list(PAGES) ?? []) machine.disk.remove(`${PAGES}/${name}`)
+    const later = founded(machine)
+    pass(machine, later, 1, count)
+    goOn(later)
+    expect(machine.disk.list(pages)).toEqual(archived)
+    expect(archivesIn(machine.disk, FOLDER)).toHaveLength(count === 0 ? 1 : 2)
+  })
+
   test('removes the received part of a snapshot that is not needed any more', () => {
     const { machine, ledger } = cutLedger()
     const part = ledger.snapshots.receive({ number: 50, digest: digestOf(lawAt(50)), bytes: 300_000 })

@@ -6,6 +6,7 @@ import { citizenOf, failure, said, settled } from '../../../../testing/citizen/c
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
 import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { withoutReach } from '../../../../testing/priest/without-reach.js'
 import { putAbsent } from '../../src/importing/put-absent.js'
 
 /** What `history` and `export` read from the ledgers of real priests in memory. */
@@ -340,6 +341,23 @@ describe('a reading of the history at a priest', () => {
       await island.pass(11_000)
     })
     expect(got).toEqual(decrees.slice(0, 40))
+  })
+
+  test.each([false, true])('has the reach of the priest that had the changes (one of 0.6 first: %s)', async (isOld) => {
+    const { island, alpha, soon, write, decrees } = await filled(0, { ...SHORT, history: 'all' }, ALL)
+    alpha.kill()
+    await soon(alpha.start({ ...SHORT, history: 0 }))
+    while ((alpha.status.historyFrom ?? 1) <= 2) await write(10)
+    const requests = withoutReach(isOld ? 2 : 0)
+    try {
+      const read = () => citizenOf(island, ['alpha'], { learn: true }).history({ key: 'k' }, { after: 0 })
+      const history = read()
+      expect((await soon(collect(history))).map(({ decree }) => decree)).toEqual(decrees)
+      expect(requests.asked).toBe(isOld ? 3 : 2)
+      expect([await history.reach(), await soon(read().reach())]).toMatchObject([{ from: 1 }, { from: 1 }])
+    } finally {
+      requests.restore()
+    }
   })
 
   test('never ends early without an error', async () => {

@@ -51,6 +51,8 @@ export class ChangeHistory {
   private tail: { after: number; bytes: number; readonly decrees: Decree[] } | null = null
   private lastDecree: Decree | null = null
   private to = 0
+  /** The highest decree at which a reading has found a page or a note unreadable. */
+  private unreadable = 0
   private firstDate = new FirstDate(1)
 
   /** Null for a law that has no keys. */
@@ -78,6 +80,11 @@ export class ChangeHistory {
   /** The first decree whose changes can be read. */
   get from(): number {
     return Math.max(this.ledger.historyFrom, this.ledger.notes.from)
+  }
+
+  /** Whether some changes after this decree are known to be cut or unreadable. */
+  lacksAfter(after: number): boolean {
+    return after + 1 < this.from || after < this.unreadable
   }
 
   /** The date at which the history begins; null if it is not known. It lags by a moment after a cut. */
@@ -141,9 +148,13 @@ export class ChangeHistory {
    */
   read(after: number, done: (read: Stretch | 'later' | 'lacking') => void): void {
     const { tail, ledger } = this
+    const unreadable = () => {
+      this.unreadable = Math.max(this.unreadable, after + 1)
+      return 'lacking' as const
+    }
     const withNotes = (decrees: readonly Decree[]) =>
       ledger.notes.read(after, decrees.length, (notes) => {
-        if (notes.length > 0) done(stretchOf(after, decrees, notes) ?? 'lacking')
+        if (notes.length > 0) done(stretchOf(after, decrees, notes) ?? unreadable())
         else done(after + 1 < this.from ? 'lacking' : 'later')
       })
     if (after + 1 < this.from) return done('lacking')
@@ -153,7 +164,7 @@ export class ChangeHistory {
     }
     ledger.read(after, STRETCH_BYTES, ({ decrees }, error) => {
       if (error === null) withNotes(decrees)
-      else done(isTemporaryError(error.cause) ? 'later' : 'lacking')
+      else done(isTemporaryError(error.cause) ? 'later' : unreadable())
     })
   }
 }
