@@ -43,6 +43,19 @@ const SCENARIOS = {
       listed: listed.join(' '),
     }
   },
+  /** Computes for twice the TTL of its lock, and awaits only entries that have arrived already. */
+  async backlog({ at, secret }) {
+    const citizen = await Citizen.connect({ at, secret })
+    const held = await citizen.acquire('backlog', { ttlMs: 2_000 })
+    let count = 0
+    for await (const _ of citizen.list({ prefix: 'key ' })) {
+      count += 1
+      for (const end = performance.now() + 20; performance.now() < end; );
+    }
+    const wasHeld = await held.release()
+    citizen.close()
+    return { count, wasHeld }
+  },
   /** Two clients want a lock. */
   async lock({ at, secret }) {
     const [ada, bob] = await Promise.all([Citizen.connect({ at, secret }), Citizen.connect({ at, secret })])

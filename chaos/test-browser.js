@@ -78,6 +78,7 @@ async function run(parliament, pages, foreignPages) {
     paged: [1, 3],
     listed: 'a ö 漢 🏛',
   })
+  expectResult('a backlog', await show(pages, { scenario: 'backlog', ...options }), { count: 200, wasHeld: true })
   expectResult('a lock', await show(pages, { scenario: 'lock', ...options }), {
     isLater: true,
     refused: null,
