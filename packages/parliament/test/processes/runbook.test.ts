@@ -160,7 +160,7 @@ test('each section that has commands is followed here', () => {
 test('status fits 80 columns in a pipe too, and --wide has the other columns', async () => {
   const status = async (...flags: string[]) => (await terminal.run(['status', '--charter', 'charter', ...flags])).stdout
   expect(await status()).toMatch(/^(?:.{40,79}\n){4}$/)
-  expect(await status('--wide')).toMatch(/^ +url .* level .* pid\n/)
+  expect(await status('--wide')).toMatch(/^ +url .* level .* pid +history since\n/)
 })
 
 test.each(Object.entries(TROUBLES))('%s', async (title, follow) => {
