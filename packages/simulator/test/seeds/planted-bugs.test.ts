@@ -139,6 +139,7 @@ describe('a planted bug is found:', () => {
 
   it('a president does not sweep', async () => {
     jest.spyOn(Sweeper.prototype, 'advance').mockImplementation(() => {})
+    jest.spyOn(Sweeper.prototype, 'sweepBeforeWrite').mockImplementation(() => {})
     expect((await simulate({ seed: withWriters, changePlan: only({}) })).why).toContain('has not ended')
   })
 
