@@ -169,7 +169,7 @@ async function testConsole(ended) {
     link = container === '' ? null : /^(http:\S+)#token=(\w+)/m.exec(await docker('logs', container))
     return link !== null
   }
-  await Promise.race([ended, eventually(hasLink, WAIT_MS_MAX, 'The console printed no link')])
+  await Promise.race([ended, eventually('The console prints its link', hasLink, WAIT_MS_MAX)])
   try {
     strictEqual(await docker('port', container), '4710/tcp -> 127.0.0.1:4710')
     const facts = await fetch(`${link[1]}parliament.json`, { headers: { authorization: `Bearer ${link[2]}` } })

@@ -38,6 +38,7 @@ for await (const part of stream ?? []) {
   assert.match(Buffer.from(part).toString(), /^\{"kind":/)
   break
 }
+assert.match(await done(client.GET('/v1/history', { params: { query: { key: 'n' } }, parseAs: 'text' })), /"key":"n"/)
 assert.equal((await done(client.POST('/v1/delete', { body: { key: 'n' } }))).deleted, true)
 
 const held = await done(client.POST('/v1/lock', { body: { name: 'l', mode: 'exclusive', ttlMs: 600_000 } }))
