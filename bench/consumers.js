@@ -5,9 +5,10 @@
  */
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { keyOf, load, runBenchmark, VALUE } from './measure.js'
+import { keyOf, load, runBenchmark } from './measure.js'
 import { startServed } from './product.js'
 import { machine, median, whole } from './report.js'
+import { VALUE } from './values.js'
 
 const [clone = '', rounds = '7', backlog = '3000'] = process.argv.slice(2)
 const { consume } = await import(pathToFileURL(resolve(clone, 'examples/consumer/consume.js')))

@@ -1,9 +1,9 @@
 import { setTimeout } from 'node:timers/promises'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Citizen } from '@paxon/citizen'
-import { VALUE } from './measure.js'
 import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
+import { FILLER } from './values.js'
 
 /**
  * Measures locks, watches and lists of three priests: docs/reference/PERFORMANCE.md has the results.
@@ -39,7 +39,7 @@ async function puts(citizen, seconds, perSecond) {
   const all = []
   while (performance.now() < end) {
     const due = ((performance.now() - begin) / 1000) * perSecond
-    while (sent < due) all.push(citizen.put(`watched-${sent++ % WATCHERS}`, VALUE))
+    while (sent < due) all.push(citizen.put(`watched-${sent++ % WATCHERS}`, FILLER))
     await setTimeout(2)
   }
   await Promise.all(all)
@@ -66,8 +66,8 @@ async function measure({ urls }) {
   const citizen = await Citizen.connect({ at })
   await citizen.limitMemory(MEMORY_LIMIT)
   const rows = {}
-  await medianOf(ROUNDS, () => citizen.put('warm', VALUE))
-  const put = await medianOf(ROUNDS, () => citizen.put('key', VALUE))
+  await medianOf(ROUNDS, () => citizen.put('warm', FILLER))
+  const put = await medianOf(ROUNDS, () => citizen.put('key', FILLER))
   const lock = await medianOf(ROUNDS, async (i) => (await citizen.acquire(`lock-${i}`)).release())
   rows['a put'] = `${put.toFixed(2)} ms`
   rows['to acquire and release a free lock'] = `${lock.toFixed(2)} ms, ${(lock / put).toFixed(1)} puts`
@@ -92,7 +92,7 @@ async function measure({ urls }) {
 
   let next = 0
   const fill = async () => {
-    while (next < KEYS) await citizen.put(`item-${String(next++).padStart(7, '0')}`, VALUE, { deadlineMs: 60_000 })
+    while (next < KEYS) await citizen.put(`item-${String(next++).padStart(7, '0')}`, FILLER, { deadlineMs: 60_000 })
   }
   await Promise.all(Array.from({ length: 256 }, fill))
   const get = await medianOf(ROUNDS, () => citizen.get('item-0500000'))

@@ -7,10 +7,11 @@ import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { cpuMs, isOnPath, residentBytes } from '../testing/processes/machine.js'
-import { keyOf, load, runBenchmark, VALUE } from './measure.js'
+import { keyOf, load, runBenchmark } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
 import { startServed } from './product.js'
 import { machine, markdown, median, whole } from './report.js'
+import { VALUE } from './values.js'
 
 const { values } = parseArgs({
   options: {

@@ -4,10 +4,11 @@ import { parseArgs } from 'node:util'
 import { Citizen } from 'paxon/client'
 import { Cluster } from '../testing/processes/cluster.js'
 import { signal } from '../testing/processes/machine.js'
-import { keyOf, runBenchmark, VALUE } from './measure.js'
+import { keyOf, runBenchmark } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
 import { isInstalled } from './peers/servers.js'
 import { machine, markdown, median } from './report.js'
+import { VALUE } from './values.js'
 
 /**
  * Measures what clients notice when one of three priests of `serve` fails under load: docs/reference/PERFORMANCE.md has

@@ -7,11 +7,12 @@ import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
 import { signal } from '../testing/processes/machine.js'
 import { clientFileOf } from '../testing/processes/releases.js'
-import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
+import { cpuTimeOf, runBenchmark } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
 import { isInstalled } from './peers/servers.js'
 import { startServed } from './product.js'
 import { machine, markdown, median, whole } from './report.js'
+import { VALUE } from './values.js'
 
 /**
  * Measures three priests of `serve` with a fleet of clients, each of which has a leased key and a mirror.

@@ -2,9 +2,10 @@
 // node bench/history.js [DECREES …]
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
+import { cpuTimeOf, runBenchmark } from './measure.js'
 import { measureCommandUnder } from './measure-command.js'
 import { startProduct } from './product.js'
+import { FILLER } from './values.js'
 
 const FLAGS = ['--priests', '1', '--history', 'all', '--snapshot-every', '1000000000']
 const KEYS = 1_000
@@ -26,7 +27,7 @@ async function fill(product, count) {
   const citizen = await product.connect({ deadlineMs: DEADLINE_MS })
   let sent = 0
   const write = async () => {
-    while (sent < count) await citizen.put(`key-${sent++ % KEYS}`, VALUE)
+    while (sent < count) await citizen.put(`key-${sent++ % KEYS}`, FILLER)
   }
   await Promise.all(Array.from({ length: IN_FLIGHT }, write)).finally(() => citizen.close())
   await product.stop()

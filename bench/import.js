@@ -7,9 +7,9 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { builtProgram } from '../scripts/build-stamp.cjs'
-import { VALUE } from './measure.js'
 import { runOnProduct } from './product.js'
 import { median } from './report.js'
+import { FILLER } from './values.js'
 
 const PROGRAM = builtProgram()
 const PREFIX = 'bench/'
@@ -18,11 +18,11 @@ const IN_FLIGHT = 256
 const [count = 100_000, rounds = 3] = process.argv.slice(2).map(Number)
 const keys = Array.from({ length: count }, (_, n) => `key-${n}`)
 const FILES = {
-  list: keys.map((key) => `${JSON.stringify({ key, value: VALUE, version: 1 })}\n`).join(''),
-  object: JSON.stringify(Object.fromEntries(keys.map((key) => [key, VALUE])), null, 2),
-  env: keys.map((key) => `${key}=${VALUE}\n`).join(''),
+  list: keys.map((key) => `${JSON.stringify({ key, value: FILLER, version: 1 })}\n`).join(''),
+  object: JSON.stringify(Object.fromEntries(keys.map((key) => [key, FILLER])), null, 2),
+  env: keys.map((key) => `${key}=${FILLER}\n`).join(''),
   consul: JSON.stringify(
-    keys.map((key) => ({ key, flags: 0, value: btoa(VALUE) })),
+    keys.map((key) => ({ key, flags: 0, value: btoa(FILLER) })),
     null,
     '\t',
   ),
@@ -33,7 +33,7 @@ await runOnProduct(async (product, island) => {
   citizen = await product.connect()
   // V8 takes some seconds to optimize the code of the priests.
   await rateOf(puts)
-  console.log(`${count} keys of ${VALUE.length} bytes, puts with ${IN_FLIGHT} in flight, medians of ${rounds} rounds`)
+  console.log(`${count} keys of ${FILLER.length} bytes, puts with ${IN_FLIGHT} in flight, medians of ${rounds} rounds`)
   for (const [format, text] of Object.entries(FILES)) await compare(island, format, text)
 })
 
@@ -54,7 +54,7 @@ async function compare(island, format, text) {
 async function puts() {
   let next = 0
   const writeInTurn = async () => {
-    while (next < count) await citizen.put(PREFIX + keys[next++], VALUE)
+    while (next < count) await citizen.put(PREFIX + keys[next++], FILLER)
   }
   await Promise.all(Array.from({ length: IN_FLIGHT }, writeInTurn))
 }

@@ -8,8 +8,9 @@ import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { Cluster } from '../testing/processes/cluster.js'
-import { runBenchmark, VALUE } from './measure.js'
+import { runBenchmark } from './measure.js'
 import { measureCommand } from './measure-command.js'
+import { FILLER } from './values.js'
 
 const text = (value) => ({ type: 'string', default: value })
 const { values } = parseArgs({
@@ -28,7 +29,7 @@ async function fill(cluster, count) {
   const citizen = cluster.citizen(undefined, { deadlineMs: DEADLINE_MS })
   let sent = 0
   const write = async () => {
-    while (sent < count) await citizen.put(`key-${sent++ % 1_000}`, VALUE)
+    while (sent < count) await citizen.put(`key-${sent++ % 1_000}`, FILLER)
   }
   await Promise.all(Array.from({ length: 256 }, write))
   await cluster.settled()
@@ -79,7 +80,7 @@ async function longTtl(cluster) {
     await work()
     return written() - before
   }
-  const put = (key, options) => citizen.put(key, VALUE, options).then(() => sleep(2_000))
+  const put = (key, options) => citizen.put(key, FILLER, options).then(() => sleep(2_000))
   await put('weekly', { ttlMs: 7 * 86_400_000 })
   const ofWrite = await bytesOf(() => put('setting'))
   const ofIdling = await bytesOf(() => sleep(1_000 * Number(values.idle)))

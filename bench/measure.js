@@ -1,7 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { IN_FLIGHT, median, whole } from './report.js'
+import { VALUE } from './values.js'
 
 /**
  * @typedef {{ perSecond: number, decrees: number, latenciesMs: number[] }} Measured `perSecond`: operations a second;
@@ -12,13 +13,10 @@ import { IN_FLIGHT, median, whole } from './report.js'
  * @property {() => Promise<void>} stop
  * @property {(options?: { at?: string, learn?: boolean, inFlight?: number }) => Promise<object>} [connect] gives a new
  *   client, with the calls of a `Citizen` that its loads need
- * @property {(inFlight: number, seconds: number) => Promise<Measured>} [load] instead of `connect`
+ * @property {(inFlight: number, seconds: number, value?: string) => Promise<Measured>} [load] instead of `connect`
  * @property {() => Promise<void> | void} [tidy] removes what a measurement has left behind
  * @property {string} [about] its programs and their versions
  */
-
-/** The value of every write: 100 bytes. */
-export const VALUE = 'v'.repeat(100)
 
 /** The key of the n-th write: one of a thousand, in turn. @param {number} n */
 export const keyOf = (n) => `key-${n % 1000}`
@@ -122,6 +120,12 @@ export function cpuTimeOf(pids) {
   } catch {
     return null
   }
+}
+
+/** The most memory that a process has had since its start, in MiB; NaN if there is no /proc. */
+export function peakMiBOf(pid) {
+  const path = `/proc/${pid}/status`
+  return existsSync(path) ? Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(path, 'latin1'))?.[1]) / 1024 : Number.NaN
 }
 
 /**

@@ -3,9 +3,10 @@ import { join, resolve } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { readIsland } from '@paxon/god'
-import { cpuTimeOf, runBenchmark, VALUE } from './measure.js'
+import { cpuTimeOf, runBenchmark } from './measure.js'
 import { startProduct } from './product.js'
 import { median } from './report.js'
+import { FILLER } from './values.js'
 
 /** Measures how a priest gets a large state back. docs/reference/PERFORMANCE.md has the results. */
 const USAGE = `node bench/restart.js [--keys N] [--rounds N] [--against DIR] [--filled DIR]
@@ -27,7 +28,7 @@ const newKey = (n) => `item-${n}`
 async function write(citizen, keys) {
   let sent = 0
   const one = async () => {
-    while (sent < keys) await citizen.put(newKey(sent++), VALUE)
+    while (sent < keys) await citizen.put(newKey(sent++), FILLER)
   }
   await Promise.all(Array.from({ length: IN_FLIGHT }, one))
 }
@@ -48,7 +49,7 @@ async function fill(product, keys) {
 async function readLastKey(product, at, keys) {
   const citizen = await product.connect({ at, learn: false, deadlineMs: DEADLINE_MS })
   const { value } = await citizen.get(newKey(keys - 1)).finally(() => citizen.close())
-  if (value !== VALUE) throw new Error(`the priest at ${at} lacks the last of ${keys} keys`)
+  if (value !== FILLER) throw new Error(`the priest at ${at} lacks the last of ${keys} keys`)
 }
 
 const cpuSeconds = (pid) => (cpuTimeOf([pid]) ?? Number.NaN) / 1e6

@@ -2,9 +2,9 @@ import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { Citizen } from '@paxon/citizen'
 import { readIsland } from '@paxon/god'
-import { VALUE } from './measure.js'
 import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
+import { FILLER } from './values.js'
 
 /** Measures how long changes of the roll delay writes. docs/reference/PERFORMANCE.md has the results. */
 const USAGE = `node bench/roll.js [--keys N] [--rounds N] [--cut]
@@ -57,13 +57,13 @@ async function measure(citizen, folder, rounds) {
 /** @returns {Promise<() => Promise<number>>} ends the clients, and gives the time that the longest write took, ms */
 async function startProbes(urls) {
   const clients = urls.map((at) => new Citizen({ at, deadlineMs: DEADLINE_MS }))
-  await Promise.all(clients.map((client) => client.put('probe', VALUE)))
+  await Promise.all(clients.map((client) => client.put('probe', FILLER)))
   let longest = 0
   let isOver = false
   const probes = clients.map(async (client) => {
     while (!isOver) {
       const begin = performance.now()
-      await client.put('probe', VALUE)
+      await client.put('probe', FILLER)
       longest = Math.max(longest, performance.now() - begin)
       await setTimeout(PROBE_MS)
     }
@@ -79,7 +79,7 @@ async function startProbes(urls) {
 async function fill(citizen, keys) {
   let sent = 0
   const one = async () => {
-    while (sent < keys) await citizen.put(`item-${sent++}`, VALUE)
+    while (sent < keys) await citizen.put(`item-${sent++}`, FILLER)
   }
   await Promise.all(Array.from({ length: IN_FLIGHT }, one))
 }

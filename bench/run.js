@@ -7,23 +7,24 @@ import { runBenchmark } from './measure.js'
 import { startEtcd } from './peers/etcd.js'
 import { startRedlock } from './peers/redlock.js'
 import { isInstalled } from './peers/servers.js'
-import { commitOf, isBuilt, startProduct, startServed } from './product.js'
+import { buildCommit, commitOf, isBuilt, startProduct, startServed } from './product.js'
 import { IN_FLIGHT, lowestRatio, machine, whole } from './report.js'
 import { compareSideBySide } from './side-by-side.js'
-import { costsTable, ratiosTable } from './tables.js'
+import { buildsTable, costsTable, memoryTable, ratiosTable } from './tables.js'
 import { canRun, measureInTurns } from './turns.js'
 
 /** The benchmark: `npm run bench`. docs/reference/PERFORMANCE.md has its results. */
-const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 1] [--warm-up 30]
+const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 0.7] [--warm-up 20]
              [--at-least 0.4] [--etcd PROGRAM] [--messagebook [--keep-books]] [--against DIR|COMMIT] [--serve]
 
 Measures three priests in turn with etcd, with Redlock, and with three processes that only send and sync the same bytes
 (bench/baseline). A peer is left out unless its server (etcd, redis-server) is on the PATH and its client is installed
-(npm ci --prefix bench/peers).
+(npm ci --prefix bench/peers). Values are JSON documents of 200 bytes, 4 kB (medium) and 100 kB (large).
 
---loads        which loads; all by default, and the puts with any of the flags from --at-least on:
+--loads        which loads; all by default or with --only, and else the puts with any of the flags from --at-least on:
                ${Object.keys(LOADS).join(', ')}
---only         which sides: product (parliament up), baseline, and with TLS serve (parliament serve), etcd, redlock
+--only         which sides: product (parliament up), and with TLS serve (parliament serve), against (the build of
+               --against under serve), etcd, redlock; baseline, which has TLS if serve is measured
 --rounds       how many rounds
 --seconds      how long each measurement takes
 --warm-up      how many seconds each side is warmed up with its loads; 0 measures it directly after its start
@@ -40,8 +41,8 @@ const FLAGS = {
   loads: { type: 'string' },
   only: { type: 'string' },
   rounds: { type: 'string', default: '5' },
-  seconds: { type: 'string', default: '1' },
-  'warm-up': { type: 'string', default: '30' },
+  seconds: { type: 'string', default: '0.7' },
+  'warm-up': { type: 'string', default: '20' },
   asked: { type: 'boolean', default: false },
   'at-least': { type: 'string', default: '0' },
   etcd: { type: 'string' },
@@ -54,7 +55,8 @@ const FLAGS = {
 const STARTERS = {
   product: (folder) => startProduct(folder),
   serve: (folder) => startServed(folder),
-  baseline: (folder) => startBaseline(folder),
+  against: (folder, { against }) => startServed(folder, [], against),
+  baseline: (folder, { sides }) => startBaseline(folder, sides.includes('serve')),
   etcd: (folder, { etcd }) => (etcd === undefined ? startEtcd('etcd', folder, 'etcd3', true) : startEtcd(etcd, folder)),
   redlock: (folder) => startRedlock(folder),
 }
@@ -65,7 +67,8 @@ async function compareWithPeers(options, folder, started) {
   for (const { about } of Object.values(sides)) if (about !== undefined) console.log(about)
   if (sides.product !== undefined) console.log(`\`parliament up\` was ready after ${whole(sides.product.readyMs)} ms`)
   const results = await measureInTurns(sides, options)
-  for (const table of [ratiosTable(results), costsTable(results)]) if (table !== null) console.log(`\n${table}`)
+  const tables = [ratiosTable(results), buildsTable(results), costsTable(results), memoryTable(sides)]
+  for (const table of tables) if (table !== null) console.log(`\n${table}`)
   if (options.atLeast > 0) checkBounds(results, options)
 }
 
@@ -101,7 +104,7 @@ function parseOptions(args) {
   const only = names('only', STARTERS)
   const chosen = names('loads', LOADS)
   const { etcd, against, serve, messagebook, 'keep-books': keepBooks } = values
-  const isSideBySide = messagebook || against !== undefined
+  const isSideBySide = messagebook || (against !== undefined && !only)
   const hasBounds = atLeast > 0
   if (hasBounds && (only || chosen || isSideBySide || etcd !== undefined))
     throw new Error('--at-least cannot go with --only, --loads, --etcd, --messagebook or --against.')
@@ -110,20 +113,23 @@ function parseOptions(args) {
   if (etcd !== undefined && chosen?.some((load) => !PUTS.includes(load)))
     throw new Error(`--etcd measures only these loads: ${PUTS.join(', ')}.`)
   if (etcd !== undefined && !existsSync(etcd)) throw new Error(`--etcd: the file ${etcd} does not exist.`)
-  if (isSideBySide && only) throw new Error('--only cannot go with --messagebook or --against.')
+  if (messagebook && only) throw new Error('--only cannot go with --messagebook.')
+  if (only && only.includes('against') !== (against !== undefined))
+    throw new Error('--against and the side "against" of --only need each other.')
   if (keepBooks && !messagebook) throw new Error('--keep-books needs --messagebook.')
-  if (serve && !isSideBySide) throw new Error('--serve needs --against or --messagebook.')
+  if (serve && !messagebook && against === undefined) throw new Error('--serve needs --against or --messagebook.')
   const commit = against === undefined || isBuilt(resolve(against)) ? undefined : commitOf(against)
   if (commit === null)
     throw new Error(`--against: ${against} is neither a commit nor a built clone of this repository (npm run build).`)
 
   const loads = chosen ?? (hasBounds || isSideBySide || etcd !== undefined ? PUTS : Object.keys(LOADS))
   const canBeMeasured = (side) =>
-    loads.some((load) => canRun(side, load)) && (['product', 'serve', 'baseline'].includes(side) || isInstalled(side))
+    loads.some((load) => canRun(side, load)) && (!['etcd', 'redlock'].includes(side) || isInstalled(side))
   let sides = ['product']
   if (etcd !== undefined) sides.push('etcd')
   else if (hasBounds) sides.push('baseline')
-  else if (!isSideBySide) sides = (only ?? Object.keys(STARTERS)).filter(canBeMeasured)
+  else if (!isSideBySide)
+    sides = (only ?? Object.keys(STARTERS).filter((side) => side !== 'against')).filter(canBeMeasured)
   if (sides.length === 0) throw new Error('None of these sides can run any of these loads.')
   if ((sides.includes('product') || sides.includes('serve')) && !isBuilt())
     throw new Error('The packages are not built. Run `npm run build` first.')
@@ -142,6 +148,7 @@ try {
 await runBenchmark(async (folder, started) => {
   const { rounds, seconds, warmUp } = options
   console.log(`Medians of ${rounds} rounds of ${seconds} s, after ${warmUp} s of warming up; ${machine()}`)
+  if (options.commit !== undefined) options.against = buildCommit(options.commit, join(folder, 'clone'))
   if (options.isSideBySide) console.log(await compareSideBySide(options, folder, started))
   else await compareWithPeers(options, folder, started)
 })

@@ -1,6 +1,6 @@
 import { existsSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { buildCommit, startProduct, startServed } from './product.js'
+import { startProduct, startServed } from './product.js'
 import { median } from './report.js'
 import { measureInTurns } from './turns.js'
 
@@ -31,15 +31,14 @@ const row = (name, cells) => `${name.padEnd(36)}${cells.map((cell) => cell.padSt
 /**
  * Compares parliaments without and with messagebooks, or those of two builds.
  *
- * @param {import('./turns.js').Plan & { against?: string, commit?: string, serve: boolean, messagebook: boolean,
- *   keepBooks: boolean }} options `against`: the folder of another clone; `commit`: one to build in its place
+ * @param {import('./turns.js').Plan & { against?: string, serve: boolean, messagebook: boolean,
+ *   keepBooks: boolean }} options `against`: the folder of another clone
  * @param {string} folder where the islands are created
  * @param {(side: Promise<import('./measure.js').Side>) => Promise<import('./measure.js').Side>} started
  * @returns {Promise<string>} the report
  */
 export async function compareSideBySide(options, folder, started) {
-  const { commit, serve, messagebook, keepBooks, loads } = options
-  const against = commit === undefined ? options.against : buildCommit(commit, join(folder, 'clone'))
+  const { against, serve, messagebook, keepBooks, loads } = options
   const start = serve ? startServed : startProduct
   const variants = against === undefined ? MESSAGEBOOKS : builds(against, messagebook)
   const sides = {}

@@ -5,9 +5,10 @@ import { parseArgs } from 'node:util'
 import { Worker, workerData } from 'node:worker_threads'
 import { Citizen } from '@paxon/citizen'
 import { residentBytes } from '../testing/processes/machine.js'
-import { keyOf, VALUE } from './measure.js'
+import { keyOf } from './measure.js'
 import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
+import { FILLER } from './values.js'
 
 /**
  * Measures what saving and cutting do for ledgers, memory and starts. docs/reference/PERFORMANCE.md has the results.
@@ -36,7 +37,7 @@ async function probe({ at, state }) {
   const view = new Float64Array(state)
   for (let count = 0; view[0] === 0; count = (count + 1) % (view.length - 2)) {
     const begin = performance.now()
-    await citizen.put('probe', VALUE, { deadlineMs: 60_000 })
+    await citizen.put('probe', FILLER, { deadlineMs: 60_000 })
     view[2 + count] = performance.now() - begin
     view[1] += 1
     await setTimeout(PROBE_MS)
@@ -61,7 +62,7 @@ function startProbe(urls) {
 async function write(citizen, key, inFlight, isOver) {
   let sent = 0
   const one = async () => {
-    while (!isOver(sent)) await citizen.put(key(sent++), VALUE, { deadlineMs: 60_000 })
+    while (!isOver(sent)) await citizen.put(key(sent++), FILLER, { deadlineMs: 60_000 })
   }
   await Promise.all(Array.from({ length: inFlight }, one))
   return sent
@@ -167,7 +168,7 @@ const MEASUREMENTS = {
     let isOver = false
     const half = async () => {
       for (let next = performance.now(); !isOver; next += 10) {
-        const batch = Array.from({ length: perSecond / 200 }, (_, i) => citizen.put(keyOf(i), VALUE))
+        const batch = Array.from({ length: perSecond / 200 }, (_, i) => citizen.put(keyOf(i), FILLER))
         await Promise.all([...batch, setTimeout(Math.max(0, next + 10 - performance.now()))])
       }
     }

@@ -1,5 +1,5 @@
 import { LOADS } from './loads.js'
-import { cpuTimeOf, keyOf, load, VALUE } from './measure.js'
+import { cpuTimeOf, load } from './measure.js'
 import { median } from './report.js'
 
 /**
@@ -39,7 +39,7 @@ export async function measureInTurns(sides, { loads, rounds, seconds, warmUp }) 
   )
   const turnsOf = (name) => turns.filter(({ side }) => side === name)
   for (const [name, side] of Object.entries(sides))
-    if (turnsOf(name).some(({ load }) => load.startsWith('get-'))) await writeAllKeys(side)
+    for (const keys of new Set(turnsOf(name).flatMap(({ load }) => LOADS[load].needs ?? []))) await write(side, keys)
   for (let i = 0; warmUp > 0 && i < WARM_UP_TURNS; i++)
     for (const { load, side } of turns)
       await takeTurn(sides[side], LOADS[load], 0, warmUp / WARM_UP_TURNS / turnsOf(side).length)
@@ -56,21 +56,26 @@ export async function measureInTurns(sides, { loads, rounds, seconds, warmUp }) 
   return results
 }
 
-async function writeAllKeys(side) {
+async function write(side, { prefix, count, value }) {
   const client = await side.connect()
-  await Promise.all(Array.from({ length: 1000 }, (_, n) => client.put(keyOf(n), VALUE)))
+  await Promise.all(Array.from({ length: count }, (_, n) => client.put(`${prefix}${n}`, value)))
   await client.close()
 }
 
 /** @returns {Promise<Figures>} */
-async function takeTurn(side, { title, clients: count = 1, inFlight, operationOf, run }, settleSeconds, seconds) {
+async function takeTurn(
+  side,
+  { title, clients: count = 1, inFlight, operationOf, run, value },
+  settleSeconds,
+  seconds,
+) {
   const giveUp = () => {
     throw new Error(`This load does not end: ${title}.`)
   }
   const stuck = setTimeout(giveUp, (settleSeconds + seconds) * 1000 + STUCK_MS)
   const clients = side.load ? [] : await Promise.all(Array.from({ length: count }, () => side.connect({ inFlight })))
   const runFor = (time) =>
-    side.load?.(inFlight, time) ?? run?.(side, clients, time) ?? load(clients, inFlight, time, operationOf)
+    side.load?.(inFlight, time, value) ?? run?.(side, clients, time) ?? load(clients, inFlight, time, operationOf)
   if (settleSeconds > 0) await runFor(settleSeconds)
   const before = countsOf(side)
   const { perSecond, decrees, latenciesMs, eventsMs = [] } = await runFor(seconds)

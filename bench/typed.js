@@ -1,6 +1,7 @@
 import { z } from 'zod'
-import { compareTwo, VALUE } from './measure.js'
+import { compareTwo } from './measure.js'
 import { runOnProduct } from './product.js'
+import { FILLER } from './values.js'
 
 /** Measures typed puts beside plain ones of the same bytes, and what callers of `atomically` cost that collide. */
 
@@ -8,7 +9,7 @@ const CALLERS = 1_000
 const [rounds = 15, seconds = 0.5] = process.argv.slice(2).map(Number)
 
 async function puts(citizen, pids) {
-  const value = { on: true, weight: 3, note: VALUE.slice(32) }
+  const value = { on: true, weight: 3, note: FILLER.slice(32) }
   const text = JSON.stringify(value)
   const flags = citizen.json('flags/', z.object({ on: z.boolean(), weight: z.number(), note: z.string() }))
   const writers = [(key) => citizen.put(`flags/${key}`, text), (key) => flags.put(key, value)]

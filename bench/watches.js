@@ -6,11 +6,12 @@
 import { readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { keyOf, load, runBenchmark, VALUE } from './measure.js'
+import { keyOf, load, runBenchmark } from './measure.js'
 import { newEtcd3, startEtcd } from './peers/etcd.js'
 import { isInstalled } from './peers/servers.js'
 import { startServed } from './product.js'
 import { machine, median, whole } from './report.js'
+import { LARGE_VALUE, VALUE } from './values.js'
 
 const text = (value) => ({ type: 'string', default: value })
 const { values } = parseArgs({
@@ -37,11 +38,10 @@ async function write(client, count) {
 
 async function comparePuts(sides) {
   const clients = await Promise.all(sides.map((side) => side.connect({ deadlineMs: 60_000 })))
-  for (const [bytes, inFlight] of [
-    [100, 64],
-    [100 * 1024, 16],
+  for (const [value, inFlight] of [
+    [VALUE, 64],
+    [LARGE_VALUE, 16],
   ]) {
-    const value = 'v'.repeat(bytes)
     const rate = async (side, seconds) =>
       (await load([clients[side]], inFlight, seconds, (client) => (n) => client.put(keyOf(n % 100), value))).perSecond
     for (const side of [0, 1]) await rate(side, 3)
@@ -52,7 +52,7 @@ async function comparePuts(sides) {
       ratios.push(rates[0] / rates[1])
     }
     console.log(
-      `puts of ${whole(bytes)} bytes, ${inFlight} in flight: ${median(ratios).toFixed(2)} of the other version`,
+      `puts of ${whole(value.length)} bytes, ${inFlight} in flight: ${median(ratios).toFixed(2)} of the other version`,
     )
   }
 }

@@ -4,26 +4,34 @@ import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { WebSocket } from 'ws'
-import { keyOf, VALUE } from '../measure.js'
+import { makeCertificate } from '../../testing/certificate.js'
+import { keyOf } from '../measure.js'
+import { VALUE } from '../values.js'
+import { encodeRequests } from './requests.js'
+
+/** Large values go in several messages, so that the processes work at the same time. */
+const MESSAGE_BYTES = 128 * 1024
 
 /**
- * The least that any replicated system must do: three processes that send writes over `ws` as JSON with a checksum and
- * sync them to disk, without a consensus protocol. The product is compared with it, and shares no code with it.
+ * The least that any replicated system must do: three processes that send writes over `ws` with a checksum and sync them
+ * to disk, without a consensus protocol. Values travel as their bytes. The product shares no code with it.
  *
  * @param {string} folder for the three files, which must not exist yet
+ * @param {boolean} withTls on all connections
  * @returns {Promise<import('../measure.js').Side>}
  */
-export async function startBaseline(folder) {
+export async function startBaseline(folder, withTls) {
   mkdirSync(folder)
-  const leader = start('leader.js', join(folder, 'leader'))
+  const { cert = '', key = '', ca = '' } = withTls ? makeCertificate(folder) : {}
+  const leader = start('leader.js', join(folder, 'leader'), cert, key)
   const url = await nextMessage(leader)
-  const followers = ['one', 'two'].map((name) => start('follower.js', url, join(folder, name)))
+  const followers = ['one', 'two'].map((name) => start('follower.js', url, join(folder, name), ca))
   await nextMessage(leader)
-  const socket = new WebSocket(url, { perMessageDeflate: false, generateMask: () => {} })
+  const socket = new WebSocket(url, { ca, perMessageDeflate: false, generateMask: () => {} })
   await once(socket, 'open')
   return {
     pids: [leader, ...followers].map((child) => child.pid),
-    load: (inFlight, seconds) => load(socket, inFlight, seconds),
+    load: (inFlight, seconds, value = VALUE) => load(socket, inFlight, seconds, value),
     async stop() {
       const children = [leader, ...followers].filter((child) => child.exitCode === null)
       const gone = Promise.all(children.map((child) => once(child, 'exit')))
@@ -44,8 +52,8 @@ function nextMessage(child) {
   })
 }
 
-/** @type {(socket: WebSocket, inFlight: number, seconds: number) => Promise<import('../measure.js').Measured>} */
-function load(socket, inFlight, seconds) {
+/** @param {WebSocket} socket @returns {Promise<import('../measure.js').Measured>} */
+function load(socket, inFlight, seconds, value) {
   const latenciesMs = []
   const begin = performance.now()
   const end = begin + seconds * 1000
@@ -54,13 +62,13 @@ function load(socket, inFlight, seconds) {
   let sentAt = begin
 
   function send(count) {
-    const requests = []
-    for (let i = 0; i < count; i++) {
-      sent += 1
-      requests.push({ id: sent, key: keyOf(sent), value: VALUE })
-    }
     sentAt = performance.now()
-    socket.send(JSON.stringify(requests))
+    const requests = []
+    for (let left = count; left > 0; left--) {
+      sent += 1
+      requests.push({ id: sent, key: keyOf(sent), value })
+      if (left === 1 || requests.length * value.length >= MESSAGE_BYTES) socket.send(encodeRequests(requests.splice(0)))
+    }
   }
 
   return new Promise((resolve, reject) => {

@@ -1,13 +1,14 @@
 import { WebSocket } from 'ws'
 import { decodeRecord, LogFile } from './log-file.js'
+import { idsOf } from './requests.js'
 
 /**
- * Writes and syncs the records of the leader, and acknowledges the last batch that is on disk. Records that arrive
+ * Writes and syncs the records of the leader, and acknowledges how many requests are on disk. Records that arrive
  * during a sync are written together in the next one.
  */
-const [leaderUrl, path] = process.argv.slice(2)
+const [leaderUrl, path, ca] = process.argv.slice(2)
 const file = new LogFile(path)
-const leader = new WebSocket(`${leaderUrl}/follower`, { perMessageDeflate: false, generateMask: () => {} })
+const leader = new WebSocket(`${leaderUrl}/follower`, { ca, perMessageDeflate: false, generateMask: () => {} })
 
 /** @type {Buffer[]} */
 let pending = []
@@ -27,7 +28,7 @@ function write() {
 }
 
 leader.on('message', (/** @type {Buffer} */ record) => {
-  received = decodeRecord(record).batch
+  received += idsOf(decodeRecord(record)).length
   pending.push(record)
   if (!syncing) write()
 })

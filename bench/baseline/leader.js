@@ -1,5 +1,9 @@
+import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
 import { WebSocketServer } from 'ws'
 import { encodeRecord, LogFile } from './log-file.js'
+import { idsOf } from './requests.js'
 
 /**
  * Sends requests to both followers and writes them to its file, and answers them once its own file and that of one
@@ -7,17 +11,18 @@ import { encodeRecord, LogFile } from './log-file.js'
  */
 const FOLLOWERS = 2
 
-const [path] = process.argv.slice(2)
+const [path, cert, key] = process.argv.slice(2)
 const file = new LogFile(path)
-const server = new WebSocketServer({ host: '127.0.0.1', port: 0, perMessageDeflate: false })
+const listener = cert ? createSecureServer({ cert: readFileSync(cert), key: readFileSync(key) }) : createServer()
+const server = new WebSocketServer({ server: listener.listen(0, '127.0.0.1'), perMessageDeflate: false })
 
 /** @type {import('ws').WebSocket[]} */
 const followers = []
-/** @type {{ id: number, key: string, value: string }[]} */
+/** @type {Buffer[]} */
 let pending = []
-/** Batches that are not answered yet. @type {{ batch: number, ids: number[], client: import('ws').WebSocket }[]} */
+/** Batches that are not answered yet. @type {{ upTo: number, ids: number[], client: import('ws').WebSocket }[]} */
 const waiting = []
-let batch = 0
+let received = 0
 let syncing = false
 let leaderUpTo = 0
 let followerUpTo = 0
@@ -25,10 +30,11 @@ let decree = 0
 
 /** @param {import('ws').WebSocket} client */
 function write(client) {
-  batch += 1
-  const written = batch
-  const record = encodeRecord({ batch, decrees: pending })
-  waiting.push({ batch, ids: pending.map((request) => request.id), client })
+  const ids = pending.flatMap(idsOf)
+  received += ids.length
+  const written = received
+  const record = encodeRecord(pending)
+  waiting.push({ upTo: written, ids, client })
   pending = []
   for (const follower of followers) follower.send(record)
   syncing = true
@@ -42,7 +48,7 @@ function write(client) {
 
 function answer() {
   const upTo = Math.min(leaderUpTo, followerUpTo)
-  while (waiting.length > 0 && waiting[0].batch <= upTo) {
+  while (waiting.length > 0 && waiting[0].upTo <= upTo) {
     const { ids, client } = waiting.shift()
     client.send(JSON.stringify(ids.map((id) => ({ id, decree: ++decree }))))
   }
@@ -58,9 +64,9 @@ server.on('connection', (socket, request) => {
     return
   }
   socket.on('message', (/** @type {Buffer} */ data) => {
-    for (const one of JSON.parse(data.toString())) pending.push(one)
+    pending.push(data)
     if (!syncing) write(socket)
   })
 })
-server.on('listening', () => process.send(`ws://127.0.0.1:${server.address().port}`))
+server.on('listening', () => process.send(`${cert ? 'wss' : 'ws'}://127.0.0.1:${server.address().port}`))
 process.on('disconnect', () => process.exit())

@@ -37,32 +37,24 @@ export class LogFile {
   }
 }
 
-/** @typedef {{ batch: number, decrees: { id: number, key: string, value: string }[] }} Batch */
-
 const HEADER_BYTES = 8
 
 /**
- * A batch as it is written to the file and sent to the followers: length, CRC-32, JSON.
+ * A batch as it is written to the file and sent to the followers: length, CRC-32, and the client's messages.
  *
- * @param {Batch} batch
+ * @param {Buffer[]} messages
  */
-export function encodeRecord(batch) {
-  const json = JSON.stringify(batch)
-  const length = Buffer.byteLength(json)
-  const record = Buffer.allocUnsafe(HEADER_BYTES + length)
-  record.write(json, HEADER_BYTES)
-  record.writeUInt32LE(length, 0)
+export function encodeRecord(messages) {
+  const record = Buffer.concat([Buffer.alloc(HEADER_BYTES), ...messages])
+  record.writeUInt32LE(record.length - HEADER_BYTES, 0)
   record.writeUInt32LE(crc32(record.subarray(HEADER_BYTES)), 4)
   return record
 }
 
-/**
- * @param {Buffer} record
- * @returns {Batch}
- */
+/** @param {Buffer} record @returns {Buffer} its messages */
 export function decodeRecord(record) {
-  const json = record.subarray(HEADER_BYTES)
-  if (record.readUInt32LE(0) !== json.length || record.readUInt32LE(4) !== crc32(json))
+  const messages = record.subarray(HEADER_BYTES)
+  if (record.readUInt32LE(0) !== messages.length || record.readUInt32LE(4) !== crc32(messages))
     throw new Error('a record has a wrong length or checksum')
-  return JSON.parse(json.toString())
+  return messages
 }

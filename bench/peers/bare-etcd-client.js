@@ -47,17 +47,18 @@ export class BareEtcdClient {
   }
 }
 
-/**
- * A PutRequest of etcd's rpc.proto with gRPC's flag and length before it. The key is field 1, the value field 2. Both
- * must be shorter than 128 bytes, so that each length takes one byte.
- */
+/** A string in Protocol Buffers: its tag, its length in groups of seven bits, and its bytes. */
+function field(number, text) {
+  const bytes = Buffer.from(text)
+  const head = [(number << 3) | 2]
+  let left = bytes.length
+  for (; left > 0x7f; left >>>= 7) head.push((left & 0x7f) | 0x80)
+  return [Buffer.from([...head, left]), bytes]
+}
+
+/** A PutRequest of etcd's rpc.proto with gRPC's flag and length before it. */
 function putRequest(key, value) {
-  const message = Buffer.from(
-    `\n${String.fromCharCode(key.length)}${key}\x12${String.fromCharCode(value.length)}${value}`,
-    'latin1',
-  )
-  const frame = Buffer.alloc(5 + message.length)
-  frame.writeUInt32BE(message.length, 1)
-  message.copy(frame, 5)
+  const frame = Buffer.concat([Buffer.alloc(5), ...field(1, key), ...field(2, value)])
+  frame.writeUInt32BE(frame.length - 5, 1)
   return frame
 }

@@ -8,6 +8,8 @@ import { libraryVersion, programVersion, startServers } from './servers.js'
 
 const MEMBERS = ['one', 'two', 'three']
 const START_MS = 20_000
+/** Old values are removed only between measurements, and a long one with large values could fill the default 2 GiB. */
+const QUOTA_BYTES = 8 * 2 ** 30
 
 /**
  * Three members of etcd with its defaults, with which a majority syncs each put before it is answered. Clients talk
@@ -38,6 +40,7 @@ export async function startEtcd(program, folder, library = 'bare', withTls = fal
       withTls ? tlsFlags : [],
       ['--advertise-client-urls', clientUrls[i]],
       ['--initial-cluster', cluster],
+      ['--quota-backend-bytes', `${QUOTA_BYTES}`],
       ['--logger', 'zap'],
       ['--log-level', 'fatal'],
     ].flat()
@@ -76,6 +79,13 @@ async function connectEtcd3(hosts, ca) {
   return {
     put: (key, value) => etcd.put(key).value(value).exec(),
     get: (key) => etcd.get(key).string(),
+    /** The library has no mirror. Its first copy would be this read of a range. */
+    copy: async (prefix) => Object.keys(await etcd.getAll().prefix(prefix).strings()).length,
+    async watchPuts(prefix, onPut) {
+      const watcher = await etcd.watch().prefix(prefix).create()
+      watcher.on('put', ({ key, value }) => onPut(key.toString(), value.toString()))
+      return () => watcher.cancel()
+    },
     acquire: (name) => etcd.lock(name).acquire(),
     /** The library's locks fail if they are held. Only its elections have a queue. */
     async queueFor(name) {
