@@ -73,10 +73,12 @@ export function connectToHost(host: string, port: number, record: number, done: 
 
 /**
  * IPv6 and IPv4 in turn, beginning with the kind of the first, since all addresses of one kind may be unreachable.
+ * Each kind is sorted, because a name server that rotates its answers could undo the caller's turns.
  */
 function byTurns(addresses: readonly LookupAddress[], record: number): LookupAddress[] {
-  const preferred = addresses.filter(({ family }) => family === addresses[0]?.family)
-  const others = addresses.filter((address) => !preferred.includes(address))
+  const sorted = [...addresses].sort((a, b) => Number(a.address > b.address) - Number(a.address < b.address))
+  const preferred = sorted.filter(({ family }) => family === addresses[0]?.family)
+  const others = sorted.filter((address) => !preferred.includes(address))
   const at = (kind: LookupAddress[], turn: number) => (turn < kind.length && kind[(turn + record) % kind.length]) || []
   return addresses.flatMap((_, turn) => [at(preferred, turn), at(others, turn)].flat())
 }

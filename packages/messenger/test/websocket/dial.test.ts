@@ -174,6 +174,22 @@ describe('a dial', () => {
     await close()
   })
 
+  test('of a name begins with each record in turn, although the name server rotates them', async () => {
+    const { listener, close } = await openPort(network)
+    const addresses = ['127.0.0.2', '127.0.0.3'].map((address) => ({ address, family: 4 }))
+    mockLookup((_name, _options, done) => process.nextTick(done, null, [...addresses.reverse()]))
+    const spy = jest
+      .spyOn(net, 'connect')
+      .mockImplementation(() => new net.Socket().connect(listener.port, '127.0.0.1'))
+    for (const record of [0, 1]) {
+      spy.mockClear()
+      const near = await reach(network, `ws://rotating.localhost:${listener.port}`, { record })
+      near.connection.terminate()
+      expect(spy.mock.calls[0]).toMatchObject([{ host: `127.0.0.${2 + record}` }])
+    }
+    await close()
+  })
+
   test('with TLS may take twice as long, since it has twice as many round trips', async () => {
     const url = await addressOf(createTcpServer((socket) => socket.on('error', () => {})))
     expect(await dial(network, url.replace('ws:', 'wss:'), { timeoutMs: 20 })).toEqual({
