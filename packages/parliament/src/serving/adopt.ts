@@ -64,7 +64,7 @@ export async function adoptFolder(adoption: Adoption) {
     let aside: string | null = null
     if (!hasSeat || adoptedIn(own, me)?.parliament !== beginning.parliament) {
       fs.rmSync(next, { recursive: true, force: true })
-      if (hasSeat) fs.cpSync(join(restored, me.name), next, { recursive: true, dereference: true })
+      if (hasSeat) copyTree(join(restored, me.name), next)
       else disk.makeFolder(next)
       settle(next, owner)
       if (hasSeat && !hasWholeState(next))
@@ -227,6 +227,16 @@ async function askOthers({ me, founders, access, answerMs }: Adoption, beginning
   return answers
     .filter(({ name, welcome, failure }) => name !== me.name && welcome === null && failure?.kind !== 'refused')
     .map(({ name }) => name)
+}
+
+/** Follows links. Node's `cpSync` can report a full disk as EIO, which an operator would take for a broken one. */
+function copyTree(from: string, to: string): void {
+  fs.mkdirSync(to, { mode: 0o700 })
+  for (const name of fs.readdirSync(from)) {
+    const stats = fs.statSync(join(from, name))
+    if (stats.isDirectory()) copyTree(join(from, name), join(to, name))
+    else if (stats.isFile()) fs.copyFileSync(join(from, name), join(to, name))
+  }
 }
 
 function giveTo({ uid, gid }: fs.Stats, path: string): void {

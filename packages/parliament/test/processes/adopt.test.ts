@@ -10,7 +10,7 @@ import { machines, stopAll } from './machines.js'
 
 /** `adopt`, and the backups around a restore, over real sockets and disks. Commands and priests run in this process. */
 
-/** Called before each rename and each removal, so that a test can make it fail. */
+/** Called before each copy, rename and removal, so that a test can make it fail. */
 let mockBeforeChange: ((paths: string) => void) | undefined
 jest.mock('node:fs', () => {
   const real = jest.requireActual('node:fs')
@@ -20,7 +20,12 @@ jest.mock('node:fs', () => {
       mockBeforeChange?.(args.join(' '))
       return real[name](...args)
     }
-  return { ...real, renameSync: watched('renameSync'), rmSync: watched('rmSync') }
+  return {
+    ...real,
+    copyFileSync: watched('copyFileSync'),
+    renameSync: watched('renameSync'),
+    rmSync: watched('rmSync'),
+  }
 })
 
 async function failing(code: string, when: (paths: string) => boolean, action: () => Promise<string>) {
@@ -231,4 +236,13 @@ test('it names a priest that could not be asked, also if the attempt failed at o
   const said = await adopt('alpha', 'restored').finally(() => broken.close())
   expect(said).toMatch(/^0.*beta/s)
   expect(said).not.toContain('gamma')
+})
+
+test('a disk that fills during the copy is named as the cause, and the call can be repeated', async () => {
+  const { at, restoreTo, adopt } = await desk(1)
+  await restoreTo('restored')
+  const call = () => adopt('alpha', 'restored')
+  expect(await failing('ENOSPC', (paths) => paths.endsWith('.snapshot'), call)).toMatch(/^2.*ENOSPC/)
+  expect(fs.existsSync(at('alpha/alpha.unfinished'))).toBe(false)
+  expect(await call()).toMatch(/^0/)
 })
