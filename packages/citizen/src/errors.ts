@@ -97,5 +97,7 @@ export const lockLostError = (name: string, cause: unknown): ParliamentError =>
 export const lockedError = (name: string, waitMs: number): ParliamentError =>
   new ParliamentError(
     'LOCKED',
-    `Others have held the lock ${quoted(name)} for ${waitMs} ms: try again later, or wait longer.`,
+    waitMs === 0
+      ? `Others hold the lock ${quoted(name)}, or wait for it: try again later, or allow a wait with waitMs.`
+      : `Others have held the lock ${quoted(name)} for ${waitMs} ms: try again later, or wait longer.`,
   )

@@ -48,7 +48,10 @@ test('work whose program dies, or which throws, is run again', async () => {
   const { island, end, ada, bob } = await setUp()
   void ada.runOnce('job', () => new Promise(() => {}))
   await island.pass(500)
-  expect(await end(bob.runOnce('job', () => 0, { waitMs: 0 }))).toMatchObject({ code: 'LOCKED' })
+  expect(await end(bob.runOnce('job', () => 0, { waitMs: 0 }))).toMatchObject({
+    code: 'LOCKED',
+    message: expect.not.stringContaining('0 ms'),
+  })
   ada.close()
   const error = new Error('no paper')
   expect(await end(bob.runOnce('job', () => Promise.reject(error)))).toBe(error)
