@@ -1,4 +1,5 @@
 import { generateKeyPairSync, scrypt, scryptSync, sign, verify } from 'node:crypto'
+import { runInThisContext } from 'node:vm'
 import { gunzipSync, gzip, gzipSync } from 'node:zlib'
 import type { Citizen } from '@paxon/citizen'
 import { callBody, type DefinedLaw, defineLaw, type LawFunctions, Refused, type State } from '@paxon/law'
@@ -212,6 +213,28 @@ test('in a TestParliament a command that leaves work behind is refused with its 
       await expect(call()).rejects.toThrow(/behind.*defined-law\.test/)
     expect(await careless.size()).toBe(0)
     expect(await careless.synchronous()).toEqual([true, 8, 'ticket'])
+  } finally {
+    await parliament.stop()
+  }
+})
+
+test('work that a library leaves behind is not refused, since loggers write later, but it cannot use the state', async () => {
+  const later: (work: () => void) => Promise<unknown> = runInThisContext(
+    '(work) => Promise.resolve().then(work).catch((error) => error)',
+    { filename: '/node_modules/later/index.js' },
+  )
+  const errors: Promise<unknown>[] = []
+  const commands = {
+    defer: (state: State) => void errors.push(later(() => state.set('late', 1))),
+    size: (state: State) => state.size,
+  }
+  const law = defineLaw({ name: 'deferring', commands })
+  const parliament = await TestParliament.start({ law })
+  try {
+    const deferring = (await parliament.connect()).law<typeof law>().commands
+    await deferring.defer()
+    expect(await errors[0]).toBeInstanceOf(Error)
+    expect(await deferring.size()).toBe(0)
   } finally {
     await parliament.stop()
   }
