@@ -24,7 +24,7 @@ export function followReadme(sandbox: Sandbox, folder: string, node: string): vo
   })
 
   // deployment.ts runs the same commands on three hosts.
-  test('init, serve and found of the README run a parliament, with this machine in place of the three', async () => {
+  test('init, serve and found of the README run a parliament on this machine, and console shows it', async () => {
     const host = `127.0.0.1:${await freePort()}`
     const [init = [], serve = [], found = []] = ['init', 'serve', 'found'].map((command) =>
       new RegExp(`^npx parliament (${command} .*?) +#`, 'm')
@@ -39,9 +39,25 @@ export function followReadme(sandbox: Sandbox, folder: string, node: string): vo
       expect((await run(...found)).stdout).toMatch(/^healthy/m)
       await run('put', 'colour', 'blue', '--charter', 'charter')
       expect((await run('get', 'colour', '--charter', 'charter')).stdout).toBe('blue')
+      await visitConsole(
+        new Process([node, parliament, 'console', '--charter', 'charter', '--json'], sandbox.optionsIn(folder)),
+      )
     } finally {
       priest.kill('SIGTERM')
     }
     expect(await priest.end()).toBe(0)
   })
+}
+
+async function visitConsole(running: Process): Promise<void> {
+  try {
+    const link = new URL(String((await running.says(() => true)).console))
+    const headers = { authorization: link.hash.replace('#token=', 'Bearer ') }
+    const get = (path: string) => fetch(new URL(path, link), { headers })
+    const [, script = 'no-script'] = /<script[^>]* src="(.*?)"/.exec(await (await get('/')).text()) ?? []
+    expect(await (await get(script)).text()).toContain('parliament.json')
+    expect(await (await get('parliament.json')).json()).toMatchObject({ priests: [{ name: 'alpha' }] })
+  } finally {
+    await running.stop()
+  }
 }
