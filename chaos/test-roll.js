@@ -12,9 +12,9 @@ import { Random } from './random.js'
 import { runTest } from './run-test.js'
 
 /**
- * Changes the roll of priests of `serve` from 1 to 3 to 5 to 3, until none of the first is left. Meanwhile sixteen clients
- * read and write, priests are killed, and a client that was given one address holds a lock and watches. No call may
- * fail, the lock may not be lost, the watch may miss nothing, and the audit must find no violation.
+ * Changes the roll of priests of `serve` from 1 to 3 to 5 to 3, until none of the first is left. Meanwhile sixteen
+ * clients read and write, priests are killed, and a client that was given one address holds a lock and watches. No call
+ * may fail, the lock may not be lost, the watch may miss nothing, and the audit must find no violation.
  *
  * With `--cut` newcomers begin with a snapshot. `--seed N` draws the same victims and pauses as an earlier run.
  */

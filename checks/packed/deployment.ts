@@ -51,7 +51,9 @@ export function followDeployment(sandbox: Sandbox, tarball: string, node: string
     expect(await priests.get(host)?.priest.ended).toMatchObject({ code: 0 })
   }
 
-  /** Runs each line on the host that its comment names or else at the desk, and gives what those that end have printed. */
+  /**
+   * Runs each line on the host that its comment names or else at the desk, and gives what those that end have printed.
+   */
   async function follow(lines: readonly string[]): Promise<string[]> {
     const printed: string[] = []
     for (const line of lines) {

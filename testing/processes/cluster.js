@@ -300,7 +300,11 @@ export class Cluster {
 
   // Commands
 
-  /** Starts any program, which ends with the cluster. @param {readonly string[]} command @param {ProcessOptions} [options] */
+  /**
+   * Starts any program, which ends with the cluster.
+   * @param {readonly string[]} command
+   * @param {ProcessOptions} [options]
+   */
   launch(command, options) {
     const started = new Process(command, { ...this.#options.spawn, ...options })
     this.#processes.push(started)
@@ -351,7 +355,11 @@ export class Cluster {
 
   // Asking the priests
 
-  /** A client of all priests, or one that stays with this priest. @param {string} [name] @param {CitizenOptions} [options] */
+  /**
+   * A client of all priests, or one that stays with this priest.
+   * @param {string} [name]
+   * @param {CitizenOptions} [options]
+   */
   citizen(name, options) {
     const at = name === undefined ? this.urls : this.urlOf(name)
     const citizen = new Citizen({ at, learn: name === undefined, ...this.access, ...options })

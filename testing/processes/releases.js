@@ -34,7 +34,12 @@ export function unpack(archive, to) {
   execFileSync('tar', ['-xzf', join(STORED, archive), '-C', to])
 }
 
-/** Archives and old clones have no bundles. @param {string} release @param {string} bundle @param {string} inPackages */
+/**
+ * Archives and old clones have no bundles.
+ * @param {string} release
+ * @param {string} bundle
+ * @param {string} inPackages
+ */
 function fileOf(release, bundle, inPackages) {
   const archive = `${release}-packages.tar.gz`
   if (existsSync(join(STORED, archive))) return join(packagesOf(archive), inPackages)

@@ -362,7 +362,8 @@ export class Citizen {
 
   /**
    * Stands for election, and runs `work` whenever this program leads. After a loss it waits until `work` has ended, and
-   * stands again, through any outage. If `work` returns or throws while it still leads, it resigns and settles likewise.
+   * stands again, through any outage. If `work` returns or throws while it still leads, it resigns and settles
+   * likewise.
    * @param options `signal` also aborts `lock.signal`. The lock is then kept until `work` has ended.
    * @returns what `work` returned; undefined after `signal` or the end of the citizen
    * @throws ParliamentError only if it cannot heal, such as `FORBIDDEN` or `WRONG_SECRET`
@@ -385,8 +386,8 @@ export class Citizen {
   }
 
   /**
-   * Handles each change of some keys exactly once, in one instance at a time, until `signal` aborts or the citizen ends.
-   * The very first call begins with the changes after the present state.
+   * Handles each change of some keys exactly once, in one instance at a time, until `signal` aborts or the citizen
+   * ends. The very first call begins with the changes after the present state.
    * @param name of the lock, and of the key that has the cursor. It must lie outside of `what`, as must all writes.
    * @param handle gets the changes that wait, the oldest first. It reads and writes as in {@link atomically}, and its
    * writes pass together with the cursor. It may run again, so its other effects happen at least once.

@@ -15,7 +15,8 @@ export interface HeapFacts {
 
 /**
  * The part of the heap that can keep data. The young generation keeps none, and has up to 192 MiB on Node 24. V8 tells
- * only the sum, so this takes the first setting that explains it: a program may have changed NODE_OPTIONS since its start.
+ * only the sum, so this takes the first setting that explains it: a program may have changed NODE_OPTIONS since its
+ * start.
  */
 export function oldGenerationBytes({ limitBytes, memoryBytes, flags, workerMiB = 0 }: HeapFacts): number {
   const given = [...flags.replaceAll('_', '-').matchAll(/--max-([a-z-]{1,30})[= ]"?([\d.]+)/g)]

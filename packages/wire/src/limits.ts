@@ -24,5 +24,8 @@ export const KEEP_STATE_MS = 20_000
 export const ALL_WATCHES = 0
 export const WINDOW_BYTES = 128 * 1024
 
-/** A priest with less room on its disk takes no new writes. It equals the ledger's reserve, which a browser cannot import. */
+/**
+ * A priest with less room on its disk takes no new writes. It equals the ledger's reserve, which a browser cannot
+ * import.
+ */
 export const DISK_RESERVE_BYTES = 64 * 1024 * 1024

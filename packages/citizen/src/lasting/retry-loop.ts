@@ -51,7 +51,8 @@ export function checkLasting({ end }: LoopParts, call: string, options: LastingO
 
 /**
  * Repeats an attempt until it resolves, or fails in a way that cannot heal.
- * @param attempt gets the limits for its calls. Their signal aborts with that of the options, and when the citizen ends.
+ * @param attempt gets the limits for its calls. Their signal aborts with that of the options, and when the citizen
+ * ends.
  * @returns undefined once that signal has aborted and the attempt has ended
  */
 export async function retrying<T>(

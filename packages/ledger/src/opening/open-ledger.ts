@@ -158,7 +158,9 @@ class LedgerOpening {
     return archiveOf(this.options.folder, owner.kept?.from ?? 1, owner.me.birth).folder
   }
 
-  /** It comes before the fresh page. So after a crash, its folder tells the next opening not to remove the cut pages. */
+  /**
+   * It comes before the fresh page. So after a crash, its folder tells the next opening not to remove the cut pages.
+   */
   private beginArchive(opening: Opening): void {
     const { disk, keepsAll } = this.options
     if (!keepsAll || opening.sharedPages === null) return this.makeFreshPage(opening)

@@ -69,7 +69,9 @@ export const health = command({
   },
 })
 
-/** Says on stderr what it waits for. The last look is not cut short, since it would then blame priests that are well. */
+/**
+ * Says on stderr what it waits for. The last look is not cut short, since it would then blame priests that are well.
+ */
 async function untilAtWork(look: () => Promise<HealthReport>, leftMs: () => number): Promise<HealthReport> {
   for (let told = ''; ; await sleep(Math.min(LOOK_AGAIN_MS, leftMs()))) {
     const report = await look().catch((error) => {

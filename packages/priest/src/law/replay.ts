@@ -42,7 +42,9 @@ interface PassedDecree {
 const RECENT_MAX = 16_384
 const RECENT_BYTES_MAX = 128 * 1024 * 1024
 
-/** Restores a law from its last agreed snapshot and carries out the decrees that follow: at a start, or in a rebuild. */
+/**
+ * Restores a law from its last agreed snapshot and carries out the decrees that follow: at a start, or in a rebuild.
+ */
 export class Replay {
   private readonly law: LawParts
   private readonly options: ReplayOptions

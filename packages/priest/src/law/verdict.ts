@@ -50,7 +50,9 @@ export interface Verdict {
   readonly mayRead: boolean
   /** Whether the priest may count as ready. Replies that are held for just one round trip do not prevent that. */
   readonly isReady: boolean
-  /** If not, it gets no new seat, and as president it hands over to a priest that may. With a `halt` it resigns at once. */
+  /**
+   * If not, it gets no new seat, and as president it hands over to a priest that may. With a `halt` it resigns at once.
+   */
   readonly mayPreside: boolean
   /** Whether a snapshot may be written. Otherwise edited laws could form a majority for a state against the past. */
   readonly maySave: boolean

@@ -27,7 +27,9 @@ export interface ListedSnapshot extends SnapshotInfo {
   readonly bytesAfter?: number
 }
 
-/** The snapshots from which a peer lets another priest go on. One that it held for somebody may have lost its decrees. */
+/**
+ * The snapshots from which a peer lets another priest go on. One that it held for somebody may have lost its decrees.
+ */
 export const startsIn = ({ keptFrom, snapshots }: Held): ListedSnapshot[] =>
   snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)
 

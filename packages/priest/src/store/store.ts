@@ -93,7 +93,9 @@ export class Store {
     return this.sweeper !== null && maySetTtl(body)
   }
 
-  /** It spares plain increments a sweep. A body that spells the field with escapes only risks that its key ends later. */
+  /**
+   * It spares plain increments a sweep. A body that spells the field with escapes only risks that its key ends later.
+   */
   namesTtl(body: Uint8Array): boolean {
     return Buffer.from(body.buffer, body.byteOffset, body.length).includes('"ttlMs"')
   }
