@@ -46,11 +46,13 @@ test('each call in the table for those who move in does its job', async () => {
     name: 'l',
     names: ['l', 'm'],
     work: () => 'done',
+    lease: await soon(ada.lease()),
+    stop: jest.fn(),
   }
   await soon(ada.put('a/z', ''))
   const results: unknown[] = []
-  for (const [, code] of page('MOVING').matchAll(/`([^`]*citizen\.[^`]*)` \|$/gm))
-    results.push(await soon(run(`const got = await ${code}; return got.next ? (await got.next()).value : got`, names)))
+  for (const [, code] of page('MOVING').matchAll(/\| `([^`]*(?:citizen|lease)\.[^`]*)` \|$/gm))
+    results.push(await soon(run(`const got = await ${code}; return got?.next ? (await got.next()).value : got`, names)))
   expect(results).toMatchObject([
     {},
     'v',
@@ -60,9 +62,14 @@ test('each call in the table for those who move in does its job', async () => {
     'done',
     { kind: 'state' },
     { end: expect.anything() },
+    { signal: { aborted: false } },
+    undefined,
+    true,
     'done',
     null,
     'done',
     { name: 'l' },
   ])
+  // A lease that was ended on purpose is not lost.
+  expect(names.stop).not.toHaveBeenCalled()
 })
