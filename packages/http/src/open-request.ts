@@ -1,3 +1,4 @@
+import { jsonLine } from '@paxon/law'
 import type { Clock, HttpExchange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.js'
@@ -247,7 +248,7 @@ export class OpenRequest {
   }
 }
 
-const lineOf = (value: unknown): string => `${JSON.stringify(value)}\n`
+const lineOf = (value: unknown): string => `${jsonLine(value)}\n`
 
 const bytesIfLong = (text: string): Buffer | string => (text.length > TEXT_CHARS_MAX ? Buffer.from(text) : text)
 

@@ -1,4 +1,5 @@
 import { Citizen, type KeyHistory, type Page, type WatchEvent, type Watched, type WatchOptions } from '@paxon/citizen'
+import { jsonLine } from '@paxon/law'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@paxon/wire'
 import type { HttpLimits } from './limits.js'
@@ -195,7 +196,7 @@ export async function writeLocks(request: OpenRequest, pages: LockPages): Promis
     for (const [name, place] of places) {
       let before = ','
       if (open === null || open.name !== name) {
-        text += `${endOfLine()}{"name":${JSON.stringify(name)},"holders":[`
+        text += `${endOfLine()}{"name":${jsonLine(name)},"holders":[`
         open = { name, hasWaiters: false }
         before = ''
       }
@@ -203,7 +204,7 @@ export async function writeLocks(request: OpenRequest, pages: LockPages): Promis
         open.hasWaiters = true
         before = '],"waiting":['
       }
-      text += before + JSON.stringify(place)
+      text += before + jsonLine(place)
     }
     return request.writeText(pages.hasMore ? text : text + endOfLine())
   }

@@ -35,3 +35,12 @@ test('a reader that stalls keeps its place among the few that are served, until 
   await island.metricBecomes('paxon_watches', 0)
   expect((await island.ask('/v1/history?key=other')).status).toBe(200)
 })
+
+test('no line of JSON has a character at which some readers split it', async () => {
+  island = await HttpIsland.start()
+  const [citizen, text] = [island.citizen(), 'a\u0085\u2028\u2029']
+  await citizen.put(text, text)
+  await citizen.acquire(text, { value: text })
+  for (const route of ['history', 'locks'])
+    expect((await island.ask(`/v1/${route}?prefix=a`)).text.match(/"a\\u0085\\u2028\\u2029"/g)).toHaveLength(2)
+})

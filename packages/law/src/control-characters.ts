@@ -23,6 +23,12 @@ const escaped = (character: string): string =>
 export const withoutControls = (text: string, kept = ''): string =>
   text.replace(HIDDEN, (character) => (kept.includes(character) ? character : escaped(character)))
 
+/** JSON allows three line ends within strings. Node's `readline` or Python's `splitlines` would cut a line there. */
+export const escapeLineEnds = (json: string): string => json.replace(/[\u0085\u2028\u2029]/g, escaped)
+
+/** JSON for programs that read line by line. It has no line end. */
+export const jsonLine = (value: unknown): string => escapeLineEnds(JSON.stringify(value))
+
 /** What a law of the user's own writes and reads. `json` or `text` is there if the bytes are such. */
 export interface OwnBytes {
   readonly b64: string

@@ -1,4 +1,11 @@
-export { type OwnBytes, ownBytesJson, ownBytesText, withoutControls } from './control-characters.js'
+export {
+  escapeLineEnds,
+  jsonLine,
+  type OwnBytes,
+  ownBytesJson,
+  ownBytesText,
+  withoutControls,
+} from './control-characters.js'
 export * from './decree-json.js'
 export {
   type DefinedLaw,

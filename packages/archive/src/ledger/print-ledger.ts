@@ -3,6 +3,7 @@ import {
   decreeJson,
   decreeJsonText,
   decreeText,
+  jsonLine,
   KeyValueLaw,
   ownBytesJson,
   ownBytesText,
@@ -74,7 +75,7 @@ function* rollProse(roll: LedgerRoll, founding: Founding): Generator<string> {
 function* json(reading: LedgerReading, roll: LedgerRoll | null): Generator<string> {
   const { me, parliament, durableState, start } = reading
   const { founding, lastTried, nextBal, passedTo, doubted } = durableState
-  yield JSON.stringify({
+  yield jsonLine({
     parliament,
     name: me?.name ?? null,
     incarnation: durableState.incarnation ?? me?.incarnation ?? null,
@@ -93,7 +94,7 @@ function* json(reading: LedgerReading, roll: LedgerRoll | null): Generator<strin
   })
   for (const held of reading.decrees()) {
     const value = readableJson(reading, held)
-    yield JSON.stringify({ decree: held.number, ballot: ballot(held.ballot), value, passed: held.passed })
+    yield jsonLine({ decree: held.number, ballot: ballot(held.ballot), value, passed: held.passed })
   }
 }
 

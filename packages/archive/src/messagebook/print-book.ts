@@ -1,4 +1,4 @@
-import { decreeJsonText, decreeText } from '@paxon/law'
+import { decreeJsonText, decreeText, escapeLineEnds } from '@paxon/law'
 import { type Ballot, ballotText, legislatorText } from '@paxon/synod'
 import { RecentMap } from '../recent-map.js'
 import { csvField, onOneLine } from '../text.js'
@@ -25,7 +25,7 @@ export function* bookJson(book: BookReading, onUnread: OnUnread = () => {}): Gen
   let place = 0
   for (const text of book.texts()) {
     place += 1
-    if (parseLine(text) !== null) yield text
+    if (parseLine(text) !== null) yield escapeLineEnds(text)
     else onUnread(place)
   }
 }

@@ -1,4 +1,5 @@
 import type { CallOptions, Citizen } from '@paxon/citizen'
+import { jsonLine } from '@paxon/law'
 import { BackupCheck, type BackupHead, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
@@ -47,7 +48,7 @@ export const backup = command({
       await makeBackupFolder(file)
       const skipped = ageMs === null ? null : await (await import('./backup-due.js')).whyNotDue(file, ageMs, values)
       if (skipped !== null) {
-        if (json) process.stderr.write(`${JSON.stringify({ skipped })}\n`)
+        if (json) process.stderr.write(`${jsonLine({ skipped })}\n`)
         // A scheduler would fill its log, or send a mail each time.
         else if (process.stderr.isTTY) printNote(`no backup is due, since ${skipped}`)
         return EXIT.DONE
@@ -77,7 +78,7 @@ export const backup = command({
       return { ...check.finish(), added }
     })
     const line = `backed up parliament ${parliament} as of decree ${decree}, ${bytes} bytes, digest ${digest}${added ? `, to ${added}` : ''}`
-    process.stderr.write(`${json ? JSON.stringify({ parliament, decree, bytes, digest, file: added }) : line}\n`)
+    process.stderr.write(`${json ? jsonLine({ parliament, decree, bytes, digest, file: added }) : line}\n`)
     return EXIT.DONE
   },
 })

@@ -1,4 +1,5 @@
 import type { InquiryOptions } from '@paxon/citizen'
+import { jsonLine } from '@paxon/law'
 import { ParliamentError, quoted, utf8 } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
@@ -38,7 +39,7 @@ async function callByName(
     if (work === undefined) throw new ParliamentError('BAD_REQUEST', `no law has the name ${quoted(name)}`)
     return work(...args)
   })
-  if (json || result !== undefined) print(json, { result }, JSON.stringify(result))
+  if (json || result !== undefined) print(json, { result }, jsonLine(result))
   return EXIT.DONE
 }
 

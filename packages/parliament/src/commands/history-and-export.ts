@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { type PastChange, PastStore } from '@paxon/archive'
 import { BackupSource } from '@paxon/god'
-import { withoutControls } from '@paxon/law'
+import { jsonLine, withoutControls } from '@paxon/law'
 import { archivesIn, NodeDisk } from '@paxon/ledger'
 import { ParliamentError, quoted, shellWord } from '@paxon/wire'
 import { command } from '../define-command.js'
@@ -37,7 +37,7 @@ export const history = command({
     let count = 0
     const print: Printer = (changes) => {
       count += changes.length
-      return printLines([changes.map((change) => (json ? JSON.stringify(change) : lineOf(change))).join('\n')])
+      return printLines([changes.map((change) => (json ? jsonLine(change) : lineOf(change))).join('\n')])
     }
     const known =
       folder === undefined
@@ -168,7 +168,7 @@ export const exportKeys = command({
       for (const entry of store.keys(prefix)) {
         const isLeftOut = !values.expiring && ('ttlMs' in entry || 'lease' in entry)
         count[isLeftOut ? 'leftOut' : 'printed'] += 1
-        if (!isLeftOut) yield JSON.stringify(entry)
+        if (!isLeftOut) yield jsonLine(entry)
       }
     }
     await printLines(lines())
@@ -249,7 +249,7 @@ const REMARKS_MAX = 20
 /** What has no column. Scripts rely on the lines of stdout, so it goes to stderr. */
 function remarksOn({ decree, key, previous, ttlMs, lease }: PastChange): string[] {
   return [
-    previous && `before decree ${decree}, ${key} was ${JSON.stringify(previous.value)} (version ${previous.version})`,
+    previous && `before decree ${decree}, ${key} was ${jsonLine(previous.value)} (version ${previous.version})`,
     ttlMs && `after decree ${decree}, ${key} had a TTL of ${ttlMs} ms`,
     lease && `after decree ${decree}, ${key} belonged to lease ${lease}`,
   ].filter((remark) => typeof remark === 'string')
@@ -257,6 +257,6 @@ function remarksOn({ decree, key, previous, ttlMs, lease }: PastChange): string[
 
 /** The value stands in quotes, so that none can be taken for a deletion. */
 const lineOf = ({ decree, time, who, operation, key, value }: PastChange): string =>
-  [`${decree}`, time ?? '-', who ?? '-', operation, key, value === null ? '(deleted)' : JSON.stringify(value)]
+  [`${decree}`, time ?? '-', who ?? '-', operation, key, value === null ? '(deleted)' : jsonLine(value)]
     .map((part) => withoutControls(part))
     .join('\t')

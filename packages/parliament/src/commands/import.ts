@@ -1,4 +1,4 @@
-import { withoutControls } from '@paxon/law'
+import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { putAbsent } from '../importing/put-absent.js'
@@ -95,5 +95,5 @@ function partOfKeys(name: string, given: string | null): string | null {
 
 function* linesOf(entries: ReadonlyMap<string, string>, json: boolean): Iterable<string> {
   for (const [key, value] of entries)
-    yield json ? JSON.stringify({ key, value }) : `${withoutControls(key)}\t${withoutControls(value)}`
+    yield json ? jsonLine({ key, value }) : `${withoutControls(key)}\t${withoutControls(value)}`
 }

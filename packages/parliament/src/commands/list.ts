@@ -1,4 +1,4 @@
-import { withoutControls } from '@paxon/law'
+import { jsonLine, withoutControls } from '@paxon/law'
 import { command } from '../define-command.js'
 import { EXIT, printLines } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
@@ -34,11 +34,11 @@ export const list = command({
       const what = { prefix }
       if (values.keys) {
         for await (const entry of citizen.list(what, { values: false, limit, signal }))
-          await printLines([json ? JSON.stringify(entry) : line(entry.key)])
+          await printLines([json ? jsonLine(entry) : line(entry.key)])
         return
       }
       for await (const entry of citizen.list(what, { limit, signal }))
-        await printLines([json ? JSON.stringify(entry) : line(entry.key, entry.value)])
+        await printLines([json ? jsonLine(entry) : line(entry.key, entry.value)])
     })
     return EXIT.DONE
   },

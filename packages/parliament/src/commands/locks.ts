@@ -1,5 +1,5 @@
 import type { ListedLock } from '@paxon/citizen'
-import { withoutControls } from '@paxon/law'
+import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.js'
@@ -22,7 +22,7 @@ export const locks = command({
     const prefix = utf8Argument('the prefix', args.prefix ?? '', 'leave its last character out')
     await asCitizen(values, async (citizen, signal) => {
       for await (const lock of citizen.listLocks({ prefix }, { signal }))
-        await printLines(json ? [JSON.stringify(lock)] : linesOf(lock))
+        await printLines(json ? [jsonLine(lock)] : linesOf(lock))
     })
     return EXIT.DONE
   },

@@ -1,4 +1,5 @@
 import { ISLAND_NAMES } from '@paxon/god'
+import { jsonLine } from '@paxon/law'
 import { type StoryEvent, storyText, tellStory } from '@paxon/simulator'
 import { command } from '../define-command.js'
 import { colouredNames } from '../output/coloured-names.js'
@@ -55,7 +56,7 @@ export const synod = command({
     })
     const isForPeople = process.stdout.isTTY && !json
     const linesOf = () => {
-      if (json) return events.map((event) => JSON.stringify(event))
+      if (json) return events.map((event) => jsonLine(event))
       if (short) return shortStory(events)
       return isForPeople ? spacedStory(events) : events.flatMap(storyText)
     }

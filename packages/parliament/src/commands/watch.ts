@@ -1,5 +1,5 @@
 import type { WatchEvent } from '@paxon/citizen'
-import { withoutControls } from '@paxon/law'
+import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError, placeOf } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { EXIT, endDespiteReader, printLines, shown } from '../output/print-and-exit-codes.js'
@@ -51,7 +51,7 @@ export const watch = command({
       signal.addEventListener('abort', () => endDespiteReader(EXIT.DONE))
       for await (const event of events) {
         onServed()
-        await printLines(json ? [JSON.stringify(event)] : linesOf(event, key))
+        await printLines(json ? [jsonLine(event)] : linesOf(event, key))
       }
     })
     return EXIT.DONE
@@ -122,7 +122,7 @@ async function runForEach(
     for await (const event of events) {
       onServed()
       if (event.kind === 'seen' || signal.aborted) continue
-      if (event.kind === 'change') input = [Buffer.from(`${JSON.stringify(event)}\n`)]
+      if (event.kind === 'change') input = [Buffer.from(`${jsonLine(event)}\n`)]
       else {
         // A state may begin anew before its end.
         if (event.first) input = []
@@ -148,6 +148,6 @@ function addState(
 ): void {
   if (first)
     parts.push(Buffer.from(`{"kind":"state","decree":${decree},${unconfirmed ? '"unconfirmed":true,' : ''}"entries":[`))
-  if (entries.length > 0) parts.push(Buffer.from((parts.length > 1 ? ',' : '') + JSON.stringify(entries).slice(1, -1)))
+  if (entries.length > 0) parts.push(Buffer.from((parts.length > 1 ? ',' : '') + jsonLine(entries).slice(1, -1)))
   if (!more) parts.push(Buffer.from(`],"first":true,"more":false,"cursor":"${cursor}"}\n`))
 }

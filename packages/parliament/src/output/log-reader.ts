@@ -1,4 +1,5 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { escapeLineEnds, jsonLine } from '@paxon/law'
 import { rolledPaths } from './log-writer.js'
 
 // Reads the logs of priests for `parliament logs`, over files that were rolled.
@@ -79,7 +80,7 @@ function objectIn(text: string): { readonly time?: unknown } | null {
 
 /** The line as a JSON object. A line that is none becomes the message of one. */
 export const jsonText = ({ text, time, isObject }: LogLine): string =>
-  isObject ? text : JSON.stringify({ ...(time > 0 ? { time } : {}), msg: text })
+  isObject ? escapeLineEnds(text) : jsonLine({ ...(time > 0 ? { time } : {}), msg: text })
 
 /** Reads one log from its oldest file on. A file that was renamed is complete, so reading goes on with the next one. */
 export class Tail {

@@ -1,5 +1,5 @@
 import { fsyncSync, writeSync } from 'node:fs'
-import { ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
+import { jsonLine, ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
 import { type ErrorCode, ParliamentError, showInvisible, withoutUrls } from '@paxon/wire'
 import { statOf } from '../stat-of.js'
 import { forCommandLine } from './advice.js'
@@ -129,7 +129,7 @@ export function endDespiteReader(code: number): void {
 
 /** Prints a result: one JSON object in a line with `--json`, else a line for people. */
 export function print(json: boolean, result: object, line: string): void {
-  process.stdout.write(`${forReader(process.stdout, json ? JSON.stringify(result) : line)}\n`)
+  process.stdout.write(`${forReader(process.stdout, json ? jsonLine(result) : line)}\n`)
 }
 
 /**

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { eventually } from '../../../../testing/eventually.js'
@@ -161,4 +161,27 @@ test('history tells a TTL, and export warns of a deletion that it splits', async
   expect(await run('history island/alpha')).toMatchObject(refusal(2, /name a key/))
   expect(await json('history island/alpha session')).toMatchObject([{ ttlMs: 60_000 }])
   expect((await run('history island/alpha session')).stderr).toContain('60000 ms')
+})
+
+test('no line of JSON has a character at which some readers split it', async () => {
+  await terminal.start(['up', '--priests', '1', '--port', '0', '--messagebook', '--json']).line('ready')
+  const text = 'a\u0085\u2028\u2029z'
+  await json(`put ${text} ${text}`)
+  await recorded()
+  writeFileSync(terminal.path('keys.json'), JSON.stringify({ [text]: text }))
+  const ofFolder = ['export', 'ledger', 'messagebook'].map((command) => `${command} island/alpha`)
+  const outputs: string[] = []
+  for (const line of [`get ${text}`, 'list', `history ${text}`, 'import keys.json --dry-run', ...ofFolder])
+    outputs.push((await run(`${line} --json`)).stdout)
+  for (const words of [['--json'], ['--', 'cat']]) {
+    const watch = terminal.start(['watch', text, ...words])
+    await watch.line('"cursor"')
+    await watch.stop()
+    outputs.push((await watch.ended).stdout)
+  }
+  appendFileSync(terminal.path('island/alpha/log.jsonl'), `${text}\n${JSON.stringify({ msg: text })}\n`)
+  outputs.push((await run('logs --json')).stdout)
+  expect(outputs).toEqual(outputs.map(() => expect.stringContaining('a\\u0085\\u2028\\u2029z')))
+  expect(outputs.join()).not.toMatch(/[\u0085\u2028\u2029]/)
+  expect((await run(`get ${text}`)).stdout).toBe(text)
 })
