@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Citizen } from '@paxon/citizen'
 import { runOnProduct } from './product.js'
@@ -6,18 +7,23 @@ import { quantile } from './report.js'
 import { FILLER } from './values.js'
 
 /**
- * Measures locks, watches and lists of three priests: docs/reference/PERFORMANCE.md has the results.
- * `node bench/coordination.js` takes about a minute.
+ * Measures locks, watches and lists of three priests: docs/internals/BENCHMARKS.md has the results.
+ * `node bench/coordination.js [--keys 1000000] [--seconds 10]` takes about a minute.
  */
+const { values } = parseArgs({
+  options: { keys: { type: 'string', default: '1000000' }, seconds: { type: 'string', default: '10' } },
+})
 const ROUNDS = 500
 const CONTENDERS = 20
 const WORK_MS = 10
 const WATCHERS = 1_000
-const WATCHED_SECONDS = 10
+const WATCHED_SECONDS = Number(values.seconds)
 const PUTS_PER_SECOND = 5_000
-const KEYS = 1_000_000
+const KEYS = Number(values.keys)
 const PAGE = 100
 const MEMORY_LIMIT = 1_000 * 1024 * 1024
+
+const itemOf = (n) => `item-${String(n).padStart(7, '0')}`
 
 async function timed(act) {
   const begin = performance.now()
@@ -92,12 +98,12 @@ async function measure({ urls }) {
 
   let next = 0
   const fill = async () => {
-    while (next < KEYS) await citizen.put(`item-${String(next++).padStart(7, '0')}`, FILLER, { deadlineMs: 60_000 })
+    while (next < KEYS) await citizen.put(itemOf(next++), FILLER, { deadlineMs: 60_000 })
   }
   await Promise.all(Array.from({ length: 256 }, fill))
-  const get = await medianOf(ROUNDS, () => citizen.get('item-0500000'))
+  const get = await medianOf(ROUNDS, () => citizen.get(itemOf(KEYS >> 1)))
   const first = await medianOf(ROUNDS, () => citizen.page({ prefix: 'item-' }, { limit: PAGE }))
-  const last = await medianOf(ROUNDS, () => citizen.page({ from: `item-0${KEYS - PAGE}` }, { limit: PAGE }))
+  const last = await medianOf(ROUNDS, () => citizen.page({ from: itemOf(KEYS - PAGE) }, { limit: PAGE }))
   rows['a get'] = `${get.toFixed(2)} ms`
   rows[`the first and the last ${PAGE} of ${KEYS} keys`] = `${first.toFixed(2)} ms, ${last.toFixed(2)} ms`
   citizen.close()
