@@ -11,7 +11,8 @@
  * - 5: the key-value law limits the memory of prefixes.
  * - 6: decrees have dates, and a law of the user's own can be changed safely.
  * - 7: answers that nobody acknowledges expire, a law can have revisions, and Success may wait for the next proposal.
- * - 8: sweeps may lie a minute apart, and priests tell each other what a copy of their history needs.
+ * - 8: sweeps may lie a minute apart, priests tell each other what a copy of their history needs, values may be attached
+ *   to their JSON, and the chain of a ledger builds on its checksums.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
@@ -44,3 +45,7 @@ export const FORGETTING_LEVEL = 7
 export const REVISIONS_LEVEL = 7
 /** From this level on sweeps are rare while no key is due, and a new ledger copies the history of the others. */
 export const HISTORY_LEVEL = 8
+/** From this level on the key-value law reads and writes the form of attached-texts.ts. */
+export const ATTACHED_LEVEL = 8
+/** From this level on the chain of a ledger takes the checksum of a long record in place of its bytes. */
+export const SHORT_CHAIN_LEVEL = 8

@@ -1,3 +1,4 @@
+export { encodeAttached, isAttachedForm, jsonPartOf, parseAttached } from './attached-texts.js'
 export {
   escapeLineEnds,
   jsonLine,
@@ -75,6 +76,7 @@ export {
 } from './executor/sessions.js'
 export type { AmendEnvelope } from './executor/terms.js'
 export {
+  ATTACHED_LEVEL,
   DATES_LEVEL,
   FIRST_LEVEL,
   HISTORY_LEVEL,
@@ -82,6 +84,7 @@ export {
   MEMBERSHIP_LEVEL,
   REVISIONS_LEVEL,
   RIGHTS_LEVEL,
+  SHORT_CHAIN_LEVEL,
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,
 } from './feature-level.js'
@@ -112,7 +115,7 @@ export {
 } from './limits.js'
 export * from './operations/answers.js'
 export * from './operations/bodies.js'
-export { type Reason, startsWith } from './operations/fields.js'
+export { asPlainJson, type Reason, startsWith } from './operations/fields.js'
 export {
   type EndAnswer,
   type EndLease,
@@ -148,6 +151,7 @@ export {
 export { hasMore, isPageOfLocks } from './operations/page-marks.js'
 export { PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from './operations/put-json-writer.js'
 export {
+  attachedQuestion,
   EMPTY_QUESTION,
   type GetQuestion,
   getQuestion,

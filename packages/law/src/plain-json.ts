@@ -23,8 +23,6 @@ const OBJECT_END = 0x7d
 
 /** With more values the platform's parser is faster. They are counted as by `isCostlyJson`. */
 const VALUES_MAX = 64
-/** Long JSON with so few values is not costly at any feature level. */
-const VALUES_OF_LONG_MAX = 16
 /** Up to this length a loop is faster than the platform's encoder and decoder. */
 const LOOP_CHARS_MAX = 32
 
@@ -41,23 +39,24 @@ const scratchPart = (from: number, to: number): Uint8Array => new Uint8Array(scr
 /** Where in the scratch the next byte is read or written. */
 let at = 0
 let valuesLeft = 0
+let tail: JsonTail | undefined
 
-/** Reads an object that is plain, and therefore not costly. Null for all other bytes, which may still be JSON. */
+/** Reads an object that is short and plain. Null for all other bytes, which may still be JSON. */
 export function readPlainJson(bytes: Uint8Array): object | null {
   if (bytes[0] !== OBJECT || !begins(bytes)) return null
   const object = readPut() ?? readLock() ?? readObject()
   return object !== undefined && at === bytes.length ? object : null
 }
 
-/** @returns false if the bytes do not fit into the scratch */
+/** @returns false for long JSON */
 function begins(bytes: Uint8Array): boolean {
   const { length } = bytes
-  if (length > SCRATCH_BYTES) return false
+  if (length > SHORT_JSON_BYTES) return false
   scratch.set(bytes)
   // No plain JSON has this byte, so nothing is read beyond it.
   scratch[length] = 0
   at = 0
-  valuesLeft = length > SHORT_JSON_BYTES ? VALUES_OF_LONG_MAX : VALUES_MAX
+  valuesLeft = VALUES_MAX
   return true
 }
 
@@ -208,15 +207,37 @@ function plainEnd(from: number): number {
 const marksOf = (word: number): number =>
   (((word ^ 0x02020202) - 0x21212121) | ((word ^ 0x5c5c5c5c) - 0x01010101)) & ~word & 0x80808080
 
+/** What follows the JSON in the same bytes. */
+export interface JsonTail {
+  /** Whether it takes this value, in whose place the JSON then has an empty string. */
+  takes(text: string): boolean
+  /** Drops what does not fit. @returns the offset after it */
+  write(bytes: Uint8Array, from: number): number
+}
+
 /**
  * The bytes of `JSON.stringify(json)`. They may be a view of a buffer that other results share.
  * @param json only data: no object in it has a `toJSON`
+ * @param ownTail has no effect on a result that is too long for any request or answer
  */
-export function encodeJson(json: unknown): Uint8Array {
+export function encodeJson(json: unknown, ownTail?: JsonTail): Uint8Array {
   at = 0
+  tail = ownTail
   writeValue(json)
+  at = tail?.write(scratch, at) ?? at
+  tail = undefined
   return at < SCRATCH_BYTES ? copyOfWritten() : encodeUtf8(JSON.stringify(json))
 }
+
+/** The length of {@link encodeJson}, or 2 MiB at least if it is more. */
+export function jsonLength(json: unknown): number {
+  at = 0
+  writeValue(json)
+  return at
+}
+
+/** The same for a text in UTF-8. To encode it is faster than to count. */
+export const byteCount = (text: string): number => encodeUtf8Into(text, scratch).written
 
 const PUT_ANSWER_START = encodeUtf8('{"version":')
 
@@ -231,7 +252,7 @@ export function encodePutAnswer(version: number): Uint8Array {
 
 /** What does not fit into the scratch is dropped, and `at` is then beyond {@link SCRATCH_BYTES}. */
 function writeValue(value: unknown): void {
-  if (typeof value === 'string') writeText(value)
+  if (typeof value === 'string') writeText(tail?.takes(value) ? '' : value)
   else if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) at = writeDecimal(scratch, at, value)
   else if (typeof value === 'boolean') writeAscii(value ? 'true' : 'false')
   else if (value === null || value === undefined) writeAscii('null')
@@ -279,6 +300,7 @@ function writeText(text: string): void {
 function copiesPlainAscii(text: string, from: number): boolean {
   const to = from + text.length
   if (text.length > LOOP_CHARS_MAX) {
+    if (text.includes('"')) return false
     scratch[to] = QUOTE
     return encodeUtf8Into(text, scratchPart(from, to)).read === text.length && plainEnd(from) === to
   }

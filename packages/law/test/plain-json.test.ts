@@ -109,6 +109,6 @@ describe('writing', () => {
 
   test('results that were made one after the other do not touch each other', () => {
     const all = Array.from({ length: 300 }, (_, i) => ({ value: `${i}`.repeat(2 * i) }))
-    expect(all.map(encodeJson).map(readPlainJson)).toEqual(all)
+    expect(all.map((each) => encodeJson(each)).map(readPlainJson)).toEqual(all)
   })
 })

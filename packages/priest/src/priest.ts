@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { FIRST_LEVEL, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
+import { ATTACHED_LEVEL, FIRST_LEVEL, isBuiltInLaw, LATEST_LEVEL, type Law, NewerLevelError } from '@paxon/law'
 import type { Ledger } from '@paxon/ledger'
 import { Messenger, type TlsCertificates, type TlsNetwork, warnOfIgnored } from '@paxon/messenger'
 import {
@@ -172,6 +172,7 @@ export class Priest {
     this.door = new CitizensDoor({
       me: this.name,
       maxConnections: limits.citizens,
+      takesAttached: isBuiltInLaw(this.law) && this.latestLevel >= ATTACHED_LEVEL,
       times: this.times,
       clock: environment.clock,
       carrier: carrierOver(() => this.parts?.messenger ?? null),

@@ -152,6 +152,8 @@ const requestSchema = () =>
       checks: z.literal(true).optional(),
       /** No majority has confirmed `seen`, so a priest without a vote refuses. Priests before 0.7 ignore it. */
       unconfirmed: z.literal(true).optional(),
+      /** Its states and events may have attached texts. Priests before 0.7 ignore it. */
+      attached: z.literal(true).optional(),
     }),
     /**
      * From version 4 on. The reader of a watch has room for so many more bytes. There is no reply. From the first one
@@ -370,6 +372,8 @@ const replySchema = () =>
       name: nameSchema,
       president: nameSchema.nullable(),
       priests: recordSchema(z.string()),
+      /** It has the built-in law, and takes bodies with attached texts at any feature level. */
+      attached: z.literal(true).optional(),
     }),
     answersSchema,
     object({

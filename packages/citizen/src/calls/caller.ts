@@ -12,6 +12,7 @@ import { type LawMode, setLawMode } from '../pause-law.js'
 import { RollCall } from '../roll-requests.js'
 import type { Times } from '../scaled-timeouts.js'
 import { newCall } from '../yielding.js'
+import { asGiven } from './body-forms.js'
 import type { Answer, Operation, RollReply, RollRequest } from './call.js'
 import type { LawCalls } from './law-calls.js'
 import { type CallLimits, PendingCalls } from './sending-and-retries.js'
@@ -208,7 +209,7 @@ function settleWith<T>(
 }
 
 /** The bytes are sent later, and again at each retry. The caller may have changed its array by then. */
-const copyOf = (bytes: Uint8Array): Uint8Array => new Uint8Array(checkedBytes(bytes))
+const copyOf = (bytes: Uint8Array): Uint8Array => asGiven(new Uint8Array(checkedBytes(bytes)))
 
 /** A priest that got wrong bytes would close the connection, and so end other calls too. */
 function checkedBytes(bytes: Uint8Array): Uint8Array {

@@ -1,4 +1,5 @@
 import {
+  asPlainJson,
   type GetAnswer,
   isRefusal,
   KEY_BYTES_MAX,
@@ -67,7 +68,10 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
   try {
     const body = build()
     if (body.length <= BODY_BYTES_MAX) return body
-    const why = `Key and value have ${body.length} bytes as JSON, where a quote or a newline has two; ${BODY_BYTES_MAX} are the most.`
+    // JSON is a few bytes shorter if nothing in it needs an escape.
+    const json = asPlainJson(body)
+    if (json.length <= BODY_BYTES_MAX) return json
+    const why = `The keys and values of one write may take ${BODY_BYTES_MAX} bytes together, and these take ${body.length}.`
     throw new ParliamentError('TOO_LARGE', why)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error

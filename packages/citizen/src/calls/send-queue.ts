@@ -11,6 +11,7 @@ import {
   REQUEST_HEAD_BYTES,
 } from '../defaults-and-limits.js'
 import type { Times } from '../scaled-timeouts.js'
+import { detach } from './body-forms.js'
 import type { Call, OwnSession } from './call.js'
 
 /**
@@ -76,9 +77,16 @@ export class SendQueue {
   readonly #link: LinkState
   readonly #times: Times
   readonly #wakeBy: (time: number) => void
+  readonly #fail: (call: Call, why: ParliamentError) => void
 
   /** @param wakeBy gets each time (ms of the clock) at which a call will need attention */
-  constructor(times: Times, link: LinkState, wakeBy: (time: number) => void) {
+  constructor(
+    times: Times,
+    link: LinkState,
+    wakeBy: (time: number) => void,
+    fail: (call: Call, why: ParliamentError) => void,
+  ) {
+    this.#fail = fail
     this.#link = link
     this.#times = times
     this.#wakeBy = wakeBy
@@ -151,6 +159,8 @@ export class SendQueue {
     let bytes = 0
     const isFull = () => bytes >= FRAME_FILL_BYTES || requests.length >= MESSAGES_MAX
     const take = (call: Call) => {
+      const tooLarge = connection.welcome.attached ? null : detach(call)
+      if (tooLarge !== null) return this.#fail(call, tooLarge)
       const request = this.#send(call, connection, now)
       if (request === null) return
       requests.push(request)

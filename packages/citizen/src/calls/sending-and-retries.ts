@@ -89,7 +89,12 @@ export class PendingCalls implements LinkOwner {
   constructor(options: SearchOptions) {
     this.#options = options
     this.link = new Link(options, this)
-    this.#queue = new SendQueue(options.times, this.link, (time) => this.#alarm.setBy(time))
+    this.#queue = new SendQueue(
+      options.times,
+      this.link,
+      (time) => this.#alarm.setBy(time),
+      (call, why) => this.#failFinally(call, why),
+    )
     this.#alarm = new SharedTimer(options.clock, () => this.#checkAlarm.setBy(options.clock.now()))
     this.#checkAlarm = new SharedTimer(options.clock, (readTo) => this.#check(readTo))
   }

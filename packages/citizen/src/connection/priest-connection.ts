@@ -66,8 +66,8 @@ export class PriestConnection implements Probed {
   /** The priest has answered something since the citizen last tried to leave it. */
   hasHelped = false
   name = ''
-  /** What the priest has last said of the others. */
-  welcome: Pick<Welcome, 'priests' | 'president'> = { priests: {}, president: null }
+  /** What the priest has last said of itself and the others. */
+  welcome: Pick<Welcome, 'priests' | 'president' | 'attached'> = { priests: {}, president: null }
   /** Who presided when that was last heard through this priest. */
   president: string | null = null
   /** Until then more pages may be read of a state that this priest keeps. Any other would have to forward them. */

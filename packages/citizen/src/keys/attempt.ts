@@ -1,4 +1,4 @@
-import { putBody, TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
@@ -149,7 +149,7 @@ export class Attempt implements Tx {
 /** The error of the whole transaction would only name the place of the step. */
 function checkPut(key: string, value: string): void {
   try {
-    encode(() => putBody(key, value), { key, value })
+    encode(() => attachedPut(key, value), { key, value })
   } catch (error) {
     if (!(error instanceof ParliamentError)) throw error
     throw new ParliamentError(error.code, `The put of ${quoted(String(key))}: ${error.message}`)

@@ -1,4 +1,4 @@
-import { deleteBody, getQuestion, readDeleteAnswer, readGetAnswer } from '@paxon/law'
+import { attachedQuestion, deleteBody, readDeleteAnswer, readGetAnswer } from '@paxon/law'
 import { decode, encode, type LawCalls, storedIn } from '../calls/law-calls.js'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { isFenced, OF_WRITE, type WriteOptions } from './fence.js'
@@ -8,7 +8,7 @@ import { bodyOfStep, resultOfStep } from './transactions.js'
 export function get(calls: LawCalls, key: string, options?: InquiryOptions): Promise<Got> {
   const question = () => {
     checkCall('get', options, OF_INQUIRY)
-    return encode(() => getQuestion(key), { key })
+    return encode(() => attachedQuestion({ op: 'get', key }), { key })
   }
   return calls.inquiry(question, options, ({ decree, by, body: answer }) => {
     const got = decode(readGetAnswer, answer, 'none')

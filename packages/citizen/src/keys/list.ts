@@ -1,4 +1,4 @@
-import { type ListRange, listQuestion, readListAnswer } from '@paxon/law'
+import { attachedQuestion, type ListRange, readListAnswer } from '@paxon/law'
 import { badRequest, nameSchema, nameValue, type OptionNames } from '@paxon/wire'
 import type { Answer, StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode } from '../calls/law-calls.js'
@@ -101,7 +101,7 @@ export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOp
     ...(values === false ? { keys: true } : {}),
   }
   return await ask(
-    () => encode(() => listQuestion(range), {}),
+    () => encode(() => attachedQuestion({ list: range }), {}),
     inquiry,
     place === null ? null : { by: place.by, decree: place.decree, room },
     ({ decree, by, body }) => pageOf(decree, by, body),

@@ -1,6 +1,7 @@
-import { putBody, UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { attachedPut, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
+import { needsAttaching } from '../calls/body-forms.js'
 import { checkKeys, checkText, encode, type LawCalls } from '../calls/law-calls.js'
 import { checkCall } from '../options.js'
 import { fencedLimitsIn, OF_WRITE, refuseFence, type WriteOptions } from './fence.js'
@@ -49,7 +50,7 @@ export async function putAll(
   const { onProgress = () => {} } = options ?? {}
   if (typeof onProgress !== 'function')
     throw badRequest(`onProgress is ${nameValue(onProgress)}: it must be a function.`)
-  const all = checkedEntries(entries)
+  const { all, bulky } = checkedEntries(entries)
   const limits = fencedLimitsIn(options)
   const failures: unknown[] = []
   const underWay = { writes: 0, chars: 0 }
@@ -75,7 +76,10 @@ export async function putAll(
     underWay.chars -= chars
     wake()
   }
+  // A parliament below feature level 8 refuses this one, and then nothing must be written.
+  if (bulky !== null) await write(...bulky)
   for (const [key, value] of all) {
+    if (key === bulky?.[0]) continue
     while (underWay.writes >= WRITES_AT_ONCE || underWay.chars >= CHARS_AT_ONCE) await nextEnd()
     if (failures.length > 0) break
     void write(key, value)
@@ -106,19 +110,21 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
 }
 
 /** Writes that are under way together may pass in any order, so each key must stand once. */
-function checkedEntries(entries: Iterable<readonly [string, string]>): ReadonlyMap<string, string> {
+function checkedEntries(entries: Iterable<readonly [string, string]>) {
+  let bulky: readonly [string, string] | null = null
   const all = new Map<string, string>()
   for (const [key, value] of pairsOf(entries)) {
     if (all.has(key)) throw badRequest(`The entries have the key ${quoted(key)} twice: give each key once.`)
     try {
-      encode(() => putBody(key, value), { key, value })
+      const body = encode(() => attachedPut(key, value), { key, value })
+      if (bulky === null && needsAttaching(body)) bulky = [key, value]
     } catch (error) {
       if (!(error instanceof ParliamentError)) throw error
       throw new ParliamentError(error.code, `Entry ${all.size}, ${quoted(key)}: ${error.message}`)
     }
     all.set(key, value)
   }
-  return all
+  return { all, bulky }
 }
 
 /** Deletes keys with a prefix until a decree leaves none. */

@@ -1,9 +1,9 @@
 import {
+  attachedCas,
+  attachedPut,
   type CasCondition,
   type Condition,
-  casBody,
   type IncrementResult,
-  putBody,
   readCasAnswer,
   readPutAnswer,
 } from '@paxon/law'
@@ -93,7 +93,7 @@ export function put(calls: LawCalls, key: string, value: string, options?: PutOp
 
 /** The body of a `put`. @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function putWith(key: string, value: string, options?: PutOptions & KeyTtl): Uint8Array {
-  if (options === undefined) return encode(() => putBody(key, value), { key, value })
+  if (options === undefined) return encode(() => attachedPut(key, value), { key, value })
   if (expires(options)) {
     checkCall('put', options, OF_EXPIRING_PUT)
     return bodyOfStep({ put: key, value, ttlMs: keyTtlFrom('ttlMs', options.ttlMs) }, { key, value }, options)
@@ -103,7 +103,7 @@ function putWith(key: string, value: string, options?: PutOptions & KeyTtl): Uin
     throw badRequest(`A put has no "${ttl}": write ttlMs, with a time in ms.`)
   const lease = leaseFor('put', options)
   if (isFenced(options)) return bodyOfStep({ put: key, value, ...(lease && { lease }) }, { key, value }, options)
-  return encode(() => putBody(key, value, lease), { key, value })
+  return encode(() => attachedPut(key, value, lease), { key, value })
 }
 
 /** The version in the answer to {@link putWith}. @throws ParliamentError if the law has refused it */
@@ -153,7 +153,7 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
   // The law knows an absent key only as `ifAbsent`.
   const isAbsent = ifVersion === null && ifAbsent === undefined
   const condition = (isAbsent ? { to, if: value, ifAbsent: true } : change) as { readonly to: string } & CasCondition
-  const body = encode(() => casBody(key, condition), value === undefined ? { key, to } : { key, to, if: value })
+  const body = encode(() => attachedCas(key, condition), value === undefined ? { key, to } : { key, to, if: value })
   const lease = leaseOfCas(change, options)
   const ttlMs = lease === undefined && change.ttlMs !== undefined ? keyTtlFrom('ttlMs', change.ttlMs) : undefined
   if (lease === undefined && ttlMs === undefined && !isFenced(options))

@@ -1,4 +1,5 @@
 import {
+  attachedTransaction,
   type Condition,
   type IncrementResult,
   readTransactAnswer,
@@ -6,7 +7,6 @@ import {
   STEPS,
   type StepName,
   type TransactOperation,
-  transactBody,
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
@@ -153,7 +153,8 @@ export const bodyOfStep = (
   step: TransactOperation,
   texts: Readonly<Record<string, string>>,
   options?: WriteOptions,
-): Uint8Array => encode(() => transactBody({ ...(isFenced(options) && { if: fenceIn(options) }), then: [step] }), texts)
+): Uint8Array =>
+  encode(() => attachedTransaction({ ...(isFenced(options) && { if: fenceIn(options) }), then: [step] }), texts)
 
 /** Reads the answer to {@link bodyOfStep}. @throws ParliamentError LEASE_ENDED, or why the law has refused it */
 export function resultOfStep<Name extends StepName>(answer: Uint8Array, options?: WriteOptions): ResultsByStep[Name] {
@@ -181,7 +182,7 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
   if (fence.length > 0 && otherwise.some((step) => !('get' in step)))
     throw badRequest('With a lock, "else" may only read, since it is also carried out if the lock is lost.')
   return encode(
-    () => transactBody({ if: conditions, then, else: otherwise } as Parameters<typeof transactBody>[0]),
+    () => attachedTransaction({ if: conditions, then, else: otherwise } as Parameters<typeof attachedTransaction>[0]),
     texts,
   )
 }

@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { transactBody } from '@paxon/law'
+import { attachedTransaction } from '@paxon/law'
 import { ParliamentError, quoted } from '@paxon/wire'
 import { encode, type LawCalls } from '../calls/law-calls.js'
 import { abortedError, closedError } from '../errors.js'
@@ -99,10 +99,13 @@ class KeptKey {
   set(value: string): Promise<void> {
     if (this.#ending !== null) throw this.#ending.error
     const [key, most] = [this.#key, Number.MAX_SAFE_INTEGER]
-    encode(() => transactBody({ if: [{ key, version: most }], then: [{ put: key, value, lease: most }], else: [] }), {
-      key,
-      value,
-    })
+    encode(
+      () => attachedTransaction({ if: [{ key, version: most }], then: [{ put: key, value, lease: most }], else: [] }),
+      {
+        key,
+        value,
+      },
+    )
     const call = settleable()
     this.#value = value
     this.#unwritten.push(call)

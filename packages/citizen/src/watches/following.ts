@@ -177,6 +177,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     const checks = after === null && this.#first?.isAwaited && { checks: true as const }
     return {
       type: 'watch',
+      attached: true,
       id,
       topic: this.topic,
       after,

@@ -1,3 +1,4 @@
+import { parseAttached } from '@paxon/law'
 import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
 import {
   badRequest,
@@ -6,7 +7,6 @@ import {
   EVENT_ROOM_BYTES,
   ParliamentError,
   type Topic,
-  textOf,
 } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
 import { WATCH_ROOM_BYTES } from '../defaults-and-limits.js'
@@ -115,7 +115,7 @@ class Reading implements Follower {
       while (this.#queue.length > 0 || !this.#isComplete) {
         if (this.#queue.length === 0) await this.#progress()
         for (const { decree, body } of this.#queue.splice(0)) {
-          const [{ time, who, operation }, changes]: [Cause, [string, string | null][]] = JSON.parse(textOf(body))
+          const [{ time, who, operation }, changes] = parseAttached(body) as [Cause, [string, string | null][]]
           this.#took(EVENT_ROOM_BYTES + body.length)
           for (const [key, value] of changes) {
             if (this.#error !== null) throw this.#error
@@ -143,7 +143,7 @@ class Reading implements Follower {
     const { topic, after } = this
     this.#isFirstReply = true
     this.#granted = Math.max(0, WATCH_ROOM_BYTES - this.#bytes)
-    return { type: 'watch', id, topic, after, upTo: this.#upTo, seen: this.#upTo, room: this.#granted }
+    return { type: 'watch', id, topic, after, upTo: this.#upTo, seen: this.#upTo, room: this.#granted, attached: true }
   }
 
   canBeginWith(reply: CitizenReply): boolean {

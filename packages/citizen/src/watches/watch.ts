@@ -1,4 +1,12 @@
-import { EMPTY_QUESTION, type Holder, type KeyChange, type LockState, readGetAnswer, readLockState } from '@paxon/law'
+import {
+  EMPTY_QUESTION,
+  type Holder,
+  type KeyChange,
+  type LockState,
+  parseAttached,
+  readGetAnswer,
+  readLockState,
+} from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
@@ -268,7 +276,7 @@ function pageOfKey(key: string, decree: number, body: Uint8Array): Page {
 }
 
 const changesIn = (body: Uint8Array): KeyChange[] =>
-  (JSON.parse(textOf(body)) as [key: string, value: string | null, version: number][]).map(([key, value, version]) => ({
+  (parseAttached(body) as [key: string, value: string | null, version: number][]).map(([key, value, version]) => ({
     key,
     value,
     version,

@@ -1,5 +1,6 @@
+import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.js'
 import { joined } from '../encoding.js'
-import { EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEASES_LEVEL } from '../feature-level.js'
+import { ATTACHED_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEASES_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { KEY_VALUE, type Law } from '../law.js'
 import {
@@ -23,7 +24,7 @@ import type {
   TransactOperation,
   TransactResult,
 } from '../operations/transactions.js'
-import { encodeJson, encodePutAnswer } from '../plain-json.js'
+import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.js'
 import { incremented } from './counters.js'
 import { Entries, type Entry, endOf, entryOf, isBefore, memoryOf } from './entries.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
@@ -135,8 +136,10 @@ export class KeyValueLaw implements Law {
     const operation = readOperation(decree, this.level)
     if (typeof operation === 'string') return encodeJson({ refused: operation })
     if (operation.op === 'put' && !('lease' in operation)) return this.applyPut(operation, number)
-    const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker), operation)
-    return encodeJson(typeof answer === 'string' ? { refused: answer } : answer)
+    const attaches = isAttachedForm(decree)
+    const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker, attaches), operation)
+    if (typeof answer === 'string') return encodeJson({ refused: answer })
+    return attaches ? encodeAttached(answer) : encodeJson(answer)
   }
 
   /** A put without a lease is the most frequent decree. It changes one key, so its changes need not be gathered. */
@@ -148,7 +151,7 @@ export class KeyValueLaw implements Law {
     return encodePutAnswer(version)
   }
 
-  private carryOut(operation: Operation, now: Moment, asker: string | null): Answer | Reason {
+  private carryOut(operation: Operation, now: Moment, asker: string | null, attaches: boolean): Answer | Reason {
     const foreign = asker === null ? null : this.answerForForeignLease(operation, asker)
     if (foreign !== null) return foreign
     const { leases } = this
@@ -194,7 +197,7 @@ export class KeyValueLaw implements Law {
       case 'unlock':
         return { released: leases.release(operation.lock, operation.lease, now) }
       default:
-        return this.transact(operation, now)
+        return this.transact(operation, now, attaches)
     }
   }
 
@@ -346,7 +349,11 @@ export class KeyValueLaw implements Law {
     return { lock, holders: this.leases.holdersOf(lock).map(({ token, value, lease }) => ({ token, value, lease })) }
   }
 
-  private transact({ if: conditions, then, else: otherwise }: Transact, now: Moment): TransactAnswer | Reason {
+  private transact(
+    { if: conditions, then, else: otherwise }: Transact,
+    now: Moment,
+    attaches: boolean,
+  ): TransactAnswer | Reason {
     const ok = conditions.every((condition) => this.holds(condition))
     const { units, bytes } = this
     const { totals } = this.prefixes
@@ -354,7 +361,7 @@ export class KeyValueLaw implements Law {
     const writtenBefore = this.written
     const written: Written[] = []
     this.written = written
-    const results = this.resultsOf(ok ? then : otherwise, now)
+    const results = this.resultsOf(ok ? then : otherwise, now, attaches)
     const refusal =
       typeof results === 'string'
         ? results
@@ -373,7 +380,11 @@ export class KeyValueLaw implements Law {
     return 'is' in condition ? (entry?.value ?? null) === condition.is : entry?.version === condition.version
   }
 
-  private resultsOf(operations: readonly TransactOperation[], now: Moment): readonly TransactResult[] | Reason {
+  private resultsOf(
+    operations: readonly TransactOperation[],
+    now: Moment,
+    attaches: boolean,
+  ): readonly TransactResult[] | Reason {
     const { number, time } = now
     const results: TransactResult[] = []
     let left = DELETED_MAX
@@ -393,7 +404,7 @@ export class KeyValueLaw implements Law {
       } else if ('delete' in operation) results.push({ deleted: this.delete(operation.delete) })
       else if ('get' in operation) {
         const result = this.stored(this.entries.get(operation.get), time)
-        answerBytes += encodeJson(result.value).length
+        answerBytes += attaches ? attachedBytes(result.value) : jsonLength(result.value)
         if (answerBytes > TRANSACT_ANSWER_BYTES_MAX) return ANSWER_TOO_LONG
         results.push(result)
       } else {
@@ -546,18 +557,19 @@ export class KeyValueLaw implements Law {
   /** @param time parliament time in ms @param asker as for {@link apply} */
   query(question: Uint8Array, time = 0, asker: string | null = null): Uint8Array {
     const read = readQuestion(question, this.level)
-    return typeof read === 'string' ? encodeJson({ refused: read }) : this.answerTo(read, time, asker)
+    if (typeof read === 'string') return encodeJson({ refused: read })
+    return this.answerTo(read, time, asker, isAttachedForm(question))
   }
 
   /** @internal As {@link query}, but a page of keys ends before it has more than `room` bytes. */
   queryWithin(room: number | undefined, question: Uint8Array, time = 0): Uint8Array {
     const read = readQuestion(question, this.level)
     const isList = typeof read === 'object' && 'list' in read
-    return isList ? pageOfKeys(this.entries, read.list, room) : this.query(question, time)
+    return isList ? pageOfKeys(this.entries, read.list, isAttachedForm(question), room) : this.query(question, time)
   }
 
-  private answerTo(question: Question, time: number, asker: string | null): Uint8Array {
-    if ('list' in question) return pageOfKeys(this.entries, question.list)
+  private answerTo(question: Question, time: number, asker: string | null, attaches: boolean): Uint8Array {
+    if ('list' in question) return pageOfKeys(this.entries, question.list, attaches)
     if ('lock' in question) return encodeJson(this.leases.stateOf(question, time, this.level))
     if ('locks' in question) return pageOfLocks(this.leases.locksIn(question.locks, time))
     if ('renew' in question)
@@ -569,7 +581,8 @@ export class KeyValueLaw implements Law {
     const entry = this.entries.get(question.key)
     const stored = this.stored(entry, time)
     const tellsLease = entry !== undefined && entry.lease !== 0 && this.level >= EXPIRY_LEVEL
-    return encodeJson(tellsLease ? { ...stored, lease: entry.lease } : stored)
+    const answer = tellsLease ? { ...stored, lease: entry.lease } : stored
+    return attaches ? encodeAttached(answer) : encodeJson(answer)
   }
 
   private stored(entry: Entry | undefined, time: number): GetAnswer {
@@ -589,6 +602,11 @@ export class KeyValueLaw implements Law {
       const ttl = expiry && { ttlMs: this.leftUntil(expiry.endsAt, time) }
       yield { key, value, version, ...ttl, ...(lease !== 0 && { lease }) }
     }
+  }
+
+  /** @internal Whether it reads requests with attached texts. A subclass may parse them as JSON. */
+  get takesAttached(): boolean {
+    return this.level >= ATTACHED_LEVEL && this.constructor === KeyValueLaw
   }
 
   /** How many leases have not ended. */

@@ -1,4 +1,5 @@
-import { ByteWriter, encodeUtf8 } from '../encoding.js'
+import { attachedBytes, encodeAttached } from '../attached-texts.js'
+import { ByteWriter, digitsOf, encodeUtf8 } from '../encoding.js'
 import { LIST_ENTRIES_MAX, RENEWED_MAX } from '../limits.js'
 import type { RenewedLease } from '../operations/lease-operations.js'
 import type { LockEntry } from '../operations/lock-list.js'
@@ -11,9 +12,22 @@ import { type Entries, isBefore } from './entries.js'
 /** A page of a list, and the answer to a renewal, end before they are longer, but have one entry at least. */
 export const PAGE_BYTES_MAX = 1024 * 1024
 
-export function pageOfKeys(entries: Entries, range: ListRange, room?: number): Uint8Array {
+export function pageOfKeys(entries: Entries, range: ListRange, attaches: boolean, room = PAGE_BYTES_MAX): Uint8Array {
   const limit = Math.min(range.limit ?? LIST_ENTRIES_MAX, LIST_ENTRIES_MAX)
+  if (attaches) return attachedPage(entriesIn(entries, range), limit, Math.min(room, PAGE_BYTES_MAX))
   return encodePage('{"entries":[', entriesIn(entries, range), limit, (last) => endWith(last?.[0] ?? null), room)
+}
+
+function attachedPage(all: Iterable<ListEntry>, limit: number, bytesMax: number): Uint8Array {
+  const entries: ListEntry[] = []
+  let bytes = 0
+  for (const entry of all) {
+    bytes += attachedBytes(entry[0]) + attachedBytes(entry[1]) + digitsOf(entry[2]) + '[,,],'.length
+    if (entries.length >= limit || (entries.length > 0 && bytes > bytesMax))
+      return encodeAttached({ entries, next: entries.at(-1)?.[0] })
+    entries.push(entry)
+  }
+  return encodeAttached({ entries, next: null })
 }
 
 export const pageOfLocks = (places: Iterable<LockEntry>): Uint8Array =>

@@ -1,3 +1,4 @@
+import { encodeAsking, encodeAttached } from '../attached-texts.js'
 import { LATEST_LEVEL } from '../feature-level.js'
 import { encodeChecked, type Fields, isKey, isValue } from './fields.js'
 import type { LockRequest, ShareRequest } from './lease-operations.js'
@@ -28,10 +29,11 @@ const SHORT_PUT_BYTES_MAX = 1_024
 export const deleteBody = (key: string): Uint8Array => bodyOf({ op: 'delete', key })
 
 /** @throws RangeError if the key or a value is over its limit, or there is not exactly one condition */
-export function casBody(key: string, change: { readonly to: string } & CasCondition): Uint8Array {
-  const { to, if: value, ifVersion, ifAbsent }: Fields<typeof change> = change
-  return bodyOf({ op: 'cas', key, to, if: value, ifVersion, ifAbsent })
-}
+export const casBody = (key: string, change: CasChange): Uint8Array => bodyOf(casOf(key, change))
+
+type CasChange = { readonly to: string } & CasCondition
+const casOf = (key: string, { to, if: value, ifVersion, ifAbsent }: Fields<CasChange>) =>
+  ({ op: 'cas', key, to, if: value, ifVersion, ifAbsent }) as const
 
 /** @throws RangeError unless the limit is a whole number from `MEMORY_MAX_LEAST` on */
 export const limitBody = (bytes: number): Uint8Array => bodyOf({ op: 'limit', bytes })
@@ -43,6 +45,13 @@ export const limitPrefixBody = (prefix: string, bytes: number | null): Uint8Arra
 /** @throws RangeError if there are too many conditions and operations, or one is malformed or over a limit */
 export const transactBody = (transaction: Transaction): Uint8Array =>
   encodeChecked(OPERATIONS[opFor(transaction)].read(transaction, LATEST_LEVEL))
+
+/** These three write the form of attached-texts.ts. The answer to a put has no value, so it need not ask for that. */
+export const attachedPut = (key: string, value: string, lease?: number): Uint8Array =>
+  bodyOf({ op: 'put', key, value, lease }, encodeAttached)
+export const attachedCas = (key: string, change: CasChange): Uint8Array => bodyOf(casOf(key, change), encodeAsking)
+export const attachedTransaction = (transaction: Transaction): Uint8Array =>
+  encodeChecked(OPERATIONS[opFor(transaction)].read(transaction, LATEST_LEVEL), encodeAsking)
 
 /** @throws RangeError if the time to live is out of range */
 export const leaseBody = (ttlMs: number): Uint8Array => bodyOf({ op: 'lease', ttl: ttlMs })
@@ -62,5 +71,5 @@ export const freeBody = (lock: string, lease: number, token: number): Uint8Array
   bodyOf({ op: 'free', lock, lease, token })
 
 /** The law's own reader checks the fields, and puts them in the order on which `levelOfOperation` relies. */
-const bodyOf = (fields: Fields<Operation> & Pick<Operation, 'op'>): Uint8Array =>
-  encodeChecked(OPERATIONS[fields.op].read(fields, LATEST_LEVEL))
+const bodyOf = (fields: Fields<Operation> & Pick<Operation, 'op'>, encode?: typeof encodeAttached): Uint8Array =>
+  encodeChecked(OPERATIONS[fields.op].read(fields, LATEST_LEVEL), encode)

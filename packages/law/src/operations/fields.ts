@@ -1,5 +1,6 @@
+import { fillIn, isAttachedForm, jsonPartOf } from '../attached-texts.js'
 import { decodeUtf8, isCostlyJson, SHORT_JSON_BYTES, utf8Length } from '../encoding.js'
-import { TRANSACTIONS_LEVEL } from '../feature-level.js'
+import { ATTACHED_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
 import { encodeJson, readPlainJson } from '../plain-json.js'
 
@@ -35,15 +36,34 @@ export const isVersion = (version: unknown): version is number => Number.isSafeI
 export const fits = (text: string, bytesMax: number): boolean =>
   3 * text.length <= bytesMax || (text.length <= bytesMax && utf8Length(text) <= bytesMax)
 
-/** Null for bytes that are no JSON object in UTF-8. */
-export const decodeFields = <T>(bytes: Uint8Array): Fields<T> | null =>
-  fieldsOf(readPlainJson(bytes)) ?? parsed(decodeUtf8(bytes) ?? '')
+/** Null for bytes that are no JSON object in UTF-8, with or without attached texts. */
+export function decodeFields<T>(bytes: Uint8Array): Fields<T> | null {
+  const json = jsonPartOf(bytes)
+  const fields = fieldsOf<T>(readPlainJson(json)) ?? parsed<T>(decodeUtf8(json) ?? '')
+  return fields === null || json === bytes || fillIn(fields, bytes, json.length) ? fields : null
+}
 
 /**
  * The same for bytes that anybody may have sent, which may be too costly to parse.
  * @param what begins the reason for such bytes
  */
 export function decodeUnlessCostly<T>(bytes: Uint8Array, level: number, what: string): Fields<T> | Reason {
+  if (level < ATTACHED_LEVEL || !isAttachedForm(bytes)) return parseUnlessCostly(bytes, level, what)
+  const json = jsonPartOf(bytes)
+  const fields = parseUnlessCostly<T>(json, level, what)
+  if (typeof fields === 'string' || fillIn(fields, bytes, json.length)) return fields
+  return `${what}: its attached texts are not UTF-8, or do not fit their lengths and places`
+}
+
+/** A request for a law that takes no attached texts. Bytes that cannot be read stay as they are, and it refuses them. */
+export function asPlainJson(bytes: Uint8Array): Uint8Array {
+  const json = jsonPartOf(bytes)
+  if (json.length >= bytes.length - 1) return json.length > 0 ? json : bytes
+  const fields = decodeUnlessCostly(bytes, ATTACHED_LEVEL, '')
+  return typeof fields === 'string' ? bytes : encodeJson(fields)
+}
+
+function parseUnlessCostly<T>(bytes: Uint8Array, level: number, what: string): Fields<T> | Reason {
   const plain = fieldsOf<T>(readPlainJson(bytes))
   if (plain !== null) return plain
   const text = decodeUtf8(bytes) ?? ''
@@ -72,7 +92,7 @@ export function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
 }
 
 /** @throws RangeError with the reason, if it is one */
-export function encodeChecked(json: object | Reason): Uint8Array {
+export function encodeChecked(json: object | Reason, encode: (json: object) => Uint8Array = encodeJson): Uint8Array {
   if (typeof json === 'string') throw new RangeError(json)
-  return encodeJson(json)
+  return encode(json)
 }

@@ -1,3 +1,4 @@
+import { jsonPartOf } from '../attached-texts.js'
 import { encodeUtf8 } from '../encoding.js'
 
 // What the first and the last bytes of a page show, without the cost of parsing it.
@@ -13,4 +14,5 @@ export const isPageOfLocks = (answer: Uint8Array): boolean => isAt(answer, 0, LO
 
 /** Whether this is the answer to a list of which there are more pages. */
 export const hasMore = (answer: Uint8Array): boolean =>
-  (isAt(answer, 0, LIST_BEGINS) || isPageOfLocks(answer)) && !isAt(answer, answer.length - LIST_ENDS.length, LIST_ENDS)
+  (isAt(answer, 0, LIST_BEGINS) || isPageOfLocks(answer)) &&
+  !isAt(answer, jsonPartOf(answer).length - LIST_ENDS.length, LIST_ENDS)

@@ -1,3 +1,4 @@
+import { encodeAsking } from '../attached-texts.js'
 import { encodeUtf8 } from '../encoding.js'
 import { FIRST_LEVEL, LATEST_LEVEL, LEASES_LEVEL, LOCK_MODES_LEVEL } from '../feature-level.js'
 import { KEY_BYTES_MAX, RENEWED_MAX } from '../limits.js'
@@ -80,6 +81,9 @@ export interface ListAnswer {
 export const getQuestion = (key: string): Uint8Array => encodeChecked(questionOf({ op: 'get', key }))
 /** @throws RangeError if a key is over its limit, or the limit is no whole number from 1 */
 export const listQuestion = (list: ListRange): Uint8Array => encodeChecked(questionOf({ list }))
+/** Either of these two, for an answer in the form of attached-texts.ts. */
+export const attachedQuestion = (question: GetQuestion | ListQuestion): Uint8Array =>
+  encodeChecked(questionOf(question), encodeAsking)
 /** @throws RangeError if the name is over its limit */
 export const lockQuestion = (lock: string, lease?: number): Uint8Array => encodeChecked(questionOf({ lock, lease }))
 /** @throws RangeError if a text is over its limit */

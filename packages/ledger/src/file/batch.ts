@@ -1,4 +1,5 @@
 import { createHash, hash } from 'node:crypto'
+import { FIRST_LEVEL, SHORT_CHAIN_LEVEL } from '@paxon/law'
 import type { LedgerRecord } from '@paxon/synod'
 import {
   asInteger,
@@ -38,11 +39,8 @@ export interface Batch {
   /** Counted from 1 for each birth. */
   readonly number: number
   readonly bytes: Buffer
-  /**
-   * The same bytes with {@link CHAIN_BYTES} free bytes before them, where the hash of the batch before is put in order
-   * to hash both in one call. Missing in a batch that was read.
-   */
-  readonly chained?: Buffer
+  /** The chain takes only the start of each record, which has the checksum of the rest. */
+  readonly hasShortChain: boolean
   readonly records: readonly PlacedRecord[]
 }
 
@@ -76,28 +74,29 @@ export class BatchBuilder {
   /** Encodes the records that were added. {@link build} does this too; it can be done before, while there is time. */
   encode(): void {
     for (const record of this.added) {
-      const offset = writeRecord(this.buffer, record) - CHAIN_BYTES
-      this.records.push({ record, offset, end: this.buffer.length - CHAIN_BYTES })
+      const offset = writeRecord(this.buffer, record)
+      this.records.push({ record, offset, end: this.buffer.length })
     }
     this.added = []
   }
 
   /** Makes the batch. Its bytes are valid until {@link clear}. */
-  build(number: number): Batch {
+  build(number: number, format = FIRST_LEVEL): Batch {
     this.encode()
-    const length = this.buffer.length - CHAIN_BYTES
-    const head = `{"batch":${number},"bytes":${length - HEAD_BYTES}}`
-    this.buffer.put(CHAIN_BYTES, head.padEnd(HEAD_BYTES - FRAME_HEAD_BYTES))
-    this.buffer.fillTo(CHAIN_BYTES + roundUpToSector(length), PADDING)
-    const chained = this.buffer.view()
-    return { number, bytes: chained.subarray(CHAIN_BYTES), chained, records: this.records }
+    const { length } = this.buffer
+    // The batch says this itself, since an opening repeats the last one in a page that may have a later format.
+    const hasShortChain = format >= SHORT_CHAIN_LEVEL
+    const head = `{"batch":${number},"bytes":${length - HEAD_BYTES}${hasShortChain ? ',"v":2' : ''}}`
+    this.buffer.put(0, head.padEnd(HEAD_BYTES - FRAME_HEAD_BYTES))
+    this.buffer.fillTo(roundUpToSector(length), PADDING)
+    return { number, bytes: this.buffer.view(), hasShortChain, records: this.records }
   }
 
   clear(): void {
     this.added = []
     this.records = []
     this.buffer.clear()
-    this.buffer.skip(CHAIN_BYTES + HEAD_BYTES)
+    this.buffer.skip(HEAD_BYTES)
   }
 }
 
@@ -106,12 +105,13 @@ export function batchAt(page: Buffer, offset: number, number: number): Batch | n
   const head = frameAt(page, offset, page.length)
   if (head === null || head.end !== offset + HEAD_BYTES) return null
   return nullIfMalformed(() => {
-    const { batch, bytes } = asObject(parseJson(head.head))
+    const { batch, bytes, v } = asObject(parseJson(head.head))
     if (asInteger(batch, 1) !== number) return null
     const recordsEnd = head.end + asInteger(bytes, 0)
     const end = offset + roundUpToSector(recordsEnd - offset)
     if (end > page.length || page.subarray(recordsEnd, end).some((byte) => byte !== PADDING)) return null
-    return { number, bytes: page.subarray(offset, end), records: recordsIn(page, offset, recordsEnd) }
+    const records = recordsIn(page, offset, recordsEnd)
+    return { number, bytes: page.subarray(offset, end), hasShortChain: v === 2, records }
   })
 }
 
@@ -148,7 +148,7 @@ const isBatchHead = (frame: Frame): boolean => frame.head.startsWith('{"batch":'
 
 /**
  * A batch in the hash chain: `chain` is the hash of the batch and of the `chain` of the batch before it, the first 128
- * bits of SHA-256 in hex. So an equal link proves that all batches up to there are equal.
+ * bits of SHA-256 in hex. So an equal link shows that all batches up to there are equal.
  */
 export interface ChainLink {
   readonly batch: number
@@ -164,11 +164,19 @@ export const nextLink = (before: ChainLink, batch: Batch): ChainLink => ({
   chain: chainHash(before.chain, batch).slice(0, CHAIN_BYTES),
 })
 
-/** One call where the batch has room for the hash before it: for a small batch that takes half the time. */
-function chainHash(before: string, { bytes, chained }: Batch): string {
-  if (chained === undefined) return createHash('sha256').update(before).update(bytes).digest('hex')
-  chained.write(before, 0, 'latin1')
-  return hash('sha256', chained, 'hex')
+/**
+ * So much of each record is in a short chain. To hash the values too cost a fifth of the large writes on a processor
+ * without instructions for SHA-256.
+ */
+const CHAINED_BYTES = 256
+
+function chainHash(before: string, { bytes, records, hasShortChain }: Batch): string {
+  if (!hasShortChain) return createHash('sha256').update(before).update(bytes).digest('hex')
+  const starts = Buffer.allocUnsafe(CHAIN_BYTES + HEAD_BYTES + CHAINED_BYTES * records.length)
+  let at = starts.write(before, 'latin1')
+  at += bytes.copy(starts, at, 0, HEAD_BYTES)
+  for (const { offset, end } of records) at += bytes.copy(starts, at, offset, Math.min(end, offset + CHAINED_BYTES))
+  return hash('sha256', starts.subarray(0, at), 'hex')
 }
 
 const ZEROS = Buffer.alloc(SECTOR_BYTES)

@@ -231,7 +231,7 @@ export class FileLedger implements Ledger {
 
   flush(): void {
     if (this.stage.kind !== 'idle' || (this.nextBatch.isEmpty && !this.mustTurnPage)) return
-    const batch = this.nextBatch.build(this.link.batch + 1)
+    const batch = this.nextBatch.build(this.link.batch + 1, this.owner.format)
     const { nextBatch } = this
     this.nextBatch = this.currentBatch
     this.currentBatch = nextBatch

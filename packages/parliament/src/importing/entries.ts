@@ -1,5 +1,5 @@
 import { BODY_BYTES_MAX } from '@paxon/citizen'
-import { KEY_BYTES_MAX, putBody, VALUE_BYTES_MAX } from '@paxon/law'
+import { attachedPut, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@paxon/law'
 import { placeIn, quoted } from '@paxon/wire'
 
 /** The most keys of one import. All are in memory, since all are checked before the first is written. */
@@ -40,7 +40,7 @@ export class ImportEntries {
     if (/\p{Surrogate}/u.test(key))
       throw this.fault(offset, 'has a key with half of a character (a lone surrogate)', 'complete or remove it')
     if (value.length > SHORT_CHARS && !fits(key, value)) {
-      const limits = `a value may have ${VALUE_BYTES_MAX} bytes, and ${BODY_BYTES_MAX} as JSON together with its key`
+      const limits = `a value may have ${VALUE_BYTES_MAX} bytes, and less if it has a lone surrogate`
       throw this.fault(offset, `has too long a value for ${quoted(name)}`, limits)
     }
     if (this.all.has(key)) {
@@ -70,4 +70,4 @@ export const tooManyBytes = (where = ''): RangeError =>
   new RangeError(`has more than ${IMPORT_BYTES_MAX / 2 ** 20} MiB${where}: import it in several parts`)
 
 const fits = (key: string, value: string): boolean =>
-  Buffer.byteLength(value) <= VALUE_BYTES_MAX && putBody(key, value).length <= BODY_BYTES_MAX
+  Buffer.byteLength(value) <= VALUE_BYTES_MAX && attachedPut(key, value).length <= BODY_BYTES_MAX

@@ -1,5 +1,5 @@
 import { BODY_BYTES_MAX, type Citizen, type PutAll, type PutAllOptions } from '@paxon/citizen'
-import { transactBody, UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { attachedTransaction, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { ParliamentError, quoted } from '@paxon/wire'
 import { SHORT_CHARS } from './entries.js'
 
@@ -22,7 +22,7 @@ export async function putAbsent(
   { signal, onProgress }: Pick<PutAllOptions, 'signal' | 'onProgress'> = {},
 ): Promise<PutAll & { readonly skipped: number }> {
   for (const [key, value] of entries)
-    if (value.length > SHORT_CHARS && transactBody(unlessPresent([key, value])).length > BODY_BYTES_MAX)
+    if (value.length > SHORT_CHARS && attachedTransaction(unlessPresent([key, value])).length > BODY_BYTES_MAX)
       throw new ParliamentError(
         'USAGE',
         `nothing was written, since the value of ${quoted(key)} leaves no room for the condition of --if-absent: import that key without the flag`,

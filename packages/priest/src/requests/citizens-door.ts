@@ -55,6 +55,8 @@ export interface DoorOptions {
   readonly me: Name
   /** Further connections are refused. */
   readonly maxConnections: number
+  /** Whether citizens are told that they may attach texts to their JSON. */
+  readonly takesAttached?: boolean
   readonly times: Times
   readonly clock: Clock
   readonly carrier: RequestCarrier
@@ -314,6 +316,7 @@ export class CitizensDoor implements Door {
       name: me,
       president: member()?.core.presidentName ?? null,
       priests: Object.fromEntries(citizensUrls()),
+      ...(this.options.takesAttached && { attached: true }),
     })
   }
 

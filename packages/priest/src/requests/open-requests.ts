@@ -26,7 +26,10 @@ export interface RequestOptions {
   readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'verdict' | 'inquire'>
   /** Missing with the built-in law. */
   readonly ownLaw?: Pick<OwnLaw, 'amendments' | 'confirmations' | 'prepare'> | null
-  readonly store: Pick<Store, 'levelOf' | 'effectOf' | 'needsPreparing' | 'namesTtl' | 'prepare' | 'copies'> | null
+  readonly store: Pick<
+    Store,
+    'inFormOfLevel' | 'levelOf' | 'effectOf' | 'needsPreparing' | 'namesTtl' | 'prepare' | 'copies'
+  > | null
   readonly watches: Pick<Watches, 'watchers' | 'standingOf' | 'pace'> | null
   readonly clock: Clock
   readonly time: ParliamentTime

@@ -1,4 +1,12 @@
-import { FIRST_LEVEL, LATEST_LEVEL, MEMBERSHIP_LEVEL, RIGHTS_LEVEL, SNAPSHOTS_LEVEL, TERMS_LEVEL } from '@paxon/law'
+import {
+  ATTACHED_LEVEL,
+  FIRST_LEVEL,
+  LATEST_LEVEL,
+  MEMBERSHIP_LEVEL,
+  RIGHTS_LEVEL,
+  SNAPSHOTS_LEVEL,
+  TERMS_LEVEL,
+} from '@paxon/law'
 import type { Name, Tag } from '@paxon/synod'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
 import { refusalBelow } from '../law/level-refusal.js'
@@ -56,11 +64,12 @@ export class RequestTable {
   }
 
   submit(request: PendingRequest): void {
+    const tooLarge = this.options.law.level < ATTACHED_LEVEL ? this.detach(request) : null
     const { message: asked } = request
     const { store, loop, carrier, clock, me } = this.options
     if (asked.type === 'inquiry' && store !== null) request.effect = store.effectOf(asked, request.owner)
     request.bytes += request.effect?.bytes ?? 0
-    const refusal = this.refusalOf(request, this.open.add(request))
+    const refusal = this.refusalOf(request, this.open.add(request)) ?? tooLarge
     if (refusal !== null) return this.open.fail(request, refusal)
     if (this.reads.gathers(request)) return
     this.open.deadlines.setBy(request.deadline)
@@ -69,6 +78,22 @@ export class RequestTable {
     if (state === undefined || request.requester.isPriest || !carrier.isConnected(state.by)) this.enqueue(request)
     else this.sendTo(state.by, [this.forwarded(request, state.by, clock.now())], request.owner)
     loop.schedule()
+  }
+
+  /** Turns a body with attached texts into JSON. @returns the refusal of one that would then be too large */
+  private detach(request: PendingRequest): ParliamentError | null {
+    const { message: asked } = request
+    if (!('body' in asked)) return null
+    const body = this.options.store?.inFormOfLevel(asked.body) ?? asked.body
+    if (body === asked.body) return null
+    const plain = { message: { ...asked, body }, bytes: request.bytes + body.length - asked.body.length }
+    if (bodyTooLarge({ ...request, ...plain }) === null) {
+      Object.assign(request, plain)
+      return null
+    }
+    const refusal = refusalBelow(ATTACHED_LEVEL, this.options)
+    if (refusal?.code !== 'BAD_REQUEST') return refusal
+    return new ParliamentError('TOO_LARGE', `the write has ${body.length} bytes as JSON; ${refusal.message}`)
   }
 
   /** @param openBytes of the other requests of its citizen */

@@ -2,11 +2,13 @@ import type { Clock } from '@paxon/messenger'
 import type { Topic } from '@paxon/wire'
 import { TURN_MS_MAX } from '../request-limits.js'
 import type { ChangeHistory, Stretch } from './change-history.js'
-import { concerns, encodeChanges, encodeWithCause } from './topics.js'
+import { concerns, encodeWithCause, type SharedBody, sharedBody } from './topics.js'
 
 /** A watch that is behind. */
 export interface Reader {
   readonly topic: Topic
+  /** It reads attached texts. */
+  readonly attached?: true | undefined
   /** It has been sent all changes up to this decree. Null: it waits for the state. */
   after: number | null
   /** Where a reading of the history ends; undefined for a watch that goes on. */
@@ -50,7 +52,7 @@ export class CatchUp<R extends Reader> {
   /** The one that has waited longest comes first. */
   private readonly behind = new Set<R>()
   /** The readers that are served next, from the last to the first. Without a stretch they get the state. */
-  private round: { readonly stretch: Stretch | null; readonly readers: R[]; readonly bodies: Uint8Array[] } | null =
+  private round: { readonly stretch: Stretch | null; readonly readers: R[]; readonly bodies: SharedBody[] } | null =
     null
   private rounds = 0
   private reading: object | null = null
@@ -174,13 +176,13 @@ export class CatchUp<R extends Reader> {
     const isOwn = concerns(reader.topic)
     const isReading = reader.upTo !== undefined
     const to = Math.min(stretch.to, reader.upTo ?? stretch.to)
-    const encode = isReading ? encodeWithCause : encodeChanges
     const unsent = stretch.changed.find(({ number, decree, changes }, at) => {
       if (number <= after || number > to || !changes.some(isOwn)) return false
       if (this.options.isCongested(reader)) return true
       const isShared = !isReading && changes.every(isOwn)
-      const body = (isShared ? bodies[at] : undefined) ?? encode(changes.filter(isOwn), decree)
-      if (isShared) bodies[at] = body
+      const bodyIn = (isShared ? bodies[at] : undefined) ?? sharedBody(changes.filter(isOwn))
+      if (isShared) bodies[at] = bodyIn
+      const body = isReading ? encodeWithCause(changes.filter(isOwn), decree, reader.attached) : bodyIn(reader.attached)
       this.sentBytes += REPLY_BYTES + body.length
       this.options.send(reader, number, body)
       return false

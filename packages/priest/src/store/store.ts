@@ -1,7 +1,9 @@
 import {
+  asPlainJson,
   type DecreeOutcome,
   FIRST_LEVEL,
   isBuiltInLaw,
+  jsonPartOf,
   KeyValueLaw,
   type Law,
   levelOfOperation,
@@ -78,6 +80,11 @@ export class Store {
     return type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)
   }
 
+  /** A request as all priests can read it at the present feature level. A subclass may have forms of its own. */
+  inFormOfLevel(body: Uint8Array): Uint8Array {
+    return isBuiltInLaw(this.law) && !this.law.takesAttached ? asPlainJson(body) : body
+  }
+
   /** The part of a question that these rights allow; null if they allow all of it. */
   narrowed(question: Uint8Array, rights: Rights): Uint8Array | null {
     return this.leases && withoutForbiddenLeases(question, rights, this.law)
@@ -97,7 +104,7 @@ export class Store {
    * It spares plain increments a sweep. A body that spells the field with escapes only risks that its key ends later.
    */
   namesTtl(body: Uint8Array): boolean {
-    return Buffer.from(body.buffer, body.byteOffset, body.length).includes('"ttlMs"')
+    return Buffer.from(body.buffer, body.byteOffset, jsonPartOf(body).length).includes('"ttlMs"')
   }
 
   /**

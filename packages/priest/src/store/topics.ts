@@ -1,9 +1,20 @@
-import { type Change, getQuestion, type KeyChange, type LockChange, listQuestion, lockQuestion } from '@paxon/law'
+import {
+  attachedQuestion,
+  type Change,
+  encodeAttached,
+  getQuestion,
+  type KeyChange,
+  type LockChange,
+  listQuestion,
+  lockQuestion,
+} from '@paxon/law'
 import { causeOf } from '@paxon/ledger'
 import { type Topic, utf8 } from '@paxon/wire'
 
 /** What the law is asked for the state of a topic. @throws RangeError if its text is over a limit */
-export function questionFor(topic: Topic): Uint8Array {
+export function questionFor(topic: Topic, attached = false): Uint8Array {
+  if (attached && !('lock' in topic))
+    return attachedQuestion('key' in topic ? { op: 'get', key: topic.key } : { list: { prefix: topic.prefix } })
   if ('key' in topic) return getQuestion(topic.key)
   return 'prefix' in topic ? listQuestion({ prefix: topic.prefix }) : lockQuestion(topic.lock, topic.lease)
 }
@@ -15,18 +26,32 @@ export const concerns = (topic: Topic): ((change: KeyChange) => boolean) =>
   'key' in topic ? ({ key }) => key === topic.key : ({ key }) => 'prefix' in topic && key.startsWith(topic.prefix)
 
 /** The body of an event: `[key, value, version]` for each key, or the holders of the lock. */
-export function encodeChanges(changes: readonly Change[]): Uint8Array {
+export function encodeChanges(changes: readonly Change[], attached = false): Uint8Array {
   const [first] = changes
   if (first !== undefined && 'lock' in first) {
     const { holders } = changes.at(-1) as LockChange
     return utf8(JSON.stringify(holders))
   }
-  return utf8(JSON.stringify((changes as readonly KeyChange[]).map(({ key, value, version }) => [key, value, version])))
+  return encodeIn(
+    attached,
+    (changes as readonly KeyChange[]).map(({ key, value, version }) => [key, value, version]),
+  )
 }
 
 /** The same in a reading of the history: `[cause, changes]`. */
-export const encodeWithCause = (changes: readonly KeyChange[], decree: Uint8Array): Uint8Array =>
-  utf8(JSON.stringify([causeOf(decree), changes.map(({ key, value }) => [key, value])]))
+export const encodeWithCause = (changes: readonly KeyChange[], decree: Uint8Array, attached = false): Uint8Array =>
+  encodeIn(attached, [causeOf(decree), changes.map(({ key, value }) => [key, value])])
+
+const encodeIn = (attached: boolean, json: object): Uint8Array =>
+  attached ? encodeAttached(json) : utf8(JSON.stringify(json))
+
+/** The body of an event that many may get, in the form that each has asked for. Each form is encoded at most once. */
+export type SharedBody = (attached?: boolean) => Uint8Array
+
+export function sharedBody(changes: readonly Change[]): SharedBody {
+  const forms: Uint8Array[] = []
+  return (attached = false) => (forms[Number(attached)] ??= encodeChanges(changes, attached))
+}
 
 /** Those who are interested in one topic. Most topics have one, and a set would take more memory than its watch. */
 type Group<T> = T | Set<T>
@@ -71,7 +96,7 @@ export class TopicIndex<T> {
    * Gives each member the changes that concern it, as the body of an event, once.
    * @param number of the decree that made them
    */
-  distribute(changes: readonly Change[], give: (member: T, body: Uint8Array) => void, number = 0): void {
+  distribute(changes: readonly Change[], give: (member: T, body: SharedBody) => void, number = 0): void {
     const concerned = new Map<Group<T>, Change[]>()
     for (const change of changes) {
       if ('lock' in change) {
@@ -84,15 +109,15 @@ export class TopicIndex<T> {
       }
     }
     // Nearly all decrees have one change, which is the same for all.
-    const only = changes.length === 1 && concerned.size > 0 ? encodeChanges(changes) : null
-    for (const [group, own] of concerned) giveTo(group, only ?? encodeChanges(own), give)
+    const only = changes.length === 1 && concerned.size > 0 ? sharedBody(changes) : null
+    for (const [group, own] of concerned) giveTo(group, only ?? sharedBody(own), give)
   }
 
   /** A waiter hears of its own grant only. If all heard of each, a queue would cost the square of its length. */
-  private tellGrants({ lock, holders }: LockChange, number: number, give: (member: T, body: Uint8Array) => void): void {
+  private tellGrants({ lock, holders }: LockChange, number: number, give: (member: T, body: SharedBody) => void): void {
     for (const holder of holders) {
       const group = holder.token === number ? this.places.get(placeName(lock, holder.lease)) : undefined
-      if (group !== undefined) giveTo(group, encodeChanges([{ lock, holders: [holder] }]), give)
+      if (group !== undefined) giveTo(group, sharedBody([{ lock, holders: [holder] }]), give)
     }
   }
 
@@ -105,7 +130,7 @@ export class TopicIndex<T> {
 
 const placeName = (lock: string, lease: number): string => `${lease} ${lock}`
 
-function giveTo<T>(group: Group<T>, body: Uint8Array, give: (member: T, body: Uint8Array) => void): void {
+function giveTo<T>(group: Group<T>, body: SharedBody, give: (member: T, body: SharedBody) => void): void {
   if (group instanceof Set) for (const member of group) give(member, body)
   else give(group, body)
 }

@@ -17,7 +17,7 @@ import { errorReply } from '../requester.js'
 import { CatchUp, type Reader } from './catch-up.js'
 import type { ChangeHistory } from './change-history.js'
 import { KeptCopies } from './kept-copies.js'
-import { nameIn, questionFor, TopicIndex } from './topics.js'
+import { nameIn, questionFor, type SharedBody, TopicIndex } from './topics.js'
 
 /** The connection of a citizen that watches. */
 export interface Watcher {
@@ -102,8 +102,8 @@ export class Watches {
   private readonly byWatcher = new Map<Watcher, Map<number, Watch>>()
   private count = 0
   private watchBytes = 0
-  /** The memory of the events that this turn has made. Many events may share a body. */
-  private readonly turn = { eventBytes: 0, lastBody: NO_BYTES }
+  /** The memory of the events that this turn has made. Many events may share a body, in each of its two forms. */
+  private readonly turn = { eventBytes: 0, lastBodies: [NO_BYTES, NO_BYTES] }
   /** Those that wait for the law to come as far as their citizens have seen. */
   private readonly waiting = new Set<Watch>()
   private readonly far = new Set<Watcher>()
@@ -177,7 +177,7 @@ export class Watches {
 
   watch(watcher: Watcher, request: WatchRequest): void {
     const { me, core } = this.options
-    const { id, topic, after, upTo, unconfirmed, room = null } = request
+    const { id, topic, after, upTo, unconfirmed, attached, room = null } = request
     const seen = unconfirmed ? Math.max(request.seen, core.passedTo) : request.seen
     const refuse = (error: ParliamentError) => watcher.push(errorReply(id, error))
     if (upTo !== undefined && (room === null || 'lock' in topic))
@@ -218,7 +218,7 @@ export class Watches {
     // An id that is used twice replaces the first watch.
     this.unwatch(watcher, id)
     this.law.tellsLocks = true
-    const watch: Watch = { id, topic, after, upTo, seen, watcher, room, lacks: false }
+    const watch: Watch = { id, topic, after, upTo, seen, watcher, room, attached, lacks: false }
     this.byWatcher.set(watcher, own)
     own.set(id, watch)
     this.count += 1
@@ -264,7 +264,7 @@ export class Watches {
   turnEnds(): void {
     if (this.waiting.size > 0 && this.options.keeper.verdict.mayRead) this.beginWaiting()
     this.turn.eventBytes = 0
-    this.turn.lastBody = NO_BYTES
+    this.turn.lastBodies.fill(NO_BYTES)
   }
 
   /** Begins the watches whose decree the law has reached. */
@@ -414,12 +414,13 @@ export class Watches {
     this.catchUp.delete(watch)
   }
 
-  private changed(watch: Watch, decree: number, body: Uint8Array): void {
+  private changed(watch: Watch, decree: number, bodyIn: SharedBody): void {
     if (this.catchUp.readers.has(watch)) return
     const { turn } = this
     if (!hasRoom(watch) || turn.eventBytes > TURN_BYTES_MAX) return this.fallBehind(watch, decree - 1)
-    turn.eventBytes += EVENT_BYTES + (body === turn.lastBody ? 0 : BODY_BYTES + body.length)
-    turn.lastBody = body
+    const body = bodyIn(watch.attached)
+    turn.eventBytes += EVENT_BYTES + (turn.lastBodies.includes(body) ? 0 : BODY_BYTES + body.length)
+    turn.lastBodies[watch.attached ? 1 : 0] = body
     send(watch, decree, body)
   }
 
@@ -448,7 +449,7 @@ export class Watches {
       return 0
     }
     watch.after = keeper.number
-    const question = questionFor(topic)
+    const question = questionFor(topic, watch.attached && this.law.takesAttached)
     const answer = keeper.inquire(question)
     if (answer.kind === 'unanswered') {
       watch.watcher.push(

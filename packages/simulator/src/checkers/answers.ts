@@ -2,7 +2,7 @@ import { LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
 import { type Call, callText, type Reply } from '../world/history.js'
-import { readAddition, SimulatedLaw, tokenOfValue } from '../world/law.js'
+import { readAddition, readJson, SimulatedLaw, tokenOfValue } from '../world/law.js'
 
 /** The state of a register or counter, from a decree on. */
 interface State {
@@ -103,7 +103,7 @@ export class AnswerChecker {
       this.addState(counter, { number, value: Number(this.stateAt(counter, number).value) + amount, version: null })
       return
     }
-    const operation = JSON.parse(new TextDecoder().decode(body)) as Operation
+    const operation = readJson<Operation>(body)
     const { op, key } = operation
     // Those of leases and locks are judged by the LeaseChecker, and the keys of writers by the ExpiryChecker.
     if (!['put', 'delete', 'cas'].includes(op)) return

@@ -1,11 +1,21 @@
 import { Citizen } from '@paxon/citizen'
+import { getQuestion, putBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, textOf } from '@paxon/wire'
 import { type CitizenPlan, clientSecretOf } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 import { callText, type Ended, type History, type Reply, type Wish } from './history.js'
 import type { World } from './hosts.js'
-import { additionBody, enlarged, isLarge, readTotal, tokenOfValue, totalQuestion, valueOfToken } from './law.js'
+import {
+  additionBody,
+  enlarged,
+  isLarge,
+  QUOTED_BYTES,
+  readTotal,
+  tokenOfValue,
+  totalQuestion,
+  valueOfToken,
+} from './law.js'
 import { SimulatedProcess } from './process.js'
 
 /** By register, the value that any citizen read last: a cas that expects it has a good chance to match. */
@@ -130,7 +140,8 @@ export class SimulatedCitizen {
       world.trace.log(world.scheduler.now, this.plan.name, text)
       then(how)
     }
-    perform(citizen, wish, deadlineMs).then(
+    const performing = this.hasStore && this.tokens % 2 === 0 ? performInJson : perform
+    performing(citizen, wish, deadlineMs).then(
       (reply) => {
         if (citizen === this.citizen) this.seen = Math.max(this.seen, reply.decree)
         this.noteValue(wish.key, reply)
@@ -190,7 +201,13 @@ export class SimulatedCitizen {
 
   /** A token for the value of a register, which may be a large value. */
   private valueToken(): string {
-    return this.world.largeValues.maybeEnlarge(this.token())
+    const token = this.world.largeValues.maybeEnlarge(this.token())
+    return this.hasStore && !isLarge(token) && this.tokens % 3 === 0 ? enlarged(token, QUOTED_BYTES) : token
+  }
+
+  /** Whether the priests have the built-in law itself, which reads both forms of a request. */
+  private get hasStore(): boolean {
+    return this.world.plan.leases !== null
   }
 }
 
@@ -221,6 +238,17 @@ async function perform(citizen: Citizen, wish: Wish, deadlineMs: number): Promis
       return { decree, value: readTotal(answer) }
     }
   }
+}
+
+/** Puts and gets as a client before 0.7 does. */
+async function performInJson(citizen: Citizen, wish: Wish, deadlineMs: number): Promise<Reply> {
+  if (wish.kind === 'put') {
+    const { decree, answer } = await citizen.propose(putBody(wish.key, valueOfToken(wish.token)), { deadlineMs })
+    return { decree, ...JSON.parse(textOf(answer)) }
+  }
+  if (wish.kind !== 'get') return perform(citizen, wish, deadlineMs)
+  const { answer, ...rest } = await citizen.inquire(getQuestion(wish.key), { level: wish.level, deadlineMs })
+  return withToken({ ...rest, ...JSON.parse(textOf(answer)) })
 }
 
 /** Replaces the value in a reply of the built-in law by its token. */

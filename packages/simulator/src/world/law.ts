@@ -1,4 +1,4 @@
-import { KeyValueLaw, type Law } from '@paxon/law'
+import { jsonPartOf, KeyValueLaw, type Law, parseAttached } from '@paxon/law'
 import type { LargeValuesPlan } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 
@@ -90,16 +90,21 @@ export function reportingKeyValueLaw(
   law.apply = (decree, number, ...rest) => {
     onExecuted(number, decree)
     const answer = apply(decree, number, ...rest)
-    return isWrongAt(number) ? Buffer.concat([answer, SPACE]) : answer
+    return isWrongAt(number) ? withSpace(answer) : answer
   }
   return law
+}
+
+function withSpace(answer: Uint8Array): Uint8Array {
+  const json = jsonPartOf(answer)
+  return Buffer.concat([json, SPACE, answer.subarray(json.length)])
 }
 
 /** An operation or a question to the built-in law. */
 export const bodyOf = (json: object): Uint8Array => encoder.encode(JSON.stringify(json))
 
 /** Reads an answer of the built-in law. Any field may be missing, since the law may have refused. */
-export const readJson = <T>(answer: Uint8Array): T => JSON.parse(decoder.decode(answer)) as T
+export const readJson = <T>(answer: Uint8Array): T => parseAttached(answer) as T
 
 export interface Addition {
   readonly counter: string
@@ -132,7 +137,7 @@ export const readTotal = (answer: Uint8Array): number => Number(decoder.decode(a
 export function tokenOfBody(body: Uint8Array): string | null {
   const addition = readAddition(body)
   if (addition !== null) return addition.token
-  const { op, value, to } = JSON.parse(decoder.decode(body)) as Partial<Record<'op' | 'value' | 'to', string>>
+  const { op, value, to } = parseAttached(body) as Partial<Record<'op' | 'value' | 'to', string>>
   // The library asks again with the same value when it has lost a lease, and all steals of a citizen have one value.
   if (op === 'share' || op === 'steal') return null
   const written = value ?? to
@@ -142,6 +147,8 @@ export function tokenOfBody(body: Uint8Array): string | null {
 /** Separates a token from the length of its value. */
 const LENGTH_MARK = '~'
 const PADDING = '.'
+/** A value of this length is padded with quotes too, so that the client attaches it to its JSON. */
+export const QUOTED_BYTES = 48
 
 /**
  * Makes some values of a run large, until together they have as many bytes as the plan allows. Checkers compare only
@@ -171,7 +178,8 @@ export const enlarged = (token: string, bytes: number): string => `${token}${LEN
 export const isLarge = (token: string): boolean => token.includes(LENGTH_MARK)
 
 /** The value that a citizen writes for a token. For most tokens it is the token itself. */
-export const valueOfToken = (token: string): string => token.padEnd(lengthOf(token), PADDING)
+export const valueOfToken = (token: string): string =>
+  token.padEnd(lengthOf(token), lengthOf(token) === QUOTED_BYTES ? `${PADDING}"` : PADDING)
 
 /** The token of a value that was read. A value that was cut or extended is returned as it is, which equals no token. */
 export function tokenOfValue(value: string): string {
