@@ -240,10 +240,11 @@ describe('invalid calls are refused before anything is sent', () => {
     expect(alpha.requests).toEqual([])
   })
 
-  test('for a value that is too long only as JSON the message gives that length', async () => {
-    const { citizen } = onePriest()
+  test('for a value that is too long as JSON for an older priest, the message gives that length', async () => {
+    const { world, alpha, citizen } = onePriest()
     const error = { code: 'TOO_LARGE', outcome: 'none', message: expect.stringContaining('have 1400') }
-    await expect(citizen.put('k', '\n'.repeat(700_000))).rejects.toMatchObject(error)
+    await expect(world.until(citizen.put('k', '\n'.repeat(700_000)))).rejects.toMatchObject(error)
+    expect(alpha.requests).not.toContainEqual(expect.objectContaining({ type: 'petition' }))
   })
 
   test('the largest body is sent', async () => {

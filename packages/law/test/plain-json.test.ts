@@ -68,10 +68,10 @@ describe('reading', () => {
     expect(readPlainJson(bytesOf(json))).toEqual({ Aa: 3, BB: 2 })
   })
 
-  test.each(['1', '[]', '{"b":1}'])('long JSON with more and more of %s is plain until it is costly', (item) => {
-    for (let count = 0; count < 20; count++) {
-      const bytes = bytesOf(`{"long":"${'v'.repeat(5_000)}","a":[${Array(count).fill(item)}]}`)
-      expect([count, readPlainJson(bytes) === null]).toEqual([count, isCostlyJson(bytes, 16)])
+  test('JSON that is long enough to be costly is not plain', () => {
+    for (let length = 4_000; length < 4_100; length++) {
+      const bytes = bytesOf(`{"long":"${'v'.repeat(length)}","a":[${Array(20).fill(1)}]}`)
+      expect([length, readPlainJson(bytes) === null]).toEqual([length, isCostlyJson(bytes, 16)])
     }
   })
 })

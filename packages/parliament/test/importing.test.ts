@@ -232,7 +232,7 @@ test('keys and values are checked against the limits of the store, with the pref
   for (const value of [
     'v'.repeat(VALUE_BYTES_MAX + 1),
     `"${'v'.repeat(3 * VALUE_BYTES_MAX)}"`,
-    '\u0001'.repeat(200_000),
+    '\ud800'.repeat(200_000),
   ])
     expect(() => read(`A=1\nB=${value}`)).toThrow(/"B".*line 2.*1048576/)
 })

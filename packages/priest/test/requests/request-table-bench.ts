@@ -96,6 +96,7 @@ export class Bench {
         throw new Error('this bench has no roll')
       },
       store: {
+        inFormOfLevel: (body) => body,
         levelOf: (type, body) => (type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)),
         effectOf: () => null,
         needsPreparing: maySetTtl,

@@ -30,7 +30,7 @@ test('each member gets exactly the changes that concern its topic, in one body',
       const got = new Map<number, string>()
       index.distribute(changes, (member, body) => {
         expect(got.has(member)).toBe(false)
-        got.set(member, Buffer.from(body).toString())
+        got.set(member, Buffer.from(body()).toString())
       })
       const expected = topics.flatMap((of, member): [number, string][] => {
         const own = changes.filter((each) => concerns(of, each))
