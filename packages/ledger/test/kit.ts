@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { FIRST_LEVEL, SHORT_CHAIN_LEVEL } from '@paxon/law'
 import {
   applyRecord,
   type Ballot,
@@ -103,12 +104,17 @@ export const openOn = (disk: NodeDisk, folder: string): Promise<OpenResult> =>
     )
   })
 
+/** One format for each kind of chain. */
+export const FORMATS = [FIRST_LEVEL, SHORT_CHAIN_LEVEL]
+
 /** A simulated machine with one priest's ledger. */
 export class Machine {
   readonly queue = new Queue()
   disk: SimulatedDisk
   readonly pageBytes: number
   keepsAll = false
+  /** Each ledger that is opened is raised to it. */
+  format = FIRST_LEVEL
   private births: number
 
   /** @param births how many births were drawn before: those of two machines can be made to differ */
@@ -137,6 +143,7 @@ export class Machine {
       },
       (result) => {
         found = result
+        if (result.ok) result.ledger.raiseFormat(this.format)
       },
     )
     this.queue.run()

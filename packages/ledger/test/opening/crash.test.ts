@@ -1,5 +1,5 @@
 import type { LedgerRecord } from '@paxon/synod'
-import { ballot, expectHeld, FOUNDING, learnt, Machine, passedTo, promised, voted, writeAll } from '../kit.js'
+import { ballot, expectHeld, FORMATS, FOUNDING, learnt, Machine, passedTo, promised, voted, writeAll } from '../kit.js'
 
 const SCRIPT: readonly (readonly LedgerRecord[])[] = [
   [{ type: 'Founded', founding: FOUNDING }, promised(1)],
@@ -15,11 +15,17 @@ const SCRIPT: readonly (readonly LedgerRecord[])[] = [
  * Runs the script, stops the process after so many steps of the disk, ends it one way or another, and opens again
  * twice.
  */
-function crashAt(steps: number, seed: number, end: (machine: Machine) => void): 'ended before' | 'went through' {
+function crashAt(
+  format: number,
+  steps: number,
+  seed: number,
+  end: (machine: Machine) => void,
+): 'ended before' | 'went through' {
   const machine = new Machine(seed, 16 * 1024)
   machine.write(machine.open(), { type: 'NextBal', ballot: ballot(1, 'before') })
   const before: LedgerRecord[] = [{ type: 'NextBal', ballot: ballot(1, 'before') }]
   machine.kill()
+  machine.format = format
   machine.disk.operationsLeft = steps
   const result = machine.tryOpen()
   const written = result?.ok === true ? writeAll(machine, result.ledger, SCRIPT) : { given: [], synced: 0 }
@@ -38,7 +44,7 @@ function crashAt(steps: number, seed: number, end: (machine: Machine) => void): 
 /** More than any of these runs takes. */
 const STEPS_MAX = 300
 
-describe('a crash at every step of the disk', () => {
+describe.each(FORMATS)('a crash at every step of the disk, in format %i', (format) => {
   const ends: Record<string, (machine: Machine) => void> = {
     'the machine goes down: all that was answered for is there': (machine) => machine.crash(),
     'the process dies, and the machine after the next start: what was read back is still there': (machine) =>
@@ -47,7 +53,7 @@ describe('a crash at every step of the disk', () => {
   test.each(Object.entries(ends))('%s', (_, end) => {
     for (const seed of [1, 2, 3]) {
       let steps = 0
-      while (steps < STEPS_MAX && crashAt(steps, seed * 1_000 + steps, end) === 'ended before') steps += 1
+      while (steps < STEPS_MAX && crashAt(format, steps, seed * 1_000 + steps, end) === 'ended before') steps += 1
       expect(steps).toBeGreaterThan(30)
       expect(steps).toBeLessThan(STEPS_MAX)
     }

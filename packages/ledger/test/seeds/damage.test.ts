@@ -1,3 +1,4 @@
+import { SHORT_CHAIN_LEVEL } from '@paxon/law'
 import { applyRecord, birthOf } from '@paxon/synod'
 import { readLedger } from '../../src/index.js'
 import { foldersIn, readOpening } from '../../src/opening/opening-cases.js'
@@ -209,5 +210,49 @@ describe('bytes with good checksums that are not those that were sealed', () => 
     old.copy(bytes, at)
     machine.replace(1, bytes)
     expect(found(machine).case).toBe('in doubt')
+  })
+})
+
+describe('a chain that takes only the start of a long record', () => {
+  /** The rise of the format turns the page. */
+  const PAGE = 2
+  const BATCHES = [1, 2, 3]
+
+  /** Each batch takes two sectors, and has `word` in the second. */
+  function long(word: string): Machine {
+    const machine = new Machine(1, 32 * 1024)
+    machine.format = SHORT_CHAIN_LEVEL
+    const ledger = machine.open()
+    for (const number of BATCHES) machine.write(ledger, voted(3, number, `${'x'.repeat(600)}${word}${number}`))
+    machine.kill()
+    machine.disk.settle()
+    expect([found(machine).case, machine.bytes(PAGE).includes('"v":2')]).toEqual(['whole', true])
+    return machine
+  }
+  const startOf = (machine: Machine, number: number) =>
+    512 * (Math.floor(machine.placeOf(PAGE, `ours${number}`) / 512) - 1)
+
+  test.each(BATCHES)('batch %i of a ledger that differs only deep in a record, or its end: in doubt', (number) => {
+    for (const skipped of [0, 512]) {
+      const machine = long('ours')
+      const [bytes, from] = [machine.bytes(PAGE), startOf(machine, number)]
+      long('OURS')
+        .bytes(PAGE)
+        .copy(bytes, from + skipped, from + skipped, from + 1_024)
+      machine.replace(PAGE, bytes)
+      expect(found(machine).case).toBe('in doubt')
+    }
+  })
+
+  test('a flip or a cut anywhere in its batches: in doubt', () => {
+    const machine = long('ours')
+    const page = machine.page(PAGE)
+    const places = [...placesIn(machine, page, startOf(machine, 1), endOf(machine, page))]
+    const cases = new Set(places.map((at) => flipped(machine, page, at, 1 << (at % 8), () => found(machine).case)))
+    for (const size of places.reverse()) {
+      machine.disk.cut(page, size)
+      cases.add(found(machine).case)
+    }
+    expect([...cases]).toEqual(['in doubt'])
   })
 })
