@@ -1,4 +1,4 @@
-import { type DecreeOutcome, decodeEnvelope, readOperation, startsWith } from '@paxon/law'
+import { type DecreeOutcome, decodeEnvelope, jsonPartOf, readOperation, startsWith } from '@paxon/law'
 import { textOf, utf8 } from '@paxon/wire'
 
 /** A `deletePrefix` that has taken several decrees, since each deletes only so many keys. */
@@ -29,7 +29,7 @@ export class Deletions {
     const name = `${envelope.session} ${step.deletePrefix}`
     const deletion = this.bySessionAndPrefix.get(name) ?? { prefix: step.deletePrefix, first: number, last: number }
     deletion.last = number
-    if (JSON.parse(textOf(outcome.bytes)).results[0].more) this.bySessionAndPrefix.set(name, deletion)
+    if (JSON.parse(textOf(jsonPartOf(outcome.bytes))).results[0].more) this.bySessionAndPrefix.set(name, deletion)
     else this.bySessionAndPrefix.delete(name)
   }
 }

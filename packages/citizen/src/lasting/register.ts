@@ -73,9 +73,10 @@ class KeptKey {
   readonly #key: string
   readonly #options: LastingOptions
   readonly #ttlMs: number
+  /** The value that was last written. */
   #value = ''
   /** The calls of `set` whose values are not written yet, the oldest first. */
-  readonly #unwritten: ReturnType<typeof settleable>[] = []
+  readonly #unwritten: (ReturnType<typeof settleable> & { readonly value: string })[] = []
   #lease: KeptLease | null = null
   /** The leases that the key may have from this registration. A lost one lives on for a while after an outage. */
   readonly #leases = new Map<number | undefined, KeptLease>()
@@ -84,6 +85,7 @@ class KeptKey {
    * unknown outcome, it stays the one that it was to replace, since any other may be a successor's.
    */
   #replaces: Writer | 'anybody' = 'anybody'
+  #hasWritten = false
   #isDisplaced = false
   #wake = () => {}
   #ending: { readonly error: unknown } | null = null
@@ -107,8 +109,7 @@ class KeptKey {
       },
     )
     const call = settleable()
-    this.#value = value
-    this.#unwritten.push(call)
+    this.#unwritten.push({ ...call, value })
     this.#wake()
     return call.promise
   }
@@ -158,7 +159,7 @@ class KeptKey {
     }
   }
 
-  /** Writes the key if it should. @returns false if somebody has written it in between */
+  /** Writes the key if it should. @returns false if somebody has written it in between, or a value was refused */
   async #reconcile(lease: KeptLease, limits: AttemptLimits): Promise<boolean> {
     const [key, { calls }, replaces] = [this.#key, this.#parts, this.#replaces]
     const got = await get(calls, key, limits)
@@ -166,15 +167,20 @@ class KeptKey {
     const mayWrite = replaces === 'anybody' || isKnown || got.version === null || this.#leases.has(got.lease)
     if (!mayWrite && !this.#isDisplaced) report(this.#options, displacedError(key))
     this.#isDisplaced = !mayWrite
-    const [value, count] = [this.#value, this.#unwritten.length]
+    const [value, count] = [this.#unwritten.at(-1)?.value ?? this.#value, this.#unwritten.length]
     if (!mayWrite || (count === 0 && isKnown && replaces.lease === lease.id)) return true
     this.#leases.set(lease.id, lease)
     const request = { if: [{ key, version: got.version }], then: [{ put: key, value, lease }] }
     const { ok, decree } = await transact(calls, request, limits).catch((error: ParliamentError) => {
       if (replaces === 'anybody' && error.outcome === 'unknown') this.#replaces = got
-      throw error
+      if (error.code !== 'TOO_LARGE' || count === 0 || !this.#hasWritten) throw error
+      // Only the priest knows whether the value must fit as JSON. The one before it stays.
+      for (const { reject } of this.#unwritten.splice(count - 1, 1)) reject(error)
+      return { ok: false, decree: 0 }
     })
     if (!ok) return false
+    this.#value = value
+    this.#hasWritten = true
     this.#replaces = { version: decree, lease: lease.id }
     for (const id of this.#leases.keys()) if (id !== lease.id) this.#leases.delete(id)
     for (const { resolve } of this.#unwritten.splice(0, count)) resolve()

@@ -1,5 +1,5 @@
 import { type Connection, closeReason, type Network } from '@paxon/messenger'
-import { BadFrame, CITIZEN_FRAME_BYTES_MAX, CLOSE, decodeReplies } from '@paxon/wire'
+import { BadFrame, CLOSE, decodeReplies, PEER_FRAME_BYTES_MAX } from '@paxon/wire'
 import type { WebSocket } from 'ws'
 import type { KnownPriests } from './known-priests.js'
 
@@ -25,7 +25,7 @@ export function relay(page: WebSocket, url: string, { priests, network, dialMs }
     priest?.terminate()
   }
   const limit = (unread: number) => unread > UNREAD_BYTES_MAX && end(CLOSE.OVERLOADED, 'too much is unread')
-  const dial = { url, door: 'citizen', timeoutMs: dialMs, maxFrameBytes: CITIZEN_FRAME_BYTES_MAX } as const
+  const dial = { url, door: 'citizen', timeoutMs: dialMs, maxFrameBytes: PEER_FRAME_BYTES_MAX } as const
   const giveUp = network.dial(dial, (connection, failure) => {
     if (connection === null) return end(CLOSE.GOING, failure?.message.replace(`${url}/citizen: `, '') ?? '')
     priest = connection

@@ -1,5 +1,5 @@
 import { BODY_BYTES_MAX, type Citizen, type PutAll, type PutAllOptions } from '@paxon/citizen'
-import { attachedTransaction, UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { attachedTransaction, transactBody, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { ParliamentError, quoted } from '@paxon/wire'
 import { SHORT_CHARS } from './entries.js'
 
@@ -47,10 +47,20 @@ export async function putAbsent(
   return result
 }
 
-function* groupsOf(entries: Iterable<Pair>): Generator<readonly Pair[], undefined> {
+function firstTooLargeAsJson(entries: Iterable<Pair>): Pair | null {
+  for (const pair of entries)
+    if (pair[1].length > SHORT_CHARS && transactBody(unlessPresent(pair)).length > BODY_BYTES_MAX) return pair
+  return null
+}
+
+function* groupsOf(entries: ReadonlyMap<string, string>): Generator<readonly Pair[], undefined> {
+  // A parliament below feature level 8 refuses this one, and then nothing must be written.
+  const bulky = firstTooLargeAsJson(entries)
+  if (bulky !== null) yield [bulky]
   const group: Pair[] = []
   let chars = 0
   for (const [key, value] of entries) {
+    if (key === bulky?.[0]) continue
     chars += key.length + value.length
     if (group.push([key, value]) < GROUP_KEYS && chars < GROUP_CHARS) continue
     chars = 0

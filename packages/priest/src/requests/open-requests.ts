@@ -1,6 +1,6 @@
 import { type Clock, SharedTimer } from '@paxon/messenger'
 import { invariant, type LegislatorCore, type Name, NumberMap, type Tag } from '@paxon/synod'
-import type { CitizenReply, ParliamentError, RollAnswer } from '@paxon/wire'
+import { type CitizenReply, ParliamentError, type RollAnswer } from '@paxon/wire'
 import type { RequestCarrier } from '../carrier.js'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { OwnLaw } from '../law/own-law.js'
@@ -132,6 +132,13 @@ export class OpenRequests {
     const bytes = (this.bytesByCitizen.get(citizen) ?? 0) - request.bytes
     if (bytes > 0) this.bytesByCitizen.set(citizen, bytes)
     else this.bytesByCitizen.delete(citizen)
-    request.requester.reply(reply)
+    request.requester.reply(request.isDetached ? this.toDetached(request, reply) : reply)
+  }
+
+  /** Only a value that came attached is too long to be read as JSON. So the level has risen, and a retry gets it. */
+  private toDetached({ message: asked }: PendingRequest, reply: CitizenReply): CitizenReply {
+    if (asked.type !== 'inquiry' || reply.type !== 'error' || reply.code !== 'TOO_LARGE') return reply
+    const why = `the law of ${this.options.me} had not reached the feature level that this answer needs`
+    return errorReply(asked.id, new ParliamentError('BEHIND', why))
   }
 }

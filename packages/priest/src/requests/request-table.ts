@@ -89,6 +89,7 @@ export class RequestTable {
     const plain = { message: { ...asked, body }, bytes: request.bytes + body.length - asked.body.length }
     if (bodyTooLarge({ ...request, ...plain }) === null) {
       Object.assign(request, plain)
+      request.isDetached = true
       return null
     }
     const refusal = refusalBelow(ATTACHED_LEVEL, this.options)

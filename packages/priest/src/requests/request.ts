@@ -26,6 +26,8 @@ export interface PendingRequest {
   readonly owner: string | null
   /** Its body is a view into the frame in which it arrived, until {@link releaseFrame} copies it. */
   message: RequestMessage
+  /** It came with attached texts, and this priest has turned it into JSON. */
+  isDetached?: true
   /** What it counts against limits in bytes. */
   bytes: number
   /** By this priest's clock, ms. */

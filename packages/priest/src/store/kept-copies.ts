@@ -1,4 +1,4 @@
-import { hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
+import { asPlainJson, hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 
 /** A state is kept for this time after the last page of it was asked for, ms. */
@@ -69,7 +69,8 @@ export class KeptCopies {
     const copy = this.byNumber.get(number)
     if (copy === undefined || !canAnswer(copy, question)) return null
     copy.usedAt = this.clock.now()
-    const answer = copy.law.queryWithin(room, question, copy.time)
+    // The feature level may have risen since the copy was made.
+    const answer = copy.law.queryWithin(room, copy.law.takesAttached ? question : asPlainJson(question), copy.time)
     copy.isReadOn = hasMore(answer)
     return answer
   }
