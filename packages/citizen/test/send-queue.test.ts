@@ -61,7 +61,12 @@ test('the next petition is found at once, however many inquiries there were sinc
   const limits = { connectMs: 400, welcomeMs: 400, record: 0 }
   const connection = new PriestConnection('ws://alpha:4701', null, limits, environment, owner)
   const link = { isSwitching: false, isHandingOver: false, bulkAhead: () => 0, touch: { slackMs: 0 } }
-  const queue = new SendQueue(timesFor(ROUND_TRIP_MS), link, () => {})
+  const queue = new SendQueue(
+    timesFor(ROUND_TRIP_MS),
+    link,
+    () => {},
+    () => {},
+  )
   queue.session = new OwnSession(1)
   const begin = performance.now()
   // Ids are given to all calls. To look at each id between the two would take seconds.

@@ -229,12 +229,9 @@ test('keys and values are checked against the limits of the store, with the pref
   const key = 'ü'.repeat(512)
   expect(read(`${key}=${'v'.repeat(VALUE_BYTES_MAX)}`)).toHaveLength(1)
   expect(() => read(`${key}=v`, null, 'p')).toThrow(/1024.*line 1/)
-  for (const value of [
-    'v'.repeat(VALUE_BYTES_MAX + 1),
-    `"${'v'.repeat(3 * VALUE_BYTES_MAX)}"`,
-    '\ud800'.repeat(200_000),
-  ])
+  for (const value of ['v'.repeat(VALUE_BYTES_MAX + 1), `"${'v'.repeat(3 * VALUE_BYTES_MAX)}"`])
     expect(() => read(`A=1\nB=${value}`)).toThrow(/"B".*line 2.*1048576/)
+  expect(() => read(`{"B":"${'\\ud800'.repeat(200_000)}"}`)).toThrow(/"B".*lone surrogate/)
 })
 
 test('an import has a limit on its keys', () => {
