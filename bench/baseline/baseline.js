@@ -13,8 +13,8 @@ import { encodeRequests } from './requests.js'
 const MESSAGE_BYTES = 128 * 1024
 
 /**
- * The least that any replicated system must do: three processes that send writes over `ws` with a checksum and sync them
- * to disk, without a consensus protocol. Values travel as their bytes. The product shares no code with it.
+ * The least that any replicated system must do: three processes that send writes over `ws` with a checksum and sync
+ * them to disk, without a consensus protocol. Values travel as their bytes. The product shares no code with it.
  *
  * @param {string} folder for the three files, which must not exist yet
  * @param {boolean} withTls on all connections

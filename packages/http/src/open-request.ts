@@ -124,7 +124,7 @@ export class OpenRequest {
     if (this.held.length > 0) this.takeHeld()
   }
 
-  json(value: unknown, headers: readonly string[] = []): void {
+  json(value: object, headers: readonly string[] = []): void {
     this.answer(200, JSON_TYPE, lineOf(value), headers)
   }
 
@@ -167,7 +167,7 @@ export class OpenRequest {
   }
 
   /** @returns false if the reader has to catch up first, see {@link drained} */
-  writeLine(value: unknown): boolean {
+  writeLine(value: object): boolean {
     const hasRoom = this.exchange.write(bytesIfLong(lineOf(value)))
     if (!hasRoom) this.countSoon()
     return hasRoom
@@ -248,7 +248,7 @@ export class OpenRequest {
   }
 }
 
-const lineOf = (value: unknown): string => `${jsonLine(value)}\n`
+const lineOf = (value: object): string => `${jsonLine(value)}\n`
 
 const bytesIfLong = (text: string): Buffer | string => (text.length > TEXT_CHARS_MAX ? Buffer.from(text) : text)
 

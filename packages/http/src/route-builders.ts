@@ -43,7 +43,7 @@ export const bodyBytesMax = ({ bodyType }: Route): number =>
   bodyType === null ? 0 : bodyType === JSON_TYPE ? JSON_BYTES_MAX : VALUE_BYTES_MAX
 
 /** `POST /v1/ID`, with arguments and result as JSON. */
-export function post<Takes extends z.ZodObject, Gives extends z.ZodType>(
+export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>(
   id: string,
   { summary, takes, gives }: { readonly summary: string; readonly takes: Takes; readonly gives: Gives },
   run: (citizen: Citizen, given: z.output<Takes>, request: OpenRequest) => Promise<z.output<Gives>>,

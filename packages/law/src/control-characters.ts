@@ -27,7 +27,7 @@ export const withoutControls = (text: string, kept = ''): string =>
 export const escapeLineEnds = (json: string): string => json.replace(/[\u0085\u2028\u2029]/g, escaped)
 
 /** JSON for programs that read line by line. It has no line end. */
-export const jsonLine = (value: unknown): string => escapeLineEnds(JSON.stringify(value))
+export const jsonLine = (value: NonNullable<unknown> | null): string => escapeLineEnds(JSON.stringify(value))
 
 /** What a law of the user's own writes and reads. `json` or `text` is there if the bytes are such. */
 export interface OwnBytes {

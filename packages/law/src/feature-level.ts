@@ -11,8 +11,8 @@
  * - 5: the key-value law limits the memory of prefixes.
  * - 6: decrees have dates, and a law of the user's own can be changed safely.
  * - 7: answers that nobody acknowledges expire, a law can have revisions, and Success may wait for the next proposal.
- * - 8: sweeps may lie a minute apart, priests tell each other what a copy of their history needs, values may be attached
- *   to their JSON, and the chain of a ledger builds on its checksums.
+ * - 8: sweeps may lie a minute apart, priests tell each other what a copy of their history needs, values may be
+ *   attached to their JSON, and the chain of a ledger builds on its checksums.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */

@@ -55,7 +55,7 @@ export function decodeUnlessCostly<T>(bytes: Uint8Array, level: number, what: st
   return `${what}: its attached texts are not UTF-8, or do not fit their lengths and places`
 }
 
-/** A request for a law that takes no attached texts. Bytes that cannot be read stay as they are, and it refuses them. */
+/** A request for a law that takes no attached texts. Unreadable bytes stay as they are, and it refuses them. */
 export function asPlainJson(bytes: Uint8Array): Uint8Array {
   const json = jsonPartOf(bytes)
   if (json.length >= bytes.length - 1) return json.length > 0 ? json : bytes

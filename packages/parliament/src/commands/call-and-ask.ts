@@ -39,7 +39,7 @@ async function callByName(
     if (work === undefined) throw new ParliamentError('BAD_REQUEST', `no law has the name ${quoted(name)}`)
     return work(...args)
   })
-  if (json || result !== undefined) print(json, { result }, jsonLine(result))
+  if (json || result !== undefined) print(json, { result }, jsonLine(result ?? null))
   return EXIT.DONE
 }
 
