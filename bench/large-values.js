@@ -7,7 +7,7 @@ import { isBuilt, runOnProduct } from './product.js'
 import { quantile } from './report.js'
 
 /**
- * Measures how long small writes take while another client writes large values: docs/reference/PERFORMANCE.md has its
+ * Measures how long small writes take while another client writes large values: docs/internals/BENCHMARKS.md has its
  * results.
  */
 const USAGE = `node bench/large-values.js [--large 300] [--seconds 10]

@@ -8,7 +8,7 @@ import { startProduct } from './product.js'
 import { median } from './report.js'
 import { FILLER } from './values.js'
 
-/** Measures how a priest gets a large state back. docs/reference/PERFORMANCE.md has the results. */
+/** Measures how a priest gets a large state back. docs/internals/BENCHMARKS.md has the results. */
 const USAGE = `node bench/restart.js [--keys N] [--rounds N] [--against DIR] [--filled DIR]
 
 Fills a parliament of one priest with N keys of 100 bytes (default 2,000,000), saves a snapshot, and writes a quarter

@@ -6,7 +6,7 @@ import { runOnProduct } from './product.js'
 import { quantile } from './report.js'
 import { FILLER } from './values.js'
 
-/** Measures how long changes of the roll delay writes. docs/reference/PERFORMANCE.md has the results. */
+/** Measures how long changes of the roll delay writes. docs/internals/BENCHMARKS.md has the results. */
 const USAGE = `node bench/roll.js [--keys N] [--rounds N] [--cut]
 
 Starts three priests with N keys of 100 bytes (default 400,000), and makes each kind of change in each round (5).

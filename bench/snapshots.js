@@ -11,7 +11,7 @@ import { quantile } from './report.js'
 import { FILLER } from './values.js'
 
 /**
- * Measures what saving and cutting do for ledgers, memory and starts. docs/reference/PERFORMANCE.md has the results.
+ * Measures what saving and cutting do for ledgers, memory and starts. docs/internals/BENCHMARKS.md has the results.
  */
 const USAGE = `node bench/snapshots.js puts|grow|save|behind [--count N]
 
