@@ -28,7 +28,7 @@ const { Citizen, Priest, found, serve, writeCharter } = await load('parliament/d
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const DAY_MS = 86_400_000
-const VALUES = ['plain', '', 'Παξοί 🏛', 'two\nlines\r\n', '"\\', 'nul\0']
+const VALUES = ['plain', '', 'Παξοί 🏛', 'two\nlines\r\n', '"\\', 'nul\0', '{"Παξοί":"🏛"}'.repeat(20)]
 /** With these options, ledgers are cut after a few thousand decrees. */
 const SMALL = { history: 0, snapshotIntervals: { decrees: 4_000 }, pageBytes: 64 * 1024 }
 /** The dates of the writes since then must lie between these two. */

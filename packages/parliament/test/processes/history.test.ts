@@ -54,6 +54,8 @@ test.each([
   ['0.6.0-data', 'level-7'],
   ['0.6.0-data', 'level-7.backup'],
   ['0.6.0-data', 'served'],
+  ['0.7.0-data', 'level-8'],
+  ['0.7.0-data', 'level-8.backup'],
 ])('%s: %s is read', async (archive, name) => {
   unpack(`${archive}.tar.gz`, terminal.folder)
   const expected = JSON.parse(readFileSync(terminal.path('expected.json'), 'utf8'))

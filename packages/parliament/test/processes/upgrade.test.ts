@@ -178,6 +178,7 @@ describe.each([
   { release: '0.4.0', level: 5, mode: 'serve' },
   { release: '0.5.0', level: 6, mode: 'serve' },
   { release: '0.6.0', level: 7, mode: 'serve' },
+  { release: '0.7.0', level: 8, mode: 'serve' },
 ] as const)('$release under $mode, with leases, locks and keys that expire,', ({ release, level, mode }) => {
   let citizens: readonly CitizenProcess[] = []
   let hasConsumed: ReturnType<typeof consume>
@@ -202,9 +203,14 @@ describe.each([
     for (const each of citizens) each.order('work')
   })
 
-  test('refuses to read the history at the older priest', async () => {
+  test('reads the history at priests from 0.7 on, and refuses it at older ones', async () => {
     const reach = (name: string) => island.citizen(name).history({ key: 'counter' }).reach()
-    await expect(reach('alpha')).rejects.toMatchObject({ code: 'BAD_REQUEST', message: expect.stringContaining('0.7') })
+    if (level >= 8) expect((await reach('alpha')).to).toBeGreaterThan(0)
+    else
+      await expect(reach('alpha')).rejects.toMatchObject({
+        code: 'BAD_REQUEST',
+        message: expect.stringContaining('0.7'),
+      })
     expect((await reach('beta')).to).toBeGreaterThan(0)
   })
 
