@@ -17,6 +17,10 @@ const FINAL: ReadonlySet<ErrorCode> = new Set([
 /** Whether another attempt would end in the same way. Any other error is retried until the deadline. */
 export const isFinal = (code: ErrorCode): boolean => FINAL.has(code)
 
+/** Whether a call that has failed so may pass if it is made again. */
+export const mayPassLater = ({ code }: ParliamentError): boolean =>
+  code === 'SESSION_ENDED' || code === 'DISK_FULL' || (code !== 'CLOSED' && !isFinal(code))
+
 /** Whether each priest would say the same: the queue that is full is the president's, or the session's. */
 export const isSameEverywhere = (code: ErrorCode): boolean => code === 'OVERLOADED' || code === 'SESSION_FULL'
 

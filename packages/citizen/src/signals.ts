@@ -1,3 +1,4 @@
+import type { Clock } from '@paxon/messenger'
 import { onAbort } from './calls/sending-and-retries.js'
 
 /** Like `AbortSignal.any`, which in Node 20 leaks memory for as long as one of its sources lives. */
@@ -17,6 +18,13 @@ export function whenAborted(signal: AbortSignal, callback: () => void): () => vo
   if (!signal.aborted) return onAbort(signal, callback)
   callback()
   return () => {}
+}
+
+/** Waits until the promise has settled, but no longer than `ms`. It never rejects. */
+export function atMost(clock: Clock, ms: number, promise: Promise<unknown>): Promise<void> {
+  const over = settleable()
+  promise.then(over.resolve, over.resolve)
+  return over.promise.finally(clock.after(ms, over.resolve))
 }
 
 /** Node 20 has no `Promise.withResolvers`. */

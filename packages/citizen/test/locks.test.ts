@@ -267,6 +267,23 @@ test('a lock that could not be given back is free after the outage, if another o
   await world.until(bob.acquire('l'), 10_000)
 })
 
+test.each(['before', 'after'])(
+  'a lost lock released %s a move to another parliament ends no lease there',
+  async (when) => {
+    const { world, alpha } = setUp()
+    const ada = world.citizen({ at: alpha.url, followRestore: true })
+    const held = await world.until(ada.acquire('l'))
+    alpha.kill()
+    await world.pass(2 * TTL)
+    if (when === 'before') await world.until(held.release())
+    const { parliament } = new FakePriest(world, 'alpha', new FakeParliament('b'.repeat(32)))
+    await world.until(ada.put('k', 'v'))
+    await world.until(held.release())
+    await world.pass(2 * TTL)
+    expect(parliament.executed.filter((body) => body.includes('"op":"end"'))).toEqual([])
+  },
+)
+
 test('a lock that is granted after its caller had given up becomes free again', async () => {
   const { world, alpha, ada, bob } = setUp()
   // Ada has another lock, so its lease lives on.

@@ -58,6 +58,8 @@ export class Caller implements LawCalls {
 
   readonly times = (): Times => this.#environment.times
 
+  readonly parliamentSignal = (): AbortSignal => this.pending.parliamentSignal
+
   /** This is no async function, since a second promise would cost as much as the rest of the call. */
   readonly petition = <T>(
     build: () => Uint8Array,

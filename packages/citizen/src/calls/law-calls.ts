@@ -26,6 +26,8 @@ export interface LawCalls {
   /** The deadline of a call that was given this one, for calls that ask several times. */
   deadlineMs(given: number | undefined): number
   times(): Times
+  /** Aborts when the citizen leaves its present parliament for another one, as `followRestore` allows. */
+  parliamentSignal(): AbortSignal
 }
 
 /** What a key has. In TypeScript, a check of one of the two for null also holds for the other. */

@@ -82,6 +82,7 @@ export class PendingCalls implements LinkOwner {
   /** The call that opens the next session. */
   #sessionCall: Call | null = null
   #onSettled: (() => void) | null = null
+  #parliament = new AbortController()
   #lastId = 0
   #isSendingDue = false
   #isClosed = false
@@ -97,6 +98,10 @@ export class PendingCalls implements LinkOwner {
     )
     this.#alarm = new SharedTimer(options.clock, () => this.#checkAlarm.setBy(options.clock.now()))
     this.#checkAlarm = new SharedTimer(options.clock, (readTo) => this.#check(readTo))
+  }
+
+  get parliamentSignal(): AbortSignal {
+    return this.#parliament.signal
   }
 
   hasCalls(): boolean {
@@ -236,6 +241,8 @@ export class PendingCalls implements LinkOwner {
     for (const call of this.#byId.values())
       if (call.petitionId === null) call.forgetSeen()
       else this.#fail(call, new ParliamentError(code, message, call.outcome))
+    this.#parliament.abort()
+    this.#parliament = new AbortController()
     this.#sendSoon()
   }
 

@@ -40,6 +40,7 @@ export async function lead<T>(
     }
     throw lockLostError(name, 'error' in ending ? ending.error : held.signal.reason)
   })
+  await parts.locks.whenLeft(name, options.deadlineMs)
   return last && resultOf<T | undefined>(last)
 }
 

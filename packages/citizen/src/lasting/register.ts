@@ -124,9 +124,8 @@ class KeptKey {
     } finally {
       for (const { reject } of this.#unwritten.splice(0)) reject(this.#ending?.error)
       const deadlineMs = Math.min(this.#ttlMs, this.#parts.calls.deadlineMs(this.#options.deadlineMs))
-      await Promise.allSettled(
-        [...new Set([this.#lease, ...this.#leases.values()])].map((lease) => lease?.end({ deadlineMs })),
-      )
+      const leases = [...new Set([this.#lease, ...this.#leases.values()])]
+      await Promise.all(leases.map((lease) => lease && this.#parts.leases.dispose(lease, deadlineMs)))
     }
   }
 
@@ -182,7 +181,9 @@ class KeptKey {
     this.#value = value
     this.#hasWritten = true
     this.#replaces = { version: decree, lease: lease.id }
-    for (const id of this.#leases.keys()) if (id !== lease.id) this.#leases.delete(id)
+    // The key has moved, so the end of an earlier lease no longer deletes it.
+    for (const [id, earlier] of this.#leases)
+      if (earlier !== lease && this.#leases.delete(id)) void this.#parts.leases.abandon(earlier)
     for (const { resolve } of this.#unwritten.splice(0, count)) resolve()
     return true
   }

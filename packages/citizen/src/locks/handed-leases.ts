@@ -62,8 +62,7 @@ export class HandedLeases {
         throw leaseLostError('the lock was lost as soon as it was granted')
       return { token: held.token, ...handed(lease, askedAt) }
     } catch (error) {
-      // A lease that cannot be ended ends after its TTL.
-      const ended = leases.last.then((lease) => lease?.end()).catch(() => {})
+      const ended = leases.last.then((lease) => lease?.[Symbol.asyncDispose]())
       // Whoever aborts may be about to close the citizen.
       if (options.signal?.aborted) await ended
       throw error

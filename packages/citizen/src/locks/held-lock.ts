@@ -23,7 +23,7 @@ export interface HeldLock {
   readonly signal: AbortSignal
   /**
    * Gives the lock back, and never rejects. If the parliament does not answer by `deadlineMs`, or within 10 s, the
-   * library goes on trying in the background. If it cannot be reached at all, the lock becomes free after `ttlMs`.
+   * library goes on trying in the background until the citizen is closed. At worst the lock becomes free after `ttlMs`.
    * @returns whether the lock was held without interruption until now. Without an answer, true only says that the lease
    * had not run out: somebody may have freed or stolen the lock since the last renewal. It is false if
    * the parliament refuses the release, because the rights of this client were taken away.

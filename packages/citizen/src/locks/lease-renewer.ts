@@ -17,10 +17,12 @@ import { badRequest, nameValue, type OptionNames, type ParliamentError } from '@
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
-import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
+import { closedError, leaseLostError, mayPassLater, ttlTooShortError } from '../errors.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { PAUSE_MS_MAX } from '../retry-backoff.js'
 import type { Times } from '../scaled-timeouts.js'
+import { atMost, settleable } from '../signals.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
 export interface Lease {
@@ -39,7 +41,7 @@ export interface Lease {
    * @throws ParliamentError as `put`
    */
   end(options?: CallOptions): Promise<boolean>
-  /** Ends the lease where the block of `await using` ends. It never rejects. */
+  /** Ends the lease where the block of `await using` ends. It never rejects, and goes on trying after an outage. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
@@ -121,7 +123,7 @@ export class LeaseRenewer {
         stepOf({ ...limits, deadlineMs }, until - sentAt.now),
         ({ body }) => decode(readLeaseAnswer, body, 'unknown').lease,
       )
-      const lease = new KeptLease(id, ttlMs, sentAt, this)
+      const lease = new KeptLease(id, ttlMs, sentAt, this.#calls.parliamentSignal(), this)
       if (this.#isClosed) {
         this.end(lease).catch(() => {})
         throw closedError('unknown')
@@ -135,18 +137,59 @@ export class LeaseRenewer {
     throw ttlTooShortError(ttlMs)
   }
 
-  async end(lease: KeptLease, options?: CallOptions): Promise<boolean> {
+  end(lease: KeptLease, options?: CallOptions): Promise<boolean> {
+    return this.#whileEnding(lease, () => this.#askToEnd(lease, options))
+  }
+
+  /** Ends a lease that nobody relies on any more, however long the parliament is away. It never rejects. */
+  abandon(lease: KeptLease): Promise<void> {
+    return this.#whileEnding(lease, () => this.untilAnswered(lease, (limits) => this.#askToEnd(lease, limits)))
+  }
+
+  /** Abandons a lease, and waits for that as long as a call would. */
+  dispose(lease: KeptLease, deadlineMs?: number): Promise<void> {
+    return atMost(this.#clock, this.#calls.deadlineMs(deadlineMs), this.abandon(lease))
+  }
+
+  /**
+   * Repeats a request that gives back what a lease holds, until it is answered or refused for good. The age of the
+   * lease is no reason to stop, since each new president counts its time anew. It never rejects.
+   */
+  untilAnswered(lease: KeptLease, ask: (limits: CallOptions) => Promise<unknown>): Promise<void> {
+    // In another parliament, the number of a lost lease may be that of somebody else's.
+    const signal = lease.signal.aborted ? lease.parliamentSignal : this.#calls.parliamentSignal()
+    return inBackground(async () => {
+      while (!signal.aborted) {
+        try {
+          await ask({ signal, deadlineMs: this.#calls.times().deadlineMs })
+          return
+        } catch (error) {
+          const why = error as ParliamentError
+          if (!mayPassLater(why) || why.code === 'WRONG_SECRET' || why.code === 'LEASE_ENDED') return
+        }
+        const pause = settleable()
+        this.#clock.after(PAUSE_MS_MAX, pause.resolve)
+        await pause.promise
+      }
+    })
+  }
+
+  async #whileEnding<T>(lease: KeptLease, end: () => Promise<T>): Promise<T> {
     this.#kept.delete(lease)
     this.#ending.add(lease)
     try {
-      return await this.#calls.petition(
-        () => encode(() => endBody(lease.id), {}),
-        vital(options),
-        ({ body }) => decode(readEndAnswer, body, 'unknown').ended,
-      )
+      return await end()
     } finally {
       this.#ending.delete(lease)
     }
+  }
+
+  #askToEnd({ id }: KeptLease, options: CallOptions | undefined): Promise<boolean> {
+    return this.#calls.petition(
+      () => encode(() => endBody(id), {}),
+      vital(options),
+      ({ body }) => decode(readEndAnswer, body, 'unknown').ended,
+    )
   }
 
   /** The parliament has refused something since the lease has ended. */
@@ -226,9 +269,7 @@ export class LeaseRenewer {
   async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
     const inUse = [...this.#kept, ...this.#ending].filter(({ isIdle, isInDoubt }) => !isIdle || isInDoubt)
     this.close(why)
-    await Promise.allSettled(
-      inUse.map((lease) => this.end(lease, { deadlineMs: Math.min(this.leftMs(lease), deadlineMs) })),
-    )
+    await Promise.allSettled(inUse.map((lease) => this.end(lease, { deadlineMs })))
   }
 
   async renew(leases: readonly KeptLease[]): Promise<void> {
@@ -273,6 +314,7 @@ export class LeaseRenewer {
   #renewed(lease: KeptLease, sentAt: Moment, { locks, queues }: RenewedLease, decree: number): void {
     if (!this.#kept.has(lease)) return
     if (sentAt.now > lease.renewedAt.now) lease.renewedAt = sentAt
+    lease.parliamentSignal = this.#calls.parliamentSignal()
     const held = new Map(locks.map(({ lock, token }) => [lock, token]))
     for (const [lock, claim] of lease.claims) {
       const token = held.get(lock)
@@ -304,14 +346,17 @@ export class KeptLease implements Lease {
   renewedAt: Moment
   /** When the last renewal was sent, by the monotonic clock. */
   askedAt: number
+  /** Aborts when the citizen leaves the parliament that has last confirmed this lease. */
+  parliamentSignal: AbortSignal
   readonly #leases: LeaseRenewer
   readonly #loss = new AbortController()
 
-  constructor(id: number, ttlMs: number, sentAt: Moment, leases: LeaseRenewer) {
+  constructor(id: number, ttlMs: number, sentAt: Moment, parliamentSignal: AbortSignal, leases: LeaseRenewer) {
     this.id = id
     this.ttlMs = ttlMs
     this.renewedAt = sentAt
     this.askedAt = sentAt.now
+    this.parliamentSignal = parliamentSignal
     this.#leases = leases
   }
 
@@ -331,7 +376,7 @@ export class KeptLease implements Lease {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.end().catch(() => {})
+    await this.#leases.dispose(this)
   }
 }
 

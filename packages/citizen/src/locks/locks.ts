@@ -1,5 +1,5 @@
 import { lockBody, readLockAnswer, readUnlockAnswer, shareBody, stealBody, unlockBody } from '@paxon/law'
-import { type Clock, inBackground } from '@paxon/messenger'
+import type { Clock } from '@paxon/messenger'
 import type { ParliamentError } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { onAbort } from '../calls/sending-and-retries.js'
@@ -7,6 +7,7 @@ import { stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
 import { abortedError, ttlTooShortError } from '../errors.js'
 import type { CallOptions } from '../options.js'
+import { atMost } from '../signals.js'
 import type { OpenWatches, PlaceEvent } from '../watches/watch.js'
 import type { Turn } from './call-order.js'
 import { type HeldLock, OwnLock, Place } from './held-lock.js'
@@ -31,6 +32,8 @@ export class LockTaker {
   readonly #watches: LockWatches
   /** The leases that a request may join, the oldest first. */
   readonly #shared = new Set<SharedLease>()
+  /** The releases that have no answer yet, with the names of their locks. None of them rejects. */
+  readonly #releases = new Map<Promise<unknown>, string>()
 
   constructor(calls: LawCalls, clock: Clock, leases: LeaseRenewer, watches: LockWatches) {
     this.#calls = calls
@@ -69,7 +72,29 @@ export class LockTaker {
   /** A lease holds a lock that nobody wants any more: it was granted after its caller had given up. */
   unclaimed(lease: KeptLease, name: string): void {
     // A renewal's answer may predate our unlock. Unlock again only if that may have failed.
-    if (lease.isInDoubt) this.#unlock(lease, name).catch(() => {})
+    if (lease.isInDoubt) this.#unlock(lease, name, { deadlineMs: this.#calls.times().deadlineMs }).catch(() => {})
+  }
+
+  /**
+   * Waits briefly until the parliament has answered this citizen's releases of a lock. A program that exits before that
+   * may stay in the queue, get the lock when it is dead, and keep it for a TTL.
+   */
+  async whenLeft(name: string, deadlineMs: number | undefined): Promise<void> {
+    const open = () => [...this.#releases].flatMap(([release, lock]) => (lock === name ? [release] : []))
+    const answered = async () => {
+      // A release that fails is followed by its repetition.
+      for (let releases = open(); releases.length > 0; releases = open()) await Promise.all(releases)
+    }
+    await atMost(
+      this.#clock,
+      Math.min(this.#calls.deadlineMs(deadlineMs), this.#calls.times().firstTimeoutMs),
+      answered(),
+    )
+  }
+
+  #track(name: string, release: Promise<unknown>): void {
+    this.#releases.set(release, name)
+    void release.then(() => this.#releases.delete(release))
   }
 
   /** Asks for the lock once, and waits until it is granted. */
@@ -121,6 +146,7 @@ export class LockTaker {
     if (place.isTaken) lease.isInDoubt = true
     // One decree leaves the queue, or gives the lock back if it was granted meanwhile.
     const released = release()
+    this.#track(name, released)
     if (signal?.aborted && turn !== undefined) await released
     if (signal?.aborted) throw abortedError(signal, 'none')
     if (place.isTaken) return 'taken away'
@@ -179,8 +205,10 @@ export class LockTaker {
     this.#leases.check(lease)
     const wasHeld = !place.isLost
     place.isLeaving = true
+    // The caller does not wait for longer than the lease has left.
+    const limits = { deadlineMs: Math.min(this.#leases.leftMs(lease), deadlineMs) }
     try {
-      return !place.isTaken && (await this.#unlock(lease, name, deadlineMs)) && wasHeld
+      return !place.isTaken && (await this.#unlock(lease, name, limits)) && wasHeld
     } catch (error) {
       this.leaders.ended(place)
       this.#freeLater(shared, lease, name)
@@ -199,14 +227,17 @@ export class LockTaker {
   #freeLater({ names }: SharedLease, lease: KeptLease, name: string): void {
     lease.isInDoubt = true
     // With no other lock, `#leave` ends the whole lease, which frees this one too.
-    if (names.size > 1) inBackground(() => this.#unlock(lease, name)).catch(() => {})
+    if (names.size > 1)
+      this.#track(
+        name,
+        this.#leases.untilAnswered(lease, (limits) => this.#unlock(lease, name, limits)),
+      )
   }
 
-  #unlock(lease: KeptLease, name: string, deadlineMs = DEADLINE_MS_MAX): Promise<boolean> {
+  #unlock(lease: KeptLease, name: string, limits: CallOptions): Promise<boolean> {
     return this.#calls.petition(
       () => encode(() => unlockBody(name, lease.id), {}),
-      // By then the lease has ended by itself, unless it goes on for other locks.
-      vital({ deadlineMs: Math.min(this.#leases.leftMs(lease), deadlineMs) }),
+      vital(limits),
       ({ body }) => decode(readUnlockAnswer, body, 'unknown').released,
     )
   }
@@ -270,8 +301,7 @@ export class LockTaker {
     if (!lease.isInDoubt) return
     // Ending the lease also frees a lock that an unanswered request may have got.
     this.#shared.delete(shared)
-    const deadlineMs = Math.min(this.#leases.leftMs(lease), DEADLINE_MS_MAX)
-    inBackground(() => lease.end({ deadlineMs })).catch(() => {})
+    this.#track(name, this.#leases.abandon(lease))
   }
 }
 

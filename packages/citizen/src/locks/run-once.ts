@@ -3,7 +3,7 @@ import { warn } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames, ParliamentError, quoted, utf8 } from '@paxon/wire'
 import { keyTtlFrom, type LawCalls } from '../calls/law-calls.js'
 import { vital } from '../deadline.js'
-import { isFinal, LockTakenError, lockedError, lockLostError } from '../errors.js'
+import { LockTakenError, lockedError, lockLostError, mayPassLater } from '../errors.js'
 import { get } from '../keys/get-and-delete.js'
 import type { BudgetParts } from '../keys/time-budget.js'
 import { type TransactStep, transact } from '../keys/transactions.js'
@@ -149,9 +149,6 @@ async function writeNote(
   const again = hasRunOut ? await locks.take({ ...wish, waitMs: 0, limits }) : null
   return again !== null && (await write(again, { key: step.put, version: reservedIn }).finally(() => again.release()))
 }
-
-const mayPassLater = ({ code }: ParliamentError): boolean =>
-  code === 'SESSION_ENDED' || code === 'DISK_FULL' || (code !== 'CLOSED' && !isFinal(code))
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceOptions) {
