@@ -90,10 +90,17 @@ export const ttlTooShortError = (ttlMs: number): ParliamentError =>
     `The parliament answers too slowly to keep a lease of ${ttlMs} ms alive: choose a ttlMs of at least ten times what a write takes.`,
   )
 
-export const lockLostError = (name: string, cause: unknown): ParliamentError =>
+type LostLock = { readonly name: string; readonly signal: AbortSignal }
+
+/** The signal has not aborted if only the answer to a release or a write has shown the loss. */
+export const whyLost = ({ signal }: Pick<LostLock, 'signal'>): string =>
+  signal.aborted ? signal.reason.message : 'It was freed or stolen, or its lease had ended.'
+
+/** @param cause what the work has thrown */
+export const lockLostError = (lock: LostLock, cause: unknown = lock.signal.reason): ParliamentError =>
   new ParliamentError(
     'LEASE_ENDED',
-    `The lock ${quoted(name)} was lost while the work went on, so somebody else may have worked at the same time.`,
+    `The lock ${quoted(lock.name)} was lost while the work went on. ${whyLost(lock)} Somebody else may have worked at the same time.`,
     'unknown',
     { cause },
   )

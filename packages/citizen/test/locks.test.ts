@@ -114,7 +114,7 @@ describe('a holder that is cut off', () => {
     const toldAfter = world.now() - cutAt
     expect(toldAfter).toBeLessThanOrEqual(0.8 * TTL)
     expect(toldAfter).toBeGreaterThan(TTL / 2)
-    expect(held.signal.reason).toMatchObject({ code: 'LEASE_ENDED' })
+    expect(held.signal.reason).toMatchObject({ code: 'LEASE_ENDED', message: expect.stringMatching(/did not answer/) })
     const { token } = await world.until(bobs)
     expect(token).toBeGreaterThan(held.token)
     expect(world.now() - cutAt).toBeGreaterThan(toldAfter + 0.1 * TTL)
@@ -130,7 +130,7 @@ describe('a holder that is cut off', () => {
     const held = await world.until(ada.acquire('l', { ttlMs: TTL }))
     world.sleep(TTL)
     await world.pass(1_000)
-    expect(held.signal.aborted).toBe(true)
+    expect(held.signal.reason.message).toMatch(/stood still/)
   })
 
   test('gets another lock under a lease that lives, also if it asks as soon as it is told', async () => {

@@ -37,13 +37,13 @@ import {
 import type { Deleted, Got, Put } from '../keys/results.js'
 import { isThenable, TimeBudget } from '../keys/time-budget.js'
 import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update } from '../keys/updates.js'
-import { type RegisterParts, type Registration, register } from '../lasting/register.js'
+import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.js'
 import type { LastingOptions } from '../lasting/retry-loop.js'
 import { type CallOptions, checkSignal, type InquiryOptions } from '../options.js'
 import type { Mirror } from '../watches/mirror.js'
 import { converted, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
-import { yieldingItems } from '../yielding.js'
+import { yielding, yieldingItems } from '../yielding.js'
 import {
   andThen,
   type Decoded,
@@ -201,14 +201,18 @@ export class JsonKeys<Input, Output = Input> {
 
   /** {@link Citizen.register} with a typed value. */
   async register(key: string, value: Input, options?: LastingOptions): Promise<Registration<Input>> {
-    const write = <T>(typed: Input, send: (text: string) => Promise<T>) =>
+    const write = <T>(typed: Input, send: (text: string) => Promise<T>, signal?: AbortSignal) =>
       this.#inOrder(
         () => this.#codec.encode(this.#whole(key), typed),
-        undefined,
+        signal && { signal },
         ({ text }) => send(text),
       )
     const plain = await write(value, (text) => register(this.#parts, this.#whole(key), text, options))
-    return { ...plain, set: (next) => write(next, plain.set) }
+    const set = async (next: Input, given?: unknown) => {
+      const signal = signalIn(given)
+      return await write(next, (text) => plain.set(text, { signal }), signal)
+    }
+    return { ...plain, set: (next: Input, given?: unknown) => yielding(this.#parts.clock, set(next, given)) }
   }
 
   /** {@link Citizen.atomically} with these keys alone. */

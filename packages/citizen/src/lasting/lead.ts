@@ -6,7 +6,7 @@ import { wishFrom } from '../locks/lock-option-checks.js'
 import { endingOf, type LockParts, resultOf, type Work } from '../locks/work-under-locks.js'
 import { checkFunction } from '../options.js'
 import { whenAborted } from '../signals.js'
-import { checkLasting, type LastingOptions, type LoopParts, report, retrying } from './retry-loop.js'
+import { checkLasting, type LastingOptions, type LoopParts, listenerOf, report, retrying } from './retry-loop.js'
 
 /** Options of `lead`. */
 export interface LeadOptions extends LastingOptions {
@@ -23,22 +23,33 @@ export async function lead<T>(
   checkFunction('work', work)
   checkLasting(parts, 'lead', options, { value: true })
   const wish = wishFrom(parts.calls.times(), name, { ttlMs: options.ttlMs, value: options.value })
-  const last = await retrying(parts, options, async (limits) => {
+  const onError = listenerOf(parts, `The candidate for the lock ${quoted(name)}`, options)
+  const last = await retrying(parts, { ...options, onError }, async (limits) => {
     const { signal } = limits
     const held = await parts.locks.take({ ...wish, limits })
     if (held === null) throw lockedError(name, wish.waitMs)
     // Only the signal of the lock aborts. Its lease is renewed until the work has wound down.
     const stopListening = whenAborted(signal, () => OwnLock.placeOf(held).lost(abortedError(signal, 'none')))
+    let loss: ParliamentError | undefined
+    const stopReporting = whenAborted(held.signal, () => {
+      if (held.signal.reason.code !== 'LEASE_ENDED') return
+      loss = lockLostError(held)
+      report({ onError }, loss)
+    })
     const ending = held.signal.aborted ? { result: undefined } : await endingOf(work, held)
     stopListening()
+    stopReporting()
     if (await held.release()) return ending
     if ('error' in ending && !isOfLoss(ending.error)) {
       const message = `The work of ${quoted(name)} has thrown after its term had ended: ${String(ending.error)}`
       if (options.onError === undefined) warn('PAXON_LATE_ERROR', message)
-      else if (signal.aborted)
-        report(options, new ParliamentError('ABORTED', message, 'unknown', { cause: ending.error }))
+      else
+        report(
+          options,
+          new ParliamentError(signal.aborted ? 'ABORTED' : 'LEASE_ENDED', message, 'unknown', { cause: ending.error }),
+        )
     }
-    throw lockLostError(name, 'error' in ending ? ending.error : held.signal.reason)
+    throw loss ?? lockLostError(held, 'error' in ending ? ending.error : undefined)
   })
   await parts.locks.whenLeft(name, options.deadlineMs)
   return last && resultOf<T | undefined>(last)

@@ -1,13 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { attachedTransaction } from '@paxon/law'
-import { ParliamentError, quoted } from '@paxon/wire'
+import { type Outcome, ParliamentError, quoted } from '@paxon/wire'
 import { encode, type LawCalls } from '../calls/law-calls.js'
 import { abortedError, closedError } from '../errors.js'
 import { get } from '../keys/get-and-delete.js'
 import type { Got } from '../keys/results.js'
 import { transact } from '../keys/transactions.js'
 import { type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.js'
-import { anyOf, settleable } from '../signals.js'
+import { checkCall } from '../options.js'
+import { anyOf, settleable, whenAborted } from '../signals.js'
 import type { OpenWatches } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
 import {
@@ -15,6 +16,7 @@ import {
   checkLasting,
   type LastingOptions,
   type LoopParts,
+  listenerOf,
   report,
   retrying,
 } from './retry-loop.js'
@@ -24,7 +26,9 @@ export interface Registration<Value = string> {
   /**
    * Changes the value, and resolves when this one or a later one is written. It waits through an outage, and while
    * another program has the key. It rejects if the registration ends first.
+   * @param options `signal` ends the wait with `ABORTED`. If the outcome is `unknown`, the value may still be written.
    */
+  set(value: Value, options: { readonly signal?: AbortSignal | undefined } | undefined): Promise<void>
   set(value: Value): Promise<void>
   /** Ends the lease, which deletes the key unless another program has written it since. It never rejects. */
   end(): Promise<void>
@@ -61,9 +65,25 @@ export async function register(
     ending.abort()
     return ended
   }
-  const set = async (next: string) => await kept.set(next)
-  return { set: (next) => yielding(parts.clock, set(next)), end, done: running.then(), [Symbol.asyncDispose]: end }
+  const write = async (next: string, given: unknown) => await kept.set(next, signalIn(given))
+  const set = (next: string, given?: unknown) => yielding(parts.clock, write(next, given))
+  return { set, end, done: running.then(), [Symbol.asyncDispose]: end }
 }
+
+/** Only an object counts as the options of `set`, since `values.map(registration.set)` passes an index. */
+export function signalIn(options: unknown): AbortSignal | undefined {
+  if (typeof options !== 'object' || options === null) return undefined
+  checkCall('set', options, { signal: true })
+  return Object(options).signal
+}
+
+/** A call of `set` whose value is not written yet. */
+interface Unwritten extends ReturnType<typeof settleable> {
+  readonly value: string
+  isSent: boolean
+}
+
+const outcomeOf = ({ isSent }: Unwritten): Outcome => (isSent ? 'unknown' : 'none')
 
 type Writer = Pick<Got, 'version' | 'lease'>
 
@@ -75,8 +95,8 @@ class KeptKey {
   readonly #ttlMs: number
   /** The value that was last written. */
   #value = ''
-  /** The calls of `set` whose values are not written yet, the oldest first. */
-  readonly #unwritten: (ReturnType<typeof settleable> & { readonly value: string })[] = []
+  /** The oldest first. */
+  readonly #unwritten = new Set<Unwritten>()
   #lease: KeptLease | null = null
   /** The leases that the key may have from this registration. A lost one lives on for a while after an outage. */
   readonly #leases = new Map<number | undefined, KeptLease>()
@@ -88,18 +108,19 @@ class KeptKey {
   #hasWritten = false
   #isDisplaced = false
   #wake = () => {}
-  #ending: { readonly error: unknown } | null = null
+  /** Once the registration has ended, it gives the error for a call of `set`. */
+  #endError: ((outcome: Outcome) => unknown) | null = null
 
   constructor(parts: RegisterParts, key: string, options: LastingOptions) {
     this.#parts = parts
     this.#key = key
-    this.#options = options
+    this.#options = { ...options, onError: listenerOf(parts, `The registration of ${quoted(key)}`, options) }
     this.#ttlMs = ttlFrom(parts.calls.times(), options.ttlMs)
   }
 
   /** @throws ParliamentError at once for a value that can never be written, so that the registration goes on */
-  set(value: string): Promise<void> {
-    if (this.#ending !== null) throw this.#ending.error
+  set(value: string, signal?: AbortSignal): Promise<void> {
+    if (this.#endError !== null) throw this.#endError('none')
     const [key, most] = [this.#key, Number.MAX_SAFE_INTEGER]
     encode(
       () => attachedTransaction({ if: [{ key, version: most }], then: [{ put: key, value, lease: most }], else: [] }),
@@ -108,21 +129,28 @@ class KeptKey {
         value,
       },
     )
-    const call = settleable()
-    this.#unwritten.push({ ...call, value })
+    const call = { ...settleable(), value, isSent: false }
+    this.#unwritten.add(call)
     this.#wake()
-    return call.promise
+    if (signal === undefined) return call.promise
+    const stopListening = whenAborted(signal, () => {
+      // A value that may be in the key stays wanted, or the one before it would come back with the next lease.
+      if (!call.isSent) this.#unwritten.delete(call)
+      call.reject(abortedError(signal, outcomeOf(call)))
+    })
+    return call.promise.finally(stopListening)
   }
 
   async run(signal: AbortSignal): Promise<void> {
     try {
       await retrying(this.#parts, { ...this.#options, signal }, (limits) => this.#keep(limits))
-      this.#ending = { error: signal.aborted ? abortedError(signal, 'unknown') : closedError('unknown') }
+      this.#endError = signal.aborted ? (outcome) => abortedError(signal, outcome) : closedError
     } catch (error) {
-      this.#ending = { error }
+      this.#endError = () => error
       throw error
     } finally {
-      for (const { reject } of this.#unwritten.splice(0)) reject(this.#ending?.error)
+      for (const call of this.#unwritten) call.reject(this.#endError?.(outcomeOf(call)))
+      this.#unwritten.clear()
       const deadlineMs = Math.min(this.#ttlMs, this.#parts.calls.deadlineMs(this.#options.deadlineMs))
       const leases = [...new Set([this.#lease, ...this.#leases.values()])]
       await Promise.all(leases.map((lease) => lease && this.#parts.leases.dispose(lease, deadlineMs)))
@@ -132,7 +160,7 @@ class KeptKey {
   /** Keeps the key under one lease, until something fails. */
   async #keep(limits: AttemptLimits): Promise<never> {
     const { leases, watches } = this.#parts
-    if (this.#lease === null || this.#lease.signal.aborted) this.#lease = await leases.begin(this.#ttlMs, limits)
+    if (this.#lease === null || this.#lease.signal.aborted) this.#lease = await this.#beginLease(limits)
     const lease = this.#lease
     const watching = new AbortController()
     const { signal, detach } = anyOf([limits.signal, lease.signal, watching.signal])
@@ -150,12 +178,20 @@ class KeptKey {
       }
       throw limits.signal.aborted ? abortedError(limits.signal, 'none') : signal.reason
     } catch (error) {
-      if (error instanceof ParliamentError && error.code === 'LEASE_ENDED') leases.ended(lease)
-      throw error
+      if (!(error instanceof ParliamentError && error.code === 'LEASE_ENDED')) throw error
+      leases.ended(lease)
+      throw lease.signal.reason ?? error
     } finally {
       watching.abort()
       detach()
     }
+  }
+
+  async #beginLease(limits: AttemptLimits): Promise<KeptLease> {
+    const lease = await this.#parts.leases.begin(this.#ttlMs, limits)
+    const { signal } = lease
+    whenAborted(signal, () => signal.reason.code === 'LEASE_ENDED' && report(this.#options, signal.reason))
+    return lease
   }
 
   /** Writes the key if it should. @returns false if somebody has written it in between, or a value was refused */
@@ -163,18 +199,26 @@ class KeptKey {
     const [key, { calls }, replaces] = [this.#key, this.#parts, this.#replaces]
     const got = await get(calls, key, limits)
     const isKnown = replaces !== 'anybody' && isOfSameWriter(got, replaces)
-    const mayWrite = replaces === 'anybody' || isKnown || got.version === null || this.#leases.has(got.lease)
-    if (!mayWrite && !this.#isDisplaced) report(this.#options, displacedError(key))
+    // Only a restore brings back a version from before the last own write.
+    const isRestored = replaces !== 'anybody' && got.version !== null && got.version < (replaces.version ?? 0)
+    const isOwn = isKnown || this.#leases.has(got.lease) || (isRestored && !this.#isDisplaced)
+    const mayWrite = replaces === 'anybody' || got.version === null || isOwn
+    if (!mayWrite && !this.#isDisplaced) report(this.#options, displacedError(key, got))
     this.#isDisplaced = !mayWrite
-    const [value, count] = [this.#unwritten.at(-1)?.value ?? this.#value, this.#unwritten.length]
-    if (!mayWrite || (count === 0 && isKnown && replaces.lease === lease.id)) return true
+    const unwritten = [...this.#unwritten]
+    const latest = unwritten.at(-1)
+    const isCurrent = latest === undefined && isKnown && !isRestored && replaces.lease === lease.id
+    if (!mayWrite || isCurrent) return true
+    const value = latest?.value ?? this.#value
+    if (latest !== undefined) latest.isSent = true
     this.#leases.set(lease.id, lease)
     const request = { if: [{ key, version: got.version }], then: [{ put: key, value, lease }] }
     const { ok, decree } = await transact(calls, request, limits).catch((error: ParliamentError) => {
       if (replaces === 'anybody' && error.outcome === 'unknown') this.#replaces = got
-      if (error.code !== 'TOO_LARGE' || count === 0 || !this.#hasWritten) throw error
+      if (error.code !== 'TOO_LARGE' || latest === undefined || !this.#hasWritten) throw error
       // Only the priest knows whether the value must fit as JSON. The one before it stays.
-      for (const { reject } of this.#unwritten.splice(count - 1, 1)) reject(error)
+      this.#unwritten.delete(latest)
+      latest.reject(error)
       return { ok: false, decree: 0 }
     })
     if (!ok) return false
@@ -184,7 +228,7 @@ class KeptKey {
     // The key has moved, so the end of an earlier lease no longer deletes it.
     for (const [id, earlier] of this.#leases)
       if (earlier !== lease && this.#leases.delete(id)) void this.#parts.leases.abandon(earlier)
-    for (const { resolve } of this.#unwritten.splice(0, count)) resolve()
+    for (const call of unwritten) if (this.#unwritten.delete(call)) call.resolve()
     return true
   }
 }
@@ -193,8 +237,10 @@ class KeptKey {
 const isOfSameWriter = (a: Writer, b: Writer): boolean =>
   a.version === b.version || (a.lease !== undefined && a.lease === b.lease)
 
-const displacedError = (key: string): ParliamentError =>
-  new ParliamentError(
+function displacedError(key: string, { lease }: Writer): ParliamentError {
+  const advice = lease === undefined ? ' It shows no lease now, so delete it to give it back to the registration.' : ''
+  return new ParliamentError(
     'LOCKED',
-    `Somebody else has written ${quoted(key)}, so this registration waits until the key is absent.`,
+    `Somebody else has written ${quoted(key)}, so this registration waits until the key is absent.${advice}`,
   )
+}

@@ -14,7 +14,10 @@ export interface LastingOptions {
   readonly deadlineMs?: number | undefined
   /** Ends the call in order. */
   readonly signal?: AbortSignal | undefined
-  /** Hears of each loss and failed attempt that does not end the call. What it throws is an unhandled rejection. */
+  /**
+   * Hears at once of each loss and failed attempt that does not end the call. What it throws is an unhandled rejection.
+   * Without it, Node warns with `PAXON_RETRYING`.
+   */
   readonly onError?: ((error: ParliamentError) => void) | undefined
 }
 
@@ -28,6 +31,9 @@ export interface LoopParts {
 /** The pause doubles between these, ms. It is longer than that of a call, since a refused attempt may cost a decree. */
 const PAUSE_MS_MIN = 100
 const PAUSE_MS_MAX = 3_000
+
+/** Errors with one code are the same trouble unless so many ms and a deadline lie between them. */
+const CALM_MS = 60_000
 
 const INCURABLE: ReadonlySet<ErrorCode> = new Set([
   'BAD_REQUEST',
@@ -63,7 +69,7 @@ export async function retrying<T>(
   const { signal, detach } = anyOf([options.signal, end.signal])
   const mayHeal = ({ code }: ParliamentError) =>
     code === 'WRONG_PARLIAMENT' ? search.followRestore : !INCURABLE.has(code)
-  let hasWarned = false
+  const onError = listenerOf({ clock }, 'A call of consume', options)
   try {
     await clock.eventLoop?.pause()
     for (let pauseMs = PAUSE_MS_MIN; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
@@ -74,14 +80,7 @@ export async function retrying<T>(
         if (!(error instanceof ParliamentError)) throw error
         if (signal.aborted) break
         if (!mayHeal(error)) throw error
-        report(options, error)
-        if (pauseMs === PAUSE_MS_MAX && options.onError === undefined && !hasWarned) {
-          hasWarned = true
-          warn(
-            'PAXON_RETRYING',
-            `A call of lead, register or consume keeps failing, and goes on trying: ${error.message}`,
-          )
-        }
+        report({ onError }, error)
       }
       if (clock.now() - begunAt > PAUSE_MS_MAX) pauseMs = PAUSE_MS_MIN
       await pause(clock, pauseMs * (0.5 + chance() / 2), signal)
@@ -98,9 +97,37 @@ export interface AttemptLimits {
   readonly failFast: false
 }
 
-/** The listener runs later, so that it cannot break the loop by throwing. */
-export const report = ({ onError }: LastingOptions, error: ParliamentError): void =>
+/**
+ * The `onError` for all parts of one call: that of the program, or else one that warns when a trouble begins.
+ * @param subject begins the warning: `The registration of "a"`
+ */
+export function listenerOf(
+  { clock }: Pick<LoopParts, 'clock'>,
+  subject: string,
+  { onError, deadlineMs = 0 }: LastingOptions,
+): (error: ParliamentError) => void {
+  if (onError !== undefined) return onError
+  const lastAt = new Map<ErrorCode, number>()
+  return (error) => {
+    const [now, before = Number.NEGATIVE_INFINITY] = [clock.now(), lastAt.get(error.code)]
+    lastAt.set(error.code, now)
+    if (now - before > CALM_MS + deadlineMs) warn('PAXON_RETRYING', `${subject} goes on trying: ${error.message}`)
+  }
+}
+
+const heardBy = new WeakMap<object, WeakSet<object>>()
+
+/**
+ * Tells the listener, unless it has heard of this error or its cause. So a loss can be reported when it happens, and be
+ * thrown later. The listener runs later, so that it cannot break the loop by throwing.
+ */
+export function report({ onError }: LastingOptions, error: ParliamentError): void {
+  if (onError === undefined) return
+  const heard = heardBy.get(onError) ?? new WeakSet()
+  if (heard.has(error) || heard.has(Object(error.cause))) return
+  heardBy.set(onError, heard.add(error))
   void Promise.resolve(error).then(onError)
+}
 
 async function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
   const { promise, resolve } = settleable()

@@ -147,8 +147,8 @@ export class OwnLock implements HeldLock {
     const place = held.#place
     if (holdMs === undefined || place.isLost) return
     const since = momentOf(clock)
-    const lose = () =>
-      place.lost(new ParliamentError('LEASE_ENDED', `The lock was held for its holdMs of ${holdMs} ms.`))
+    const why = `The work has run past its holdMs of ${holdMs} ms: shorten it, or raise holdMs.`
+    const lose = () => place.lost(new ParliamentError('LEASE_ENDED', why))
     const stop = () => {
       for (const end of endings) end()
     }

@@ -17,7 +17,7 @@ import { badRequest, nameValue, type OptionNames, type ParliamentError } from '@
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
-import { closedError, leaseLostError, mayPassLater, ttlTooShortError } from '../errors.js'
+import { closedError, isFinal, leaseLostError, mayPassLater, ttlTooShortError } from '../errors.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import { PAUSE_MS_MAX } from '../retry-backoff.js'
@@ -193,8 +193,8 @@ export class LeaseRenewer {
   }
 
   /** The parliament has refused something since the lease has ended. */
-  ended(lease: KeptLease): void {
-    this.#lose(lease, leaseLostError('the parliament has ended it'))
+  ended(lease: KeptLease, why = 'the parliament has ended it'): void {
+    this.#lose(lease, leaseLostError(why))
   }
 
   /** How long the parliament keeps the lease at least if it is not renewed any more; more than 0. */
@@ -241,7 +241,10 @@ export class LeaseRenewer {
       const { ttlMs } = lease
       const age = msBetween(lease.renewedAt, moment)
       if (age >= (lease.isIdle ? IDLE_UNTIL : LOST_AFTER) * ttlMs) {
-        this.#lose(lease, leaseLostError(`it could not be renewed for ${Math.round(age)} ms`))
+        this.#lose(
+          lease,
+          leaseLostError(`it could not be renewed for ${Math.round(age)} ms, since ${obstacleOf(lease, now)}`),
+        )
         continue
       }
       if (now - lease.askedAt >= RENEWED_AFTER * ttlMs && !lease.isIdle) isAnyDue = true
@@ -305,7 +308,9 @@ export class LeaseRenewer {
           return answers.length
         },
       )
-    } catch {
+    } catch (error) {
+      const { code, message } = error as ParliamentError
+      if (isFinal(code) || code === 'WRONG_SECRET') for (const lease of leases) lease.refusal = message
       // The next renewal is sent in time, whether or not this one was answered. Without any answer the lease is lost.
       return 0
     }
@@ -315,6 +320,7 @@ export class LeaseRenewer {
     if (!this.#kept.has(lease)) return
     if (sentAt.now > lease.renewedAt.now) lease.renewedAt = sentAt
     lease.parliamentSignal = this.#calls.parliamentSignal()
+    lease.refusal = null
     const held = new Map(locks.map(({ lock, token }) => [lock, token]))
     for (const [lock, claim] of lease.claims) {
       const token = held.get(lock)
@@ -333,6 +339,14 @@ export class LeaseRenewer {
   }
 }
 
+/** Why a lease was not renewed. A program that runs sends a renewal after each quarter of its time. */
+function obstacleOf({ askedAt, renewedAt, ttlMs, refusal }: KeptLease, now: number): string {
+  if (refusal !== null) return `that was refused (${refusal})`
+  return askedAt <= renewedAt.now || now - askedAt > 2 * RENEWED_AFTER * ttlMs
+    ? 'this program stood still, as when its event loop is blocked or its machine sleeps'
+    : 'the parliament did not answer in time'
+}
+
 export class KeptLease implements Lease {
   readonly id: number
   readonly ttlMs: number
@@ -346,6 +360,8 @@ export class KeptLease implements Lease {
   renewedAt: Moment
   /** When the last renewal was sent, by the monotonic clock. */
   askedAt: number
+  /** Why a renewal was refused since the last one that was answered. */
+  refusal: string | null = null
   /** Aborts when the citizen leaves the parliament that has last confirmed this lease. */
   parliamentSignal: AbortSignal
   readonly #leases: LeaseRenewer

@@ -216,7 +216,7 @@ export class LockTaker {
       // Without an answer, all we know is whether the lock was held when the release began.
       if (code !== 'FORBIDDEN' && code !== 'WRONG_SECRET') return wasHeld
       // We have lost the right to unlock. The lock becomes free only if its lease is no longer renewed.
-      this.#leases.ended(lease)
+      this.#leases.ended(lease, `the parliament has refused a release with ${code}`)
       return false
     } finally {
       this.#leave(shared, name)

@@ -100,17 +100,17 @@ export async function runOnce<T>(
     } catch (error) {
       // A reservation that stays behind stops nobody.
       if (!signal.aborted) await fenced({ delete: key }, vital({ deadlineMs: wish.limits.deadlineMs })).catch(() => {})
-      throw signal.aborted ? lockLostError(name, error) : error
+      throw signal.aborted ? lockLostError(held, error) : error
     }
     // Work may return early when its signal aborts, so it is not noted then even if the lock is still ours.
-    if (knowsSignal && signal.aborted) throw lockLostError(name, signal.reason)
+    if (knowsSignal && signal.aborted) throw lockLostError(held)
     const write = (value: string) =>
       writeNote(parts, wish, held, reserved.decree, { put: key, value, ttlMs: rememberMs })
     const isNoted = await note(name, result, write).catch((cause: ParliamentError) => {
       const message = `The work of ${quoted(name)} has run, but may not be noted as done: ${cause.message}`
       throw new ParliamentError(cause.code, message, 'unknown', { cause })
     })
-    if (!isNoted) throw lockLostError(name, signal.reason)
+    if (!isNoted) throw lockLostError(held)
     return { ran: true, result }
   } finally {
     await held.release()

@@ -1,6 +1,7 @@
 import type { Clock } from '@paxon/messenger'
 import { nameValue, quoted } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
+import { whyLost } from '../errors.js'
 import type { Times } from '../scaled-timeouts.js'
 import { yielding } from '../yielding.js'
 import { CallOrder, type Turn } from './call-order.js'
@@ -173,10 +174,8 @@ export class WebLockManager implements WebLocks {
   }
 }
 
-function lostError({ signal }: HeldLock, name: string): DOMException {
-  const why = signal.aborted ? signal.reason.message : 'It was freed or stolen, or its lease had ended.'
-  return new DOMException(`The lock ${quoted(name)} was lost. ${why}`, 'AbortError')
-}
+const lostError = (held: HeldLock, name: string): DOMException =>
+  new DOMException(`The lock ${quoted(name)} was lost. ${whyLost(held)}`, 'AbortError')
 
 /** Reads the arguments as the standard does, with its errors and in its order. */
 function requestFrom(args: readonly unknown[]): Request {

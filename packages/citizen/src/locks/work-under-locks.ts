@@ -117,7 +117,7 @@ export async function endingOf<Held, T>(work: Work<Held, T>, held: Held): Promis
 
 /** @param lost a lock that was not held until the work had ended */
 export function resultOf<T>(ending: Ending<T>, lost?: HeldLock): T {
-  if (lost !== undefined) throw lockLostError(lost.name, 'error' in ending ? ending.error : lost.signal.reason)
+  if (lost !== undefined) throw lockLostError(lost, 'error' in ending ? ending.error : undefined)
   if ('error' in ending) throw ending.error
   return ending.result
 }

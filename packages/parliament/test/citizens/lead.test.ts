@@ -37,8 +37,8 @@ describe('lead', () => {
     await island.pass(12_000)
     mend('ada')
     expect(await soon(leading)).toBe('again')
-    expect(log.slice(0, 3)).toMatchObject(['ended', { code: 'LEASE_ENDED', cause: late }, {}])
-    expect(log.length).toBeLessThan(7)
+    expect(log.slice(0, 4)).toMatchObject([{ code: 'LEASE_ENDED' }, 'ended', { code: 'LEASE_ENDED', cause: late }, {}])
+    expect(log.length).toBeLessThan(8)
   })
 
   test('resigns and rejects with what the work throws while it leads, whatever its code', async () => {

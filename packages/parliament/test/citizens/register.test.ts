@@ -79,7 +79,46 @@ test('a typed key comes back after a deletion, survives wrong values, and ends w
   stop.abort()
   await soon(registration.done)
   expect(await read('n/a')).toBeNull()
-  await expect(soon(ada.register('a', '', { signal: stop.signal }))).rejects.toMatchObject({ code: 'ABORTED' })
+  for (const call of [() => ada.register('a', '', { signal: stop.signal }), () => registration.set('y')])
+    await expect(soon<unknown>(call())).rejects.toMatchObject({ code: 'ABORTED', outcome: 'none' })
+})
+
+test('set ends with its signal, and a value that was not sent is never written', async () => {
+  const { island, ada, bob, soon, read } = await twoPrograms()
+  const registration = await soon(ada.json('', z.string()).register('a', '1', { onError() {} }))
+  await soon(bob.put('a', 'bob'))
+  const stop = new AbortController()
+  const [kept, dropped] = [registration.set('2'), registration.set('3', { signal: stop.signal })]
+  await island.pass(100)
+  stop.abort()
+  const refusal = { code: 'ABORTED', outcome: 'none' }
+  await expect(dropped).rejects.toMatchObject(refusal)
+  await expect(registration.set('4', { signal: stop.signal })).rejects.toMatchObject(refusal)
+  await expect(registration.set('5', { signal: stop as never })).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  await soon(Promise.all([bob.delete('a'), kept]))
+  expect(await read('a')).toBe('"2"')
+})
+
+test('a set that is aborted after its value was sent has an unknown outcome', async () => {
+  const { island, ada, soon, read } = await twoPrograms()
+  const registration = await soon(ada.register('a', '1'))
+  await island.pass(100)
+  island.delayMs = (_, to) => (to === 'ada' ? 50 : 0)
+  const stop = new AbortController()
+  const setting = registration.set('2', { signal: stop.signal })
+  while ((await read('a')) === '1') await island.pass(1)
+  stop.abort()
+  await expect(setting).rejects.toMatchObject({ code: 'ABORTED', outcome: 'unknown' })
+})
+
+test('a write that keeps the lease stays until the next set', async () => {
+  const { island, ada, bob, soon, read } = await twoPrograms()
+  const registration = await soon(ada.register('a', '1'))
+  await soon(bob.update('a', () => 'bob', { keepLease: true }))
+  await island.pass(1_000)
+  expect(await read('a')).toBe('bob')
+  await soon(registration.set('2'))
+  expect(await read('a')).toBe('2')
 })
 
 test('it waits for room in a full store, with growing pauses', async () => {
