@@ -1,6 +1,8 @@
 type Name = 'setTimeout' | 'clearTimeout' | 'setImmediate' | 'clearImmediate' | 'queueMicrotask'
 /** The types of browsers have no immediates. */
-export type Time = Pick<typeof globalThis, Extract<keyof typeof globalThis, Name | 'performance' | 'Date'>>
+export type Time = Pick<typeof globalThis, Extract<keyof typeof globalThis, Name | 'Date'>> & {
+  readonly performance: { now(): number }
+}
 
 /** The fake timers of Vitest, Jest and Sinon have a `clock`, which has an interval if it advances by itself. */
 const fakeClock = () => (setTimeout as { clock?: { attachedInterval?: unknown } }).clock
@@ -21,7 +23,8 @@ export const atLoad: Time | null =
         setImmediate: bound('setImmediate'),
         clearImmediate: bound('clearImmediate'),
         queueMicrotask: bound('queueMicrotask'),
-        performance,
+        // Sinon also replaces the method of the real object.
+        performance: { now: performance.now.bind(performance) },
         Date,
       }
 

@@ -19,6 +19,18 @@ test('fake timers neither stall a TestParliament and its citizen, nor cost a loc
   }
 })
 
+test('it starts although `now` of the real `performance` stands still too, as under the fake timers of Sinon', async () => {
+  const now = jest.spyOn(performance, 'now').mockReturnValue(0)
+  jest.useFakeTimers()
+  try {
+    const parliament = await TestParliament.start()
+    expect(parliament.president).toEqual(expect.any(String))
+    await parliament.stop()
+  } finally {
+    now.mockRestore()
+  }
+})
+
 test('with fake timers that advance by themselves, a test can skip to the deadline of a call', async () => {
   jest.useFakeTimers({ advanceTimers: true })
   const parliament = await TestParliament.start({ priests: 1 })
