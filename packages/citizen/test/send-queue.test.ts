@@ -113,6 +113,13 @@ describe('large petitions', () => {
     expect(alpha.asked('petition')).toHaveLength(12)
   })
 
+  test('a small one gets the time that those before it need, so that no later one overtakes it', async () => {
+    const { world, alpha, citizen } = await busyPriest(1_200)
+    await world.until(Promise.all([citizen.put('a', 'x'.repeat(MIB)), citizen.put('b', '1')]))
+    const [large, small, ...repeats] = alpha.asked('petition')
+    expect([small?.left, repeats]).toEqual([large?.left, []])
+  })
+
   test('those for which there is no time left are never sent: OVERLOADED, none', async () => {
     const { world, alpha, citizen } = await busyPriest(200)
     const puts = Array.from({ length: 60 }, () => citizen.put('a', 'x'.repeat(MIB)))

@@ -15,8 +15,8 @@ import { detach } from './body-forms.js'
 import type { Call, OwnSession } from './call.js'
 
 /**
- * A write gets time to cross the slowest supported link between priests twice, forwarded and proposed. A retry would
- * be another copy on that link.
+ * A write gets time to cross the slowest supported link between priests twice, forwarded and proposed, and so do
+ * the writes that are ahead of it. A retry would be another copy on that link, and later writes could overtake it.
  */
 const SLOWEST_BYTES_PER_MS = 32
 
@@ -234,7 +234,8 @@ export class SendQueue {
 
   /** The call's request, as sent from now on; null when it is too late for another attempt. */
   #send(call: Call, connection: PriestConnection, now: number): CitizenRequest | null {
-    const expectedMs = Math.max(DECREE_TIMEOUTS * this.#lastDecreeMs, petitionBytes(call) / SLOWEST_BYTES_PER_MS)
+    const bytes = this.#petitionBytes + petitionBytes(call)
+    const expectedMs = Math.max(DECREE_TIMEOUTS * this.#lastDecreeMs, bytes / SLOWEST_BYTES_PER_MS)
     const slackMs = Math.min(call.spareMs, this.#link.touch.slackMs)
     const { isWrite } = call
     const left = call.priestTimeoutMs(now, this.#times, isWrite ? expectedMs : this.#times.firstTimeoutMs + slackMs)
