@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen, ParliamentError } from 'paxon/client'
 import { DEADLINE_MS, eventually } from '../eventually.js'
+import { liveAWhile } from './ageing.js'
 import { freePorts, haveEnded, runsWith, signal } from './machine.js'
 import { Process } from './process.js'
 import { programOf, THIS_BUILD } from './releases.js'
@@ -46,6 +47,8 @@ export const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon', 'zeta', 'eta
 const START_MS = 60_000
 /** A priest that has not answered by then counts as not answering. */
 const STATUS_MS = 1_000
+/** A round of ageing writes 8 MiB, and the default history has 64. */
+const AGEING_ROUNDS_MAX = 100
 /** The default of systemd. */
 const RESTART_MS = 100
 
@@ -129,6 +132,19 @@ export class Cluster {
     // for good never gets one.
     if (this.priests.some(({ url }) => url === null)) await this.comesTo(...this.names).catch(() => {})
     return line
+  }
+
+  /**
+   * Lets the parliament live until all that was written so far is older than the history of each priest, as it is after
+   * months. All priests must run. It leaves no keys, and takes about 130 MiB of writes with the default `--history`.
+   */
+  async age() {
+    const [{ passed } = { passed: 0 }] = await this.settled()
+    for (let round = 0; round < AGEING_ROUNDS_MAX; round++) {
+      await liveAWhile(() => this.citizen())
+      if ((await this.settled()).every(({ historyFrom = 0 }) => historyFrom > passed + 1)) return
+    }
+    throw new Error(`Decree ${passed} is still in the history: ${JSON.stringify(await this.statuses())}`)
   }
 
   /** Writes the charter. Call it before `start` to change that, or to fill disks. @param {readonly string[]} flags */

@@ -187,10 +187,13 @@ export class FileLedger implements Ledger {
     this.historyBytes = bytes
   }
 
-  cutNow(): void {
+  cutNow(freeBytes: number): void {
     if (this.closers !== null) return
+    this.snapshots.giveUpHeldDecrees()
     this.snapshots.removeSuperseded()
-    if (this.keptByNextPage() === this.owner.kept) return
+    // The page after an opening is small, so a restart helps where there is no room for one of the usual size.
+    const hasRoom = freeBytes >= 2 * this.preallocator.sizeAfter(this.page.size)
+    if (!hasRoom || this.keptByNextPage() === this.owner.kept) return
     this.mustTurnPage = true
     this.flush()
   }

@@ -255,11 +255,16 @@ export class PagePreallocator {
    */
   prepare(pageSize: number, pageEnd: number): void {
     invariant(this.ready === null && this.filling === null, 'one file at a time is prepared as the next page')
-    const size = Math.min(this.sizeMax, GROWTH * pageSize)
+    const size = this.sizeAfter(pageSize)
     this.bytesPerPageByte = size / (READY_PART * pageSize)
     this.dueBytes = pageEnd * this.bytesPerPageByte
     this.sizeToCreate = size
     this.proceed()
+  }
+
+  /** The size of the file that follows a page of this size. */
+  sizeAfter(pageSize: number): number {
+    return Math.min(this.sizeMax, GROWTH * pageSize)
   }
 
   /** Must be called with the number of bytes that were written into the current page. */

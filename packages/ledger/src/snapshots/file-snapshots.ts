@@ -154,6 +154,10 @@ export class FileSnapshots implements SnapshotStore {
     return this.list.hold(number, () => this.removeSuperseded())
   }
 
+  giveUpHeldDecrees(): void {
+    this.list.giveUpHeldDecrees()
+  }
+
   /** No further operation begins. Call it before the ledger's lock is released. */
   close(): void {
     this.isClosed = true

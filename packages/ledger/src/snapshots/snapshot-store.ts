@@ -47,6 +47,7 @@ export interface SnapshotStore {
   remove(number: number): void
   /**
    * Keeps a snapshot and all decrees after it, while another priest needs them. Returns the function that lets them go.
+   * The decrees go sooner if the disk gets short of room, since a slow taker would otherwise fill it.
    */
   hold(number: number): () => void
 }
@@ -84,7 +85,7 @@ const KEPT = 2
 export class SnapshotList {
   /** In the order of their numbers. */
   private infos: readonly SnapshotInfo[]
-  private readonly holds = new Set<{ readonly number: number }>()
+  private readonly holds = new Set<{ readonly number: number; keepsDecrees: boolean }>()
 
   constructor(infos: readonly SnapshotInfo[] = []) {
     this.infos = infos
@@ -111,18 +112,24 @@ export class SnapshotList {
 
   /** @param released is called when the hold ends */
   hold(number: number, released: () => void): () => void {
-    const hold = { number }
+    const hold = { number, keepsDecrees: true }
     this.holds.add(hold)
     return () => {
       if (this.holds.delete(hold)) released()
     }
   }
 
+  /** The holds that are in the way of a cut keep only their snapshots from now on. */
+  giveUpHeldDecrees(): void {
+    const older = this.agreed.at(-KEPT)?.number ?? 0
+    for (const hold of this.holds) if (hold.number < older) hold.keepsDecrees = false
+  }
+
   /** Those that may go: all but the last two agreed, the last two that are not agreed, and the history's starts. */
   superseded(history: KeptHistory): readonly SnapshotInfo[] {
     const oldest = this.agreed.at(-KEPT)?.number ?? 0
     const waiting = this.infos.filter(({ agreed }) => !agreed).slice(0, -KEPT)
-    const kept = [...this.heldNumbers, ...this.startsOf(history).map(({ number }) => number)]
+    const kept = [...this.holds, ...this.startsOf(history)].map(({ number }) => number)
     return this.infos.filter((info) => !kept.includes(info.number) && (info.number < oldest || waiting.includes(info)))
   }
 
@@ -135,7 +142,8 @@ export class SnapshotList {
     if (older === undefined) return 1
     const starts = this.startsOf(history)
     const start = starts.findLast(({ bytes }) => bytes >= history.bytes / 2) ?? starts[0] ?? older
-    return Math.min(older.number, start.number, ...this.heldNumbers) + 1
+    const held = [...this.holds].filter(({ keepsDecrees }) => keepsDecrees).map(({ number }) => number)
+    return Math.min(older.number, start.number, ...held) + 1
   }
 
   /**
@@ -155,9 +163,5 @@ export class SnapshotList {
 
   private get agreed(): readonly SnapshotInfo[] {
     return this.infos.filter(({ agreed }) => agreed)
-  }
-
-  private get heldNumbers(): readonly number[] {
-    return [...this.holds].map(({ number }) => number)
   }
 }

@@ -151,6 +151,20 @@ describe('a ledger that was cut', () => {
     expect(ledger.keptFrom).toBeGreaterThan(31)
   })
 
+  test('gives up the decrees that another priest needs when room is short, but not the snapshot that it takes', () => {
+    const machine = new Machine(1, PAGE_BYTES)
+    const ledger = founded(machine)
+    pass(machine, ledger, 1, 40)
+    saveAgreed(machine, ledger, 10)
+    ledger.snapshots.hold(10)
+    for (const number of [30, 40]) saveAgreed(machine, ledger, number)
+    ledger.cut(31)
+    ledger.cutNow(2 * PAGE_BYTES)
+    pass(machine, ledger, 41, 41)
+    expect(ledger.keptFrom).toBeGreaterThan(11)
+    expect(ledger.snapshots.all.map(({ number }) => number)).toEqual([10, 30, 40])
+  })
+
   test('is damaged if a page is missing that was not cut', () => {
     const { machine } = cutLedger()
     machine.kill()

@@ -21,6 +21,18 @@ test('each priest runs its release, also after a kill, and the data outlive a st
   expect(await cluster.json('get', 'colour')).toMatchObject({ value: 'green' })
 })
 
+test('the keys of an aged parliament are older than its history', async () => {
+  cluster = new Cluster({ count: 1 })
+  await cluster.start()
+  const citizen = cluster.citizen()
+  const { decree } = await citizen.put('colour', 'green')
+  await cluster.age()
+  expect((await citizen.status()).historyFrom).toBeGreaterThan(decree)
+  const entries = []
+  for await (const entry of citizen.list({ prefix: '' })) entries.push(entry)
+  expect(entries).toMatchObject([{ key: 'colour', version: decree }])
+})
+
 test.each(['serve', 'up'] as const)('under %s, not even a frozen priest is left behind', async (mode) => {
   cluster = new Cluster({ mode, count: 1 })
   await cluster.start()

@@ -1,5 +1,5 @@
 import { type DecreeOutcome, HISTORY_LEVEL, type LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
-import { DISK_RESERVE_BYTES, isDiskFullError, type Ledger, PAGE_BYTES, type SnapshotInfo } from '@paxon/ledger'
+import { DISK_RESERVE_BYTES, isDiskFullError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { Agreed, Birth, Decree, Identity, LegislatorCore, Name, TransitOf } from '@paxon/synod'
 import { ParliamentError, type PriestStatus } from '@paxon/wire'
@@ -26,6 +26,8 @@ export interface SnapshotIntervals {
 export const SNAPSHOT_INTERVALS: SnapshotIntervals = { decrees: 100_000, bytes: 32 * 1024 * 1024 }
 /** How many bytes of cut decrees a ledger keeps at least, unless the option `history` says otherwise. */
 export const HISTORY_BYTES = 64 * 1024 * 1024
+/** A ledger keeps its last 2α decrees for a priest that was away for a short time, but only so many bytes of them. */
+export const RECENT_BYTES = 64 * 1024 * 1024
 
 /** What a decree takes in the ledger beside its own bytes, about. */
 const RECORD_BYTES = 16
@@ -117,6 +119,8 @@ export class Snapshots {
   private readonly inherited: ReadonlySet<string>
   /** The option `history`, or less while the disk is short of room. */
   private historyBytes = 0
+  /** {@link RECENT_BYTES}, or less while the disk is short of room. */
+  private recentBytes = RECENT_BYTES
   /** The first decree of the ledger when room became short, until the loss of history was logged. */
   private shortage: { readonly keptFrom: number } | 'logged' | null = null
 
@@ -290,7 +294,7 @@ export class Snapshots {
     if (keptFrom !== this.told.keptFrom || !areSame(snapshots.all, this.told.snapshots)) this.changed()
   }
 
-  /** Gives up as much history as leaves room for a snapshot and twice the reserve. With `all`, nothing is given up. */
+  /** Gives up old decrees until there is room for a snapshot and twice the reserve. With `all`, it gives up nothing. */
   fitHistory(freeBytes: number): void {
     const { ledger, history, log } = this.options
     if (history === 'all') return
@@ -305,12 +309,14 @@ export class Snapshots {
     }
     const fitting = Math.max(0, ledger.bytesAfter(0) - lacking)
     // The history can only begin at a snapshot. So it is shortened again and again, until that frees enough.
-    this.keepHistory(Math.min(lacking > 0 ? Math.floor(this.historyBytes / 4) : history, fitting))
+    const fit = (kept: number, wished: number) => Math.min(lacking > 0 ? Math.floor(kept / 4) : wished, fitting)
+    this.keepHistory(fit(this.historyBytes, history))
+    this.recentBytes = fit(this.recentBytes, RECENT_BYTES)
     this.shortage = fitting < history ? (this.shortage ?? { keptFrom }) : null
-    // Pages go only when one is begun. No write would cause that on a full disk, and it needs some room itself.
-    if (lacking <= 0 || freeBytes < 2 * PAGE_BYTES) return
+    if (lacking <= 0) return
+    // Pages go only when one is begun, and no write would cause that on a full disk.
     this.cut()
-    ledger.cutNow()
+    ledger.cutNow(freeBytes)
   }
 
   private keepHistory(bytes: number): void {
@@ -403,8 +409,8 @@ export class Snapshots {
   }
 
   /**
-   * Lets old decrees go. As many stay as a priest that was away for a short time needs, and at least as many bytes as a
-   * snapshot has, since sending fewer decrees is cheaper than sending a snapshot.
+   * Lets old decrees go. The recent ones stay, and so does the history. So do at least as many bytes as a snapshot has,
+   * since sending fewer decrees is cheaper than sending a snapshot.
    */
   private cut(): void {
     const { ledger, member, history } = this.options
@@ -412,8 +418,11 @@ export class Snapshots {
     if (known === null || history === 'all' || known.lawKeeper.level < SNAPSHOTS_LEVEL) return
     const [older, newer] = ledger.snapshots.all.filter(({ agreed }) => agreed).slice(-2)
     if (older === undefined || newer === undefined) return
-    const before = Math.min(older.number, known.core.heldTo - 2 * known.alpha) + 1
-    if (before > ledger.keptFrom) ledger.cut(before, Math.max(this.historyBytes, newer.bytes))
+    const keptBytes = Math.max(this.historyBytes, newer.bytes)
+    const beforeRecent = known.core.heldTo - 2 * known.alpha
+    if (ledger.bytesAfter(beforeRecent) < this.recentBytes)
+      ledger.cut(Math.min(older.number, beforeRecent) + 1, keptBytes)
+    else ledger.cut(older.number + 1, Math.max(keptBytes, this.recentBytes))
   }
 
   private sendHeld(to: Name): void {

@@ -31,7 +31,7 @@ export class CatchingUp {
   private nextIndex = 0
   /** Who sent the last page, or last said that it holds more. It is asked first while no president is heard. */
   private lastGiver: Name | null = null
-  /** The president, if it has cut a page that was asked for since this priest fell behind.  */
+  /** The president, if it could not give a decree that has passed since this priest fell behind, as after a cut. */
   private lacking: Name | null = null
   /** The last number that this priest's own ledger holds but could not read, so that others are asked for it. */
   private unreadable = 0
@@ -130,11 +130,7 @@ export class CatchingUp {
     if (message.passedTo > this.log.knownTo) this.log.knownTo = message.passedTo
     const isOwn = from.name === this.context.me.name
     if (message.decrees.length === 0) {
-      if (
-        from.name === this.presidentWatch.president() &&
-        message.passedTo - message.from >= 2 * this.context.rolls.alpha
-      )
-        this.lacking = from.name
+      if (from.name === this.presidentWatch.president() && message.passedTo >= message.from) this.lacking = from.name
       if (isOwn) this.cannotRead(message.from)
       // No page is on its way that a copy could delay.
       else if (this.request?.from === from.name)

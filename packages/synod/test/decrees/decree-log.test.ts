@@ -400,6 +400,20 @@ test('a priest that does not have the page is not waited for', () => {
   expect(asked()).toBe(2)
 })
 
+test('a president that has cut the decrees is not asked again, however few have passed since', () => {
+  const chamber = withoutLastDecree()
+  chamber.petition('alpha', 'y')
+  chamber.drop('alpha', 'gamma')
+  chamber.vote('alpha', 'beta')
+  hear(chamber, 200)
+  chamber.forge('alpha', 'gamma', { type: 'Page', from: 2, decrees: [], passedTo: 3 })
+  chamber.deliver('alpha', 'gamma', 'Page')
+  chamber.drop('gamma', null)
+  chamber.forge('beta', 'gamma', { type: 'Page', from: 2, decrees: [decreeOf('x')], passedTo: 3 })
+  chamber.deliver('beta', 'gamma', 'Page')
+  expect(['alpha', 'beta'].map((name) => chamber.letters('gamma', name, 'PageWanted').length)).toEqual([0, 1])
+})
+
 test('while a page does not come, nobody is asked who cannot be reached', () => {
   const chamber = withoutLastDecree()
   chamber.crash('beta')
