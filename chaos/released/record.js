@@ -1,4 +1,5 @@
-// Builds this clone, and writes VERSION-packages.tar.gz with its programs and VERSION-data.tar.gz with what they store:
+// Builds this clone, and writes VERSION-packages.tar.gz with its programs, VERSION-types.tar.gz with their declarations,
+// and VERSION-data.tar.gz with what they store:
 //   node chaos/released/record.js [--clone BUILT_CLONE] [--name NAME] [--port FIRST_OF_FOUR]
 // What is expected comes from what was written and acknowledged, not from reading it back.
 import assert from 'node:assert/strict'
@@ -19,7 +20,8 @@ const { values: flags } = parseArgs({ options: { clone: TEXT, name: TEXT, port: 
 const clone = resolve(flags.clone ?? join(HERE, '../..'))
 const release = flags.name ?? JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8')).version
 const port = Number(flags.port ?? 22_600)
-if (flags.clone === undefined) execFileSync(join(clone, 'node_modules/.bin/tsc'), ['-b', clone], { stdio: 'inherit' })
+if (flags.clone === undefined)
+  execFileSync(process.execPath, [join(clone, 'scripts/build-package.js')], { stdio: 'inherit' })
 
 const load = (path) => import(pathToFileURL(join(clone, 'packages', path)).href)
 const { LATEST_LEVEL: level } = await load('law/dist/index.js')
@@ -44,6 +46,7 @@ try {
   if (level >= 7) Object.assign(expected, await storeMigratedLaw())
   writeFileSync(join(data, 'expected.json'), JSON.stringify(expected, null, 2))
   pack(packages, `${release}-packages.tar.gz`)
+  if (level >= 8) pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
   // Tests draw an authority of their own, since one that was stored would expire.
   pack(data, `${release}-data.tar.gz`, 'lock', 'blank', 'ca.key', 'ca.crt')
 } finally {

@@ -63,7 +63,14 @@ import {
 } from './locks/lock-status.js'
 import { type OnceWork, type RanOnce, type RunOnceOptions, runOnce } from './locks/run-once.js'
 import type { WebLocks } from './locks/web-locks.js'
-import { type HeldLocks, underLock, underLocks, type Work } from './locks/work-under-locks.js'
+import {
+  type HeldLocks,
+  type UntypedName,
+  type UntypedWork,
+  underLock,
+  underLocks,
+  type Work,
+} from './locks/work-under-locks.js'
 import {
   type CallOptions,
   type CitizenOptions,
@@ -351,6 +358,7 @@ export class Citizen {
    *   await fetch(`https://example.org/report?token=${token}`, { method: 'POST', signal })
    * })
    */
+  lock<T>(name: UntypedName, work: UntypedWork<T>, options?: LockOptions): Promise<T>
   lock<T>(names: readonly string[], work: (held: HeldLocks) => T | Promise<T>, options?: LockOptions): Promise<T>
   lock<T>(name: string, work: (held: HeldLock) => T | Promise<T>, options?: LockOptions): Promise<T>
   lock<T>(name: string | readonly string[], work: Work<never, T>, options?: LockOptions): Promise<T> {

@@ -29,6 +29,12 @@ export interface LockParts {
 
 export type Work<Held, T> = (held: Held) => T | Promise<T>
 
+/** Only a name of the type `any` fits. It may be a string or a list, so its work may use what either one gives. */
+export type UntypedName = string & readonly string[]
+
+/** The work for such a name. With `& object`, an override of `lock` need not declare this form. */
+export type UntypedWork<T> = ((held: HeldLock & HeldLocks) => T | Promise<T>) & object
+
 export async function underLock<T>(
   { locks }: LockParts,
   name: string,

@@ -1,0 +1,91 @@
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { basename, join, resolve } from 'node:path'
+import { programOf, THIS_BUILD, unpack } from '../testing/processes/releases.js'
+import { writePrograms } from './released-types.js'
+
+/** Programs that compiled against the types of a release compile against those of this build. */
+
+jest.setTimeout(120_000)
+
+const archives = readdirSync(join(THIS_BUILD, 'chaos/released'))
+const releasesWith = (kind: string) =>
+  archives.flatMap((file) => new RegExp(`^(\\d+\\.\\d+\\.\\d+)-${kind}\\.`).exec(file)?.[1] ?? [])
+
+/** What depends on inference cannot be derived from a declaration. */
+const INFERRED = `
+import type { Citizen, HeldLock, Registration } from './present.js'
+declare const citizen: Citizen, registration: Registration, untyped: any
+const token: Promise<number> = citizen.lock(untyped, async ({ token }) => token)
+const tokens: Promise<number | undefined> = citizen.lock(untyped, ({ tokens }) => tokens.a)
+const explicit = citizen.lock<number>(untyped, (held) => held.token)
+const bound = citizen.lock.bind(citizen)('a', (held) => held.token)
+const double: Pick<Citizen, 'lock'> = { lock: async (_name, work) => work(untyped) }
+const sets: Promise<void>[] = ['a', 'b'].map(registration.set)
+const fake: Pick<Registration, 'set'> = { set: async (value) => void value.length }
+// @ts-expect-error
+citizen.lock('a', (held) => held.tokens)
+// @ts-expect-error
+citizen.lock(['a'], (held: HeldLock) => held.token)
+`
+
+// There the declarations find the packages that others have written.
+const cache = join(THIS_BUILD, 'node_modules/.cache')
+mkdirSync(cache, { recursive: true })
+const folder = mkdtempSync(join(cache, 'paxon-types-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+function typesOf(release: string): string {
+  const to = mkdtempSync(join(folder, `${release}-`))
+  unpack(`${release}-types.tar.gz`, to)
+  return to
+}
+
+/** The lines that do not compile, each with its file and error. */
+function errorsIn(files: readonly string[]): string[] {
+  const compilerOptions = { noEmit: true, strict: true, skipLibCheck: true, module: 'nodenext', types: ['node'] }
+  writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }))
+  const compiler = join(THIS_BUILD, 'node_modules/typescript/bin/tsc')
+  const { stdout, stderr, status } = spawnSync(process.execPath, [compiler], { cwd: folder, encoding: 'utf8' })
+  if (status === 0) return []
+  return `${stdout}${stderr}`.split(/\n(?=\S)/).map((error) =>
+    error.replace(/^(.*?)\((\d+),\d+\)/, (_, file: string, line: string) => {
+      const code = readFileSync(resolve(folder, file), 'utf8').split('\n')[Number(line) - 1]
+      return `${basename(file)}: ${code}\n`
+    }),
+  )
+}
+
+test('the types of each release from 0.7.0 on are recorded', () => {
+  const since = (release: string) => release.localeCompare('0.7.0', 'en', { numeric: true }) >= 0
+  expect(releasesWith('types')).toEqual(releasesWith('packages').filter(since))
+})
+
+test('uses, wrappers, subclasses and test doubles of each public method still compile', () => {
+  programOf()
+  const present = join(THIS_BUILD, 'dist/types')
+  writeFileSync(join(folder, 'present.ts'), "export * from '../../../dist/types/parliament/library.js'")
+  writeFileSync(join(folder, 'inferred.ts'), INFERRED)
+  const programs = releasesWith('types').flatMap((release) => writePrograms(typesOf(release), present))
+  expect(errorsIn([...programs, 'inferred.ts'])).toEqual([])
+})
+
+test('the check finds changes that break programs, and a method that it does not cover', () => {
+  const [released, changed] = [typesOf('0.7.0'), typesOf('0.7.0')]
+  const plant = (root: string, file: string, from: string | RegExp, to: string) =>
+    writeFileSync(join(root, file), readFileSync(join(root, file), 'utf8').replace(from, to))
+  plant(changed, 'citizen/citizen.d.ts', /(consume\(.*Promise<void>);/, '$1 & { ready: Promise<void> };')
+  plant(changed, 'citizen/citizen.d.ts', 'preside(name: string', "preside(name: 'alpha'")
+  plant(changed, 'citizen/keys/put-cas-increment.d.ts', 'readonly by?: number', 'readonly by?: 1')
+  plant(changed, 'citizen/locks/lease-renewer.d.ts', 'end(options?: CallOptions): Promise<boolean>;', '')
+  plant(released, 'citizen/locks/held-lock.d.ts', /$/, 'export interface HeldLock { merged(): void }')
+  const errors = errorsIn(writePrograms(released, changed))
+  for (const line of [
+    /^Citizen.named.ts: consume\(/,
+    /now\.preside\(/,
+    /now\.increment\(/,
+    /now\.end\(/,
+    /uncovered.*"merged"/s,
+  ])
+    expect(errors).toContainEqual(expect.stringMatching(line))
+})
