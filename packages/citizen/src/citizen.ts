@@ -461,7 +461,7 @@ export class Citizen {
    * @example for await (const leader of citizen.leaders('scheduler')) console.log(leader?.value ?? 'nobody')
    */
   leaders(name: string, options?: CallOptions): AsyncIterableIterator<Leader | null> {
-    return this.#parts.locks.leaders.follow(name, options)
+    return yieldingItems(this.#parts.clock, this.#parts.locks.leaders.follow(name, options))
   }
 
   /**
@@ -712,7 +712,7 @@ export class Citizen {
    * await writeFile('island.backup', citizen.backup())
    */
   backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
-    return this.#calls.backup(options)
+    return yieldingItems(this.#parts.clock, this.#calls.backup(options))
   }
 
   /**

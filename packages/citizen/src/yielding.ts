@@ -32,9 +32,29 @@ export function newCall<T>(
   return isRefused ? yielding(clock, call) : call
 }
 
-/** For an iteration whose items arrive in pages. */
-export function yieldingItems<T>({ eventLoop }: Clock, items: AsyncGenerator<T, undefined>): typeof items {
+/**
+ * For each iterator that a program gets. A backlog needs no I/O, and neither does a stream whose messages arrive in one
+ * turn, as the records of TLS do. The pause comes before the step, so that no item is given after a signal has aborted.
+ */
+export function yieldingItems<Items extends AsyncIterator<unknown, unknown>>(
+  { eventLoop }: Clock,
+  items: Items,
+): Items {
+  if (eventLoop === undefined) return items
   const next = items.next.bind(items)
-  items.next = () => eventLoop?.pause()?.then(() => next()) ?? next()
+  const laterStep = () => eventLoop.pause()?.then(() => next()) ?? next()
+  // The first step sends the request, which must leave before the program's next call. Its item needs I/O anyway.
+  let step = async () => {
+    step = laterStep
+    let isOver = true
+    try {
+      const first = await next()
+      isOver = first.done === true
+      return first
+    } finally {
+      if (isOver) await eventLoop.pause()
+    }
+  }
+  items.next = () => step()
   return items
 }

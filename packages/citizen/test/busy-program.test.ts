@@ -1,4 +1,5 @@
-import { type Clock, type Listener, systemClock } from '@paxon/messenger'
+import { type Clock, type Listener, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
+import { encodeReplies, utf8 } from '@paxon/wire'
 import { FakeParliament, FakePriest, openPort, serving } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
 import { type CallOptions, Citizen } from '../src/index.js'
@@ -74,4 +75,37 @@ test('a mirror gets ready although the clock moves between any two readings', as
   alpha.parliament.pass()
   const citizen = new Citizen({ at })
   await expect(citizen.mirror({ key: 'a' }).ready.finally(() => citizen.close())).resolves.toBeUndefined()
+})
+
+test('a busy watch starves no timer if its events arrive one by one in a single turn, as records of TLS do', async () => {
+  alpha.script = serving
+  alpha.parliament.pass()
+  const real = new WebSocketNetwork()
+  let deliver = (_frame: Uint8Array) => {}
+  const network: Network = Object.create(real)
+  network.dial = (options, done) =>
+    real.dial(options, (connection, failure) => {
+      deliver = (frame) => connection?.onFrame(frame)
+      done(connection, failure)
+    })
+  const citizen = new Citizen({ at, network })
+  try {
+    const events = citizen.watch({ key: 'a' })
+    await events.next()
+    const id = alpha.requests.find((request) => request.type === 'watch')?.id ?? 0
+    let hasFired = false
+    setTimeout(() => {
+      hasFired = true
+    })
+    let steps = 0
+    for (; !hasFired && steps < 30; steps++) {
+      const next = events.next()
+      deliver(Buffer.concat(encodeReplies([{ type: 'event', id, decree: 100 + steps, body: utf8('[["a","1",1]]') }])))
+      expect((await next).value?.kind).toBe('change')
+      compute(10)
+    }
+    expect(steps).toBeLessThan(10)
+  } finally {
+    citizen.close()
+  }
 })

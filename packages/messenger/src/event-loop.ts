@@ -2,8 +2,6 @@ import { atLoad } from './real-time.js'
 
 /** Keeps a chain of promises that settle at once from starving timers and sockets. */
 export interface EventLoop {
-  /** Notes that the event loop has just delivered something. */
-  turned(): void
   /** Gives a pause to await if the event loop may have had no turn for a while; otherwise undefined. */
   pause(): Promise<void> | undefined
 }
@@ -19,9 +17,6 @@ let turnedAt = 0
 let pausing: Promise<void> | undefined
 
 export const eventLoop: EventLoop = {
-  turned() {
-    turnedAt = now()
-  },
   pause() {
     if (now() - turnedAt >= SLICE_MS) pausing ??= takeTurns()
     return pausing
@@ -31,7 +26,7 @@ export const eventLoop: EventLoop = {
 async function takeTurns(): Promise<void> {
   for (let turn = 0; turn < TURNS; turn++) await new Promise<void>(inNextTurn)
   pausing = undefined
-  eventLoop.turned()
+  turnedAt = now()
 }
 
 /** A timeout is the last resort, since a hidden page gets one a second at most. */

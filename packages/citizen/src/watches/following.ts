@@ -107,8 +107,6 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
   #hasAskedVoter = false
   /** The pieces of the present state are marked as unconfirmed. */
   #isUnconfirmed = false
-  /** Nothing is given while the event loop takes its turn. */
-  #isYielding = false
   #error: unknown = null
   readonly #waiting: Waiting<E>[] = []
   #stopListening: () => void = () => {}
@@ -135,7 +133,6 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     return new Promise((resolve, reject) => {
       if (this.#state === 'new') this.#begin()
       this.#waiting.push({ resolve, reject })
-      if (this.#queue.length > 0 || this.#more !== null || this.#state === 'over') this.#yield()
       this.#give()
     })
   }
@@ -190,7 +187,6 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
 
   received(reply: CitizenReply, by: string): void {
     if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return
-    if (this.#waiting.length > 0) this.#options.clock.eventLoop?.turned()
     const isHeldBack = this.#first !== null && this.#queue[0]?.kind === 'state'
     if (reply.type === 'state') this.#stateDecree = reply.decree
     else if (isHeldBack && !this.#queue.some(({ kind }) => kind === 'change'))
@@ -321,17 +317,6 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
     this.#stateSize = 0
   }
 
-  /** A backlog needs no I/O, so without this no timer would run and no lease be renewed until it is worked off. */
-  #yield(): void {
-    const pause = this.#options.clock.eventLoop?.pause()
-    if (pause === undefined) return
-    this.#isYielding = true
-    void pause.then(() => {
-      this.#isYielding = false
-      this.#give()
-    })
-  }
-
   /** Whether the first event may be given. If it is a state that may be old, a newer one is asked for. */
   #admitsFirst(first: FirstState): boolean {
     if (this.#queue[0]?.kind === 'state') {
@@ -349,7 +334,7 @@ export class Following<E> implements Follower, AsyncIterableIterator<E, undefine
 
   /** Gives events to those who wait for them. */
   #give(): void {
-    while (this.#waiting.length > 0 && !this.#isYielding) {
+    while (this.#waiting.length > 0) {
       if (this.#state === 'over') {
         const { resolve, reject } = this.#waiting.shift() as Waiting<E>
         const error = this.#error

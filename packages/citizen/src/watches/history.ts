@@ -11,6 +11,7 @@ import {
 import { onAbort } from '../calls/sending-and-retries.js'
 import { WATCH_ROOM_BYTES } from '../defaults-and-limits.js'
 import { abortedError, closedError } from '../errors.js'
+import { yieldingItems } from '../yielding.js'
 import type { Follower } from './follower.js'
 import { notPassed, notServed } from './following.js'
 import type { WatchFeed } from './watch-feed.js'
@@ -70,7 +71,7 @@ interface ReadingOptions extends HistoryOptions {
 
 export function historyOf(options: ReadingOptions): KeyHistory {
   const reading = new Reading(options)
-  const changes = reading.changes()
+  const changes = yieldingItems(options.clock, reading.changes())
   async function reach(): Promise<HistoryReach> {
     if (reading.hasBegun) return await reading.waitForReach()
     // The loop may never follow, so this leaves no watch open. If it follows, it must reach as far as was said.

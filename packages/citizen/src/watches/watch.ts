@@ -15,6 +15,7 @@ import { vital } from '../deadline.js'
 import { type Entry, type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
+import { yieldingItems } from '../yielding.js'
 import { type EventReader, Following, notServed, type Piece } from './following.js'
 import { type HistoryOptions, historyOf, type KeyHistory } from './history.js'
 import { type Confirmed, KeyMirror, type KeysEvent, type Mirror, type MirrorEvent } from './mirror.js'
@@ -168,7 +169,7 @@ export class OpenWatches {
       onBegun: () => this.#followings.add(following),
       onEnded: () => this.#followings.delete(following),
     })
-    return following
+    return yieldingItems(this.#options.clock, following)
   }
 
   #readerOfKeys(topic: ReturnType<typeof topicFrom>): EventReader<WatchEvent> {

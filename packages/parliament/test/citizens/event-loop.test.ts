@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Citizen } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 
@@ -40,18 +42,37 @@ async function stepsUntilTimer(step: () => Promise<unknown>): Promise<number> {
   return steps
 }
 
+/** Each has a backlog, or ends at once and is asked on. */
+const ITERATORS: Record<string, () => AsyncIterable<unknown>> = {
+  'citizen.backup': () => citizen.backup(),
+  'citizen.history': () => citizen.history({ prefix: 'k/' }),
+  'citizen.leaders': () => citizen.leaders('k/0', { signal }),
+  'citizen.list': () => citizen.list({ prefix: 'k/' }),
+  'citizen.listLocks': () => citizen.listLocks(),
+  'citizen.watch': () => citizen.watch({ prefix: 'k/' }, { after }),
+  'jsonKeys.list': () => citizen.json('k/').list(),
+  'jsonKeys.watch': () => citizen.json('k/').watch({ prefix: '' }, { after }),
+}
+
+test('these are all calls of the public types that return an iterator', () => {
+  const reference = readFileSync(join(__dirname, '../../../../docs/reference/LIBRARY.md'), 'utf8')
+  const sections = reference.split(/^### /m).map((text) => ({ name: text.slice(0, text.indexOf('\n')), text }))
+  const derived = sections.filter(({ text }) => /extends `Async(Itera|Generator)/.test(text)).map(({ name }) => name)
+  const returned = new RegExp(`\\)(: | => )(Promise<)?(AsyncItera|AsyncGenerator|${derived.join('|')})`)
+  const found = sections.filter(({ text }) => returned.test(text)).map(({ name }) => name)
+  expect(found.sort()).toEqual(Object.keys(ITERATORS).sort())
+})
+
 describe.each(['real', 'standing', 'advancing'])('with %s timers', (timers) => {
-  test.each<[string, () => AsyncIterator<unknown>]>([
-    ['a watch', () => citizen.watch({ prefix: 'k/' }, { after })],
-    ['a list', () => citizen.list({ prefix: 'k/' })],
-    ['a typed list', () => citizen.json('k/').list()],
-    ['a list of locks', () => citizen.listLocks()],
-  ])('the backlog of %s starves no timer', async (_, begin) => {
-    const items = begin()
+  test.each(Object.entries(ITERATORS))('a loop over %s starves no timer', async (_, begin) => {
+    const items = begin()[Symbol.asyncIterator]()
     await items.next()
     if (timers !== 'real') jest.useFakeTimers({ advanceTimers: timers === 'advancing', doNotFake: ['performance'] })
     const steps = await stepsUntilTimer(() => items.next())
+    const { clock } = setTimeout as { clock?: { runToLast(): void } }
     jest.useRealTimers()
+    // The priest follows fake timers that advance, and would wait for ever for those that are still pending.
+    clock?.runToLast()
     await items.return?.()
     expect(steps).toBeLessThan(10)
   })
