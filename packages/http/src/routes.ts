@@ -209,7 +209,10 @@ const OF_KEYS: readonly Route[] = [
       takes: z.strictObject({
         key: key.optional(),
         prefix: z.string().optional(),
-        after: decree.optional().describe('Only the changes after this decree.'),
+        after: z
+          .union([decree, z.string()])
+          .optional()
+          .describe('Only the changes after this decree, or after this cursor of a watch or a consumer.'),
         ...ofCall,
       }),
       gives: s.historyLine,

@@ -20,6 +20,9 @@ test('the history has a line for each change, and a last one with its reach', as
   ]
   expect(await lines('prefix=a/')).toEqual(all)
   expect(await lines(`key=a/k&after=${put.decree}`)).toEqual(all.slice(1))
+  const cursor = `p${(await citizen.status()).parliament}.${put.decree - 1}`
+  expect(await lines(`key=a/k&after=${cursor}`)).toEqual(all)
+  for (const plus of ['%2B', '+']) expect(await lines(`key=a/k&after=${cursor}${plus}1`)).toEqual(all.slice(1))
   expect(await lines('key=other')).toEqual(all.slice(2))
   for (const query of ['', 'key=a&after=99'])
     expect(await island.ask(`/v1/history?${query}`)).toMatchObject(refused(400, 'BAD_REQUEST'))

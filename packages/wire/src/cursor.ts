@@ -22,3 +22,20 @@ export function placeOf(after: unknown): Place | null {
   if (digits === undefined) return { parliament, decree: null }
   return Number.isSafeInteger(Number(digits)) ? { parliament, decree: Number(digits) } : null
 }
+
+/** A place within a decree, where a consumer is that has handled only a part of it. */
+export interface CountedPlace extends Place {
+  readonly decree: number
+  /** So many changes of the next decree were handled too. */
+  readonly count: number
+}
+
+/** A consumer stores `CURSOR+COUNT`. In the query of a URL, that plus becomes a space unless it is escaped. */
+const COUNT = /[+ ](\d{1,9})(?="?$)/
+
+/** Reads the option `after` of a history. @returns null for anything else, also for the cursor of an unfinished state */
+export function countedPlaceOf(after: unknown): CountedPlace | null {
+  const [cursor, count = 0] = typeof after === 'string' ? after.trim().split(COUNT) : [after]
+  const place = placeOf(cursor)
+  return place === null || place.decree === null ? null : { ...place, decree: place.decree, count: Number(count) }
+}

@@ -4,11 +4,13 @@ import {
   badRequest,
   type CitizenReply,
   type CitizenRequest,
+  type CountedPlace,
   EVENT_ROOM_BYTES,
   ParliamentError,
   type Topic,
 } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
+import type { LastSeen } from '../connection/last-seen.js'
 import { WATCH_ROOM_BYTES } from '../defaults-and-limits.js'
 import { abortedError, closedError } from '../errors.js'
 import { yieldingItems } from '../yielding.js'
@@ -48,8 +50,11 @@ export interface KeyHistory extends AsyncIterable<HistoryChange> {
 
 /** Options of `history`. */
 export interface HistoryOptions {
-  /** Only the changes after this decree. If some of them are older than the history, the loop throws `STATE_GONE`. */
-  readonly after?: number | undefined
+  /**
+   * Only the changes after this decree, or after this cursor of a watch or a consumer. If some of them are older than
+   * the history, or the cursor is from before a restore, the loop throws `STATE_GONE`.
+   */
+  readonly after?: number | string | undefined
   /** When it aborts, the loop throws `ABORTED`. */
   readonly signal?: AbortSignal | undefined
   /** How long the reading may make no progress, in ms. */
@@ -58,7 +63,9 @@ export interface HistoryOptions {
 
 type Cause = Pick<HistoryChange, 'time' | 'who' | 'operation'>
 
-interface ReadingOptions extends HistoryOptions {
+interface ReadingOptions extends Pick<HistoryOptions, 'signal'> {
+  readonly place: CountedPlace | undefined
+  readonly lastSeen: LastSeen
   readonly topic: Topic
   readonly deadlineMs: number
   readonly clock: Clock
@@ -103,10 +110,10 @@ class Reading implements Follower {
   #stopListening: () => void = () => {}
 
   constructor(options: ReadingOptions) {
-    const { topic, after = null, clock, deadlineMs, feed } = options
+    const { topic, place, clock, deadlineMs, feed } = options
     this.#options = options
     this.topic = topic
-    this.after = after
+    this.after = place?.decree ?? null
     this.#deadline = new SharedTimer(clock, () => this.fail(notServed(deadlineMs, feed.lastError)))
   }
 
@@ -118,7 +125,8 @@ class Reading implements Follower {
         for (const { decree, body } of this.#queue.splice(0)) {
           const [{ time, who, operation }, changes] = parseAttached(body) as [Cause, [string, string | null][]]
           this.#took(EVENT_ROOM_BYTES + body.length)
-          for (const [key, value] of changes) {
+          const { place } = this.#options
+          for (const [key, value] of changes.slice(place?.decree === decree - 1 ? place.count : 0)) {
             if (this.#error !== null) throw this.#error
             yield { decree, time, who, operation, key, value }
           }
@@ -200,10 +208,12 @@ class Reading implements Follower {
   }
 
   async #begin(): Promise<void> {
-    const { latest, signal, feed, open, after = 0 } = this.#options
+    const { latest, signal, feed, open, place, lastSeen } = this.#options
+    const { decree: after = 0, parliament = null } = place ?? {}
     this.hasBegun = true
     try {
       this.#upTo = await latest()
+      if (parliament !== null && parliament !== lastSeen.parliament) throw foreignCursor()
       if (after > this.#upTo) throw notPassed(after, this.#upTo)
       if (signal?.aborted) throw abortedError(signal, 'none')
     } catch (error) {
@@ -235,6 +245,12 @@ class Reading implements Follower {
     this.#options.feed.more(this, room)
   }
 }
+
+const foreignCursor = (): ParliamentError =>
+  new ParliamentError(
+    'STATE_GONE',
+    'after is a cursor of another parliament, as after a restore: leave it out to read the history of this one.',
+  )
 
 const tooOld = (name: string): ParliamentError =>
   badRequest(

@@ -8,7 +8,7 @@ import {
   readLockState,
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { badRequest, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
+import { badRequest, countedPlaceOf, cursorOf, nameValue, placeOf, type Topic, textOf, WINDOW_BYTES } from '@paxon/wire'
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import type { LastSeen } from '../connection/last-seen.js'
 import { vital } from '../deadline.js'
@@ -86,12 +86,15 @@ export class OpenWatches {
     const topic = topicFrom(what)
     checkCall('history', options, { after: true, ...OF_EVERY_CALL })
     const { after, signal } = options
-    if (after !== undefined && !(Number.isSafeInteger(after) && after >= 0))
-      throw badRequest(`after is ${nameValue(after)}: it must be the number of a decree.`)
-    const { clock, feed, inquiry } = this.#options
+    const place = after === undefined ? undefined : countedPlaceOf(after)
+    if (place === null)
+      throw badRequest(
+        `after is ${nameValue(after)}: it must be the number of a decree, or the cursor of a change or of a consumer.`,
+      )
+    const { clock, feed, inquiry, lastSeen } = this.#options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
     const latest = () => latestDecree(inquiry, { signal, deadlineMs })
-    return historyOf({ topic, after, signal, deadlineMs, clock, feed, latest, open: this.#followings })
+    return historyOf({ topic, place, signal, deadlineMs, clock, feed, latest, lastSeen, open: this.#followings })
   }
 
   /** @param convert makes typed values of the texts */

@@ -3,15 +3,20 @@ import { type PastChange, PastStore } from '@paxon/archive'
 import { BackupSource } from '@paxon/god'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { archivesIn, NodeDisk } from '@paxon/ledger'
-import { ParliamentError, quoted, shellWord } from '@paxon/wire'
+import { countedPlaceOf, ParliamentError, quoted, shellWord } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { counted, EXIT, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
-import { keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
+import { decreeOrCursor, keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 const historySettings = {
   prefix: { ...flag('show all keys that begin with <key>'), isFlagOnly: true },
+  after: value<number | string | null>(
+    'only the changes after this decree, or after this cursor of a watch or a consumer',
+    decreeOrCursor(countedPlaceOf),
+    { default: null, defaultText: 'all that the history has', isFlagOnly: true },
+  ),
   ...citizenSettings,
 } satisfies Settings
 
@@ -25,6 +30,7 @@ export const history = command({
   examples: [
     ['history flags/dark', 'a line for each change, the oldest first'],
     ['history flags/ --prefix --json', 'for all keys with a prefix; "value" is null for a deletion'],
+    ['history orders/ --prefix --after "$(parliament get mailer)"', 'what the consumer "mailer" has not handled yet'],
     ['history island/alpha flags/dark', 'without a majority, and with the value from before the history'],
   ],
   run: async ({ values, all, json }) => {
@@ -34,6 +40,8 @@ export const history = command({
       throw new ParliamentError('USAGE', 'the key is empty: name one, or add --prefix for all keys')
     if (folder === undefined && !values.prefix && existsSync(`${key}/ledger`) && existsSync(`${key}/lock`))
       throw new ParliamentError('USAGE', `${key} is the folder of a priest: name a key after it`)
+    if (folder !== undefined && values.after !== null)
+      throw new ParliamentError('USAGE', '--after is for asking a priest: leave out either the flag or the folder')
     let count = 0
     const print: Printer = (changes) => {
       count += changes.length
@@ -54,10 +62,13 @@ type Printer = (changes: readonly PastChange[]) => Promise<void>
 /** @returns which decrees were read */
 const printFromPriest = (values: Values<typeof historySettings>, key: string, print: Printer): Promise<string> =>
   asCitizen(values, async (citizen, signal) => {
-    const changes = citizen.history(values.prefix ? { prefix: key } : { key }, { signal })
+    const changes = citizen.history(values.prefix ? { prefix: key } : { key }, {
+      after: values.after ?? undefined,
+      signal,
+    })
     for await (const change of changes) await print([change])
     const { from, to, since } = await changes.reach()
-    if (from > 1)
+    if (from > 1 && values.after === null)
       printNote(
         `for a value that was written before decree ${from} and replaced since, run "parliament history DIR/NAME ${withoutControls(shellWord(key))}${values.prefix ? ' --prefix' : ''}" on a priest's machine`,
       )

@@ -9,16 +9,20 @@ import { CursorFile } from '../running/cursor-file.js'
 import { KnownKeys } from '../running/known-keys.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
-import { keyArgument, path, wholeNumber } from '../settings/value-parsers.js'
+import { decreeOrCursor, keyArgument, path } from '../settings/value-parsers.js'
 import { hasTerminal } from '../signals.js'
 
 const settings = {
   ...citizenSettings,
   prefix: flag('follow all keys that begin with <key>'),
-  after: value<number | string | null>('go on after this decree, or after the event with this cursor', afterFrom, {
-    default: null,
-    defaultText: 'begin with what there is',
-  }),
+  after: value<number | string | null>(
+    'go on after this decree, or after the event with this cursor',
+    decreeOrCursor(placeOf),
+    {
+      default: null,
+      defaultText: 'begin with what there is',
+    },
+  ),
   'cursor-file': value<string | null>('keep the place in this file, and go on from there at the next start', path, {
     default: null,
   }),
@@ -76,15 +80,6 @@ async function* keepingPlace(
     if (signal.aborted || (event.kind === 'state' && event.more)) continue
     place = event.cursor
     file?.store(place)
-  }
-}
-
-function afterFrom(text: string): number | string {
-  if (placeOf(text) !== null) return text
-  try {
-    return wholeNumber(0, Number.MAX_SAFE_INTEGER)(text)
-  } catch (error) {
-    throw new RangeError(`${(error as Error).message}, or the cursor of an event`)
   }
 }
 

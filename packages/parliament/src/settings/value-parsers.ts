@@ -282,3 +282,15 @@ export function priestArgument(text: string): Name {
     throw new ParliamentError('USAGE', `"${hideCredentials(text)}" is not the name of a priest: ${error.message}`)
   }
 }
+
+/** @param placeIn gives null for a text that is no cursor */
+export const decreeOrCursor =
+  (placeIn: (text: string) => object | null) =>
+  (text: string): number | string => {
+    if (placeIn(text) !== null) return text
+    try {
+      return wholeNumber(0, Number.MAX_SAFE_INTEGER)(text)
+    } catch (error) {
+      throw new RangeError(`${(error as Error).message}, or the cursor of an event`)
+    }
+  }

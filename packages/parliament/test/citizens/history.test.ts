@@ -2,6 +2,7 @@ import { relative } from 'node:path'
 import { PastStore } from '@paxon/archive'
 import type { Citizen, Entry } from '@paxon/citizen'
 import { DATES_LEVEL, KeyValueLaw, leaseBody } from '@paxon/law'
+import { cursorOf } from '@paxon/wire'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
 import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
@@ -331,6 +332,24 @@ describe('a reading of the history at a priest', () => {
     const after = (after = 0) => failure(island, collect(citizen.history({ key: 'k' }, { after })))
     expect(await after(decrees.at(-2))).toEqual(changes.slice(-1))
     expect([await after(1), await after(1e6)]).toEqual([said('STATE_GONE', 'none'), said('BAD_REQUEST', 'none')])
+  })
+
+  test('goes on after the cursor of a consumer, also one with a count', async () => {
+    const { island, citizen, soon } = await filled(1)
+    const { decree } = await soon(citizen.transact({ then: ['a', 'b', 'c'].map((put) => ({ put, value: '1' })) }))
+    await soon(citizen.put('d', '1'))
+    const { parliament = null } = await soon(citizen.status())
+    const cursor = cursorOf(parliament, decree - 1)
+    const keys = async (after: string) =>
+      (await collect(citizen.history({ prefix: '' }, { after }))).map(({ key }) => key)
+    const read = (after: string) => failure(island, keys(after))
+    expect(await read(cursor)).toEqual(['a', 'b', 'c', 'd'])
+    expect(await read(`${cursor}+2`)).toEqual(['c', 'd'])
+    expect(await read(`\uFEFF"${cursor}+9"\r\n`)).toEqual(['d'])
+    expect(await read(`${cursorOf(parliament, decree - 2)}+1`)).toEqual(['a', 'b', 'c', 'd'])
+    expect(await read(cursorOf('f'.repeat(32), 1))).toEqual(said('STATE_GONE', 'none', /another parliament/))
+    for (const wrong of [cursorOf(parliament, null), `${cursor}+`, `${cursor}+1+1`, '7'])
+      expect(await read(wrong)).toEqual(said('BAD_REQUEST', 'none', /^after/))
   })
 
   test('goes on at another priest, waits for a slow reader, and ends where it was called', async () => {

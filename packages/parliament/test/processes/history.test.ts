@@ -36,6 +36,10 @@ test('the blocks of the manual print what it shows', async () => {
   }
   await recorded()
   expect((await run('export island/alpha')).stdout).toBe((await run('list --json')).stdout)
+  const [all, [status]] = [await json('history flags/ --prefix'), await json('status')]
+  expect(await json('history flags/ --prefix --after 6')).toEqual(all.slice(2))
+  expect(await json(`history flags/ --prefix --after p${status?.parliament}.6+1`)).toEqual(all.slice(3))
+  expect(await run('history island/alpha flags/dark --after 6')).toMatchObject(refusal(2, /--after/))
 })
 
 test.each([
