@@ -306,7 +306,7 @@ export class Member implements LoopListener, MemberFacts {
       clock.now(),
     )
     this.memoryCheck = new MemoryCheck(executor.builtIn ?? executor.defined, environment, log)
-    this.faultLog = new FaultLog(log, clock)
+    this.faultLog = law.faultLog
     this.lostLedgerLog = new LostLedgerLog(log, this.core)
     this.stallLog = new StallLog(log, ledger, timing.electionMs)
     this.levelReached(executor.level)
@@ -573,16 +573,19 @@ interface MemberLaw extends LawParts {
   readonly past: AgreedPast | null
   readonly history: ChangeHistory | null
   readonly lastDecrees: LastDecrees
+  readonly faultLog: FaultLog
 }
 
 /** @throws if the law cannot give its first state */
-function lawOf({ law, founding, latestLevel, ledger, snapshots, log }: MemberOptions, state: DurableState): MemberLaw {
+function lawOf(options: MemberOptions, state: DurableState): MemberLaw {
+  const { law, founding, latestLevel, ledger, snapshots, log, environment } = options
   const { roll, alpha, format } = founding
   const executor = new LawExecutor(law, { seats: roll, alpha, level: format }, latestLevel)
   const firstState = executor.snapshot()
   const past = executor.builtIn === null ? new AgreedPast(executor, state.agreed, heldToOf(state)) : null
   const guard = past ?? unguarded(executor)
-  const history = ChangeHistory.of(law, ledger, log)
+  const faultLog = new FaultLog(log, environment.clock)
+  const history = ChangeHistory.of(law, ledger, log, faultLog)
   const lastDecrees = new LastDecrees(law.name)
   const verdictAtStart = () => verdictOn({ ...NO_TROUBLE, halt: guard.halt, isChecked: guard.isChecked })
   const onCarriedOut: LawParts['onCarriedOut'] = (number, decree, outcome) => {
@@ -590,5 +593,5 @@ function lawOf({ law, founding, latestLevel, ledger, snapshots, log }: MemberOpt
     history?.carriedOut(executor, decree, outcome)
     snapshots.applied(number, decree, outcome, executor, verdictAtStart)
   }
-  return { executor, firstState, ledger, log, past, guard, history, lastDecrees, onCarriedOut }
+  return { executor, firstState, ledger, log, past, guard, history, lastDecrees, faultLog, onCarriedOut }
 }

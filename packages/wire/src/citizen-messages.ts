@@ -406,6 +406,8 @@ const replySchema = () =>
       id: numberSchema,
       decree: numberSchema,
       lacks: z.literal(true).optional(),
+      /** For a reading of the history: the changes were not cut, but the disk cannot give them. 0.7 does not say so. */
+      isDamaged: z.literal(true).optional(),
       /** It would have fitted into one page, but not into the window. The citizen makes one event of its parts. */
       isSplit: z.literal(true).optional(),
       bytes: bytesSchema,

@@ -166,7 +166,7 @@ class Reading implements Follower {
       if (this.#needsReach) this.reach = { from: reply.reach.from, to: this.#upTo, since: reply.reach.since }
       this.#isFirstReply = false
     }
-    if (reply.type === 'state') return this.startOver()
+    if (reply.type === 'state') return reply.isDamaged ? this.fail(damaged(by, this.after ?? 0)) : this.startOver()
     if (reply.type === 'event') {
       this.#queue.push(reply)
       this.#bytes += EVENT_ROOM_BYTES + reply.body.length
@@ -250,6 +250,12 @@ const foreignCursor = (): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',
     'after is a cursor of another parliament, as after a restore: leave it out to read the history of this one.',
+  )
+
+const damaged = (name: string, after: number): ParliamentError =>
+  new ParliamentError(
+    'STATE_GONE',
+    `${name} cannot read the changes after decree ${after}, since its ledger is damaged there: see its log, and look at its disk.`,
   )
 
 const tooOld = (name: string): ParliamentError =>

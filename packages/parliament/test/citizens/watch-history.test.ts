@@ -122,6 +122,27 @@ describe('notes never pass for "nothing has changed" if they are', () => {
   })
 })
 
+test('a page that is damaged under a running priest is logged once, and a history names it as the cause', async () => {
+  const { island, alpha, citizen, soon, write } = await setUp({})
+  await write(40, 20 * KIB)
+  await island.pass(500)
+  const folder = 'island/alpha/ledger'
+  const pages = (alpha.disk.list(folder) ?? []).filter((name) => name.endsWith('.page')).sort()
+  const page = `${folder}/${pages[2]}`
+  for (let at = 0; at < alpha.disk.size(page); at += KIB) alpha.disk.flip(page, at, 1)
+  const readAll = async () => {
+    for await (const _ of citizen.history({ key: 'k' }));
+  }
+  for (const _ of [1, 2])
+    await expect(soon(readAll())).rejects.toMatchObject({
+      code: 'STATE_GONE',
+      message: expect.stringMatching(/alpha.*damaged/),
+    })
+  expect(alpha.lines.filter(({ event }) => event === 'unreadable')).toMatchObject([
+    { why: expect.stringContaining(`${pages[2]}`) },
+  ])
+})
+
 test('the changes of a subclass are those that it has made, and not those in the decree', async () => {
   class Counting extends KeyValueLaw {
     override apply(decree: Uint8Array, number: number): Uint8Array {

@@ -86,7 +86,7 @@ export class FaultLog {
   /** A decree of the ledger cannot be read. Each is logged once. */
   unreadable({ message }: Error): void {
     if (this.decrees.take(this.clock.now(), message) === 0) return
-    const text = `cannot read a page of its ledger, and asks another priest for its decrees: ${message}`
+    const text = `cannot read a page of its ledger, so other priests have to give those decrees: ${message}`
     this.log.error({ event: 'unreadable', why: message }, text)
   }
 

@@ -1,8 +1,10 @@
 import type { Clock } from '@paxon/messenger'
 import type { Topic } from '@paxon/wire'
 import { TURN_MS_MAX } from '../request-limits.js'
-import type { ChangeHistory, Stretch } from './change-history.js'
+import type { ChangeHistory, NoStretch, Stretch } from './change-history.js'
 import { concerns, encodeWithCause, type SharedBody, sharedBody } from './topics.js'
+
+export type Lack = Exclude<NoStretch, 'later'>
 
 /** A watch that is behind. */
 export interface Reader {
@@ -29,7 +31,7 @@ export interface CatchUpOptions<R> {
   /** A reading of the history has got further, perhaps to its end. */
   readonly advanced: (reader: R, after: number) => void
   /** This priest does not have the changes that the reader needs next. */
-  readonly lacks: (reader: R) => void
+  readonly lacks: (reader: R, why: Lack) => void
 }
 
 /** The bytes that one step sends; the last reader may exceed it. */
@@ -156,8 +158,8 @@ export class CatchUp<R extends Reader> {
       if (read === 'later') return this.retry()
       this.stuckSince = null
       this.retryMs = 1
-      if (read === 'lacking') for (const reader of this.behind) if (reader.after === after) lacks(reader)
-      this.round = { stretch: read === 'lacking' ? null : read, readers: this.ready(), bodies: [] }
+      if (typeof read === 'string') for (const reader of this.behind) if (reader.after === after) lacks(reader, read)
+      this.round = { stretch: typeof read === 'string' ? null : read, readers: this.ready(), bodies: [] }
       if (reading.isAwaited) this.step()
     })
     reading.isAwaited = true

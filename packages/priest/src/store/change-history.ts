@@ -11,6 +11,7 @@ import {
 } from '@paxon/law'
 import { isTemporaryError, type Ledger, type NotedLaw } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
+import type { FaultLog } from '../logging/fault-log.js'
 import type { Log } from '../logging/log.js'
 import { FirstDate } from './first-date.js'
 
@@ -24,6 +25,9 @@ export interface Stretch {
     readonly changes: readonly KeyChange[]
   }[]
 }
+
+/** Why a stretch cannot be read: the ledger does not give it yet, it was cut, or the disk has damaged it. */
+export type NoStretch = 'later' | 'cut' | 'damaged'
 
 /** A stretch is made of about so many bytes of decrees and notes. */
 export const STRETCH_BYTES = 256 * 1024
@@ -42,6 +46,7 @@ export class ChangeHistory {
   last = NO_CHANGES
   readonly law: KeyValueLaw
   private readonly ledger: Ledger
+  private readonly faults: FaultLog
   private changes = NO_CHANGES
   private operation: Operation | null = null
   /**
@@ -56,14 +61,15 @@ export class ChangeHistory {
   private firstDate = new FirstDate(1)
 
   /** Null for a law that has no keys. */
-  static of(law: Law, ledger: Ledger, log: Log): ChangeHistory | null {
-    return law instanceof KeyValueLaw ? new ChangeHistory(law, ledger, log) : null
+  static of(law: Law, ledger: Ledger, log: Log, faults: FaultLog): ChangeHistory | null {
+    return law instanceof KeyValueLaw ? new ChangeHistory(law, ledger, log, faults) : null
   }
 
-  private constructor(law: KeyValueLaw, ledger: Ledger, log: Log) {
+  private constructor(law: KeyValueLaw, ledger: Ledger, log: Log, faults: FaultLog) {
     this.law = law
     law.tellsLocks = false
     this.ledger = ledger
+    this.faults = faults
     const isBuiltIn = isBuiltInLaw(law)
     law.onChanges = (_, changes, operation = null) => {
       // A subclass may carry out several operations for one decree, and other ones than the decree has.
@@ -96,7 +102,7 @@ export class ChangeHistory {
   findDate(applied: number): boolean {
     const { from } = this
     if (from !== this.firstDate.from) this.firstDate = new FirstDate(from)
-    this.firstDate.search(this.ledger, applied)
+    this.firstDate.search(this.readDecrees, applied)
     return !this.firstDate.isOpen(applied)
   }
 
@@ -142,31 +148,40 @@ export class ChangeHistory {
     else this.tail ??= { after: this.to - decrees.length, bytes: bytesOf(decrees[0]), decrees }
   }
 
-  /**
-   * Reads what the next decrees after this one have changed. It may call back in the same turn.
-   * `later`: the ledger does not give them yet. `lacking`: it never will.
-   */
-  read(after: number, done: (read: Stretch | 'later' | 'lacking') => void): void {
+  /** Reads what the next decrees after this one have changed. It may call back in the same turn. */
+  read(after: number, done: (read: Stretch | NoStretch) => void): void {
     const { tail, ledger } = this
-    const unreadable = () => {
+    const damaged = () => {
       this.unreadable = Math.max(this.unreadable, after + 1)
-      return 'lacking' as const
+      return 'damaged' as const
+    }
+    const misfit = () => {
+      this.faults.unreadable(new Error(`the notes after decree ${after} do not fit their decrees`))
+      return damaged()
     }
     const withNotes = (decrees: readonly Decree[]) =>
       ledger.notes.read(after, decrees.length, (notes) => {
-        if (notes.length > 0) done(stretchOf(after, decrees, notes) ?? unreadable())
-        else done(after + 1 < this.from ? 'lacking' : 'later')
+        if (notes.length > 0) done(stretchOf(after, decrees, notes) ?? misfit())
+        else done(after + 1 < this.from ? 'cut' : 'later')
       })
-    if (after + 1 < this.from) return done('lacking')
+    if (after + 1 < this.from) return done('cut')
     if (tail !== null && tail.decrees.length > 0 && after >= tail.after) {
       const first = after - tail.after
       return withNotes(tail.decrees.slice(first, first + countWithin(tail.decrees, first, STRETCH_BYTES)))
     }
-    ledger.read(after, STRETCH_BYTES, ({ decrees }, error) => {
+    this.readDecrees(after, STRETCH_BYTES, ({ decrees }, error) => {
       if (error === null) withNotes(decrees)
-      else done(isTemporaryError(error.cause) ? 'later' : unreadable())
+      else if (error.isCut) done('cut')
+      else done(isTemporaryError(error.cause) ? 'later' : damaged())
     })
   }
+
+  /** Each read of the history's decrees passes here, so that no damage goes unreported. */
+  private readonly readDecrees: Ledger['read'] = (after, maxBytes, done) =>
+    this.ledger.read(after, maxBytes, (run, error) => {
+      if (error !== null && !error.isCut && !isTemporaryError(error.cause)) this.faults.unreadable(error)
+      done(run, error)
+    })
 }
 
 const bytesOf = (decree: Decree | undefined): number => (decree === undefined ? 0 : decree.length + DECREE_BYTES)

@@ -35,15 +35,15 @@ export class FirstDate {
   }
 
   /** Reads on, as far as the ledger gives the decrees now. */
-  search(ledger: Pick<Ledger, 'read'>, to: number): void {
+  search(read: Ledger['read'], to: number): void {
     if (this.isReading || !this.isOpen(to)) return
     this.isReading = true
     const after = this.searchedTo
-    ledger.read(after, READ_BYTES, ({ decrees }, error) => {
+    read(after, READ_BYTES, ({ decrees }, error) => {
       this.isReading = false
       if (error !== null && !isTemporaryError(error.cause)) this.bytesLeft = 0
       for (const [i, decree] of decrees.entries()) this.offer(after + 1 + i, decree)
-      if (decrees.length > 0) this.search(ledger, to)
+      if (decrees.length > 0) this.search(read, to)
     })
   }
 }

@@ -14,7 +14,7 @@ import type { LawKeeper } from '../law/law-keeper.js'
 import { roomBeside, shareOf } from '../memory-budget.js'
 import { TURN_BYTES_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
-import { CatchUp, type Reader } from './catch-up.js'
+import { CatchUp, type Lack, type Reader } from './catch-up.js'
 import type { ChangeHistory } from './change-history.js'
 import { KeptCopies } from './kept-copies.js'
 import { nameIn, questionFor, type SharedBody, TopicIndex } from './topics.js'
@@ -51,8 +51,8 @@ interface Watch extends Reader, Readonly<Pick<WatchRequest, 'id' | 'seen'>> {
   readonly watcher: Watcher
   /** How many more bytes of events its reader takes. Null for one that is content with the state, such as a mirror. */
   room: number | null
-  /** It waits for the state because this priest does not have its changes. */
-  lacks: boolean
+  /** Why this priest does not have its changes, if that is why it waits for the state. */
+  lacks: Lack | null
 }
 
 /** The most watches of one citizen. */
@@ -128,9 +128,9 @@ export class Watches {
       send,
       sendState: (watch) => this.sendState(watch),
       advanced: (watch, after) => this.tellProgress(watch, after),
-      lacks: (watch) => {
+      lacks: (watch, why) => {
         watch.after = null
-        watch.lacks = true
+        watch.lacks = why
       },
     })
     this.copies = new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
@@ -218,7 +218,7 @@ export class Watches {
     // An id that is used twice replaces the first watch.
     this.unwatch(watcher, id)
     this.law.tellsLocks = true
-    const watch: Watch = { id, topic, after, upTo, seen, watcher, room, attached, lacks: false }
+    const watch: Watch = { id, topic, after, upTo, seen, watcher, room, attached, lacks: null }
     this.byWatcher.set(watcher, own)
     own.set(id, watch)
     this.count += 1
@@ -426,7 +426,7 @@ export class Watches {
 
   private fallBehind(watch: Watch, after: number | null): void {
     watch.after = after
-    watch.lacks = false
+    watch.lacks = null
     if (this.prefersState(watch)) watch.after = null
     this.catchUp.add(watch)
   }
@@ -442,9 +442,11 @@ export class Watches {
 
   private sendState(watch: Watch): number {
     const { keeper } = this.options
-    const { id, topic, lacks } = watch
+    const { id, topic } = watch
+    const lacks = watch.lacks !== null
     if (watch.upTo !== undefined) {
-      watch.watcher.push({ type: 'state', id, decree: keeper.number, ...(lacks && { lacks }), body: NO_BYTES })
+      const why = { ...(lacks && { lacks }), ...(watch.lacks === 'damaged' && { isDamaged: true as const }) }
+      watch.watcher.push({ type: 'state', id, decree: keeper.number, ...why, body: NO_BYTES })
       this.unwatch(watch.watcher, id)
       return 0
     }
