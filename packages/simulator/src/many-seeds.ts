@@ -2,11 +2,14 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { drawPlan } from './faults/plan.js'
 import type { Outcome } from './outcome.js'
+import { planOfPrograms } from './programs/plan.js'
 
 export interface ManyOptions {
   /** The first seed. */
   readonly seed: number
   readonly seeds: number
+  /** Whether each seed has only its run with programs. */
+  readonly programs?: boolean | undefined
   /** The number of worker processes. */
   readonly jobs: number
   /** Called with the outcome of each run as it ends, in no fixed order. */
@@ -32,17 +35,20 @@ export async function simulateMany(options: ManyOptions): Promise<void> {
     next += 1
     return next - 1
   }
-  await Promise.all(Array.from({ length: Math.min(options.jobs, options.seeds) }, () => work(take, options.onOutcome)))
+  await Promise.all(Array.from({ length: Math.min(options.jobs, options.seeds) }, () => work(take, options)))
 }
 
-async function work(take: () => number | null, onOutcome: (outcome: Outcome) => void): Promise<void> {
+async function work(take: () => number | null, { onOutcome, programs }: ManyOptions): Promise<void> {
   let worker: ChildProcess | null = null
   for (let seed = take(); seed !== null; seed = take()) {
-    worker ??= fork(WORKER, { execArgv: [], stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+    worker ??= fork(WORKER, programs ? ['programs'] : [], {
+      execArgv: [],
+      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+    })
     const result = await runIn(worker, seed)
     if (typeof result === 'string') {
       worker = null
-      onOutcome(crashOf(seed, result))
+      onOutcome(crashOf(seed, result, programs))
     } else onOutcome(result)
   }
   worker?.disconnect()
@@ -67,11 +73,11 @@ function runIn(worker: ChildProcess, seed: number): Promise<Outcome | string> {
   })
 }
 
-const crashOf = (seed: number, why: string): Outcome => ({
+const crashOf = (seed: number, why: string, programs = false): Outcome => ({
   seed,
   ending: 'crash',
   why,
-  plan: drawPlan(seed),
+  plan: programs ? planOfPrograms(drawPlan(seed)) : drawPlan(seed),
   trace: '',
   virtualMs: 0,
   actions: 0,

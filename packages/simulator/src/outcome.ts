@@ -74,7 +74,8 @@ export class Verdict {
 }
 
 /** The command that runs a seed again. */
-export const replayLine = (seed: number): string => `npx parliament simulate --seed ${seed} --verbose`
+export const replayLine = (seed: number, plan?: Plan): string =>
+  `npx parliament simulate --seed ${seed}${plan?.programs ? ' --programs' : ''} --verbose`
 
 /** Explains a failure: what is wrong, the plan, the end of the log, and the command that runs the seed again. */
 export function failureText(outcome: Outcome): string {
@@ -84,7 +85,7 @@ export function failureText(outcome: Outcome): string {
     `plan: ${JSON.stringify(plan)}`,
     'the end of the log:',
     ...lastLines,
-    `to run it again: ${replayLine(seed)}`,
+    `to run it again: ${replayLine(seed, plan)}`,
   ].join('\n')
 }
 
@@ -129,7 +130,7 @@ export class Tally {
     return {
       event: 'simulated',
       seeds: this.runs,
-      failed: this.failed.map(({ seed, ending }) => ({ seed, ending, replay: replayLine(seed) })),
+      failed: this.failed.map(({ seed, ending, plan }) => ({ seed, ending, replay: replayLine(seed, plan) })),
       decrees: this.decrees,
       rollChanges: this.rollChanges,
       answered: this.answered,
@@ -153,6 +154,7 @@ export const outcomeJson = ({
   seed,
   ending,
   why,
+  plan,
   trace,
   virtualMs,
   actions,
@@ -172,7 +174,7 @@ export const outcomeJson = ({
   calls,
   faults,
   recoveryMs,
-  ...(ending === 'clean' ? {} : { replay: replayLine(seed) }),
+  ...(ending === 'clean' ? {} : { replay: replayLine(seed, plan) }),
 })
 
 /** The result of one run as one line. */

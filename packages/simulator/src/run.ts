@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { KeyValueLaw } from '@paxon/law'
 import { type Disk, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
@@ -17,6 +18,8 @@ import { Messengers } from './faults/message-faults.js'
 import { type CitizenPlan, drawPlan, GOD, type Plan, RIVAL } from './faults/plan.js'
 import { type GraySite, runGrayPhase } from './gray-phase.js'
 import { type Outcome, Verdict } from './outcome.js'
+import { drawsPrograms, planOfPrograms } from './programs/plan.js'
+import { Programs } from './programs/programs.js'
 import { Chance } from './world/chance.js'
 import { type LastRead, SimulatedCitizen } from './world/citizens.js'
 import { Deploys, drawsDeploys, planOfDeploys } from './world/deploys.js'
@@ -69,22 +72,34 @@ const WAYS_MAX = 4
 const LAST_PUTS = 3
 /** How long a parliament that may have lost a majority goes on after the end of all faults. */
 const AFTERMATH_MS = 4_000
+/** Each step of the programs has a bound of its own, so only a fault of the simulator uses this one up. */
+const PROGRAMS_MS = 600_000
+const STEADY_BYTES_PER_MS = 100_000
 /** The interval at which expensive conditions are checked. */
 const CHECK_MS = 150
 
 /** Runs one parliament from one seed, from its founding to the check of everything that it said. */
 export async function simulate(options: RunOptions): Promise<Outcome> {
   const outcome = await outcomeOf(new SeedRun(options), 'run')
-  if (outcome.ending !== 'clean' || options.changePlan !== undefined || !drawsDeploys(options.seed)) return outcome
-  // The second run is shown only if it fails.
-  return (await simulateDeploys({ seed: options.seed })).ending === 'clean' ? outcome : await simulateDeploys(options)
+  const { seed, changePlan } = options
+  if (outcome.ending !== 'clean' || changePlan !== undefined) return outcome
+  // Further runs are shown only if they fail.
+  if (drawsDeploys(seed) && (await simulateDeploys({ seed })).ending !== 'clean') return await simulateDeploys(options)
+  if (!drawsPrograms(seed)) return outcome
+  const { ending, trace } = await simulatePrograms({ seed })
+  if (ending !== 'clean') return await simulatePrograms(options)
+  return { ...outcome, trace: createHash('sha256').update(outcome.trace).update(trace).digest('hex').slice(0, 16) }
 }
+
+/** Runs the machines and faults of a seed with careless programs, whether or not the seed draws that run. */
+export const simulatePrograms = ({ changePlan = (plan) => plan, ...options }: RunOptions): Promise<Outcome> =>
+  outcomeOf(new SeedRun({ ...options, changePlan: (plan) => changePlan(planOfPrograms(plan)) }), 'runPrograms')
 
 /** Runs the machines and faults of a seed with a law that is deployed, edited and rolled back. */
 export const simulateDeploys = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: planOfDeploys }), 'runDeploys')
 
-async function outcomeOf(run: SeedRun, kind: 'run' | 'runDeploys'): Promise<Outcome> {
+async function outcomeOf(run: SeedRun, kind: 'run' | 'runDeploys' | 'runPrograms'): Promise<Outcome> {
   const crash = (error: unknown) =>
     run.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
   // A client only warns of a broken assertion.
@@ -131,7 +146,7 @@ class SeedRun {
     const plan = changePlan(drawPlan(seed))
     const chance = new Chance(`${seed}`)
     const trace = new Trace(onLine ?? null)
-    const scheduler = new Scheduler(trace)
+    const scheduler = new Scheduler(trace, plan.programs && drainMicrotasks)
     const verdict = new Verdict(() => scheduler.stop())
     this.plan = plan
     this.world = {
@@ -223,6 +238,38 @@ class SeedRun {
       world.messengers.becomeReliable()
       return !faults.ledgerFaults.hasLostMajority
     })
+  }
+
+  async runPrograms(): Promise<void> {
+    const { world, hosts, faults, god, plan } = this
+    const { scheduler, verdict, links, monitor } = world
+    if (plan.programs === null) throw new Error('the plan has no programs')
+    const programs = new Programs(world, plan.programs, hosts, new Chance(`${plan.seed}`).split('programs'))
+    const { aheadMs, outage } = plan.programs
+    scheduler.after(0, () => programs.begin())
+    await scheduler.runUntil(() => false, aheadMs)
+    god.start()
+    for (const host of hosts) host.start()
+    if (!(await this.until(() => god.isFounded, FOUNDING_MS, 'no parliament was founded'))) return
+    faults.begin()
+    if (outage !== null) scheduler.after(outage.afterMs, () => faults.stopAll(outage.forMs))
+    await scheduler.runUntil(() => false, plan.safetyMs)
+    if (!verdict.isClean) return
+    faults.end()
+    world.messengers.becomeReliable()
+    // The bounds on progress count from here, so nothing is slow by chance any more.
+    links.steadyBytesPerMs = STEADY_BYTES_PER_MS
+    for (const { diskLatency } of hosts) diskLatency.steadyExtraMs = 0
+    scheduler.after(0, () => programs.finish())
+    if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
+    if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return
+    let isConcluded = false
+    void programs.conclude().then(() => {
+      isConcluded = true
+    })
+    if (!(await this.until(() => isConcluded, PROGRAMS_MS, 'the programs did not come to an end'))) return
+    this.checkLedgers()
+    programs.check(monitor.agreement.withoutGaps, monitor.founding?.format ?? 1)
   }
 
   async run(): Promise<void> {
@@ -545,6 +592,9 @@ class SeedRun {
     return decrees
   }
 }
+
+/** Within a microtask, the next tick comes after all other microtasks. */
+const drainMicrotasks = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve))
 
 const lawsAgree = (hosts: readonly PriestHost[]): boolean =>
   new Set(hosts.map(({ status }) => (status?.law?.state === 'good' ? status.law.answers : null))).size === 1

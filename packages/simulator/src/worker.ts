@@ -1,7 +1,9 @@
-import { simulate } from './run.js'
+import { simulate, simulatePrograms } from './run.js'
 
 /** How often a run that goes on says so, in seconds. */
 const PROGRESS_SECONDS = 1
+
+const run = process.argv[2] === 'programs' ? simulatePrograms : simulate
 
 /** A worker process of `simulateMany`: it receives seeds and sends back their outcomes. */
 process.on('message', (seed: number) => {
@@ -12,5 +14,5 @@ process.on('message', (seed: number) => {
     toldAt = process.uptime()
     process.send?.('progress')
   }
-  void simulate({ seed, onLine }).then((outcome) => process.send?.(outcome))
+  void run({ seed, onLine }).then((outcome) => process.send?.(outcome))
 })

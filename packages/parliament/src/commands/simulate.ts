@@ -1,5 +1,15 @@
 import { availableParallelism } from 'node:os'
-import { EXIT, failureText, outcomeJson, outcomeText, simulate as run, simulateMany, Tally } from '@paxon/simulator'
+import {
+  EXIT,
+  failureText,
+  type ManyOptions,
+  outcomeJson,
+  outcomeText,
+  simulate as run,
+  simulateMany,
+  simulatePrograms,
+  Tally,
+} from '@paxon/simulator'
 import { command } from '../define-command.js'
 import { print } from '../output/print-and-exit-codes.js'
 import { flag, type Settings, value } from '../settings/settings.js'
@@ -18,7 +28,8 @@ const settings = {
     defaultText: 'one for each processor',
     default: availableParallelism(),
   }),
-  verbose: flag('print what happens, for a single seed'),
+  programs: flag('run only the careless programs of each seed, which otherwise one seed in seven has'),
+  verbose: flag('print what happens, for a single seed; for several, one line for each'),
 } satisfies Settings
 
 export const simulate = command({
@@ -29,24 +40,25 @@ export const simulate = command({
     ['simulate --seed 7 --verbose', 'one parliament, with everything that happens'],
     ['simulate --seed 1 --seeds 1000', 'a thousand; each failure is printed with the line that replays it'],
   ],
-  run: async ({ values: { seed, seeds, jobs, verbose }, json }) =>
-    seeds === 1 ? one(seed, verbose, json) : many({ seed, seeds, jobs }, json),
+  run: async ({ values: { seed, seeds, jobs, programs, verbose }, json }) =>
+    seeds === 1 ? one(seed, programs, verbose, json) : many({ seed, seeds, jobs, programs }, verbose, json),
 })
 
-async function one(seed: number, verbose: boolean, json: boolean): Promise<number> {
-  const outcome = await run({ seed, ...(verbose ? { onLine: printToStderr } : {}) })
+async function one(seed: number, programs: boolean, verbose: boolean, json: boolean): Promise<number> {
+  const outcome = await (programs ? simulatePrograms : run)({ seed, ...(verbose ? { onLine: printToStderr } : {}) })
   if (outcome.ending !== 'clean') printToStderr(failureText(outcome))
   print(json, outcomeJson(outcome), outcomeText(outcome))
   return EXIT[outcome.ending]
 }
 
-async function many(seeds: { seed: number; seeds: number; jobs: number }, json: boolean): Promise<number> {
+async function many(seeds: Omit<ManyOptions, 'onOutcome'>, verbose: boolean, json: boolean): Promise<number> {
   const tally = new Tally()
   const began = performance.now()
   await simulateMany({
     ...seeds,
     onOutcome: (outcome) => {
       tally.add(outcome)
+      if (verbose) printToStderr(outcomeText(outcome))
       if (outcome.ending !== 'clean') printToStderr(failureText(outcome))
     },
   })

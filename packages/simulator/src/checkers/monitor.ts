@@ -52,6 +52,8 @@ export class Monitor {
   private model: RollModel | null = null
   /** The last decree number of which {@link onRollStep} was told. */
   private lastRollStep = 0
+  /** Whether no two petitions have the same value. The library sends that of a program again, as for `lead`. */
+  private readonly hasTokens: boolean
   private readonly verdict: Verdict
   private readonly trace: Trace
   private readonly senders = new WeakMap<Uint8Array, Identity>()
@@ -60,7 +62,8 @@ export class Monitor {
   /** The frame before this one: the same frame often goes to several peers and is only decoded once. */
   private last: { readonly parts: FrameParts; readonly frame: PeerFrame | null } = { parts: [], frame: null }
 
-  constructor(verdict: Verdict, trace: Trace, plan: Pick<Plan, 'seed'>) {
+  constructor(verdict: Verdict, trace: Trace, plan: Pick<Plan, 'seed'> & Partial<Pick<Plan, 'programs'>>) {
+    this.hasTokens = !plan.programs
     this.verdict = verdict
     this.trace = trace
     this.agreement = new AgreementChecker(verdict)
@@ -151,7 +154,7 @@ export class Monitor {
   /** A law has executed a petition. */
   executed(number: number, body: Uint8Array, who: string): void {
     this.trace.add(number)
-    const token = this.agreement.wasExecuted(number) ? null : tokenOfBody(body)
+    const token = !this.hasTokens || this.agreement.wasExecuted(number) ? null : tokenOfBody(body)
     this.agreement.lawExecuted(number, body, token, who)
   }
 

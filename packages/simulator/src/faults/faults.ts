@@ -60,6 +60,20 @@ export class Faults {
     })
   }
 
+  /** An outage: all priests are killed, and stay down for so long. */
+  stopAll(forMs: number): void {
+    if (this.hasEnded) return
+    this.log('outage')
+    for (const host of this.hosts) {
+      const reconnect = this.world.links.isolate(host.hostname, true)
+      host.kill()
+      this.repairLater(() => {
+        reconnect()
+        host.start()
+      }, forMs)
+    }
+  }
+
   /** Ends all faults and starts every host that is down. */
   end(): void {
     this.hasEnded = true

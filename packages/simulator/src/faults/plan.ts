@@ -1,5 +1,6 @@
 import type { PriestOptions } from '@paxon/priest'
 import { BOUNDS, TIMING } from '@paxon/synod'
+import type { ProgramsPlan } from '../programs/plan.js'
 import { Chance, portable } from '../world/chance.js'
 
 /** Every parameter of a run. It is drawn from the seed and printed with a failure. */
@@ -34,6 +35,8 @@ export interface Plan {
   readonly limiters: readonly WriterPlan[]
   /** More holders of the same locks, which also share, steal and free them. Only runs with leases have any. */
   readonly sharers: readonly HolderPlan[]
+  /** Null except in the run with programs, which some seeds have after their first one. */
+  readonly programs: ProgramsPlan | null
   /** Null if all laws answer alike. */
   readonly lawError: LawErrorPlan | null
   /** Null for the product's, which no run reaches: then no snapshot is saved, and no ledger is cut. */
@@ -429,6 +432,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     writers: [],
     limiters: [],
     sharers: [],
+    programs: null,
     lawError: null,
     snapshots: null,
     olderReleaseShare: 0,

@@ -131,7 +131,7 @@ const orNull = <T>(call: Promise<T>): Promise<T | null> =>
   })
 
 /** A lock as a program sees it that stops working when its signal aborts. */
-class LibraryLock implements OwnLease {
+export class LibraryLock implements OwnLease {
   /** The library does not tell it. */
   readonly lease = null
   readonly owner: string

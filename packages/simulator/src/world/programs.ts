@@ -18,6 +18,7 @@ export class SimulatedProgram<P extends ProgramPlan> {
   protected readonly process: SimulatedProcess
   protected readonly citizen: Citizen
   protected isFinished = false
+  private readonly network: MemoryNetwork
 
   /** @param urls the addresses of the priests that it knows at first */
   constructor(world: World, plan: P, urls: readonly string[], chance: Chance, secret = clientSecretOf(world.plan)) {
@@ -26,10 +27,11 @@ export class SimulatedProgram<P extends ProgramPlan> {
     this.chance = chance
     this.process = new SimulatedProcess(world.scheduler, plan.clockRate, 0)
     world.links.addHost(plan.name)
+    this.network = new MemoryNetwork(world.links.hub, plan.name)
     this.citizen = new Citizen({
       at: urls,
       learn: plan.learn,
-      network: new ProcessNetwork(new MemoryNetwork(world.links.hub, plan.name), this.process, null),
+      network: new ProcessNetwork(this.network, this.process, null),
       clock: this.process.clock,
       chance: chance.split('citizen').next,
       randomHex: chance.split('hex').hex,
@@ -55,5 +57,11 @@ export class SimulatedProgram<P extends ProgramPlan> {
 
   close(): void {
     this.citizen.close()
+  }
+
+  /** Like SIGKILL. */
+  kill(): void {
+    this.process.kill()
+    this.network.kill()
   }
 }

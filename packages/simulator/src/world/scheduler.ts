@@ -21,14 +21,17 @@ const ACTIONS_MAX = 20_000_000
 /** Virtual time. Everything that happens in a run is an action in this priority queue. */
 export class Scheduler {
   private readonly trace: Trace
+  private readonly drain: (() => Promise<void>) | null
   private readonly heap: Action[] = []
   private time = 0
   private scheduled = 0
   private executed = 0
   private isStopped = false
 
-  constructor(trace: Trace) {
+  /** @param drain resolves when no microtask is left, for runs whose chains of promises have any length */
+  constructor(trace: Trace, drain: (() => Promise<void>) | null = null) {
     this.trace = trace
+    this.drain = drain
   }
 
   /** Virtual milliseconds since the start of the run. */
@@ -78,7 +81,8 @@ export class Scheduler {
       this.trace.add(next.time)
       this.trace.add(next.number)
       next.call()
-      for (let turn = 0; turn < MICROTASK_TURNS; turn++) await null
+      if (this.drain !== null) await this.drain()
+      else for (let turn = 0; turn < MICROTASK_TURNS; turn++) await null
     }
     return true
   }

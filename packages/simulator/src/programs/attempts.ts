@@ -1,0 +1,92 @@
+import type { Tx, WriteOptions } from '@paxon/citizen'
+import type { Call } from './program.js'
+import type { Replay } from './replay.js'
+
+export type Lock = NonNullable<WriteOptions['lock']>
+
+/** What must pass in one decree or not at all: a plain write, or one run of a function that reads and writes. */
+export class Attempt {
+  /** The value of all its puts. No other attempt has it. */
+  readonly value: string
+  readonly reads = new Map<string, string | null>()
+  /** Null deletes the key. */
+  readonly writes = new Map<string, string | null>()
+  /** False until the function has returned. */
+  mayPass = false
+  private hasFailedRead = false
+  private readonly lock: Lock | undefined
+
+  constructor(value: string, lock: Lock | undefined) {
+    this.value = value
+    this.lock = lock
+  }
+
+  async get(tx: Tx, key: string): Promise<void> {
+    try {
+      const { value } = await tx.get(key)
+      if (!this.writes.has(key)) this.reads.set(key, value)
+    } catch (error) {
+      this.hasFailedRead = true
+      throw error
+    }
+  }
+
+  put(tx: Tx, key: string): void {
+    tx.put(key, this.value)
+    this.writes.set(key, this.value)
+  }
+
+  delete(tx: Tx, key: string): void {
+    tx.delete(key)
+    this.writes.set(key, null)
+  }
+
+  /** The decrees that have any of its puts. */
+  decreesIn(replay: Replay): number[] {
+    return [...new Set([...this.writes].flatMap(([key, value]) => (value === null ? [] : replay.writesOf(key, value))))]
+  }
+
+  /** If it has passed, then once, as a whole, under its lock, and while all that it had read was still true. */
+  objection(replay: Replay, [decree, again] = this.decreesIn(replay)): string | null {
+    if (decree === undefined) return null
+    const passed = `${this.value} has passed as decree ${decree}`
+    if (again !== undefined) return `${passed}, and again as decree ${again}`
+    if (!this.mayPass || this.hasFailedRead) return `${passed}, although its function has failed`
+    for (const [key, value] of this.writes)
+      if (replay.valueAfter(decree, key) !== value) return `${passed} without its write of ${key}`
+    for (const [key, value] of this.reads)
+      if (replay.valueAfter(decree - 1, key) !== value) return `${passed} and lost an update: ${key} was not ${value}`
+    return fenceObjection(replay, decree, this.lock)
+  }
+
+  /** Whether all its reads were true at one moment, which is not before this decree. */
+  wereTrueTogether(replay: Replay, from: number): boolean {
+    const reads = [...this.reads]
+    const moments = reads.flatMap(([key]) => replay.changesOf({ key }).map(({ version }) => Math.max(from, version)))
+    return [from, ...moments].some((decree) => reads.every(([key, value]) => replay.valueAfter(decree, key) === value))
+  }
+}
+
+export function fenceObjection(replay: Replay, decree: number, lock: Lock | undefined): string | null {
+  const tokens = lock === undefined ? {} : 'tokens' in lock ? lock.tokens : { [lock.name]: lock.token }
+  for (const [name, token] of Object.entries(tokens))
+    if (!replay.wasHeldAfter(decree - 1, name, token))
+      return `the fenced write has passed as decree ${decree}, when token ${token} did not hold ${name} any more`
+  return null
+}
+
+/** At most one attempt of a call passes: the last one if the call resolves, and none if its outcome is `none`. */
+export function objectionToAttempts(replay: Replay, call: Call, attempts: readonly Attempt[]): string | null {
+  for (const attempt of attempts) {
+    const [decree] = attempt.decreesIn(replay)
+    const isLast = attempt === attempts.at(-1)
+    const why = attempt.objection(replay)
+    if (why !== null) return why
+    if (decree !== undefined && !isLast) return `it went on after ${attempt.value} had passed as decree ${decree}`
+    if (decree !== undefined && call.outcome === 'none') return `it has passed as decree ${decree}`
+    if (!isLast || call.outcome !== 'done' || ![...attempt.writes.values()].includes(attempt.value)) continue
+    if (decree === undefined) return 'no decree has its writes'
+    if ((Object(call.result).decree ?? decree) !== decree) return `in the ledgers it is decree ${decree}`
+  }
+  return null
+}

@@ -1,0 +1,145 @@
+import type { HeldLock, HeldLocks, RanOnce } from '@paxon/citizen'
+import type { Chance } from '../world/chance.js'
+import { LibraryLock } from '../world/library-holders.js'
+import type { Lock } from './attempts.js'
+import { type Call, OwnError, type Program } from './program.js'
+import type { Goal } from './programs.js'
+import { writeOnce } from './writing.js'
+
+/** The lock for which programs stand. */
+export const OFFICE = 'office'
+export const NODES = 'nodes/'
+
+/** The work of `lead` that runs at present. */
+export type Terms = Map<HeldLock, Program>
+
+/** The job that stands for election. Most terms last until they are lost. */
+export function lead(program: Program, chance: Chance, terms: Terms): void {
+  const term = async (lock: HeldLock) => {
+    terms.set(lock, program)
+    const staysOn = program.scene.isCalm || chance.happens(0.7)
+    await work(program, chance, lock, staysOn).finally(() => terms.delete(lock))
+    return lock.token
+  }
+  const options = { ...program.lasting, value: program.plan.name }
+  const stand = async () => {
+    const call = await program.call('lead', () => program.citizen.lead(OFFICE, term, options), { lasts: true })
+    const hasEndedByWork = call.result !== undefined || call.error instanceof OwnError
+    if (!hasEndedByWork && (call.error !== undefined || !program.isEnding))
+      program.wrong(call, 'it should have gone on')
+  }
+  void program.repeat(chance, stand, { lasts: true })
+}
+
+/** The job that takes lists of locks, in any order. */
+export function locks(program: Program, chance: Chance): void {
+  const { scene, citizen } = program
+  void program.repeat(chance, () => {
+    const names = Array.from({ length: chance.integer(1, 3) }, () => `lock${chance.integer(1, 3)}`)
+    const options = {
+      ...program.limits(chance),
+      ttlMs: scene.ttlMs,
+      waitMs: chance.happens(0.5) ? chance.waitMs(scene.ttlMs) : undefined,
+      holdMs: chance.happens(0.3) ? 1 + chance.waitMs(scene.ttlMs) : undefined,
+    }
+    return program.call(`lock ${names}`, () => citizen.lock(names, (held) => work(program, chance, held), options))
+  })
+}
+
+/** Makes fenced writes. Work that ignores its signal goes on with them when the lock is long lost. */
+async function work(program: Program, chance: Chance, held: HeldLock | HeldLocks, staysOn = false): Promise<void> {
+  const isDeaf = program.draws('ignores its signal', chance)
+  const { signal } = held
+  const write = async (lock: Lock) => {
+    if (isDeaf || !signal.aborted) await writeOnce(program, chance, lock)
+  }
+  await holding(program, 'tokens' in held ? held.tokens : { [held.name]: held.token }, signal, async () => {
+    await write(held)
+    await program.stumble(chance, signal)
+    if (staysOn) await program.wait(Number.POSITIVE_INFINITY, signal)
+    if (isDeaf) await program.wait(chance.logBetween(1, 2_000))
+    await write(held)
+  })
+  // A write that nobody awaits may be sent after the release.
+  if (isDeaf) void program.wait(chance.logBetween(1, 500)).then(() => (program.isEnding ? undefined : write(held)))
+}
+
+/** Tells the checker of locks for how long a program counts on them. */
+async function holding<T>(
+  program: Program,
+  tokens: HeldLocks['tokens'],
+  signal: AbortSignal,
+  during: () => Promise<T>,
+): Promise<T> {
+  const owned = Object.entries(tokens).map(([name, token]) => {
+    const own = new LibraryLock(program.plan.name, { name, token, signal }, program.process, undefined)
+    program.note(`holds ${name} with token ${token}`)
+    if (!signal.aborted) program.scene.world.leases.granted(own, name, token)
+    return own
+  })
+  try {
+    return await during()
+  } finally {
+    for (const own of owned) own.isReleased = true
+  }
+}
+
+/** The job that runs work once. All callers get the result that is noted, and no work begins after that note. */
+export function runOnce(program: Program, chance: Chance): void {
+  const { scene, citizen } = program
+  const once = (name: string) => (call: Call<RanOnce<string>>) => {
+    let ranWith: number | null = null
+    let hasReturned = false
+    program.check(call, (replay) => {
+      const notes = replay.changesOf({ key: `once/${name}` })
+      const note = notes.find(({ value }) => value?.startsWith('done'))
+      const isOwn = note?.value?.includes(`"${call.tag}"`) === true
+      if (note !== undefined && (ranWith ?? 0) > note.version) return `it ran after decree ${note.version} had noted it`
+      if (note !== undefined && note.value !== notes.at(-1)?.value) return 'its note was replaced'
+      if (isOwn && !hasReturned) return 'work that has failed is noted as done'
+      const { ran, result } = call.result ?? {}
+      const fits = result === undefined || (ran === isOwn && note?.value?.includes(`"${result}"`))
+      return fits ? null : `its note is ${note?.value}`
+    })
+    return citizen.runOnce(
+      name,
+      ({ token, signal }) =>
+        holding(program, { [name]: token }, signal, async () => {
+          if (ranWith !== null) program.wrong(call, 'one call has run the work twice')
+          ranWith = token
+          await program.stumble(chance, signal)
+          hasReturned = true
+          return call.tag
+        }),
+      { ...program.limits(chance), ttlMs: scene.ttlMs },
+    )
+  }
+  void program.repeat(chance, () => {
+    const name = `job${Math.floor(scene.world.scheduler.now / 2_000)}`
+    return program.call(`runOnce ${name}`, once(name))
+  })
+}
+
+/** The job that keeps a key there, which its successor takes over. @param service the name that both have */
+export function register(program: Program, chance: Chance, service: string): Goal {
+  const key = NODES + service
+  let latest = ''
+  const keep = async (call: Call) => {
+    latest = call.tag
+    const registration = await program.citizen.register(key, latest, program.lasting)
+    const set = (setting: Call) => {
+      latest = setting.tag
+      program.check(setting, (replay) =>
+        setting.outcome !== 'done' || replay.writesOf(key, setting.tag).length > 0 ? null : 'no decree has its value',
+      )
+      return registration.set(latest)
+    }
+    program.check(call, (replay) => (replay.writesOf(key, call.tag).length > 0 ? null : 'no decree has its value'))
+    void program.repeat(chance, () => program.call('set', set))
+    await registration.done
+  }
+  void program.call(`register ${key}`, keep, { lasts: true }).then((call) => {
+    if (!program.isEnding) program.wrong(call, 'it should have gone on')
+  })
+  return async ({ citizen }) => ((await citizen.get(key)).value === latest ? null : `${key} is not ${latest}`)
+}

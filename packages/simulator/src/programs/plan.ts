@@ -1,0 +1,115 @@
+import type { Plan } from '../faults/plan.js'
+import { Chance } from '../world/chance.js'
+import type { ProgramPlan } from '../world/programs.js'
+
+/** The programs of a run, and what happens to them. */
+export interface ProgramsPlan {
+  readonly services: readonly ServicePlan[]
+  /** Of all locks and registrations. */
+  readonly ttlMs: number
+  /** For how long the programs run before the priests are started. */
+  readonly aheadMs: number
+  /** When no priest can be reached, counted from the founding, and for how long; null for never. */
+  readonly outage: { readonly afterMs: number; readonly forMs: number } | null
+}
+
+/** A program that is started again some time after each of its ends. */
+export interface ServicePlan extends ProgramPlan {
+  /** What it does, all at the same time and with one citizen. */
+  readonly jobs: readonly Job[]
+  /** How likely each of its functions has a flaw. */
+  readonly flaws: Readonly<Record<Flaw, number>>
+  /** The mean pause between two calls of a job. */
+  readonly thinkMs: number
+  readonly deadlineMs: number
+  /** The mean times for which it runs, and for which it stays away. */
+  readonly lifeMs: number
+  readonly awayMs: number
+}
+
+export const JOBS = ['write', 'mirror', 'history', 'consume', 'lead', 'register', 'locks', 'runOnce'] as const
+export type Job = (typeof JOBS)[number]
+
+export const FLAWS = ['is slow', 'throws', 'catches everything', 'writes too much', 'ignores its signal'] as const
+export type Flaw = (typeof FLAWS)[number]
+
+/** So many seeds have a run with programs. It takes about as long as the first run of a seed. */
+const SHARE = 1 / 7
+
+export const drawsPrograms = (seed: number): boolean => new Chance(`${seed}`).split('has programs').happens(SHARE)
+
+/** The machines and faults of a plan, with the built-in store of this release and programs as its only clients. */
+export function planOfPrograms(plan: Plan): Plan {
+  const chance = new Chance(`${plan.seed}`).split('plan of programs')
+  const rarer = chance.logBetween(2, 30)
+  const programs = drawPrograms(plan, chance)
+  const { afterMs = 0, forMs = 0 } = programs.outage ?? {}
+  return {
+    ...plan,
+    programs,
+    // Each new seat costs α olive-days, which would take most of the time.
+    alpha: Math.min(plan.alpha, 64),
+    citizens: [],
+    leases: { locks: 0, holders: [] },
+    writers: [],
+    limiters: [],
+    sharers: [],
+    largeValues: null,
+    lawError: null,
+    rollChanges: null,
+    lastingFaults: null,
+    gray: null,
+    rival: null,
+    godCalls: null,
+    godLeavesMs: null,
+    olderReleaseShare: 0,
+    mayLoseMajority: false,
+    priests: plan.priests.map((priest) => ({ ...priest, processor: null, gods: ['god'] })),
+    links: { ...plan.links, distanceMs: {} },
+    faults: Object.fromEntries(Object.entries(plan.faults).map(([fault, everyMs]) => [fault, everyMs * rarer])),
+    faultsFrom: 'founding',
+    safetyMs:
+      forMs > 0 && chance.happens(0.5) ? afterMs + forMs : Math.max(afterMs + forMs, chance.between(4_000, 9_000)),
+  }
+}
+
+function drawPrograms({ priests, links }: Plan, chance: Chance): ProgramsPlan {
+  // A write may be forwarded, so it takes three round trips. The manual asks for a TTL of ten writes.
+  const writeMs = 6 * (links.latencyMs + links.jitterMs) + 3 * Math.max(...priests.map(({ disk }) => disk.syncMs))
+  const ttlMs = Math.round(Math.max(10 * writeMs, chance.logBetween(1_000, 10_000)))
+  // With few kinds of jobs in a run, several programs have the same ones and get in each other's way.
+  const jobs = JOBS.filter((job) => job === 'write' || chance.happens(0.5))
+  const names = priests.map(({ name }) => name)
+  const services = Array.from({ length: chance.integer(2, 4) }, (_, i): ServicePlan => {
+    const of = chance.split(i)
+    const share = () => of.pick([0, 0, 0.1, 0.3, 1])
+    return {
+      name: `p${i + 1}`,
+      at: of.happens(0.5) ? names : [of.pick(names)],
+      learn: of.happens(0.6),
+      clockRate: of.between(0.9, 1.1),
+      freezeEveryMs: of.happens(0.4) ? of.logBetween(1_000, 10_000) : null,
+      freezeMs: [ttlMs / 4, 2 * ttlMs],
+      jobs: jobs.filter((job) => (i === 0 && job === 'write') || of.happens(0.7)),
+      flaws: {
+        'is slow': share() / 2,
+        throws: share() / 3,
+        'catches everything': share(),
+        'writes too much': share(),
+        'ignores its signal': share(),
+      },
+      thinkMs: of.logBetween(100, 1_500),
+      deadlineMs: Math.round(Math.max(10 * writeMs, of.logBetween(500, 10_000))),
+      lifeMs: of.logBetween(1_500, 40_000),
+      awayMs: of.logBetween(10, 4_000),
+    }
+  })
+  return {
+    services,
+    ttlMs,
+    aheadMs: chance.happens(0.3) ? chance.logBetween(10, 6_000) : 0,
+    outage: chance.happens(0.3)
+      ? { afterMs: chance.between(500, 4_000), forMs: chance.between(0.5, 1.5) * ttlMs }
+      : null,
+  }
+}

@@ -1,0 +1,177 @@
+import type { Citizen } from '@paxon/citizen'
+import type { Decree } from '@paxon/synod'
+import { ParliamentError } from '@paxon/wire'
+import { CLOCK_RATES } from '../faults/plan.js'
+import type { Chance } from '../world/chance.js'
+import type { PriestHost, World } from '../world/hosts.js'
+import { type ProgramPlan, SimulatedProgram } from '../world/programs.js'
+import { Consumers } from './consuming.js'
+import { lead, locks, NODES, OFFICE, register, runOnce, type Terms } from './locking.js'
+import type { Job, ProgramsPlan, ServicePlan } from './plan.js'
+import { ENDS, Program, Scene } from './program.js'
+import { history, mirror } from './reading.js'
+import { Replay } from './replay.js'
+import { CELLS, ORDERS, write } from './writing.js'
+
+/** The last write of a run, which gives `tag` to the key `last` among the cells and the orders. */
+interface LastWrite {
+  readonly citizen: Citizen
+  readonly tag: string
+  readonly decree: number
+}
+
+/** What a job must reach once the faults have ended. @returns what is still missing, or null */
+export type Goal = (last: LastWrite) => Promise<string | null>
+
+/** For how long nobody may lead, unless old work still runs or the lock is with a program that is gone. */
+const LEADERLESS_MS = 20_000
+/** The time for calls to settle and for jobs to reach their goals. The leases of programs that are gone come on top. */
+const SETTLING_MS = 60_000
+/** How much later than its TTL a lease may end. */
+const LEASE_END_MS = 1_000
+const LOOK_MS = 250
+
+/** Starts and ends the programs of a run, and judges them. Its own citizen only looks on, once the faults have ended. */
+export class Programs extends SimulatedProgram<ProgramPlan> {
+  private readonly scene: Scene
+  private readonly services: readonly ServicePlan[]
+  private readonly hosts: readonly PriestHost[]
+  private readonly started: Program[] = []
+  /** By service, the program that has not been told to end, with its goals. */
+  private readonly running = new Map<ServicePlan, { readonly program: Program; readonly goals: readonly Goal[] }>()
+  private readonly consumers = new Consumers()
+  private readonly terms: Terms = new Map()
+  private lastWrite = 0
+
+  constructor(world: World, { services, ttlMs }: ProgramsPlan, hosts: readonly PriestHost[], chance: Chance) {
+    const plan = { name: 'judge', at: [], learn: true, clockRate: 1, freezeEveryMs: null, freezeMs: [0, 0] } as const
+    const urls = hosts.map(({ url }) => url)
+    super(world, plan, urls, chance)
+    this.scene = new Scene(world, ttlMs)
+    this.services = services
+    this.hosts = hosts
+  }
+
+  override begin(): void {
+    for (const service of this.services) this.start(service)
+  }
+
+  /** No program is frozen or ends from now on, and each service runs. */
+  override finish(): void {
+    this.scene.isCalm = true
+    for (const service of this.services) this.start(service)
+    for (const program of this.started) program.finish()
+  }
+
+  private start(service: ServicePlan): void {
+    if (this.running.has(service)) return
+    const { scene, world } = this
+    const name = `${service.name}.${this.started.length + 1}`
+    const chance = this.chance.split(name)
+    const urls = this.hosts.filter((host) => service.at.includes(host.name)).map(({ url }) => url)
+    const program = new Program(scene, { ...service, name }, urls, chance)
+    program.note(`starts to ${service.jobs.join(', ')}`)
+    program.begin()
+    const goals = service.jobs.flatMap((job) => this.startJob(job, program, chance.split(job), service) ?? [])
+    this.started.push(program)
+    this.running.set(service, { program, goals })
+    world.scheduler.after(chance.waitMs(service.lifeMs), () => {
+      if (scene.isCalm) return
+      this.running.delete(service)
+      program.end(chance.pick(ENDS))
+      world.scheduler.after(chance.waitMs(service.awayMs), () => scene.isCalm || this.start(service))
+    })
+  }
+
+  private startJob(job: Job, program: Program, chance: Chance, service: ServicePlan): Goal | undefined {
+    if (job === 'mirror') return mirror(program, chance)
+    if (job === 'consume') return this.consumers.consume(program, chance)
+    if (job === 'register') return register(program, chance, service.name)
+    if (job === 'lead') lead(program, chance, this.terms)
+    else ({ write, history, locks, runOnce })[job](program, chance)
+    return undefined
+  }
+
+  /** Demands progress of the programs, ends them, and waits until nothing may be left of them. Decrees pass by now. */
+  async conclude(): Promise<void> {
+    const { scene, citizen, world } = this
+    const leaseMs = scene.ttlMs / CLOCK_RATES[0] + LEASE_END_MS
+    const withinMs = SETTLING_MS + leaseMs
+    await Promise.all([this.somebodyLeads(leaseMs), this.until(withinMs, async () => this.openCall(false))])
+    const tag = 'last'
+    const request = { then: [CELLS, ORDERS].map((prefix) => ({ put: `${prefix}last`, value: tag })) }
+    await this.until(withinMs, async () => {
+      this.lastWrite = (await citizen.transact(request)).decree
+      return null
+    })
+    for (const { program, goals } of this.running.values())
+      for (const goal of goals)
+        await this.until(withinMs, async () => {
+          const missing = await goal({ citizen, tag, decree: this.lastWrite })
+          return missing && `${program.plan.name}: ${missing}`
+        })
+    for (const { program } of this.running.values()) program.end(this.chance.pick(ENDS))
+    await this.wait(0)
+    await this.until(withinMs, async () => this.openCall(true))
+    await this.wait(leaseMs)
+    world.trace.log(world.scheduler.now, '*', 'all programs have ended a TTL ago')
+  }
+
+  /** @returns a call that is open in a program that was not killed; null if there is none */
+  private openCall(evenIfItLasts: boolean): string | null {
+    for (const { open, process, isEnding } of this.started)
+      for (const [call, lasts] of open)
+        if (process.isAlive && (evenIfItLasts || isEnding || !lasts)) return `${call.tag} ${call.what} has not settled`
+    return null
+  }
+
+  /** @param leaseMs for how long the lease of a program that is gone may last */
+  private async somebodyLeads(leaseMs: number): Promise<void> {
+    const { scheduler, verdict } = this.world
+    if (!this.services.some(({ jobs }) => jobs.includes('lead'))) return
+    let excusedAt = scheduler.now
+    await this.until(SETTLING_MS + leaseMs, async () => {
+      const [holder] = (await this.citizen.lockStatus(OFFICE)).holders
+      const terms = [...this.terms].filter(([, { process }]) => process.isAlive)
+      if (terms.some(([{ token, signal }]) => token === holder?.token && !signal.aborted)) return null
+      const isGone = this.started.some(({ plan, isGone }) => isGone && plan.name === holder?.value)
+      if (terms.length > 0 || isGone) excusedAt = scheduler.now
+      const missing = `nobody leads, and the lock is ${holder ? `with lease ${holder.lease} of ${holder.value}` : 'free'}`
+      if (scheduler.now - excusedAt > LEADERLESS_MS) verdict.noProgress(`for ${LEADERLESS_MS} ms ${missing}`)
+      return missing
+    })
+  }
+
+  /** Asks again and again what is missing, until nothing is. */
+  private async until(withinMs: number, missing: () => Promise<string | null>): Promise<void> {
+    const { scheduler, verdict } = this.world
+    const end = scheduler.now + withinMs
+    for (;;) {
+      const why = await missing().catch((error: unknown) => {
+        if (error instanceof ParliamentError) return `a call fails with ${error.code}`
+        throw error
+      })
+      if (why === null) return
+      if (scheduler.now > end) verdict.noProgress(`after ${Math.round(withinMs)} ms without faults, ${why}`)
+      await this.wait(LOOK_MS)
+    }
+  }
+
+  private wait(ms: number): Promise<void> {
+    return new Promise((resolve) => this.process.clock.after(ms, resolve))
+  }
+
+  /** @param decrees all that had passed when {@link conclude} ended @param level the feature level of the founding */
+  check(decrees: readonly Decree[], level: number): void {
+    const { verdict, leases } = this.world
+    const replay = new Replay(decrees, level)
+    for (const why of [
+      this.consumers.objection(replay, this.lastWrite),
+      ...this.scene.checks.map((check) => check(replay)),
+    ])
+      if (why !== null) verdict.wrong(why)
+    leases.check(decrees, level)
+    for (const key of replay.stateAfter(replay.last, { prefix: NODES }).keys())
+      verdict.wrong(`${key} is still there a TTL after its program has ended`)
+  }
+}

@@ -1,0 +1,81 @@
+import type { HistoryReach, Mirror } from '@paxon/citizen'
+import { ParliamentError } from '@paxon/wire'
+import type { Chance } from '../world/chance.js'
+import { type Call, OwnError, type Program } from './program.js'
+import type { Goal } from './programs.js'
+import type { Keys } from './replay.js'
+import { CELLS, drawCell, ORDERS } from './writing.js'
+
+/** The job that keeps a mirror. Each state that it shows must be that of its decree, and at last the present one. */
+export function mirror(program: Program, chance: Chance): Goal {
+  const keys = { prefix: chance.pick([CELLS, ORDERS]) }
+  let latest: Mirror | null = null
+  const follow = async (call: Call) => {
+    const { deadlineMs, signal } = program.limits(chance)
+    const map = program.citizen.mirror(keys, { deadlineMs, signal })
+    latest = map
+    const byChanges = new Map<string, string>()
+    let before = 0
+    map.onChange((changes) => {
+      const [{ decree }, shown] = [map, new Map(map)]
+      program.note(`${call.tag} shows ${shown.size} keys as of decree ${decree}`)
+      if (decree < before) program.wrong(call, `it shows decree ${decree}, after it has shown decree ${before}`)
+      before = decree
+      for (const { key, value, previous } of changes) {
+        if ((byChanges.get(key) ?? null) !== previous) program.wrong(call, `${key} was not ${previous} before`)
+        if (value === null) byChanges.delete(key)
+        else byChanges.set(key, value)
+      }
+      if (byChanges.size !== shown.size || [...shown].some(([key, value]) => byChanges.get(key) !== value))
+        program.wrong(call, `its listener was not told of all changes up to decree ${decree}`)
+      program.check(call, (replay) => {
+        if (!replay.hadState(decree, keys, shown)) return `it showed a state that decree ${decree} did not leave`
+        const isFresh = replay.hadState(Math.max(decree, call.after), keys, shown)
+        return isFresh ? null : `it was ready as of decree ${decree}, although decree ${call.after} had passed`
+      })
+      if (program.draws('throws', chance) && chance.happens(0.1)) throw new OwnError('a planned failure')
+    })
+    await Promise.all([map.ready, map.done])
+  }
+  void program.repeat(chance, () => program.call(`mirror ${keys.prefix}`, follow, { lasts: true }), { lasts: true })
+  return async ({ tag }) => (latest?.get(`${keys.prefix}last`) === tag ? null : 'its mirror is behind')
+}
+
+/** The job that reads histories, which must have each change within their reach once and in order. */
+export function history(program: Program, chance: Chance): void {
+  const read = async (call: Call<HistoryReach | null>) => {
+    const keys: Keys = chance.pick([{ prefix: CELLS }, { prefix: ORDERS }, { key: drawCell(chance) }])
+    const after = chance.happens(0.7) ? chance.integer(Math.floor(0.7 * call.after), call.after) : undefined
+    const most = chance.happens(0.2) ? chance.integer(1, 20) : Number.POSITIVE_INFINITY
+    const stumblesAt = chance.integer(1, 10)
+    const { deadlineMs, signal } = program.limits(chance)
+    const got: string[] = []
+    program.check(call, (replay) => {
+      const { from = 0, to = replay.last } = call.result ?? {}
+      if (to < call.after) return `it does not reach decree ${call.after}, which had passed`
+      const all = replay
+        .changesOf(keys)
+        .filter(({ version }) => version > (after ?? from - 1) && version <= to)
+        .map(({ version, key, value }) => `${version} ${key} ${value}`)
+      // Without `after`, only its reach says where a history begins.
+      const begin = after === undefined && !call.result ? all.indexOf(got[0] ?? '') : 0
+      const expected = call.result ? all : all.slice(begin, begin + got.length)
+      return expected.join() === got.join() ? null : `it gave [${got}] instead of [${expected}]`
+    })
+    const changes = program.citizen.history(keys, { after, deadlineMs, signal })
+    for await (const { decree, key, value } of changes) {
+      got.push(`${decree} ${key} ${value}`)
+      if (got.length === most) return null
+      if (got.length === stumblesAt) await program.stumble(chance, signal)
+    }
+    program.note(`${call.tag} has read ${got.length} changes`)
+    return await changes.reach()
+  }
+  void program.repeat(chance, async () => checkGone(program, await program.call('history', read)))
+}
+
+/** Changes may only be called gone if some priest has let them go. */
+export function checkGone(program: Program, call: Call): void {
+  const isGone = call.error instanceof ParliamentError && call.error.code === 'STATE_GONE'
+  if (isGone && program.scene.world.histories.look() === 0) program.wrong(call, 'each history has all changes')
+}

@@ -1,0 +1,81 @@
+import { type KeyChange, KeyValueLaw, LawExecutor } from '@paxon/law'
+import type { Decree } from '@paxon/synod'
+
+/** One key, or all keys with a prefix. */
+export type Keys = { readonly key: string } | { readonly prefix: string }
+
+export const isWithin = (keys: Keys, key: string): boolean =>
+  'key' in keys ? key === keys.key : key.startsWith(keys.prefix)
+
+/** What really happened to keys and locks, by carrying all decrees out once more. */
+export class Replay {
+  readonly last: number
+  private readonly changes: KeyChange[] = []
+  private readonly byKey = new Map<string, KeyChange[]>()
+  private readonly byKeys = new Map<string, readonly KeyChange[]>()
+  private readonly holders = new Map<string, { readonly version: number; readonly tokens: readonly number[] }[]>()
+
+  /** @param level the feature level of the founding */
+  constructor(decrees: readonly Decree[], level: number) {
+    const law = new KeyValueLaw()
+    const executor = new LawExecutor(law, { seats: [], alpha: 1, level })
+    law.onChanges = (version, changes) => {
+      for (const change of changes) {
+        if ('key' in change) {
+          this.changes.push(change)
+          append(this.byKey, change.key, change)
+        } else append(this.holders, change.lock, { version, tokens: change.holders.map(({ token }) => token) })
+      }
+    }
+    for (const [index, decree] of decrees.entries()) executor.apply(index + 1, decree)
+    this.last = decrees.length
+  }
+
+  /** The oldest first. */
+  changesOf(keys: Keys): readonly KeyChange[] {
+    if ('key' in keys) return this.byKey.get(keys.key) ?? []
+    const changes = this.byKeys.get(keys.prefix) ?? this.changes.filter(({ key }) => isWithin(keys, key))
+    this.byKeys.set(keys.prefix, changes)
+    return changes
+  }
+
+  /** The decrees that gave a key this value, or with null deleted it. */
+  writesOf(key: string, value: string | null): number[] {
+    return this.changesOf({ key }).flatMap((change) => (change.value === value ? [change.version] : []))
+  }
+
+  valueAfter(decree: number, key: string): string | null {
+    return this.changesOf({ key }).findLast(({ version }) => version <= decree)?.value ?? null
+  }
+
+  stateAfter(decree: number, keys: Keys): Map<string, string> {
+    const state = new Map<string, string>()
+    for (const { key, value, version } of this.changesOf(keys)) {
+      if (version > decree) break
+      if (value === null) state.delete(key)
+      else state.set(key, value)
+    }
+    return state
+  }
+
+  /** Whether exactly these entries were there after a decree. */
+  hadState(decree: number, keys: Keys, entries: ReadonlyMap<string, string>): boolean {
+    const state = this.stateAfter(decree, keys)
+    return state.size === entries.size && [...state].every(([key, value]) => entries.get(key) === value)
+  }
+
+  wasHeldAfter(decree: number, lock: string, token: number): boolean {
+    return (
+      this.holders
+        .get(lock)
+        ?.findLast(({ version }) => version <= decree)
+        ?.tokens.includes(token) ?? false
+    )
+  }
+}
+
+function append<T>(lists: Map<string, T[]>, key: string, item: T): void {
+  const list = lists.get(key) ?? []
+  list.push(item)
+  lists.set(key, list)
+}

@@ -1,0 +1,149 @@
+import type { WriteOptions } from '@paxon/citizen'
+import type { Chance } from '../world/chance.js'
+import { Attempt, fenceObjection, type Lock, objectionToAttempts } from './attempts.js'
+import { type Call, OwnError, type Program } from './program.js'
+
+/** A few keys that all programs read and write. */
+export const CELLS = 'cells/'
+/** Keys that are written once. The consumer handles their changes. */
+export const ORDERS = 'orders/'
+
+export const drawCell = (chance: Chance): string => `${CELLS}${chance.integer(1, 3)}`
+
+type Write = (program: Program, chance: Chance, options: WriteOptions, lock: Lock | undefined) => Promise<unknown>
+
+/** The job that writes. Two tasks share the citizen, so that its updates have to take turns. */
+export function write(program: Program, chance: Chance): void {
+  for (const task of [chance.split(1), chance.split(2)]) void program.repeat(task, () => writeOnce(program, task))
+}
+
+/** Makes one of the calls that write. */
+export async function writeOnce(program: Program, chance: Chance, lock?: Lock): Promise<void> {
+  const options = { ...program.limits(chance), ...(lock && { lock }) }
+  await chance.pick([plain, plain, plain, update, update, update, atomically, atomically, atomically, bulk])(
+    program,
+    chance,
+    options,
+    lock,
+  )
+}
+
+const plain: Write = (program, chance, options, lock) => {
+  const { citizen } = program
+  const what = chance.pick(['put', 'put with a TTL', 'cas', 'transact'] as const)
+  return program.call<unknown>(what, (call) => {
+    const { tag } = call
+    const key = what !== 'cas' && chance.happens(0.5) ? drawCell(chance) : ORDERS + tag
+    const attempt = new Attempt(tag, lock)
+    attempt.writes.set(key, tag)
+    attempt.mayPass = true
+    program.check(call, (replay) => objectionToAttempts(replay, call, [attempt]))
+    if (what === 'put') return citizen.put(key, tag, options)
+    if (what === 'cas') return citizen.cas(key, { ifAbsent: true, to: tag }, options)
+    if (what === 'transact') return citizen.transact({ then: [{ put: key, value: tag }] }, options)
+    return citizen.put(key, tag, { ...options, ttlMs: chance.integer(1, 2_000) })
+  })
+}
+
+const update: Write = (program, chance, options, lock) => {
+  const key = drawCell(chance)
+  const deletes = chance.happens(0.1)
+  const attempts: Attempt[] = []
+  return program.call<{ readonly decree: number }>(`update ${key}`, (call) => {
+    program.check(call, (replay) => {
+      const [last, { result }] = [attempts.at(-1), call]
+      if (!deletes || last === undefined || result === undefined) return objectionToAttempts(replay, call, attempts)
+      if (last.reads.get(key) !== null) return last.objection(replay, [result.decree])
+      return last.wereTrueTogether(replay, call.after) ? null : 'the key was there throughout the call'
+    })
+    const change = async (old: string | null) => {
+      const attempt = new Attempt(`${call.tag}-${attempts.length}`, lock)
+      const to = deletes ? null : attempt.value
+      attempts.push(attempt)
+      attempt.reads.set(key, old)
+      attempt.writes.set(key, to)
+      await program.stumble(chance, options.signal)
+      attempt.mayPass = true
+      return to
+    }
+    return program.citizen.update(key, change, options)
+  })
+}
+
+const atomically: Write = (program, chance, options, lock) => {
+  const reads = Array.from({ length: chance.integer(1, 3) }, () => drawCell(chance))
+  const [put, deleted] = [drawCell(chance), chance.happens(0.2) ? drawCell(chance) : null]
+  const onlyReads = chance.happens(0.2)
+  // A transaction takes 128 reads and writes.
+  const orders = program.draws('writes too much', chance) && chance.happens(0.1) ? 130 : chance.integer(0, 2)
+  const catches = program.draws('catches everything', chance)
+  const attempts: Attempt[] = []
+  return program.call<string>('atomically', (call) => {
+    program.check(call, (replay) => {
+      const last = attempts.at(-1)
+      if (call.outcome === 'done' && call.result !== last?.value) return 'that is not what its last run returned'
+      const hasSeen = call.outcome === 'done' || call.error instanceof OwnError
+      if (hasSeen && !last?.wereTrueTogether(replay, call.after)) return 'its reads were never true together'
+      return objectionToAttempts(replay, call, attempts)
+    })
+    return program.citizen.atomically(async (tx) => {
+      const attempt = new Attempt(`${call.tag}-${attempts.length}`, lock)
+      attempts.push(attempt)
+      for (const key of reads) await tolerating(catches, () => attempt.get(tx, key))
+      if (!onlyReads) {
+        if (deleted !== null) await tolerating(catches, () => attempt.delete(tx, deleted))
+        await tolerating(catches, () => attempt.put(tx, put))
+        for (let i = 0; i < orders; i++) await tolerating(catches, () => attempt.put(tx, `${ORDERS}${call.tag}/${i}`))
+      }
+      await program.stumble(chance, options.signal)
+      attempt.mayPass = true
+      return attempt.value
+    }, options)
+  })
+}
+
+/** Makes a step of a function that may have `try` and `catch` around everything. */
+export async function tolerating(catches: boolean, step: () => unknown): Promise<void> {
+  try {
+    await step()
+  } catch (error) {
+    if (!catches) throw error
+  }
+}
+
+/** Writes the keys of a prefix that nobody else uses, and may delete them again. */
+const bulk: Write = async (program, chance, options, lock) => {
+  const size = Math.round(chance.logBetween(1, 30))
+  const prefixOf = ({ tag }: Call) => `${ORDERS}${tag}/`
+  const written = await program.call<{ readonly decree: number; readonly written: number }>('putAll', (call) => {
+    const keys = Array.from({ length: size }, (_, i) => prefixOf(call) + i)
+    program.check(call, (replay) => {
+      const each = keys.map((key) => replay.writesOf(key, call.tag))
+      const decrees = each.flat()
+      if (each.some(({ length }) => length > 1)) return 'a key was written twice'
+      if (call.outcome === 'none' && decrees.length > 0) return `decree ${decrees[0]} has one of its keys`
+      const { decree, written } = call.result ?? {}
+      if (call.outcome === 'done' && (written !== size || decrees.length !== size || decree !== Math.max(...decrees)))
+        return `its ${size} keys were written by the decrees ${decrees}`
+      return decrees.map((each) => fenceObjection(replay, each, lock)).find((why) => why !== null) ?? null
+    })
+    return program.citizen.putAll(
+      keys.map((key) => [key, call.tag]),
+      options,
+    )
+  })
+  if (chance.happens(0.4) || program.isEnding) return
+  const prefix = prefixOf(written)
+  await program.call<{ readonly decree: number; readonly deleted: number }>(`deletePrefix ${prefix}`, (call) => {
+    program.check(call, (replay) => {
+      const deletions = replay.changesOf({ prefix }).filter(({ value }) => value === null)
+      const { decree = deletions[0]?.version, deleted = deletions.length } = call.result ?? {}
+      if (decree === undefined) return null
+      if (call.outcome === 'none') return `it has passed as decree ${decree}`
+      if (deleted !== deletions.length) return `${deletions.length} keys were deleted`
+      if (replay.stateAfter(decree, { prefix }).size > 0) return `keys are left after decree ${decree}`
+      return fenceObjection(replay, decree, lock)
+    })
+    return program.citizen.deletePrefix(prefix, options)
+  })
+}
