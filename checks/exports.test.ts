@@ -11,7 +11,7 @@ const OFFERED = `
   Freed ListedLock LockHolder LockMode LockWaiter WebLock WebLockInfo WebLockOptions WebLocks WhoseLock
   RightsEntry Secrets UrlOptions
   DefinedLaw LawClient LawDefinition LawFunctions Refused RemoteFunctions State defineLaw
-  HeldLocks WriteOptions UpdateOptions ConsumeOptions LeadOptions LastingOptions Registration
+  HeldLocks WriteOptions UpdateOptions ConsumeOptions Consuming LeadOptions LastingOptions Registration
   RanOnce RunOnceOptions
   Incremented IncrementOptions KeyTtl
   AtomicallyOptions InvalidValue JsonChange JsonKeys JsonOptions ResultNotKept StandardSchema Tx TxPutOptions

@@ -7,30 +7,35 @@ async function record(changes, tx) {
   tx.put('trail/text', [trail ?? [], steps].flat().join(', '))
 }
 
-/** Runs one instance of the service until the key has a value that is accepted. */
-async function serveUntil(at, key, isDone) {
+/** Starts one instance of the service. @returns a function that stops it */
+async function serve(at) {
   const citizen = await Citizen.connect({ at })
   const stop = new AbortController()
   const consuming = citizen.consume('trail/cursor', { prefix: 'parcels/' }, record, {
     onGap: ({ decree }) => console.log(`changes up to decree ${decree} are lost`),
     signal: stop.signal,
   })
-  for await (const { entries, changes } of citizen.watch({ key }))
-    if ((entries ?? changes)?.some(({ value }) => isDone(value))) break
-  stop.abort()
-  await consuming
-  citizen.close()
+  await consuming.ready
+  return async () => {
+    stop.abort()
+    await consuming
+    citizen.close()
+  }
 }
 
 async function main(at) {
   const shop = await Citizen.connect({ at })
   await shop.deletePrefix('trail/')
-  await serveUntil(at, 'trail/cursor', () => true)
+  const stopFirst = await serve(at)
+  await stopFirst()
   await shop.put('parcels/7', 'paid')
   await shop.put('parcels/7', 'shipped')
   await shop.delete('parcels/7')
   console.log('a parcel came and went while the service was off')
-  await Promise.all([1, 2].map(() => serveUntil(at, 'trail/text', (text) => text.endsWith('deleted'))))
+  const stops = await Promise.all([serve(at), serve(at)])
+  for await (const { entries, changes } of shop.watch({ key: 'trail/text' }))
+    if ((entries ?? changes)?.some(({ value }) => value.endsWith('deleted'))) break
+  for (const stop of stops) await stop()
   console.log(`two instances have recorded: ${(await shop.get('trail/text')).value}`)
   shop.close()
 }

@@ -43,7 +43,7 @@ import {
 import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
 import { type Change, type Updated, type UpdateOptions, update } from './keys/updates.js'
-import { type ConsumeOptions, consume } from './lasting/consume.js'
+import { type ConsumeOptions, type Consuming, consume } from './lasting/consume.js'
 import { type LeadOptions, lead } from './lasting/lead.js'
 import { type Registration, register } from './lasting/register.js'
 import type { LastingOptions } from './lasting/retry-loop.js'
@@ -395,14 +395,14 @@ export class Citizen {
 
   /**
    * Handles each change of some keys exactly once, in one instance at a time, until `signal` aborts or the citizen
-   * ends. The very first call begins with the changes after the present state.
+   * ends. The very first call begins with the changes after the present state, and `ready` tells when that is fixed.
    * @param name of the lock, and of the key that has the cursor. It must lie outside of `what`, as must all writes.
    * @param handle gets the changes that wait, the oldest first. It reads and writes as in {@link atomically}, and its
    * writes pass together with the cursor. It may run again, so its other effects happen at least once.
    * @throws ParliamentError `STATE_GONE` for a gap without `onGap`; `BAD_REQUEST` or `TOO_LARGE` if one change needs
-   * more than 125 reads and writes, more than a decree, or three times in a row more than `deadlineMs`;
-   * others as {@link lead}. It also rejects with
-   * what `handle` or `onGap` throws, except for a `ParliamentError` that may heal. The cursor then stays.
+   * more than 125 reads and writes, more than a decree, or three times in a row more than `deadlineMs`; others as
+   * {@link lead}. It also rejects with what `onGap` throws, or `handle` for one change, except for a `ParliamentError`
+   * that may heal. The cursor then stays before that change, and `onError` or a warning says how to skip it.
    * @example await citizen.consume('counter', { prefix: 'orders/' }, async (changes, tx) => {
    *   tx.put('count', String(Number((await tx.get('count')).value) + changes.length))
    * }, { signal: AbortSignal.timeout(1_000) })
@@ -412,8 +412,8 @@ export class Citizen {
     what: Watched,
     handle: (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => unknown,
     options?: ConsumeOptions,
-  ): Promise<void> {
-    return yielding(this.#parts.clock, consume(this.#parts, name, what, handle, options))
+  ): Consuming {
+    return consume(this.#parts, name, what, handle, options)
   }
 
   /**

@@ -19,7 +19,7 @@ export type { CasChange, Incremented, IncrementOptions, KeyTtl, PutOptions, Swap
 export type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
 export type { StepResult, StepResults, Transacted, TransactRequest, TransactStep } from './keys/transactions.js'
 export type { Updated, UpdateOptions } from './keys/updates.js'
-export type { ConsumeOptions } from './lasting/consume.js'
+export type { ConsumeOptions, Consuming } from './lasting/consume.js'
 export type { LeadOptions } from './lasting/lead.js'
 export type { Registration } from './lasting/register.js'
 export type { LastingOptions } from './lasting/retry-loop.js'

@@ -1,4 +1,4 @@
-export { encodeAttached, isAttachedForm, jsonPartOf, parseAttached } from './attached-texts.js'
+export { attachedBytes, encodeAttached, isAttachedForm, jsonPartOf, parseAttached } from './attached-texts.js'
 export {
   escapeLineEnds,
   jsonLine,

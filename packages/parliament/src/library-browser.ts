@@ -11,6 +11,7 @@ export {
   Citizen,
   type CitizenOptions,
   type ConsumeOptions,
+  type Consuming,
   type Deleted,
   type Entry,
   type ErrorCode,

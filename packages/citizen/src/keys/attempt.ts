@@ -36,15 +36,30 @@ export class Attempt implements Tx {
   readonly #asked = new Map<string, Promise<KeyState>>()
   /** Those of `writes` whose value an asynchronous schema still checks. */
   readonly #checks = new Map<PutStep, Promise<PutStep>>()
-  /** How many conditions and steps the transaction has so far. */
   #size: number
   /** A read that has failed has no condition. So the call fails even if the function catches the error. */
   #failure: { readonly error: unknown } | null = null
+  #excess: ParliamentError | null = null
   #isOver = false
 
   constructor(read: (key: string) => Promise<KeyState>, otherConditions: number) {
     this.#read = read
     this.#size = otherConditions
+  }
+
+  /** How many conditions and steps the transaction has so far. */
+  get size(): number {
+    return this.#size
+  }
+
+  /** The first read that has failed, whatever the function has made of its error. */
+  get failure(): { readonly error: unknown } | null {
+    return this.#failure
+  }
+
+  /** Why a read or a write did not fit. A function may catch that, and go on with those that did. */
+  get excess(): ParliamentError | null {
+    return this.#excess
   }
 
   /** It never rejects. */
@@ -102,7 +117,7 @@ export class Attempt implements Tx {
     const inherits = options?.keepTtl === true && options.ttlMs === undefined && earlier !== undefined
     const { ttlMs, keepTtl }: TxPutOptions = (inherits ? earlier : options) ?? {}
     const stepWith = (text: string): PutStep => {
-      checkPut(key, text)
+      this.#checkPut(key, text)
       return { put: key, value: text, lease: options.lease, ttlMs, keepTtl }
     }
     const check = isThenable(value) ? Promise.resolve(value).then(stepWith) : null
@@ -138,20 +153,24 @@ export class Attempt implements Tx {
     if (this.#isOver)
       throw badRequest(`${quoted(key)} is used after the function of atomically has ended: await all of its work.`)
     if (among.has(key)) return
-    if (this.#size === TRANSACTION_SIZE_MAX)
-      throw badRequest(
+    if (this.#size === TRANSACTION_SIZE_MAX) {
+      this.#excess = badRequest(
         `With ${quoted(key)}, atomically has more than ${TRANSACTION_SIZE_MAX} reads and writes: divide the work.`,
       )
+      throw this.#excess
+    }
     this.#size += 1
   }
-}
 
-/** The error of the whole transaction would only name the place of the step. */
-function checkPut(key: string, value: string): void {
-  try {
-    encode(() => attachedPut(key, value), { key, value })
-  } catch (error) {
-    if (!(error instanceof ParliamentError)) throw error
-    throw new ParliamentError(error.code, `The put of ${quoted(String(key))}: ${error.message}`)
+  /** The error of the whole transaction would only name the place of the step. */
+  #checkPut(key: string, value: string): void {
+    try {
+      encode(() => attachedPut(key, value), { key, value })
+    } catch (error) {
+      if (!(error instanceof ParliamentError)) throw error
+      const named = new ParliamentError(error.code, `The put of ${quoted(String(key))}: ${error.message}`)
+      if (error.code === 'TOO_LARGE') this.#excess ??= named
+      throw named
+    }
   }
 }

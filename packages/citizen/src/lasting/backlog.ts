@@ -64,11 +64,11 @@ export class Backlog {
   /**
    * The changes of as many whole decrees as have `limit` changes together.
    * @param first the first event
-   * @param maySplit if even that has more, only so many are taken; otherwise it is taken whole
+   * @param wholeUpTo if even that has more, it is taken whole up to this size, and otherwise only in part
    */
-  batch(first: WatchEvent & { readonly kind: 'change' }, limit: number, maySplit: boolean): Batch {
+  batch(first: WatchEvent & { readonly kind: 'change' }, limit: number, wholeUpTo: number): Batch {
     const changes = first.changes.slice(this.#count)
-    if (changes.length > limit && (maySplit || this.#count > 0)) {
+    if (changes.length > (this.#count > 0 ? limit : wholeUpTo)) {
       const cursor = cursorOf(placeOf(first.cursor)?.parliament ?? null, first.decree - 1)
       return { changes: changes.slice(0, limit), progress: { cursor, count: this.#count + limit }, events: 0 }
     }

@@ -194,3 +194,278 @@ test('a handle that hangs loses the lock, and one that is always too slow reject
   await expect(soon(consume(() => pause(300), { deadlineMs: 200 }, bob))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(onError.mock.calls).toMatchObject([[{ code: 'LEASE_ENDED' }]])
 })
+
+/** Handles each change by itself, and goes on after the error of one. */
+const catching =
+  (each: (change: KeyChange, tx: Tx) => unknown, caught: (error: unknown) => void = () => {}): Handle =>
+  async (changes, tx) => {
+    for (const change of changes) await (async () => each(change, tx))().catch(caught)
+  }
+const wrap = (cause: unknown) => {
+  throw new Error('an order has failed', { cause })
+}
+const inOneDecree = (entries: readonly (readonly [string, string])[]) => ({
+  then: entries.map(([put, value]) => ({ put, value })),
+})
+
+describe('a batch that is too large', () => {
+  test.each([
+    ['swallows', undefined],
+    ['wraps', wrap],
+  ])('never commits, although the handler %s the error', async (_, caught) => {
+    const { island, bob, soon, consume, storeCursor } = await setUp()
+    await storeCursor()
+    await soon(bob.transact(inOneDecree(orders(100))))
+    const ended = jest.fn()
+    consume(catching(({ key }, tx) => add(tx, `done/${key}`, 1), caught)).then(ended, ended)
+    await island.pass(1_000)
+    expect((await soon(bob.page({ prefix: 'done/' }))).entries.map(({ value }) => value)).toEqual(Array(100).fill('1'))
+    expect(ended).not.toHaveBeenCalled()
+  })
+
+  test('never commits if it has made one value too large', async () => {
+    const { island, bob, soon, consume, storeCursor } = await setUp()
+    await storeCursor()
+    await soon(bob.transact(inOneDecree(orders(4))))
+    void consume((changes, tx) => {
+      try {
+        tx.put(`done/${changes[0]?.key}`, 'x'.repeat(400_000 * changes.length))
+      } catch {}
+    })
+    await island.pass(1_000)
+    let chars = 0
+    const reading = async () => {
+      for await (const { value } of bob.list({ prefix: 'done/' })) chars += value.length
+    }
+    await soon(reading())
+    expect(chars).toBe(4 * 400_000)
+  })
+
+  test('rejects the call if it is one change, of which only a part would be written', async () => {
+    const { bob, soon, consume, storeCursor, read } = await setUp()
+    await storeCursor()
+    await soon(bob.put('o/1', ''))
+    const handle = catching((_, tx) => orders(126).map(([key]) => tx.put(`done/${key}`, '')))
+    await expect(soon(consume(handle, { onError() {} }))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+    expect(await read('done/o/0')).toBeNull()
+  })
+})
+
+test('a handler may pass over one change whose value is too large', async () => {
+  const { bob, soon, consume, storeCursor, comesTo } = await setUp()
+  await storeCursor()
+  await soon(bob.transact(inOneDecree(orders(3))))
+  void consume(catching(({ key }, tx) => (key === 'o/1' ? tx.put('x', 'x'.repeat(2e6)) : add(tx, 'count', 1))))
+  await comesTo('count', '2')
+})
+
+test('a read that fails in an outage is repeated, although the handler wraps its error', async () => {
+  const { island, bob, soon, consume, storeCursor, cut, mend, comesTo } = await setUp()
+  await storeCursor()
+  await soon(bob.put('o/1', ''))
+  let runs = 0
+  const handle = catching((_, tx) => {
+    if (++runs === 1) cut('ada')
+    return add(tx, 'count', 1)
+  }, wrap)
+  void consume(handle, { deadlineMs: 500, onError() {} })
+  await island.pass(1_000)
+  mend('ada')
+  await comesTo('count', '1')
+})
+
+describe('the start', () => {
+  test.each([false, true])('is before a write that follows the call (a session is open: %s)', async (isWarm) => {
+    const { ada, soon, consume, comesTo } = await setUp()
+    if (isWarm) await soon(ada.put('o/before', ''))
+    void consume(count)
+    await soon(ada.put('o/after', ''))
+    await comesTo('count', '1')
+  })
+
+  test('is fixed by a standby, which is then ready', async () => {
+    const { bob, soon, consume, comesTo } = await setUp()
+    const held = await soon(bob.acquire('c'))
+    await soon(Promise.resolve(consume(count).ready))
+    await soon(bob.putAll(orders(3)))
+    await soon(held.release())
+    await comesTo('count', '3')
+  })
+
+  test('is written once, however many instances begin together', async () => {
+    const { ada, bob, soon, consume } = await setUp()
+    await soon(Promise.all([ada, bob, ada, bob].map((by) => consume(count, {}, by).ready)))
+    const values: unknown[] = []
+    const reading = async () => {
+      for await (const { value } of bob.history({ key: 'c' })) values.push(value)
+    }
+    await soon(reading())
+    expect(values).toHaveLength(1)
+  })
+
+  test('is waited for through an outage', async () => {
+    const { island, soon, consume, cut, mend, read } = await setUp()
+    cut('ada')
+    const isReady = jest.fn()
+    const ready = Promise.resolve(consume(count, { deadlineMs: 500, onError() {} }).ready).then(isReady)
+    await island.pass(3_000)
+    expect(isReady).not.toHaveBeenCalled()
+    mend('ada')
+    await soon(ready)
+    expect(await read('c')).not.toBeNull()
+  })
+
+  test.each<[string, ConsumeOptions]>([
+    ['ABORTED', { signal: AbortSignal.abort() }],
+    ['BAD_REQUEST', { ttlMs: -1 }],
+    ['BAD_REQUEST', { maxBatch: 0 }],
+  ])('is not ready, with %s, if the call ends first', async (code, options) => {
+    const { soon, consume, read } = await setUp()
+    const consuming = consume(count, options)
+    await soon(consuming.catch(() => {}))
+    await expect(consuming.ready).rejects.toMatchObject({ code })
+    expect(await read('c')).toBeNull()
+  })
+})
+
+describe('a change that the handler throws at', () => {
+  const malformed = new Error('malformed')
+  const failsAt =
+    (bad: string, seen: string[] = []): Handle =>
+    async (changes, tx) => {
+      for (const { key } of changes) {
+        seen.push(key)
+        if (key === bad) throw malformed
+      }
+      await count(changes, tx)
+    }
+
+  test.each([
+    ['within a decree', 10, 7],
+    ['at the end of a decree', 10, 9],
+    ['at the beginning', 10, 0],
+    ['in a long backlog', 3_000, 2_500],
+  ])('is named %s, with a line that skips it alone', async (_, length, at) => {
+    const { bob, soon, consume, storeCursor, read, comesTo } = await setUp()
+    await storeCursor()
+    await soon<unknown>(length > 100 ? bob.putAll(orders(length)) : bob.transact(inOneDecree(orders(length))))
+    const onError = jest.fn()
+    await expect(soon(consume(failsAt(`o/${at}`), { onError }))).rejects.toBe(malformed)
+    expect(Number(await read('count'))).toBe(at)
+    expect(onError.mock.calls).toMatchObject([[{ cause: malformed }]])
+    const { message } = onError.mock.calls[0][0]
+    expect(message).toContain(`"o/${at}" in decree ${(await soon(bob.get(`o/${at}`))).version}`)
+    const [, was = '', to = ''] = /parliament cas --if (\S+) -- c (\S+)$/.exec(message) ?? []
+    expect(await soon(bob.cas('c', { if: was, to }))).toMatchObject({ ok: true })
+    void consume(failsAt(`o/${at}`))
+    await comesTo('count', `${length - 1}`)
+  })
+
+  test('makes those before it run only once more', async () => {
+    const { bob, soon, consume, storeCursor } = await setUp()
+    await storeCursor()
+    await soon(bob.transact(inOneDecree(orders(30))))
+    const seen: string[] = []
+    await expect(soon(consume(failsAt('o/29', seen), { onError() {} }))).rejects.toBe(malformed)
+    expect(seen).toHaveLength(60)
+  })
+
+  test('is named in a warning if there is no onError', async () => {
+    const { bob, soon, consume, storeCursor } = await setUp()
+    await storeCursor()
+    await soon(bob.put('o/1', ''))
+    const warning = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+    await expect(soon(consume(failsAt('o/1')))).rejects.toBe(malformed)
+    expect(warning.mock.calls).toEqual([[expect.stringContaining('"o/1"'), { code: 'PAXON_BAD_CHANGE' }]])
+    warning.mockRestore()
+  })
+
+  test('is not blamed if the error does not come again', async () => {
+    const { bob, soon, consume, storeCursor, comesTo } = await setUp()
+    await storeCursor()
+    await soon(bob.transact(inOneDecree(orders(5))))
+    const onError = jest.fn()
+    void consume(jest.fn(count).mockRejectedValueOnce(malformed), { onError })
+    await comesTo('count', '5')
+    expect(onError.mock.calls).toMatchObject([[{ cause: malformed, message: expect.not.stringContaining('cas') }]])
+  })
+})
+
+describe('the size of batches', () => {
+  type World = Awaited<ReturnType<typeof setUp>>
+  const steps = (n: number) => (key: string, tx: Tx) => orders(n).map(([each]) => tx.put(`done/${key}/${each}`, ''))
+  const handlers: [string, number, (key: string, tx: Tx, world: World) => unknown][] = [
+    ['one write', 2_000, steps(1)],
+    ['one to five writes', 1_000, (key, tx) => steps(1 + (Number(key.slice(2)) ** 2 % 7))(key, tx)],
+    ['50 kB', 300, (key, tx) => tx.put(`done/${key}`, 'x'.repeat(50_000))],
+    ['100 ms', 400, (_, __, { pause }) => pause(100)],
+  ]
+  test.each(handlers)('is found without failing if each change takes %s', async (_, length, each) => {
+    const world = await setUp()
+    const { island, bob, soon, consume, storeCursor, comesTo } = world
+    await storeCursor()
+    await soon(bob.putAll(orders(length)))
+    const sizes: number[] = []
+    void consume(async (changes, tx) => {
+      sizes.push(changes.length)
+      await count(changes, tx)
+      for (const { key } of changes) await each(key, tx, world)
+    })
+    await island.pass(100 * length)
+    await comesTo('count', `${length}`)
+    expect([sizes[0], sizes.reduce((a, b) => a + b)]).toEqual([1, length])
+    expect(sizes.length).toBeLessThan(length / 5)
+  })
+
+  test.each<[string, (tx: Tx, world: World) => unknown]>([
+    ['100 writes', (tx) => steps(100)('all', tx)],
+    ['800 kB', (tx) => tx.put('all', 'x'.repeat(800_000))],
+    ['600 ms', (_, { pause }) => pause(600)],
+  ])('grows if each batch takes %s, however large it is', async (_, once) => {
+    const world = await setUp()
+    const { bob, soon, consume, storeCursor, comesTo } = world
+    await storeCursor()
+    await soon(bob.putAll(orders(500)))
+    const handle = jest.fn<unknown, Parameters<Handle>>((changes, tx) =>
+      Promise.all([once(tx, world), count(changes, tx)]),
+    )
+    void consume(handle)
+    await comesTo('count', '500')
+    expect(handle.mock.calls.length).toBeLessThan(15)
+  })
+
+  test('is at most maxBatch, also within a decree', async () => {
+    const { bob, soon, consume, storeCursor, comesTo } = await setUp()
+    await storeCursor()
+    await soon(bob.transact(inOneDecree(orders(20))))
+    await soon(bob.putAll(orders(20)))
+    const handle = jest.fn(count)
+    void consume(handle, { maxBatch: 3 })
+    await comesTo('count', '40')
+    expect(Math.max(...handle.mock.calls.map(([{ length }]) => length))).toBe(3)
+  })
+
+  test('follows from a decree that took too long, also for the next such decree', async () => {
+    const { island, bob, soon, consume, storeCursor, pause, comesTo } = await setUp()
+    await storeCursor()
+    for (const _ of [1, 2]) await soon(bob.transact(inOneDecree(orders(20))))
+    const handle = jest.fn<unknown, Parameters<Handle>>(async (changes, tx) => {
+      await pause(150 * changes.length)
+      await count(changes, tx)
+    })
+    void consume(handle, { deadlineMs: 1_000, onError() {} })
+    await island.pass(5_000)
+    await comesTo('count', '40')
+    expect(handle.mock.calls.map(([{ length }]) => length).filter((length) => length > 2)).toEqual([20])
+  })
+})
+
+test('one change that outlasts its term each time rejects the call', async () => {
+  const { bob, soon, consume, storeCursor, pause } = await setUp()
+  await storeCursor()
+  await soon(bob.put('o/1', ''))
+  const [onError, handle] = [jest.fn(), jest.fn(() => pause(500))]
+  await expect(soon(consume(handle, { deadlineMs: 200, onError }))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  expect(handle).toHaveBeenCalledTimes(3)
+  expect(onError.mock.calls.at(-1)[0].message).toContain('"o/1"')
+})

@@ -14,7 +14,7 @@ const recipe = (title: string) =>
 const run = (code: string, names: object): Promise<unknown> =>
   new Function(...Object.keys(names), `return (async () => { ${code} })()`)(...Object.values(names))
 
-test('the recipes elect, list and count', async () => {
+test('the recipes elect, list and consume', async () => {
   const { island, ada, soon, pause, read } = await twoPrograms()
   const [stop, log] = [new AbortController(), jest.fn()]
   const names = {
@@ -27,11 +27,15 @@ test('the recipes elect, list and count', async () => {
     run(recipe(title), names),
   )
   await island.pass(200)
-  await soon(ada.put('orders/1', ''))
+  await soon(ada.put('orders/1', 'lamp'))
   await island.pass(200)
   stop.abort()
   await soon(Promise.all(running))
-  expect([await read('plan'), await read('changes'), log.mock.calls]).toEqual(['ready', '1', [[['http://10.0.0.1']]]])
+  expect([await read('plan'), await read('invoices/orders/1'), log.mock.calls]).toEqual([
+    'ready',
+    'lamp',
+    [[['http://10.0.0.1']]],
+  ])
 })
 
 test('each call in the table for those who move in does its job', async () => {
