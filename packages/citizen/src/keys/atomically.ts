@@ -9,7 +9,13 @@ import type { KeyState, Turn } from './turns.js'
 import { readState, type UpdateParts } from './updates.js'
 
 /** Options of `atomically`. */
-export interface AtomicallyOptions extends WriteOptions {}
+export interface AtomicallyOptions extends WriteOptions {
+  /** As for every write. It counts as one of the reads. */
+  readonly lock?:
+    | { readonly name: string; readonly token: number }
+    | { readonly tokens: Readonly<Record<string, number>>; readonly name?: undefined; readonly token?: undefined }
+    | undefined
+}
 
 const OF_ATOMICALLY: OptionNames<AtomicallyOptions> = { lock: true, ...OF_EVERY_CALL }
 /** These refuse a transaction before its conditions are looked at, so reads that never were true may be the cause. */
