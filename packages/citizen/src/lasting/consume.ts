@@ -13,7 +13,7 @@ import { yielding } from '../yielding.js'
 import { BatchSize } from './batch-size.js'
 import { Consumer, type Handle, isWithin, type Job, type OnGap, progressOf } from './consumer.js'
 import { type LeadOptions, lead } from './lead.js'
-import { type AttemptLimits, checkLasting, retrying } from './retry-loop.js'
+import { type AttemptLimits, checkLasting, listenerOf, retrying } from './retry-loop.js'
 
 /** Options of `consume`. */
 export interface ConsumeOptions extends LeadOptions {
@@ -82,7 +82,8 @@ function jobFrom(parts: Parts, name: string, what: Watched, handle: Handle, opti
 }
 
 async function run(parts: Parts, job: Job, options: ConsumeOptions, onReady: () => void): Promise<void> {
-  const { onError, ttlMs, value, deadlineMs } = options
+  const { ttlMs, value, deadlineMs } = options
+  const onError = listenerOf(parts, `The consumer ${quoted(job.name)}`, options)
   const { signal, detach } = anyOf([options.signal, parts.end.signal, job.givenUp.signal])
   const ofLead = { onError, signal, ttlMs, value, deadlineMs }
   try {

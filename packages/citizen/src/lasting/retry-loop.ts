@@ -69,7 +69,6 @@ export async function retrying<T>(
   const { signal, detach } = anyOf([options.signal, end.signal])
   const mayHeal = ({ code }: ParliamentError) =>
     code === 'WRONG_PARLIAMENT' ? search.followRestore : !INCURABLE.has(code)
-  const onError = listenerOf({ clock }, 'A call of consume', options)
   try {
     await clock.eventLoop?.pause()
     for (let pauseMs = PAUSE_MS_MIN; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
@@ -80,7 +79,7 @@ export async function retrying<T>(
         if (!(error instanceof ParliamentError)) throw error
         if (signal.aborted) break
         if (!mayHeal(error)) throw error
-        report({ onError }, error)
+        report(options, error)
       }
       if (clock.now() - begunAt > PAUSE_MS_MAX) pauseMs = PAUSE_MS_MIN
       await pause(clock, pauseMs * (0.5 + chance() / 2), signal)

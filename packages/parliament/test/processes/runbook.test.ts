@@ -128,6 +128,13 @@ const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
     await next({ token })
     expect(await terminal.start([...lock, '--', 'true']).ended).toMatchObject({ code: 0 })
   },
+  async 'A consumer lags or is stuck'(next) {
+    const [{ parliament: id }] = await parliament('status')
+    const [{ decree }] = await parliament('put', 'orders/16', 'lamp')
+    await parliament('put', 'billing', `p${id}.${decree}`)
+    await parliament('put', 'orders/17', 'desk')
+    expect(await next()).not.toContain('orders/16')
+  },
   async 'A slow or hung disk'(next) {
     await parliament('preside', 'gamma')
     await next()
