@@ -359,7 +359,7 @@ test('a program may hand over objects of its own that have more in them than opt
     deadlineMs: 5_000,
     deadline: 'Friday',
     release: '1.2.3',
-    token: 7,
+    token: '7',
     preview: true,
     overwrite: true,
     ifVersion: undefined,

@@ -228,7 +228,7 @@ test('a lock fences it, also where it only reads', async () => {
   expect(await failure(world, write('2'))).toEqual(lost)
   const read = citizen.atomically((tx) => tx.get('ada'), { lock })
   expect(await failure(world, read)).toEqual(lost)
-  for (const options of [lock, { fence: lock }, { lock: null }, { lock: 'bank' }]) {
+  for (const options of [{ token: lock.token }, { fence: lock }, { lock: null }, { lock: 'bank' }]) {
     const unfenced = citizen.atomically((tx) => tx.put('ada', '3'), options as AtomicallyOptions)
     expect(await failure(world, unfenced)).toEqual(BAD)
   }

@@ -1,8 +1,8 @@
 import { badRequest, type ErrorCode, nameValue, type OptionNames, ParliamentError } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
-import { checkCall, OF_EVERY_CALL } from '../options.js'
+import { OF_EVERY_CALL } from '../options.js'
 import { Attempt, type Ending } from './attempt.js'
-import { checkHeld, type Fence, fenceIn, type WriteOptions } from './fence.js'
+import { checkHeld, checkWrite, type Fence, fenceIn, NO_FENCE, type WriteOptions } from './fence.js'
 import { TimeBudget } from './time-budget.js'
 import { type TransactStep, transact } from './transactions.js'
 import type { KeyState, Turn } from './turns.js'
@@ -46,7 +46,8 @@ class AtomicCall {
   #known: States = new Map()
 
   constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
-    this.#fence = fenceFrom(options)
+    checkWrite('atomically', options, OF_ATOMICALLY)
+    this.#fence = fenceIn(options)
     this.#parts = parts
     this.#budget = new TimeBudget(parts, options)
   }
@@ -79,7 +80,7 @@ class AtomicCall {
       const read = readState(this.#parts, key, this.#budget.rest())
       underWay.add(read)
       return await read
-    }, this.#fence.length)
+    }, this.#fence.conditions.length)
     try {
       const ending = await this.#budget.awaitProgram('The function of atomically', attempt.run(work), this.#turn)
       return { attempt, ending }
@@ -97,9 +98,9 @@ class AtomicCall {
     if ('error' in ending) {
       // It comes from another call within the function, which would be repeated with it.
       if (ending.error instanceof ParliamentError && ending.error.outcome === 'unknown') return ending
-      return wereTrueTogether(reads) || (await this.#pass(reads, [], [])) !== null ? ending : null
+      return wereTrueTogether(reads) || (await this.#pass(reads, NO_FENCE, [])) !== null ? ending : null
     }
-    if (writes.size === 0 && this.#fence.length === 0 && wereTrueTogether(reads)) return ending
+    if (writes.size === 0 && this.#fence.conditions.length === 0 && wereTrueTogether(reads)) return ending
     try {
       const steps = [...writes].map(([key, put]) => put ?? { delete: key })
       const decree = await this.#pass(reads, this.#fence, steps)
@@ -116,7 +117,7 @@ class AtomicCall {
   /** @returns the number of the decree, or null if a condition does not hold */
   async #pass(reads: States, fence: Fence, then: readonly TransactStep[]): Promise<number | null> {
     this.#budget.checkRetry()
-    const conditions = [...[...reads].map(([key, { version }]) => ({ key, version })), ...fence]
+    const conditions = [...[...reads].map(([key, { version }]) => ({ key, version })), ...fence.conditions]
     try {
       const { ok, decree } = await transact(this.#parts.calls, { if: conditions, then }, this.#budget.rest())
       return ok ? decree : null
@@ -182,11 +183,3 @@ function wereTrueTogether(reads: States): boolean {
 
 const changedKeys = (before: States, now: States): string[] =>
   [...before.keys()].filter((key) => before.get(key)?.version !== now.get(key)?.version)
-
-/** Checks the options. An ignored lock would let a program write that has lost it. */
-function fenceFrom(options: AtomicallyOptions | undefined): Fence {
-  if (['token', 'tokens', 'fence', 'held'].some((name) => name in Object(options)))
-    throw badRequest('To fence atomically by a lock, give it as { lock: held }.')
-  checkCall('atomically', options, OF_ATOMICALLY)
-  return fenceIn(options)
-}

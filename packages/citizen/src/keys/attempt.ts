@@ -2,7 +2,7 @@ import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
-import { refuseFence } from './fence.js'
+import { refuseLock } from './fence.js'
 import { isThenable } from './time-budget.js'
 import type { TransactStep } from './transactions.js'
 import type { KeyState } from './turns.js'
@@ -122,7 +122,7 @@ export class Attempt implements Tx {
     }
     const check = isThenable(value) ? Promise.resolve(value).then(stepWith) : null
     check?.catch(() => {})
-    refuseFence('A put of atomically', options, 'give { lock } to atomically itself')
+    refuseLock('A put of atomically', options, 'give { lock } to atomically itself')
     checkOptionsOf('put of atomically', options, OF_PUT, { refusesConditions: true })
     const step = stepWith(isThenable(value) ? '' : value)
     this.#admit(key, this.writes)

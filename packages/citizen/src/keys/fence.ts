@@ -1,14 +1,15 @@
-import { badRequest, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, nameValue, type OptionNames, type OptionRules, ParliamentError, quoted } from '@paxon/wire'
 import type { LawCalls } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
 import { lockStatus } from '../locks/lock-status.js'
-import { type CallOptions, OF_EVERY_CALL } from '../options.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 
 /** Options of every call that writes keys. */
 export interface WriteOptions extends CallOptions {
   /**
    * What `lock`, `acquire` or `lead` has given you. The write passes only while that is held, and otherwise rejects
-   * with `LEASE_ENDED`. In a transaction, each lock counts as one condition.
+   * with `LEASE_ENDED`. In a transaction, each lock counts as one condition. The lock itself in the place of the
+   * options does the same, and its `signal` then ends the call too.
    */
   readonly lock?:
     | { readonly name: string; readonly token: number }
@@ -18,59 +19,91 @@ export interface WriteOptions extends CallOptions {
 
 export const OF_WRITE: OptionNames<WriteOptions> = { ...OF_EVERY_CALL, lock: 'rare' }
 
-/** The conditions that the option `lock` adds to a decree. */
-export type Fence = readonly { readonly held: string; readonly token: number }[]
+/** What a write must check, since it was given a lock. */
+export interface Fence {
+  /** One for each lock, so none for a write without. */
+  readonly conditions: readonly Held[]
+  /** As the program gave it. */
+  readonly lock: WriteOptions['lock']
+}
+
+type Held = { readonly held: string; readonly token: number }
+
+export const NO_FENCE: Fence = { conditions: [], lock: undefined }
+
+/** The fields of a lock that stands in the place of the options. */
+const OF_LOCK: OptionNames = { name: 'rare', token: 'rare', tokens: 'rare', mode: 'rare' }
+
+/** `checkCall` for a write. */
+export const checkWrite = (call: string, options: WriteOptions | undefined, names: OptionNames, rules?: OptionRules) =>
+  checkCall(call, options, conditionsOf(options) === null ? names : { ...names, ...OF_LOCK }, rules)
 
 /** Whether a write must be a transaction, since only that can check a lock. */
-export const isFenced = (options: WriteOptions | undefined): boolean =>
-  options?.lock !== undefined || fenceIn(options).length > 0
+export const isFenced = (options: WriteOptions | undefined): boolean => fenceIn(options) !== NO_FENCE
 
-/** @throws ParliamentError BAD_REQUEST, since an ignored lock would let a program write that has lost it */
-export function fenceIn(options: (WriteOptions & { readonly locks?: unknown }) | undefined): Fence {
-  if (options?.lock === undefined) {
-    if (options?.locks === undefined || fenceOf(options.locks) === null) return []
-    throw badRequest('A write has no option "locks": give them as { lock: locks }.')
-  }
-  const fence = fenceOf(options.lock)
-  if (fence !== null) return fence
-  throw badRequest(`lock is ${nameValue(options.lock)}: it must be a lock that is held, with its name and token.`)
+/**
+ * Reads the option `lock`. Options that are a lock themselves count too, since `put(key, value, lock)` compiles.
+ * @throws ParliamentError BAD_REQUEST, since an ignored lock would let a program write that has lost it
+ */
+export function fenceIn(options: WriteOptions | undefined): Fence {
+  if (options === undefined) return NO_FENCE
+  const { lock = options, locks, token } = Object(options)
+  const conditions = conditionsOf(lock)
+  if (conditions !== null) return { conditions, lock }
+  if (lock !== options)
+    throw badRequest(`lock is ${nameValue(lock)}: it must be a lock that is held, with its name and token.`)
+  if (conditionsOf(locks) !== null) throw badRequest('A write has no option "locks": give them as { lock: locks }.')
+  if (typeof token === 'number')
+    throw badRequest('A token alone cannot fence a write: give the whole lock as { lock }, or leave the token out.')
+  return NO_FENCE
 }
 
-function fenceOf(lock: unknown): Fence | null {
+/** @returns null for what is no lock */
+function conditionsOf(lock: unknown): Held[] | null {
+  if (lock === undefined) return null
   const { name, token, tokens } = Object(lock)
+  if (token === undefined && tokens === undefined) return null
   const pairs = tokens === undefined ? [[name, token]] : Object.entries(Object(tokens))
-  const fence = pairs.map(([held, token]) => ({ held, token }))
-  const isValid = fence.every(({ held, token }) => typeof held === 'string' && Number.isSafeInteger(token))
-  return isValid && fence.length > 0 ? fence : null
+  const all = pairs.map(([held, token]) => ({ held, token }))
+  const isValid = all.every(({ held, token }) => typeof held === 'string' && Number.isSafeInteger(token))
+  return isValid && all.length > 0 ? all : null
 }
 
-/** For a part of a write that cannot check a lock. @throws ParliamentError BAD_REQUEST */
+/** For a call that cannot check a lock. It may still get one for its signal. @throws ParliamentError BAD_REQUEST */
 export function refuseFence(place: string, given: unknown, advice: string): void {
-  const { lock } = Object(given)
-  if (lock !== undefined && fenceOf(lock) !== null) throw badRequest(`${place} cannot check a lock: ${advice}.`)
+  if (conditionsOf(Object(given).lock) !== null) throw badRequest(`${place} cannot check a lock: ${advice}.`)
+}
+
+/** For a part of a write, which has no use for a lock in any form. @throws ParliamentError BAD_REQUEST */
+export function refuseLock(place: string, given: unknown, advice: string): void {
+  const { lock, token } = Object(given)
+  if (typeof token === 'number' || (conditionsOf(given) ?? conditionsOf(lock)) !== null)
+    throw badRequest(`${place} cannot check a lock: ${advice}.`)
 }
 
 /** Only what each decree of a write needs of its options. */
 export const fencedLimitsIn = (options: WriteOptions | undefined): WriteOptions => ({
   ...limitsIn(options),
-  ...(isFenced(options) && { lock: options?.lock }),
+  lock: fenceIn(options).lock,
 })
 
 /**
  * A token is never granted again, so a lock that is held now was also held at an earlier decree.
  * @throws ParliamentError LEASE_ENDED
  */
-export async function checkHeld(calls: LawCalls, fence: Fence, limits: CallOptions): Promise<void> {
+export async function checkHeld(calls: LawCalls, { conditions, lock }: Fence, limits: CallOptions): Promise<void> {
   await Promise.all(
-    fence.map(async (condition) => {
+    conditions.map(async (condition) => {
       const { holders } = await lockStatus(calls, condition.held, limits)
-      if (!holders.some(({ token }) => token === condition.token)) throw notHeldError([condition])
+      if (!holders.some(({ token }) => token === condition.token)) throw notHeldError({ conditions: [condition], lock })
     }),
   )
 }
 
-export const notHeldError = (fence: Fence): ParliamentError =>
-  new ParliamentError(
-    'LEASE_ENDED',
-    `The lock ${fence.map(({ held }) => quoted(held)).join(' or ')} is not held any more, so this write was refused.`,
-  )
+export function notHeldError({ conditions, lock }: Fence): ParliamentError {
+  const cause: unknown = Object(lock).signal?.reason
+  const why = cause instanceof ParliamentError ? ` ${cause.message}` : ''
+  const names = conditions.map(({ held }) => quoted(held)).join(' or ')
+  const message = `The lock ${names} is not held any more, so this write was refused.${why}`
+  return new ParliamentError('LEASE_ENDED', message, 'none', cause === undefined ? undefined : { cause })
+}

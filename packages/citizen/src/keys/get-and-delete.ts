@@ -1,7 +1,7 @@
 import { attachedQuestion, deleteBody, readDeleteAnswer, readGetAnswer } from '@paxon/law'
 import { decode, encode, type LawCalls, storedIn } from '../calls/law-calls.js'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
-import { isFenced, OF_WRITE, type WriteOptions } from './fence.js'
+import { checkWrite, isFenced, OF_WRITE, type WriteOptions } from './fence.js'
 import type { Deleted, Got } from './results.js'
 import { bodyOfStep, resultOfStep } from './transactions.js'
 
@@ -19,7 +19,7 @@ export function get(calls: LawCalls, key: string, options?: InquiryOptions): Pro
 export function deleteKey(calls: LawCalls, key: string, options?: WriteOptions): Promise<Deleted> {
   let isStep = false
   const body = () => {
-    checkCall('delete', options, OF_WRITE)
+    checkWrite('delete', options, OF_WRITE)
     isStep = isFenced(options)
     return isStep ? bodyOfStep({ delete: key }, { key }, options) : encode(() => deleteBody(key), { key })
   }

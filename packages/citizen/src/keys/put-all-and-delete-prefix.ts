@@ -3,8 +3,7 @@ import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
 import { needsAttaching } from '../calls/body-forms.js'
 import { checkKeys, checkText, encode, type LawCalls } from '../calls/law-calls.js'
-import { checkCall } from '../options.js'
-import { fencedLimitsIn, OF_WRITE, refuseFence, type WriteOptions } from './fence.js'
+import { checkWrite, fencedLimitsIn, OF_WRITE, refuseLock, type WriteOptions } from './fence.js'
 import { transact } from './transactions.js'
 
 // The calls that change more keys than one decree can. Each of their decrees has the whole deadline, since no time fits
@@ -46,7 +45,7 @@ export async function putAll(
   entries: Iterable<readonly [key: string, value: string]>,
   options?: PutAllOptions,
 ): Promise<PutAll> {
-  checkCall('putAll', options, OF_PUT_ALL)
+  checkWrite('putAll', options, OF_PUT_ALL)
   const { onProgress = () => {} } = options ?? {}
   if (typeof onProgress !== 'function')
     throw badRequest(`onProgress is ${nameValue(onProgress)}: it must be a function.`)
@@ -101,7 +100,7 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
   for (const entry of entries) {
     if (!Array.isArray(entry)) throw badRequest(`Entry ${at} is ${nameValue(entry)}: it must be [key, value].`)
     const [key, value, more]: readonly [string, Value, ...unknown[]] = entry
-    refuseFence('An entry of putAll', more, 'give { lock } among the options of putAll')
+    refuseLock('An entry of putAll', more, 'give { lock } among the options of putAll')
     if (typeof more === 'object' && more !== null && !Array.isArray(more))
       checkOptionsOf('an entry of putAll', more, {}, { refusesConditions: true })
     checkText(`The key of entry ${at++}`, key, true)
@@ -129,7 +128,7 @@ function checkedEntries(entries: Iterable<readonly [string, string]>) {
 
 /** Deletes keys with a prefix until a decree leaves none. */
 export async function deletePrefix(calls: LawCalls, prefix: string, options?: WriteOptions): Promise<PrefixDeleted> {
-  checkCall('deletePrefix', options, OF_WRITE)
+  checkWrite('deletePrefix', options, OF_WRITE)
   checkText('prefix', prefix)
   checkKeys('the prefix', { prefix }, ['prefix'])
   if (prefix === '')

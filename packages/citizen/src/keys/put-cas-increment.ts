@@ -11,8 +11,7 @@ import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom, storedIn } from '../calls/law-calls.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
-import { checkCall } from '../options.js'
-import { fencedLimitsIn, isFenced, OF_WRITE, refuseFence, type WriteOptions } from './fence.js'
+import { checkWrite, fencedLimitsIn, isFenced, OF_WRITE, refuseLock, type WriteOptions } from './fence.js'
 import type { Put } from './results.js'
 import { bodyOfStep, resultOfStep, transact } from './transactions.js'
 
@@ -95,7 +94,7 @@ export function put(calls: LawCalls, key: string, value: string, options?: PutOp
 function putWith(key: string, value: string, options?: PutOptions & KeyTtl): Uint8Array {
   if (options === undefined) return encode(() => attachedPut(key, value), { key, value })
   if (expires(options)) {
-    checkCall('put', options, OF_EXPIRING_PUT)
+    checkWrite('put', options, OF_EXPIRING_PUT)
     return bodyOfStep({ put: key, value, ttlMs: keyTtlFrom('ttlMs', options.ttlMs) }, { key, value }, options)
   }
   const ttl = TTL_NAMES.find((name) => Reflect.get(Object(options), name) !== undefined)
@@ -118,7 +117,7 @@ export function increment(calls: LawCalls, key: string, options?: IncrementOptio
   const body = () => {
     if (typeof options === 'number')
       throw badRequest(`The options must be an object, and not ${options}: write increment(key, { by: ${options} }).`)
-    checkCall('increment', options, OF_INCREMENT)
+    checkWrite('increment', options, OF_INCREMENT)
     const { by = 1, ttlMs } = options ?? {}
     const step = { increment: key, by: stepFrom('by', by) }
     return bodyOfStep(ttlMs === undefined ? step : { ...step, ttlMs: keyTtlFrom('ttlMs', ttlMs) }, { key }, options)
@@ -134,7 +133,7 @@ export function increment(calls: LawCalls, key: string, options?: IncrementOptio
  * hand over the options of their locks, and would lose keys.
  */
 export function leaseFor(call: string, options: PutOptions | undefined, names = OF_PUT): number | undefined {
-  checkCall(call, options, names, { advice: ADVICE })
+  checkWrite(call, options, names, { advice: ADVICE })
   return options?.lease === undefined ? undefined : leaseId('lease', options.lease)
 }
 
@@ -142,7 +141,7 @@ export function leaseFor(call: string, options: PutOptions | undefined, names = 
 export async function cas(calls: LawCalls, key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
   const names = (change?.lease ?? options?.lease) === undefined ? OF_EXPIRING_CHANGE : OF_CHANGE
   const rules = { what: 'the new value and condition of cas', advice: ADVICE, refusesConditions: true }
-  refuseFence('The second argument of cas', change, 'give { lock } as the third')
+  refuseLock('The second argument of cas', change, 'give { lock } as the third')
   checkOptionsOf('the second argument of cas', change, names, rules)
   const {
     to,

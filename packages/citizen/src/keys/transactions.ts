@@ -12,8 +12,17 @@ import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
 import { stepOf } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
-import { checkCall } from '../options.js'
-import { checkHeld, type Fence, fenceIn, isFenced, notHeldError, OF_WRITE, type WriteOptions } from './fence.js'
+import {
+  checkHeld,
+  checkWrite,
+  type Fence,
+  fenceIn,
+  isFenced,
+  NO_FENCE,
+  notHeldError,
+  OF_WRITE,
+  type WriteOptions,
+} from './fence.js'
 
 /** One operation of a transaction. It sees what those before it have changed. */
 export type TransactStep =
@@ -123,11 +132,11 @@ export function transact<const Then extends readonly TransactStep[], const Else 
   given: TransactRequest<Then, Else>,
   options?: WriteOptions,
 ): Promise<Transacted<Then, Else>> {
-  let fence: Fence = []
+  let fence = NO_FENCE
   const begunAt = calls.clock.now()
   const passing = calls.petition(
     () => {
-      checkCall('transact', options, OF_WRITE)
+      checkWrite('transact', options, OF_WRITE)
       fence = fenceIn(options)
       return bodyOf(given, fence)
     },
@@ -137,7 +146,7 @@ export function transact<const Then extends readonly TransactStep[], const Else 
       return { ok, decree, results } as unknown as Transacted<Then, Else>
     },
   )
-  if (fence.length === 0) return passing
+  if (fence === NO_FENCE) return passing
   // The law does not say which condition has failed.
   return passing.then(async (passed) => {
     if (passed.ok) return passed
@@ -154,7 +163,10 @@ export const bodyOfStep = (
   texts: Readonly<Record<string, string>>,
   options?: WriteOptions,
 ): Uint8Array =>
-  encode(() => attachedTransaction({ ...(isFenced(options) && { if: fenceIn(options) }), then: [step] }), texts)
+  encode(
+    () => attachedTransaction({ ...(isFenced(options) && { if: fenceIn(options).conditions }), then: [step] }),
+    texts,
+  )
 
 /** Reads the answer to {@link bodyOfStep}. @throws ParliamentError LEASE_ENDED, or why the law has refused it */
 export function resultOfStep<Name extends StepName>(answer: Uint8Array, options?: WriteOptions): ResultsByStep[Name] {
@@ -178,8 +190,8 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
       checkedItem(`${list}[${at}]`, item, FIELDS[list === 'if' ? 'if' : 'then'], texts),
     )
   }
-  const [conditions, then, otherwise] = [[...listOf('if'), ...fence], listOf('then'), listOf('else')]
-  if (fence.length > 0 && otherwise.some((step) => !('get' in step)))
+  const [conditions, then, otherwise] = [[...listOf('if'), ...fence.conditions], listOf('then'), listOf('else')]
+  if (fence !== NO_FENCE && otherwise.some((step) => !('get' in step)))
     throw badRequest('With a lock, "else" may only read, since it is also carried out if the lock is lost.')
   return encode(
     () => attachedTransaction({ if: conditions, then, else: otherwise } as Parameters<typeof attachedTransaction>[0]),

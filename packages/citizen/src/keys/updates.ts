@@ -43,7 +43,7 @@ export async function update(
 ): Promise<Updated> {
   const lease = leaseFor('update', options, OF_UPDATE)
   const fence = fenceIn(options)
-  const { keepLease, lock } = options ?? {}
+  const { keepLease } = options ?? {}
   if (keepLease !== undefined && typeof keepLease !== 'boolean')
     throw badRequest(`keepLease is ${nameValue(keepLease)}: it must be true or false.`)
   if (keepLease && lease !== undefined) throw badRequest('update has both lease and keepLease: give one.')
@@ -79,7 +79,7 @@ export async function update(
       }
       budget.checkRetry()
       const wish = { key, to, keepLease, lease: keepLease ? lastRead.lease : lease }
-      const { ok, now } = await write(parts, wish, old, { ...budget.rest(), lock })
+      const { ok, now } = await write(parts, wish, old, { ...budget.rest(), lock: fence.lock })
       turn.saw(key, now)
       if (ok && to !== null && lastRead.lease && (keepLease ?? lease) === undefined) warnOfDroppedLease(key)
       if (ok) return now

@@ -17,6 +17,7 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
   ['putAll', (c, o) => c.putAll([['k/a', '2']], o), '2'],
   ['deletePrefix', (c, o) => c.deletePrefix('k/', o), null],
   ['transact', (c, o) => c.transact({ then: [{ delete: 'k/a' }], else: [{ get: 'k/a' }] }, o), null],
+  ['atomically', (c, o) => c.atomically((tx) => tx.put('k/a', '2'), o), '2'],
   ['typed put', (c, o) => c.json('k/').put('a', 2, o), '2'],
   ['typed putAll', (c, o) => c.json('k/').putAll([['a', 2]], o), '2'],
   ['typed cas', (c, o) => c.json('k/').cas('a', { if: 1, to: 2 }, o), '2'],
@@ -29,12 +30,55 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
   await soon(bob.freeLock('l', { token: lost.token }))
   const lock = await soon(bob.acquire('l'))
   await soon(bob.put('k/a', '1'))
-  await expect(soon(write(ada, { lock: lost }))).rejects.toMatchObject(LOST)
-  for (const wrong of [{ lock: null }, { lock: 'l' }, { lock: { tokens: {} } }, { locks: lost }])
+  const { name, token } = lost
+  for (const options of [
+    { lock: lost },
+    { name, token },
+    { tokens: { l: token } },
+    { ...lock, signal: undefined, lock: lost },
+  ])
+    await expect(soon(write(ada, options as never))).rejects.toMatchObject(LOST)
+  for (const wrong of [{ lock: null }, { lock: 'l' }, { lock: { tokens: {} } }, { locks: lost }, { token }])
     await expect(soon(write(ada, wrong as never))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(await read('k/a')).toBe('1')
   await soon(write(bob, { lock }))
   expect(await read('k/a')).toBe(written)
+})
+
+test('options that are a lock fence the write, without a warning', async () => {
+  const { ada, bob, soon, read } = await twoPrograms()
+  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  const writeTwice = async (key: string, held: WriteOptions) => {
+    await ada.put(key, 'held', held)
+    for (const { token } of (await bob.lockStatus(key)).holders) await bob.freeLock(key, { token })
+    await expect(ada.put(key, 'lost', held)).rejects.toMatchObject(LOST)
+    return 'refused'
+  }
+  const ends: string[] = []
+  const working = (key: string) => async (held: unknown) => ends.push(await writeTwice(key, held as WriteOptions))
+  await soon(
+    Promise.allSettled([
+      ada.lock('one', working('one')),
+      ada.lock(['two', 'more'], working('two')),
+      ada.locks.request('web', working('web')),
+    ]),
+  )
+  expect([ends, await read('one'), await read('two'), await read('web')]).toEqual([
+    Array(3).fill('refused'),
+    ...Array(3).fill('held'),
+  ])
+  expect(warn).not.toHaveBeenCalled()
+  warn.mockRestore()
+})
+
+test('a write under a lock that is lost says why it was lost', async () => {
+  const { ada, soon, pause } = await twoPrograms()
+  const lock = await soon(ada.acquire('l', { holdMs: 100, ttlMs: 1_000 }))
+  await soon(pause(1_000))
+  const error = { ...LOST, message: expect.stringContaining('holdMs'), cause: lock.signal.reason }
+  await expect(soon(ada.put('a', '', { lock }))).rejects.toMatchObject(error)
+  await expect(soon(ada.atomically((tx) => tx.put('a', ''), { lock }))).rejects.toMatchObject(error)
+  await expect(soon(ada.cas('a', { ifAbsent: true, to: '' }, { lock }))).rejects.toMatchObject(error)
 })
 
 test('a lock is refused where it could not be checked', async () => {
@@ -45,7 +89,10 @@ test('a lock is refused where it could not be checked', async () => {
     () => ada.cas('a', { ifAbsent: true, to: '', lock } as never),
     () => ada.atomically((tx) => tx.put('a', '', { lock } as never)),
     () => ada.register('a', '', { lock } as never),
-    () => ada.atomically((tx) => tx.put('a', ''), { tokens: { l: lock.token } } as never),
+    () => ada.cas('a', { ifAbsent: true, to: '', ...lock }),
+    () => ada.atomically((tx) => tx.put('a', '', lock as never)),
+    () => ada.putAll([['a', '', lock] as never]),
+    () => ada.putAll([['a', '', { token: lock.token }] as never]),
     () => ada.propose(Buffer.from('{"op":"put","key":"a","value":""}'), { lock } as never),
   ])
     await expect(soon<unknown>(write())).rejects.toMatchObject({ code: 'BAD_REQUEST' })
