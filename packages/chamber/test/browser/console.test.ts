@@ -117,6 +117,33 @@ inBrowser(
       expect([value, ttlMs]).toEqual(['brief', undefined])
     })
 
+    test('keeps the lease of a registered key, and warns before it takes that away', async () => {
+      const citizen = client()
+      const registration = await citizen.register('node', 'mine', { onError() {} })
+      const { lease } = await citizen.get('node')
+      const save = async (value: string) => {
+        await page.getByRole('textbox', { name: 'Value' }).last().fill(value)
+        await press('Save')
+        await page.getByRole('dialog').waitFor({ state: 'detached' })
+        const got = await citizen.get('node')
+        return [got.value, got.lease]
+      }
+      await page.setViewportSize(PHONE)
+      await page.goto(`${link}&view=keys`)
+      await press('node')
+      await shows('dialog .why', `lease ${lease}`)
+      expect(await save('kept')).toEqual(['kept', lease])
+      await press('node')
+      await page.getByLabel('Keep the lease').uncheck()
+      await shows('dialog .why.bad', 'takes the lease away')
+      await expectUsable()
+      expect(await save('taken')).toEqual(['taken', undefined])
+      await press('node')
+      await shows('dialog .why', 'Version')
+      expect(await page.getByLabel('Keep the lease').isVisible()).toBe(false)
+      await Promise.all([registration.end(), citizen.delete('node')])
+    })
+
     test('works through a restart of each priest, and soon shows an absent one, a lost majority and a full store', async () => {
       await page.goto(link)
       for (const name of cluster.names) {

@@ -1,8 +1,8 @@
-import type { TransactRequest, TransactStep } from '@paxon/citizen'
+import type { Citizen, Put, TransactRequest, TransactStep } from '@paxon/citizen'
 import { MEMORY_MAX_LEAST } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
-import { EXIT, print, printAnswer, shown } from '../output/print-and-exit-codes.js'
+import { EXIT, print, printAnswer, printNote, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import {
@@ -46,25 +46,68 @@ const ttl = ttlFlag('delete the key after this time, such as 10s, 1h or 30d')
 const put = writing({
   usage: 'put <key> <value>',
   describe: 'write a value',
-  settings: { ...citizenSettings, ttl },
+  settings: {
+    ...citizenSettings,
+    ttl,
+    'keep-lease': {
+      ...flag('keep the lease or TTL that the key has, so that a registered key still ends with its program'),
+      isFlagOnly: true,
+    },
+  },
   args: { key: KEY, value: 'the value, UTF-8; - reads it from stdin, including line ends' },
   examples: [
     ['put x 3', 'write 3 under x'],
     ['put x - < FILE', 'write a file under x'],
     ['put x 3 --ttl 1m', 'a key that is deleted after a minute'],
+    ['put nodes/a draining --keep-lease', 'change a key that a program has registered'],
     ['put x 3 --at ws://127.0.0.1:4701', 'through one priest'],
     ['put x -- -3', 'a value that looks like a flag'],
   ],
   write: async ({ values, args: { key: word = '', value: given = '' } }) => {
     const key = keyArgument(word)
+    if (values['keep-lease'] && values.ttl !== undefined)
+      throw new ParliamentError('USAGE', 'a key has either a lease or a TTL: give only one of --keep-lease and --ttl')
     const text = await valueOrStdin(given)
     const { decree, version } = await asCitizen(values, (citizen, signal) =>
-      citizen.put(key, text, { signal, ttlMs: values.ttl }),
+      values['keep-lease']
+        ? putKeepingLease(citizen, key, text, signal)
+        : warningOfLease(citizen, key, signal, () => citizen.put(key, text, { signal, ttlMs: values.ttl })),
     )
     const line = `decree ${decree}: ${shown(key)} is written, version ${version}`
     return { result: { decree, result: { version } }, line, ok: true }
   },
 })
+
+async function putKeepingLease(citizen: Citizen, key: string, text: string, signal: AbortSignal): Promise<Put> {
+  try {
+    const { decree, version } = await citizen.update(key, () => text, { signal, keepLease: true })
+    return { decree, version: version ?? decree }
+  } catch (error) {
+    if (!(error instanceof ParliamentError) || error.code !== 'LEASE_ENDED') throw error
+    const why = `the lease of ${shown(key)} belongs to another entry of the rights, so nothing was written: use the secret of that entry, or the parliament's own`
+    throw new ParliamentError(error.code, why, error.outcome, { cause: error })
+  }
+}
+
+/**
+ * Warns if a write has taken the lease from its key. The answer to a write does not tell that, so the key is read while
+ * the write waits for its session. That delays nothing, and a read that fails only costs the warning.
+ */
+async function warningOfLease<Result extends { readonly decree: number; readonly ok?: boolean }>(
+  citizen: Citizen,
+  key: string,
+  signal: AbortSignal,
+  write: () => Promise<Result>,
+): Promise<Result> {
+  const before = citizen.get(key, { signal }).catch(() => null)
+  const result = await write()
+  const lease = result.ok === false ? undefined : (await before)?.lease
+  if (lease !== undefined)
+    printNote(
+      `${shown(key)} had the lease ${lease}, and no longer ends with its program. If that program has registered it, delete the key to give it back. "put --keep-lease" keeps a lease.`,
+    )
+  return result
+}
 
 const remove = writing({
   usage: 'delete <key>',
@@ -118,7 +161,7 @@ const cas = writing({
     const condition = conditionOf(values)
     const to = await valueOrStdin(given)
     const swap = await asCitizen(values, (citizen, signal) =>
-      citizen.cas(key, { ...condition, to, ttlMs: values.ttl }, { signal }),
+      warningOfLease(citizen, key, signal, () => citizen.cas(key, { ...condition, to, ttlMs: values.ttl }, { signal })),
     )
     const { decree, ok, value, version } = swap
     const now = value === null ? `${shown(key)} is absent` : `${shown(key)} is ${shown(value)}, version ${version}`

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { Citizen } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
 import { openMutePriest } from './mute-priest.js'
 import { Terminal } from './terminal.js'
@@ -66,6 +67,26 @@ test('keys expire with --ttl, but not with the ttl that a config file has for lo
   expect(await ttlOf('long')).toBeGreaterThan(29 * 86_400_000)
   await eventually('the end of the key', async () => (await run('get', 'short')).code === 4 || null)
   expect(await run('put', 'k', '', '--ttl', '60')).toMatchObject({ code: 2, stderr: expect.stringContaining('--ttl') })
+})
+
+test('a write warns when it takes the lease from a registered key, and --keep-lease keeps that', async () => {
+  const citizen = await Citizen.connect(at[1])
+  const registration = await citizen.register('node', 'mine', { onError() {} })
+  const { lease } = await citizen.get('node')
+  const silent = { code: 0, stdout: '', stderr: '' }
+  expect(await run('put', 'node', 'kept', '--keep-lease')).toEqual(silent)
+  expect(await citizen.get('node')).toMatchObject({ value: 'kept', lease })
+  expect(await run('cas', 'node', 'other', '--if', 'wrong')).toEqual({ ...silent, code: 5 })
+  for (const write of ['put node taken', 'cas node taken --if mine', 'decree put node taken --ttl 1h']) {
+    await registration.set('mine')
+    const stderr = expect.stringMatching(new RegExp(`lease ${lease}.*delete.*--keep-lease`))
+    expect(await run(...write.split(' '))).toMatchObject({ code: 0, stderr })
+    expect(await run('put', 'node', 'again')).toEqual(silent)
+    await run('delete', 'node')
+  }
+  expect(await run('put', 'plain', 'new', '--keep-lease')).toEqual(silent)
+  expect(await run('put', 'plain', 'new', '--keep-lease', '--ttl', '1h')).toMatchObject({ code: 2 })
+  citizen.close()
 })
 
 test('increment prints the sum, and refuses what is no whole number', async () => {

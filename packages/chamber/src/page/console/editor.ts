@@ -2,12 +2,15 @@ import type { Citizen, Got } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { type Basis, changeKey, lineEndOf } from '../../live/keys.js'
 import { timeText } from '../../live/value-texts.js'
-import { button, html, remark } from '../elements.js'
+import { button, html } from '../elements.js'
 import { askFirst, openDialog, textOf } from './dialog.js'
 import { showKeyPast } from './past.js'
 
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
 const GONE = 'It does not exist now. Saving creates it, without a lease or a time to live.'
+const FOREIGN_LEASE = 'Nothing was written: the lease belongs to another entry of the rights, so you cannot keep it.'
+const DROPS_LEASE =
+  'Saving takes the lease away, so the key stays for ever. A program that has registered the key cannot change it until you delete it.'
 
 const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, withoutControls(value, '\t\n\r'))
 
@@ -22,7 +25,9 @@ class Editor {
   private readonly name = html('input', { required: true, autocomplete: 'off' })
   private readonly value = html('textarea', { rows: 7, spellcheck: 'false' })
   private readonly ttl = html('input', { type: 'number', min: 0.001, step: 'any', placeholder: 'for ever' })
-  private readonly facts = remark()
+  private readonly keepsLease = html('input', { type: 'checkbox', checked: true })
+  private readonly leaseChoice = html('label', { class: 'choice' }, this.keepsLease, 'Keep the lease')
+  private readonly facts = html('p', { class: 'why', 'aria-live': 'polite' })
   private readonly answer = html('div', { role: 'alert', class: 'bad', tabindex: -1 })
   private readonly save = html('button', { class: 'main' }, 'Save')
   private readonly dialog: HTMLDialogElement
@@ -38,7 +43,7 @@ class Editor {
     this.value.value = draft ?? got?.value ?? ''
     const value = html('label', {}, 'Value', this.value)
     const fields = got
-      ? [this.facts, value]
+      ? [this.facts, value, this.leaseChoice]
       : [html('label', {}, 'Key', this.name), value, html('label', {}, 'Time to live, in seconds', this.ttl)]
     const buttons = [
       ...(got
@@ -69,20 +74,29 @@ class Editor {
     this.value.readOnly = this.save.disabled = lineEnd === null
     this.answer.textContent = lineEnd === null ? MIXED : ''
     const ends = lease ? ` It ends with lease ${lease}.` : ttlMs === undefined ? '' : ` It ends in ${timeText(ttlMs)}.`
-    this.facts.textContent = version === null ? GONE : `Version ${version}.${ends}${ends && ' Saving keeps that.'}`
+    const explain = () => {
+      const isDropped = Boolean(lease) && !this.keepsLease.checked
+      const saving = ends && (isDropped ? ` ${DROPS_LEASE}` : ' Saving keeps that.')
+      this.facts.textContent = version === null ? GONE : `Version ${version}.${ends}${saving}`
+      this.facts.classList.toggle('bad', isDropped)
+    }
+    this.leaseChoice.hidden = !lease
+    this.keepsLease.onchange = explain
+    explain()
   }
 
   private async write(): Promise<void> {
     const key = this.key ?? this.name.value
     const value = this.value.value.replaceAll('\n', this.lineEnd)
     const ttlMs = this.ttl.value === '' ? undefined : Math.round(1_000 * Number(this.ttl.value))
+    const basis = this.keepsLease.checked ? this.basis : { version: this.basis.version }
     this.save.disabled = true
     try {
-      if ((await changeKey(this.citizen, key, this.basis, value, ttlMs)) !== null) return this.dialog.close()
+      if ((await changeKey(this.citizen, key, basis, value, ttlMs)) !== null) return this.dialog.close()
       if (this.key === null) this.answer.textContent = 'Nothing was written: this key exists already.'
       else this.showConflict(await this.citizen.get(key))
     } catch (error) {
-      this.answer.textContent = textOf(error)
+      this.answer.textContent = Object(error).code === 'LEASE_ENDED' ? FOREIGN_LEASE : textOf(error)
     }
     this.save.disabled = false
     this.answer.focus()
