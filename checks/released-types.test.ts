@@ -14,13 +14,14 @@ const releasesWith = (kind: string) =>
 
 /** What depends on inference cannot be derived from a declaration. */
 const INFERRED = `
-import type { Citizen, HeldLock, Registration } from './present.js'
+import type { AtomicallyOptions, Citizen, HeldLock, Registration } from './present.js'
 declare const citizen: Citizen, registration: Registration, untyped: any
 const token: Promise<number> = citizen.lock(untyped, async ({ token }) => token)
 const tokens: Promise<number | undefined> = citizen.lock(untyped, ({ tokens }) => tokens.a)
 const explicit = citizen.lock<number>(untyped, (held) => held.token)
 const bound = citizen.lock.bind(citizen)('a', (held) => held.token)
 const double: Pick<Citizen, 'lock'> = { lock: async (_name, work) => work(untyped) }
+const name = (options: AtomicallyOptions): string | undefined => options.lock?.name
 const sets: Promise<void>[] = ['a', 'b'].map(registration.set)
 const fake: Pick<Registration, 'set'> = { set: async (value) => void value.length }
 // @ts-expect-error
