@@ -28,6 +28,7 @@ import {
   type PutAll,
   type PutAllOptions,
   putAll,
+  writeAll,
 } from './keys/put-all-and-delete-prefix.js'
 import {
   type CasChange,
@@ -35,14 +36,14 @@ import {
   type Incremented,
   type IncrementOptions,
   increment,
-  type KeyTtl,
-  type PutOptions,
   put,
   type Swapped,
 } from './keys/put-cas-increment.js'
 import type { Deleted, Got, Inquired, Proposed, Put } from './keys/results.js'
 import { type Transacted, type TransactRequest, type TransactStep, transact } from './keys/transactions.js'
 import { type Change, type Updated, type UpdateOptions, update } from './keys/updates.js'
+import { unchanged } from './keys/write.js'
+import type { KeyTtl, PutOptions } from './keys/write-options.js'
 import { type ConsumeOptions, type Consuming, consume } from './lasting/consume.js'
 import { type LeadOptions, lead } from './lasting/lead.js'
 import { type Registration, register } from './lasting/register.js'
@@ -213,7 +214,15 @@ export class Citizen {
    * @example const { written } = await citizen.putAll(Object.entries({ 'flags/dark': 'on', 'flags/beta': 'off' }))
    */
   putAll(entries: Iterable<readonly [key: string, value: string]>, options?: PutAllOptions): Promise<PutAll> {
-    return this.#parts.end.admit(() => putAll((...call) => put(this.#parts.calls, ...call), entries, options))
+    return this.#parts.end.admit(() => putAll(this.#parts.calls, entries, options))
+  }
+
+  /**
+   * `putAll` for the keys that do not exist, for `import --if-absent`.
+   * @internal
+   */
+  static putAbsent(citizen: Citizen, entries: ReadonlyMap<string, string>, options?: PutAllOptions) {
+    return citizen.#parts.end.admit(() => writeAll(citizen.#parts.calls, entries, unchanged(null, false), options))
   }
 
   /**

@@ -423,7 +423,13 @@ describe('what a call ignores', () => {
     await world.until(citizen.cas('b', { ifAbsent: true, to: '1', ttlMs: 1_000 }, { lease }))
     await world.until(citizen.update('c', () => '1', ofLock))
     await world.until(citizen.put('d', '1', { lease, ...ofLock }))
-    expect(warnings).toEqual(Array(4).fill(expect.stringMatching(/"ttlMs".*options of put/)))
+    const forms = [
+      /"ttlMs".*to, ttlMs }/,
+      /"ttlMs".*without the lease/,
+      /"ttlMs".*tx\.put/,
+      /"ttlMs".*without the lease/,
+    ]
+    expect(warnings).toEqual(forms.map((form) => expect.stringMatching(form)))
     await world.pass(3_000)
     expect((await world.until(citizen.page({}))).entries).toHaveLength(4)
   })

@@ -25,18 +25,11 @@ import {
   pairsOf,
   putAll,
 } from '../keys/put-all-and-delete-prefix.js'
-import {
-  type CasChange,
-  cas,
-  type KeyTtl,
-  leaseFor,
-  type PutOptions,
-  put,
-  type Swapped,
-} from '../keys/put-cas-increment.js'
+import { type CasChange, cas, put, type Swapped } from '../keys/put-cas-increment.js'
 import type { Deleted, Got, Put } from '../keys/results.js'
 import { isThenable, TimeBudget } from '../keys/time-budget.js'
 import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update } from '../keys/updates.js'
+import { type KeyTtl, type PutOptions, termsOf } from '../keys/write-options.js'
 import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.js'
 import type { LastingOptions } from '../lasting/retry-loop.js'
 import { type CallOptions, checkSignal, type InquiryOptions } from '../options.js'
@@ -123,7 +116,7 @@ export class JsonKeys<Input, Output = Input> {
     return this.#inOrder(
       () => Promise.all([...pairsOf(entries)].map(encode)),
       options,
-      (texts) => putAll((...call) => put(this.#parts.calls, ...call), texts, options),
+      (texts) => putAll(this.#parts.calls, texts, options),
     )
   }
 
@@ -147,7 +140,7 @@ export class JsonKeys<Input, Output = Input> {
   cas(key: string, change: CasChange<Input>, options?: PutOptions): Promise<Swapped<Output>> {
     let plain: Partial<CasChange> & { readonly if?: string }
     const encode = () => {
-      leaseFor('cas', options)
+      termsOf('cas', options)
       const { if: expected, to, ...others } = Object(change)
       plain = { ...others, ...(expected !== undefined && { if: jsonOf(this.#whole(key), expected) }) }
       return this.#codec.encode(this.#whole(key), to)

@@ -1,12 +1,12 @@
-import { badRequest, type ErrorCode, nameValue, type OptionNames, ParliamentError } from '@paxon/wire'
+import { badRequest, type ErrorCode, nameValue, ParliamentError } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
-import { OF_EVERY_CALL } from '../options.js'
 import { Attempt, type Ending } from './attempt.js'
-import { checkHeld, checkWrite, type Fence, fenceIn, NO_FENCE, type WriteOptions } from './fence.js'
+import { checkHeld, type Fence, NO_FENCE, type WriteOptions } from './fence.js'
 import { TimeBudget } from './time-budget.js'
 import { type TransactStep, transact } from './transactions.js'
 import type { KeyState, Turn } from './turns.js'
 import { readState, type UpdateParts } from './updates.js'
+import { termsOf } from './write-options.js'
 
 /** Options of `atomically`. */
 export interface AtomicallyOptions extends WriteOptions {
@@ -17,7 +17,6 @@ export interface AtomicallyOptions extends WriteOptions {
     | undefined
 }
 
-const OF_ATOMICALLY: OptionNames<AtomicallyOptions> = { lock: true, ...OF_EVERY_CALL }
 /** These refuse a transaction before its conditions are looked at, so reads that never were true may be the cause. */
 const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
 
@@ -46,8 +45,7 @@ class AtomicCall {
   #known: States = new Map()
 
   constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
-    checkWrite('atomically', options, OF_ATOMICALLY)
-    this.#fence = fenceIn(options)
+    this.#fence = termsOf('atomically', options).fence
     this.#parts = parts
     this.#budget = new TimeBudget(parts, options)
   }

@@ -1,11 +1,10 @@
 import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
-import { checkOptionsOf } from '@paxon/messenger'
-import { badRequest, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
-import { refuseLock } from './fence.js'
 import { isThenable } from './time-budget.js'
 import type { TransactStep } from './transactions.js'
 import type { KeyState } from './turns.js'
+import { checkWriteOptions } from './write-options.js'
 
 type PutStep = Extract<TransactStep, { readonly put: string }>
 
@@ -24,8 +23,6 @@ export interface Tx<Input = string, Output = Input> {
 
 /** How the program's function has ended. */
 export type Ending<T> = { readonly result: T } | { readonly error: unknown }
-
-const OF_PUT: OptionNames<TxPutOptions> = { lease: true, ttlMs: true, keepTtl: true }
 
 /** One run of the function of `atomically`, with what it has read and wants to write. */
 export class Attempt implements Tx {
@@ -122,8 +119,7 @@ export class Attempt implements Tx {
     }
     const check = isThenable(value) ? Promise.resolve(value).then(stepWith) : null
     check?.catch(() => {})
-    refuseLock('A put of atomically', options, 'give { lock } to atomically itself')
-    checkOptionsOf('put of atomically', options, OF_PUT, { refusesConditions: true })
+    checkWriteOptions('put of atomically', options)
     const step = stepWith(isThenable(value) ? '' : value)
     this.#admit(key, this.writes)
     this.writes.set(key, step)

@@ -1,8 +1,8 @@
-import { badRequest, nameValue, type OptionNames, type OptionRules, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import type { LawCalls } from '../calls/law-calls.js'
-import { limitsIn } from '../deadline.js'
+import { stepOf } from '../deadline.js'
 import { lockStatus } from '../locks/lock-status.js'
-import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import type { CallOptions } from '../options.js'
 
 /** Options of every call that writes keys. */
 export interface WriteOptions extends CallOptions {
@@ -17,8 +17,6 @@ export interface WriteOptions extends CallOptions {
     | undefined
 }
 
-export const OF_WRITE: OptionNames<WriteOptions> = { ...OF_EVERY_CALL, lock: 'rare' }
-
 /** What a write must check, since it was given a lock. */
 export interface Fence {
   /** One for each lock, so none for a write without. */
@@ -31,22 +29,11 @@ type Held = { readonly held: string; readonly token: number }
 
 export const NO_FENCE: Fence = { conditions: [], lock: undefined }
 
-/** The fields of a lock that stands in the place of the options. */
-const OF_LOCK: OptionNames = { name: 'rare', token: 'rare', tokens: 'rare', mode: 'rare' }
-
-/** `checkCall` for a write. */
-export const checkWrite = (call: string, options: WriteOptions | undefined, names: OptionNames, rules?: OptionRules) =>
-  checkCall(call, options, conditionsOf(options) === null ? names : { ...names, ...OF_LOCK }, rules)
-
-/** Whether a write must be a transaction, since only that can check a lock. */
-export const isFenced = (options: WriteOptions | undefined): boolean => fenceIn(options) !== NO_FENCE
-
 /**
  * Reads the option `lock`. Options that are a lock themselves count too, since `put(key, value, lock)` compiles.
  * @throws ParliamentError BAD_REQUEST, since an ignored lock would let a program write that has lost it
  */
-export function fenceIn(options: WriteOptions | undefined): Fence {
-  if (options === undefined) return NO_FENCE
+export function fenceIn(options: WriteOptions): Fence {
   const { lock = options, locks, token } = Object(options)
   const conditions = conditionsOf(lock)
   if (conditions !== null) return { conditions, lock }
@@ -78,14 +65,14 @@ export function refuseFence(place: string, given: unknown, advice: string): void
 export function refuseLock(place: string, given: unknown, advice: string): void {
   const { lock, token } = Object(given)
   if (typeof token === 'number' || (conditionsOf(given) ?? conditionsOf(lock)) !== null)
-    throw badRequest(`${place} cannot check a lock: ${advice}.`)
+    throw badRequest(`A lock cannot be checked in ${place}: ${advice}.`)
 }
 
-/** Only what each decree of a write needs of its options. */
-export const fencedLimitsIn = (options: WriteOptions | undefined): WriteOptions => ({
-  ...limitsIn(options),
-  lock: fenceIn(options).lock,
-})
+/** The limits of a check that follows a write, which had begun at that time. */
+export function restOf(calls: LawCalls, limits: CallOptions | undefined, begunAt: number): CallOptions {
+  const deadlineMs = calls.deadlineMs(limits?.deadlineMs)
+  return stepOf({ ...limits, deadlineMs }, begunAt + deadlineMs - calls.clock.now())
+}
 
 /**
  * A token is never granted again, so a lock that is held now was also held at an earlier decree.

@@ -1,9 +1,10 @@
-import { attachedQuestion, deleteBody, readDeleteAnswer, readGetAnswer } from '@paxon/law'
+import { attachedQuestion, readGetAnswer } from '@paxon/law'
 import { decode, encode, type LawCalls, storedIn } from '../calls/law-calls.js'
 import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
-import { checkWrite, isFenced, OF_WRITE, type WriteOptions } from './fence.js'
+import type { WriteOptions } from './fence.js'
 import type { Deleted, Got } from './results.js'
-import { bodyOfStep, resultOfStep } from './transactions.js'
+import { passWrite } from './write.js'
+import { termsOf } from './write-options.js'
 
 export function get(calls: LawCalls, key: string, options?: InquiryOptions): Promise<Got> {
   const question = () => {
@@ -17,14 +18,6 @@ export function get(calls: LawCalls, key: string, options?: InquiryOptions): Pro
 }
 
 export function deleteKey(calls: LawCalls, key: string, options?: WriteOptions): Promise<Deleted> {
-  let isStep = false
-  const body = () => {
-    checkWrite('delete', options, OF_WRITE)
-    isStep = isFenced(options)
-    return isStep ? bodyOfStep({ delete: key }, { key }, options) : encode(() => deleteBody(key), { key })
-  }
-  return calls.petition(body, options, ({ decree, body: answer }) => {
-    const { deleted } = isStep ? resultOfStep<'delete'>(answer, options) : decode(readDeleteAnswer, answer, 'unknown')
-    return { decree, deleted }
-  })
+  const write = () => ({ key, value: { kind: 'delete' }, condition: null, ...termsOf('delete', options) }) as const
+  return passWrite(calls, write, options, (decree, { deleted }) => ({ decree, deleted }))
 }

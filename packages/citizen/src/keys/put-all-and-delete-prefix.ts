@@ -1,10 +1,13 @@
-import { attachedPut, UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { UNACKED_ANSWERS_MAX } from '@paxon/law'
 import { checkOptionsOf } from '@paxon/messenger'
-import { badRequest, nameValue, type OptionNames, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { needsAttaching } from '../calls/body-forms.js'
-import { checkKeys, checkText, encode, type LawCalls } from '../calls/law-calls.js'
-import { checkWrite, fencedLimitsIn, OF_WRITE, refuseLock, type WriteOptions } from './fence.js'
+import { checkKeys, checkText, type LawCalls } from '../calls/law-calls.js'
+import { limitsIn } from '../deadline.js'
+import { refuseLock, type WriteOptions } from './fence.js'
 import { transact } from './transactions.js'
+import { bodyOf, type Condition, PERMANENT, tryWrite, type Write } from './write.js'
+import { termsOf } from './write-options.js'
 
 // The calls that change more keys than one decree can. Each of their decrees has the whole deadline, since no time fits
 // both ten keys and a million.
@@ -31,29 +34,43 @@ export interface PrefixDeleted {
   readonly deleted: number
 }
 
-const OF_PUT_ALL: OptionNames<PutAllOptions> = { ...OF_WRITE, onProgress: 'rare' }
-
-/** `putAll` begins no further write while this much is under way, so that the citizen has room for other calls. */
+/** No further write begins while this much is under way, so that the citizen has room for other calls. */
 const WRITES_AT_ONCE = UNACKED_ANSWERS_MAX / 2
 const CHARS_AT_ONCE = 1024 * 1024
 
-type Put = (key: string, value: string, options: WriteOptions | undefined) => Promise<{ readonly decree: number }>
+type Pairs = Iterable<readonly [key: string, value: string]>
 
-/** Checks all entries, and writes many at a time. After a failure it waits for the writes that have begun. */
-export async function putAll(
-  put: Put,
-  entries: Iterable<readonly [key: string, value: string]>,
+export async function putAll(calls: LawCalls, entries: Pairs, options?: PutAllOptions): Promise<PutAll> {
+  const { decree, written } = await writeAll(calls, entries, null, options)
+  return { decree, written }
+}
+
+/**
+ * Checks all entries, and writes many at a time. After a failure it waits for the writes that have begun.
+ * @param condition that of each write. Keys where it does not hold are skipped, and count as progress.
+ */
+export async function writeAll(
+  calls: LawCalls,
+  entries: Pairs,
+  condition: Condition | null,
   options?: PutAllOptions,
-): Promise<PutAll> {
-  checkWrite('putAll', options, OF_PUT_ALL)
+): Promise<PutAll & { readonly skipped: number }> {
+  const { fence } = termsOf('putAll', options)
   const { onProgress = () => {} } = options ?? {}
   if (typeof onProgress !== 'function')
     throw badRequest(`onProgress is ${nameValue(onProgress)}: it must be a function.`)
-  const { all, bulky } = checkedEntries(entries)
-  const limits = fencedLimitsIn(options)
+  const writeOf = (key: string, text: string): Write => ({
+    key,
+    value: { kind: 'put', text },
+    lifetime: PERMANENT,
+    condition,
+    fence,
+  })
+  const { all, bulky } = checkedEntries(entries, writeOf)
+  const limits = limitsIn(options)
   const failures: unknown[] = []
   const underWay = { writes: 0, chars: 0 }
-  const result = { decree: 0, written: 0 }
+  const result = { decree: 0, written: 0, skipped: 0 }
   let wake = () => {}
   const nextEnd = () =>
     new Promise<void>((resolve) => {
@@ -64,10 +81,10 @@ export async function putAll(
     underWay.writes += 1
     underWay.chars += chars
     try {
-      const { decree } = await put(key, value, limits)
-      result.decree = Math.max(result.decree, decree)
-      result.written += 1
-      onProgress(result.written)
+      const { ok, decree } = await tryWrite(calls, writeOf(key, value), limits)
+      if (ok) result.decree = Math.max(result.decree, decree)
+      result[ok ? 'written' : 'skipped'] += 1
+      onProgress(result.written + result.skipped)
     } catch (error) {
       failures.push(error)
     }
@@ -100,7 +117,7 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
   for (const entry of entries) {
     if (!Array.isArray(entry)) throw badRequest(`Entry ${at} is ${nameValue(entry)}: it must be [key, value].`)
     const [key, value, more]: readonly [string, Value, ...unknown[]] = entry
-    refuseLock('An entry of putAll', more, 'give { lock } among the options of putAll')
+    refuseLock('an entry of putAll', more, 'give { lock } among the options of putAll')
     if (typeof more === 'object' && more !== null && !Array.isArray(more))
       checkOptionsOf('an entry of putAll', more, {}, { refusesConditions: true })
     checkText(`The key of entry ${at++}`, key, true)
@@ -109,13 +126,13 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
 }
 
 /** Writes that are under way together may pass in any order, so each key must stand once. */
-function checkedEntries(entries: Iterable<readonly [string, string]>) {
+function checkedEntries(entries: Pairs, writeOf: (key: string, value: string) => Write) {
   let bulky: readonly [string, string] | null = null
   const all = new Map<string, string>()
   for (const [key, value] of pairsOf(entries)) {
     if (all.has(key)) throw badRequest(`The entries have the key ${quoted(key)} twice: give each key once.`)
     try {
-      const body = encode(() => attachedPut(key, value), { key, value })
+      const body = bodyOf(writeOf(key, value))
       if (bulky === null && needsAttaching(body)) bulky = [key, value]
     } catch (error) {
       if (!(error instanceof ParliamentError)) throw error
@@ -128,7 +145,7 @@ function checkedEntries(entries: Iterable<readonly [string, string]>) {
 
 /** Deletes keys with a prefix until a decree leaves none. */
 export async function deletePrefix(calls: LawCalls, prefix: string, options?: WriteOptions): Promise<PrefixDeleted> {
-  checkWrite('deletePrefix', options, OF_WRITE)
+  const { lock } = termsOf('deletePrefix', options).fence
   checkText('prefix', prefix)
   checkKeys('the prefix', { prefix }, ['prefix'])
   if (prefix === '')
@@ -140,7 +157,7 @@ export async function deletePrefix(calls: LawCalls, prefix: string, options?: Wr
       const { decree, results } = await transact<typeof steps, typeof steps>(
         calls,
         { then: steps },
-        fencedLimitsIn(options),
+        { ...limitsIn(options), lock },
       )
       deleted += results[0].deleted
       if (!results[0].more) return { decree, deleted }

@@ -10,19 +10,9 @@ import {
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
-import { stepOf } from '../deadline.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
-import {
-  checkHeld,
-  checkWrite,
-  type Fence,
-  fenceIn,
-  isFenced,
-  NO_FENCE,
-  notHeldError,
-  OF_WRITE,
-  type WriteOptions,
-} from './fence.js'
+import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.js'
+import { termsOf } from './write-options.js'
 
 /** One operation of a transaction. It sees what those before it have changed. */
 export type TransactStep =
@@ -136,8 +126,7 @@ export function transact<const Then extends readonly TransactStep[], const Else 
   const begunAt = calls.clock.now()
   const passing = calls.petition(
     () => {
-      checkWrite('transact', options, OF_WRITE)
-      fence = fenceIn(options)
+      fence = termsOf('transact', options).fence
       return bodyOf(given, fence)
     },
     options,
@@ -151,28 +140,9 @@ export function transact<const Then extends readonly TransactStep[], const Else 
   return passing.then(async (passed) => {
     if (passed.ok) return passed
     if (!given.if?.length) throw notHeldError(fence)
-    const deadlineMs = calls.deadlineMs(options?.deadlineMs)
-    await checkHeld(calls, fence, stepOf({ ...options, deadlineMs }, begunAt + deadlineMs - calls.clock.now()))
+    await checkHeld(calls, fence, restOf(calls, options, begunAt))
     return passed
   })
-}
-
-/** A write of one key that only a transaction can express. @param texts as for `encode` */
-export const bodyOfStep = (
-  step: TransactOperation,
-  texts: Readonly<Record<string, string>>,
-  options?: WriteOptions,
-): Uint8Array =>
-  encode(
-    () => attachedTransaction({ ...(isFenced(options) && { if: fenceIn(options).conditions }), then: [step] }),
-    texts,
-  )
-
-/** Reads the answer to {@link bodyOfStep}. @throws ParliamentError LEASE_ENDED, or why the law has refused it */
-export function resultOfStep<Name extends StepName>(answer: Uint8Array, options?: WriteOptions): ResultsByStep[Name] {
-  const { ok, results } = decode(readTransactAnswer, answer, 'unknown')
-  if (!ok) throw notHeldError(fenceIn(options))
-  return results[0] as ResultsByStep[Name]
 }
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */

@@ -1,14 +1,14 @@
 import { warn } from '@paxon/messenger'
-import { badRequest, nameValue, type OptionNames, quoted } from '@paxon/wire'
+import { badRequest, nameValue, quoted } from '@paxon/wire'
 import { type Stored, storedIn } from '../calls/law-calls.js'
 import type { CallOptions } from '../options.js'
-import { checkHeld, fenceIn, type WriteOptions } from './fence.js'
+import { checkHeld } from './fence.js'
 import { get } from './get-and-delete.js'
-import { cas, leaseFor, OF_PUT, type PutOptions } from './put-cas-increment.js'
 import type { Got } from './results.js'
 import { type BudgetParts, isThenable, TimeBudget } from './time-budget.js'
-import { transact } from './transactions.js'
 import type { KeyState, Turns } from './turns.js'
+import { type Lifetime, type NewValue, tryWrite, unchanged } from './write.js'
+import { type PutOptions, termsOf } from './write-options.js'
 
 /** Gets the value of a key and returns the new one. Null stands for a key that does not exist. */
 export type Change = (old: string | null) => string | null | Promise<string | null>
@@ -28,8 +28,6 @@ export interface UpdateOptions extends PutOptions {
   readonly keepLease?: boolean | undefined
 }
 
-const OF_UPDATE: OptionNames<UpdateOptions> = { ...OF_PUT, keepLease: true }
-
 export interface UpdateParts extends BudgetParts {
   readonly turns: Turns
 }
@@ -41,8 +39,8 @@ export async function update(
   change: Change,
   options?: UpdateOptions,
 ): Promise<Updated> {
-  const lease = leaseFor('update', options, OF_UPDATE)
-  const fence = fenceIn(options)
+  const { lifetime: given, fence } = termsOf('update', options)
+  const lease = given.kind === 'lease' ? given.lease : undefined
   const { keepLease } = options ?? {}
   if (keepLease !== undefined && typeof keepLease !== 'boolean')
     throw badRequest(`keepLease is ${nameValue(keepLease)}: it must be true or false.`)
@@ -78,8 +76,15 @@ export async function update(
         return { ...old }
       }
       budget.checkRetry()
-      const wish = { key, to, keepLease, lease: keepLease ? lastRead.lease : lease }
-      const { ok, now } = await write(parts, wish, old, { ...budget.rest(), lock: fence.lock })
+      // Below feature level 4 a read tells no lease. A kept TTL is refused there, so no lease is dropped unnoticed.
+      const lifetime: Lifetime =
+        old.ttlMs === undefined && !keepLease ? given : { kind: 'kept ttl', lease: keepLease ? lastRead.lease : lease }
+      const value: NewValue = to === null ? { kind: 'delete' } : { kind: 'put', text: to }
+      const write = { key, value, lifetime, condition: unchanged(old.version, true), fence }
+      const written = await tryWrite(parts.calls, write, budget.rest())
+      const { ok, decree } = written
+      const ttl = old.ttlMs !== undefined && { ttlMs: old.ttlMs }
+      const now = { decree, ...(ok ? storedIn({ value: to, version: decree, ...ttl }) : written.found) }
       turn.saw(key, now)
       if (ok && to !== null && lastRead.lease && (keepLease ?? lease) === undefined) warnOfDroppedLease(key)
       if (ok) return now
@@ -111,24 +116,5 @@ export function checkChange(change: unknown): void {
 
 export const readState = ({ calls }: BudgetParts, key: string, options: CallOptions): Promise<KeyState> =>
   get(calls, key, options).then(stateIn)
-
-/** Writes or deletes the key if it is still as it was read. */
-async function write(
-  { calls }: BudgetParts,
-  { key, to, lease, keepLease }: { readonly key: string; readonly to: string | null } & UpdateOptions,
-  { version, ttlMs }: Stored,
-  options: WriteOptions,
-): Promise<{ ok: boolean; now: KeyState }> {
-  // Below feature level 4 a read tells no lease. `keepTtl` is refused there, so no lease is dropped unnoticed.
-  if (to !== null && ttlMs === undefined && !keepLease) {
-    const swapped = await cas(calls, key, { to, lease, ifVersion: version }, options)
-    return { ok: swapped.ok, now: stateIn(swapped) }
-  }
-  const step = to === null ? { delete: key } : { put: key, value: to, lease, keepTtl: true }
-  const request = { if: [{ key, version }], then: [step], else: [{ get: key }] } as const
-  const { ok, decree, results } = await transact(calls, request, options)
-  const written = storedIn({ value: to, version: decree, ...(ttlMs !== undefined && { ttlMs }) })
-  return { ok, now: { decree, ...(ok ? written : results[0]) } }
-}
 
 const stateIn = (answer: KeyState): KeyState => ({ decree: answer.decree, ...storedIn(answer) })

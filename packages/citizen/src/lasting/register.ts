@@ -1,11 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { attachedTransaction } from '@paxon/law'
 import { type Outcome, ParliamentError, quoted } from '@paxon/wire'
-import { encode, type LawCalls } from '../calls/law-calls.js'
+import type { LawCalls } from '../calls/law-calls.js'
 import { abortedError, closedError } from '../errors.js'
+import { NO_FENCE } from '../keys/fence.js'
 import { get } from '../keys/get-and-delete.js'
 import type { Got } from '../keys/results.js'
-import { transact } from '../keys/transactions.js'
+import { bodyOf, tryWrite, unchanged, type Write } from '../keys/write.js'
 import { type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.js'
 import { checkCall } from '../options.js'
 import { anyOf, settleable, whenAborted } from '../signals.js'
@@ -121,14 +121,7 @@ class KeptKey {
   /** @throws ParliamentError at once for a value that can never be written, so that the registration goes on */
   set(value: string, signal?: AbortSignal): Promise<void> {
     if (this.#endError !== null) throw this.#endError('none')
-    const [key, most] = [this.#key, Number.MAX_SAFE_INTEGER]
-    encode(
-      () => attachedTransaction({ if: [{ key, version: most }], then: [{ put: key, value, lease: most }], else: [] }),
-      {
-        key,
-        value,
-      },
-    )
+    bodyOf(this.#writeOf(value, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER))
     const call = { ...settleable(), value, isSent: false }
     this.#unwritten.add(call)
     this.#wake()
@@ -194,6 +187,14 @@ class KeptKey {
     return lease
   }
 
+  #writeOf(text: string, version: number | null, lease: number): Write {
+    const [value, lifetime] = [
+      { kind: 'put', text },
+      { kind: 'lease', lease },
+    ] as const
+    return { key: this.#key, value, lifetime, condition: unchanged(version, false), fence: NO_FENCE }
+  }
+
   /** Writes the key if it should. @returns false if somebody has written it in between, or a value was refused */
   async #reconcile(lease: KeptLease, limits: AttemptLimits): Promise<boolean> {
     const [key, { calls }, replaces] = [this.#key, this.#parts, this.#replaces]
@@ -212,8 +213,8 @@ class KeptKey {
     const value = latest?.value ?? this.#value
     if (latest !== undefined) latest.isSent = true
     this.#leases.set(lease.id, lease)
-    const request = { if: [{ key, version: got.version }], then: [{ put: key, value, lease }] }
-    const { ok, decree } = await transact(calls, request, limits).catch((error: ParliamentError) => {
+    const write = this.#writeOf(value, got.version, lease.id)
+    const { ok, decree } = await tryWrite(calls, write, limits).catch((error: ParliamentError) => {
       if (replaces === 'anybody' && error.outcome === 'unknown') this.#replaces = got
       if (error.code !== 'TOO_LARGE' || latest === undefined || !this.#hasWritten) throw error
       // Only the priest knows whether the value must fit as JSON. The one before it stays.

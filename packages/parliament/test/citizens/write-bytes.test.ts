@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Citizen } from '@paxon/citizen'
 import { isAttachedForm, KeyValueLaw, parseAttached } from '@paxon/law'
 import { putAbsent } from '../../src/importing/put-absent.js'
@@ -95,4 +97,28 @@ test('import --if-absent, and the first write of register', async () => {
     await bodiesOf(() => ada.register('a', '2')),
   ]
   expect(lines.join('\n').replace(/"lease":\d+/, '"lease":OWN')).toMatchSnapshot()
+})
+
+test('each call does with each option what the reference says', async () => {
+  const { ada, bodiesOf, given } = await setUp()
+  const page = readFileSync(join(__dirname, '../../../../docs/reference/CALLS.md'), 'utf8')
+  const table = `${page.split('## Options of writes')[1]?.split('\n\n')[1]}`.replaceAll('`', '').split('\n').slice(2)
+  expect(table).toHaveLength(11)
+  for (const line of table) {
+    const [call = '', ...cells] = line.slice(2, -2).split(' | ')
+    const write: Write =
+      call === 'the second argument of cas'
+        ? (c, o) => c.cas('a', { if: '1', to: '2', ...Object(o) })
+        : (WRITES[call === 'cas' ? 'cas if' : call] as Write)
+    const sent = async (...names: (keyof typeof given)[]) =>
+      await bodiesOf(() => write(ada, Object.fromEntries(names.map((name) => [name, given[name]])) as never))
+    const use = async (name: keyof typeof given) => {
+      const bodies = await sent(name)
+      if (bodies === 'BAD_REQUEST') return 'refuses'
+      if (bodies === (await sent())) return 'drops'
+      const yields = name === 'ttlMs' && (await sent('ttlMs', 'lease')) === (await sent('lease'))
+      return yields ? 'takes without a lease' : 'takes'
+    }
+    expect([call, await use('lease'), await use('ttlMs'), await use('lock')]).toEqual([call, ...cells])
+  }
 })

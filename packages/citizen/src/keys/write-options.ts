@@ -1,0 +1,166 @@
+import { checkOptionsOf } from '@paxon/messenger'
+import { badRequest, type OptionNames } from '@paxon/wire'
+import { keyTtlFrom } from '../calls/law-calls.js'
+import { type Lease, leaseId } from '../locks/lease-renewer.js'
+import { checkCall, OF_EVERY_CALL } from '../options.js'
+import { type Fence, fenceIn, NO_FENCE, refuseLock, type WriteOptions } from './fence.js'
+import { type Lifetime, PERMANENT } from './write.js'
+
+/** Options of `put`, `cas` and `update`. */
+export interface PutOptions extends WriteOptions {
+  /** The key is deleted when this lease ends: what `lease` has resolved with, or its id. */
+  readonly lease?: Lease | number | undefined
+}
+
+/** The time to live of a key: among the options of `put`, and beside the `to` of `cas`. */
+export interface KeyTtl {
+  /**
+   * The key is deleted after this time, from 1 ms to a year, and never before. The time stands still without a
+   * president, so put a deadline that must hold into the value too. It has no effect beside a `lease`.
+   */
+  readonly ttlMs?: number | undefined
+}
+
+/**
+ * What a call does with an option. One that is dropped causes a warning, and must never get an effect: programs hand
+ * over the options of their locks, whose `ttlMs` would then delete their keys.
+ */
+interface Row {
+  readonly lease: 'takes' | 'drops'
+  readonly ttlMs: 'takes' | 'takes without a lease' | 'drops'
+  /** A part of a call refuses a lock, and has no deadline or signal either. */
+  readonly lock: 'takes' | { readonly refusesFor: string }
+  /** What only this call has, and where it differs in refusing a misspelling. */
+  readonly own?: OptionNames
+  /** The form that works for an option that is dropped here, with a question mark in its place. */
+  readonly instead?: string
+}
+
+/** What each call does with each option. A test compares this with the calls, and with docs/reference/CALLS.md. */
+export const WRITE_OPTIONS = {
+  put: { lease: 'takes', ttlMs: 'takes without a lease', lock: 'takes' },
+  cas: { lease: 'takes', ttlMs: 'drops', lock: 'takes', instead: 'cas(key, { ifVersion, to, ? })' },
+  'the second argument of cas': {
+    lease: 'takes',
+    ttlMs: 'takes without a lease',
+    lock: { refusesFor: 'give { lock } as the third' },
+    own: { to: true, if: true, ifVersion: true, ifAbsent: true, lease: 'rare' },
+  },
+  update: {
+    lease: 'takes',
+    ttlMs: 'drops',
+    lock: 'takes',
+    own: { keepLease: true },
+    instead: 'tx.put(key, value, { ? }) within atomically',
+  },
+  increment: {
+    lease: 'drops',
+    ttlMs: 'takes',
+    lock: 'takes',
+    own: { by: true },
+    instead: "cas(key, { ifAbsent: true, to: '0', ? }) before it",
+  },
+  delete: { lease: 'drops', ttlMs: 'drops', lock: 'takes' },
+  putAll: {
+    lease: 'drops',
+    ttlMs: 'drops',
+    lock: 'takes',
+    own: { onProgress: 'rare' },
+    instead: 'put(key, value, { ? }) for each key',
+  },
+  deletePrefix: { lease: 'drops', ttlMs: 'drops', lock: 'takes' },
+  transact: { lease: 'drops', ttlMs: 'drops', lock: 'takes', instead: 'the step { put: key, value, ? }' },
+  atomically: {
+    lease: 'drops',
+    ttlMs: 'drops',
+    lock: 'takes',
+    own: { lock: true },
+    instead: 'tx.put(key, value, { ? })',
+  },
+  'put of atomically': {
+    lease: 'takes',
+    ttlMs: 'takes',
+    lock: { refusesFor: 'give { lock } to atomically itself' },
+    own: { keepTtl: true },
+  },
+} as const satisfies Readonly<Record<string, Row>>
+
+export type WriteCall = keyof typeof WRITE_OPTIONS
+
+/** What the options of a call add to its writes. */
+export interface Terms {
+  readonly lifetime: Lifetime
+  readonly fence: Fence
+}
+
+const NO_TERMS: Terms = { lifetime: PERMANENT, fence: NO_FENCE }
+/** What this store and others call the time after which a key ends. */
+const TTL_NAMES = ['ttlMs', 'ttl', 'EX', 'expiresIn']
+/** The fields of a lock that stands in the place of the options. */
+const OF_LOCK: OptionNames = { name: 'rare', token: 'rare', tokens: 'rare', mode: 'rare' }
+
+/**
+ * Checks the options of a write by its row, and reads them. The call reads those that only it has.
+ * @param otherLease one that the write has from another argument
+ * @throws ParliamentError BAD_REQUEST
+ */
+export function termsOf(call: WriteCall, given: (PutOptions & KeyTtl) | undefined, otherLease?: number): Terms {
+  if (given === undefined) return NO_TERMS
+  const row: Row = WRITE_OPTIONS[call]
+  const { fence, takesTtl } = checkWriteOptions(call, given, otherLease !== undefined)
+  const lease = row.lease === 'takes' && given.lease !== undefined ? leaseId('lease', given.lease) : otherLease
+  if (otherLease !== undefined && lease !== otherLease)
+    throw badRequest(`cas has the lease ${lease} beside "to" and the lease ${otherLease} in its options: give one.`)
+  if (lease !== undefined) return { lifetime: { kind: 'lease', lease }, fence }
+  if (!takesTtl || given.ttlMs === undefined) return { lifetime: PERMANENT, fence }
+  return { lifetime: { kind: 'ttl', ttlMs: keyTtlFrom('ttlMs', given.ttlMs) }, fence }
+}
+
+/** Only the check of their names. @throws ParliamentError BAD_REQUEST */
+export function checkWriteOptions(call: WriteCall, given: PutOptions & KeyTtl, hasOtherLease = false) {
+  const row: Row = WRITE_OPTIONS[call]
+  const isLeased = hasOtherLease || given?.lease !== undefined
+  const takesTtl = row.ttlMs === 'takes' || (row.ttlMs === 'takes without a lease' && !isLeased)
+  if (call === 'put' && takesTtl && given?.ttlMs === undefined) refuseOtherTtl(given)
+  const { names, advice } = rulesOf(call, takesTtl)
+  if (row.lock !== 'takes') {
+    refuseLock(call, given, row.lock.refusesFor)
+    checkOptionsOf(call, given, names, { advice, refusesConditions: true })
+    return { fence: NO_FENCE, takesTtl }
+  }
+  const fence = fenceIn(given)
+  checkCall(call, given, fence.lock === given ? { ...names, ...OF_LOCK } : names, { advice })
+  return { fence, takesTtl }
+}
+
+function refuseOtherTtl(given: unknown): void {
+  const ttl = TTL_NAMES.find((name) => Object(given)[name] !== undefined)
+  if (ttl !== undefined) throw badRequest(`A put has no "${ttl}": write ttlMs, with a time in ms.`)
+}
+
+const rules = { withTtl: new Map<WriteCall, Rules>(), without: new Map<WriteCall, Rules>() }
+type Rules = { readonly names: OptionNames; readonly advice: ReadonlyMap<string, string> }
+
+/** The names that a call knows, and what its warning advises for those that it drops. */
+function rulesOf(call: WriteCall, takesTtl: boolean): Rules {
+  const known = takesTtl ? rules.withTtl : rules.without
+  const made = known.get(call)
+  if (made !== undefined) return made
+  const { lease, ttlMs, lock, own, instead }: Row = WRITE_OPTIONS[call]
+  const names: OptionNames = {
+    ...(lease === 'takes' && { lease: true }),
+    ...(takesTtl && { ttlMs: ttlMs === 'takes' || 'rare' }),
+    ...(lock === 'takes' && { ...OF_EVERY_CALL, lock: 'rare' }),
+    ...own,
+  }
+  const formFor = (name: string) => instead && `For that, use ${instead.replace('?', name)}.`
+  const ofTtl = takesTtl
+    ? 'Write ttlMs, with a time in ms.'
+    : ttlMs === 'drops'
+      ? formFor('ttlMs')
+      : 'A key ends with its lease or after its time: for that, give ttlMs without the lease.'
+  const pairs = [['lease', formFor('lease')], ...TTL_NAMES.map((name) => [name, ofTtl])]
+  const fresh = { names, advice: new Map(pairs.filter((pair): pair is [string, string] => pair[1] !== undefined)) }
+  known.set(call, fresh)
+  return fresh
+}

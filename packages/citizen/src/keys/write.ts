@@ -1,0 +1,178 @@
+import {
+  attachedCas,
+  attachedPut,
+  attachedTransaction,
+  type CasCondition,
+  deleteBody,
+  type IncrementResult,
+  readCasAnswer,
+  readDeleteAnswer,
+  readPutAnswer,
+  readTransactAnswer,
+  type Transaction,
+  type TransactOperation,
+} from '@paxon/law'
+import { decode, encode, type LawCalls, type Stored, storedIn } from '../calls/law-calls.js'
+import type { CallOptions } from '../options.js'
+import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf } from './fence.js'
+
+// Each write of one key takes this path: a call describes it, `operationOf` chooses the operation of the law, and
+// `passWrite` sends that. write-options.ts says how options become a lifetime and a fence.
+
+export interface Write<Value extends NewValue = NewValue> {
+  readonly key: string
+  readonly value: Value
+  readonly lifetime: Lifetime
+  readonly condition: Condition | null
+  readonly fence: Fence
+}
+
+export type NewValue =
+  | { readonly kind: 'put'; readonly text: string }
+  | { readonly kind: 'delete' }
+  | { readonly kind: 'increment'; readonly by: number }
+
+/** When the key ends. An increment keeps the lifetime of a key that exists, and can only give a new one a TTL. */
+export type Lifetime =
+  | { readonly kind: 'permanent' }
+  | { readonly kind: 'lease'; readonly lease: number }
+  | { readonly kind: 'ttl'; readonly ttlMs: number }
+  /** It keeps the time to live that it has, if any, and has this lease or none. */
+  | { readonly kind: 'kept ttl'; readonly lease: number | undefined }
+
+export const PERMANENT: Lifetime = { kind: 'permanent' }
+
+export interface Condition {
+  /** What the key must have. Null means that it does not exist. */
+  readonly has: { readonly is: string | null } | { readonly version: number }
+  /** Whether a failure tells what the key has instead. The session keeps that answer, however large it is. */
+  readonly tellsValue: boolean
+}
+
+export type Operation =
+  | { readonly op: 'put'; readonly key: string; readonly value: string; readonly lease: number | undefined }
+  | { readonly op: 'delete'; readonly key: string }
+  | ({ readonly op: 'cas'; readonly key: string; readonly to: string } & CasCondition)
+  /** The law calls it `transact2` if its step is an increment, or has `ttlMs` or `keepTtl`. */
+  | ({ readonly op: 'transact' } & Transaction)
+
+/**
+ * Chooses the simplest operation that does all that a write asks for. That works at the lowest feature level, and has
+ * the most room for its value. Only a transaction can check a lock, or give a key a time to live.
+ */
+export function operationOf({ key, value, lifetime, condition, fence }: Write): Operation {
+  if (fence === NO_FENCE) {
+    if (value.kind === 'delete' && condition === null) return { op: 'delete', key }
+    if (value.kind === 'put' && condition === null && lifetime.kind === 'permanent')
+      return { op: 'put', key, value: value.text, lease: undefined }
+    if (value.kind === 'put' && condition === null && lifetime.kind === 'lease')
+      return { op: 'put', key, value: value.text, lease: lifetime.lease }
+    if (value.kind === 'put' && condition?.tellsValue && lifetime.kind === 'permanent')
+      return { op: 'cas', key, to: value.text, ...casConditionOf(condition) }
+  }
+  return {
+    op: 'transact',
+    if: [...(condition === null ? [] : [{ key, ...condition.has }]), ...fence.conditions],
+    then: [stepOf(key, value, lifetime)],
+    else: condition?.tellsValue ? [{ get: key }] : [],
+  }
+}
+
+const casConditionOf = ({ has }: Condition): CasCondition =>
+  'version' in has ? { ifVersion: has.version } : has.is === null ? { ifAbsent: true } : { if: has.is }
+
+function stepOf(key: string, value: NewValue, lifetime: Lifetime): TransactOperation {
+  if (value.kind === 'delete') return { delete: key }
+  const ttl = lifetime.kind === 'ttl' && { ttlMs: lifetime.ttlMs }
+  if (value.kind === 'increment') return { increment: key, by: value.by, ...ttl }
+  const lease = 'lease' in lifetime && lifetime.lease !== undefined && { lease: lifetime.lease }
+  return { put: key, value: value.text, ...lease, ...ttl, ...(lifetime.kind === 'kept ttl' && { keepTtl: true }) }
+}
+
+/** The condition that nobody has written a key since it was read. */
+export const unchanged = (version: number | null, tellsValue: boolean): Condition => ({
+  has: version === null ? { is: null } : { version },
+  tellsValue,
+})
+
+interface Results {
+  put: { readonly version: number }
+  delete: { readonly deleted: boolean }
+  increment: IncrementResult
+}
+
+/** What has become of a write whose lock was held. Only one with a condition can fail. */
+export type Written<Value extends NewValue = NewValue> =
+  | { readonly decree: number; readonly ok: true; readonly result: Results[Value['kind']] }
+  /** What the key has, if the condition tells that. */
+  | { readonly decree: number; readonly ok: false; readonly found: Stored }
+
+/**
+ * Sends a write at once, so that writes keep the order of their calls. @throws ParliamentError in its promise
+ * @param describe may throw at a wrong argument
+ */
+export function passWrite<Value extends NewValue, T>(
+  calls: LawCalls,
+  describe: () => Write<Value> & { readonly condition: null },
+  limits: CallOptions | undefined,
+  resultOf: (decree: number, result: Results[Value['kind']]) => T,
+): Promise<T> {
+  let [op, fence]: [Operation['op'], Fence] = ['put', NO_FENCE]
+  const body = () => {
+    const write = describe()
+    const operation = operationOf(write)
+    op = operation.op
+    fence = write.fence
+    return bodyOf(write, operation)
+  }
+  return calls.petition(body, limits, ({ decree, body: answer }) => {
+    const written = writtenIn<Value>(op, decree, answer)
+    if (!written.ok) throw notHeldError(fence)
+    return resultOf(decree, written.result)
+  })
+}
+
+/** The same for a write that may have a condition. */
+export async function tryWrite(calls: LawCalls, write: Write, limits: CallOptions | undefined): Promise<Written> {
+  const [operation, begunAt] = [operationOf(write), calls.clock.now()]
+  const written = await calls.petition(
+    () => bodyOf(write, operation),
+    limits,
+    ({ decree, body }) => writtenIn(operation.op, decree, body),
+  )
+  if (written.ok || write.fence === NO_FENCE) return written
+  if (write.condition === null) throw notHeldError(write.fence)
+  // The law does not say which condition has failed.
+  await checkHeld(calls, write.fence, restOf(calls, limits, begunAt))
+  return written
+}
+
+/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
+export function bodyOf(write: Write, operation = operationOf(write)): Uint8Array {
+  return encode(() => {
+    if (operation.op === 'put') return attachedPut(operation.key, operation.value, operation.lease)
+    if (operation.op === 'delete') return deleteBody(operation.key)
+    return operation.op === 'cas' ? attachedCas(operation.key, operation) : attachedTransaction(operation)
+  }, textsOf(write))
+}
+
+/** By the names that they have in the call. */
+function textsOf({ key, value, condition }: Write): Readonly<Record<string, string>> {
+  if (value.kind !== 'put') return { key }
+  if (!condition?.tellsValue) return { key, value: value.text }
+  const { has } = condition
+  return 'is' in has && has.is !== null ? { key, to: value.text, if: has.is } : { key, to: value.text }
+}
+
+/** @throws ParliamentError if the law has refused the write */
+function writtenIn<Value extends NewValue>(op: Operation['op'], decree: number, answer: Uint8Array): Written<Value> {
+  const passed = (result: unknown) => ({ decree, ok: true, result: result as Results[Value['kind']] }) as const
+  if (op === 'put') return passed(decode(readPutAnswer, answer, 'unknown'))
+  if (op === 'delete') return passed(decode(readDeleteAnswer, answer, 'unknown'))
+  if (op === 'cas') {
+    const swapped = decode(readCasAnswer, answer, 'unknown')
+    return swapped.ok ? passed({ version: decree }) : { decree, ok: false, found: storedIn(swapped) }
+  }
+  const { ok, results } = decode(readTransactAnswer, answer, 'unknown')
+  return ok ? passed(results[0]) : { decree, ok, found: (results[0] ?? { value: null, version: null }) as Stored }
+}
