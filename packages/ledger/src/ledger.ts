@@ -78,10 +78,7 @@ export interface Ledger {
   bytesAfter(number: number): number
   /** Keeps the snapshots from which at least half of so many bytes of the pages can be carried out again. */
   keepHistory(bytes: number): void
-  /**
-   * For a disk that is short of room: begins a page now if that lets older ones go, and if the page fits. The decrees
-   * after a snapshot that is held go like any others.
-   */
+  /** Begins a page now if that lets older ones go, and if it fits into so many bytes. */
   cutNow(freeBytes: number): void
   /** The first decree in the pages: 1 if none was cut. */
   readonly keptFrom: number

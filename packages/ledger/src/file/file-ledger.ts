@@ -189,7 +189,6 @@ export class FileLedger implements Ledger {
 
   cutNow(freeBytes: number): void {
     if (this.closers !== null) return
-    this.snapshots.giveUpHeldDecrees()
     this.snapshots.removeSuperseded()
     // The page after an opening is small, so a restart helps where there is no room for one of the usual size.
     const hasRoom = freeBytes >= 2 * this.preallocator.sizeAfter(this.page.size)

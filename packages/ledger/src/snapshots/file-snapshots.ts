@@ -154,8 +154,8 @@ export class FileSnapshots implements SnapshotStore {
     return this.list.hold(number, () => this.removeSuperseded())
   }
 
-  giveUpHeldDecrees(): void {
-    this.list.giveUpHeldDecrees()
+  giveUpHeldDecrees(): boolean {
+    return this.list.giveUpHeldDecrees(this.options.history())
   }
 
   /** No further operation begins. Call it before the ledger's lock is released. */

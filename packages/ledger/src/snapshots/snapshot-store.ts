@@ -47,9 +47,13 @@ export interface SnapshotStore {
   remove(number: number): void
   /**
    * Keeps a snapshot and all decrees after it, while another priest needs them. Returns the function that lets them go.
-   * The decrees go sooner if the disk gets short of room, since a slow taker would otherwise fill it.
    */
   hold(number: number): () => void
+  /**
+   * For a disk that is short of room, which a slow taker would otherwise fill: the decrees that only holds keep may be
+   * cut. The snapshots stay. Returns whether there were such decrees.
+   */
+  giveUpHeldDecrees(): boolean
 }
 
 export interface SnapshotWriter {
@@ -119,10 +123,12 @@ export class SnapshotList {
     }
   }
 
-  /** The holds that are in the way of a cut keep only their snapshots from now on. */
-  giveUpHeldDecrees(): void {
-    const older = this.agreed.at(-KEPT)?.number ?? 0
-    for (const hold of this.holds) if (hold.number < older) hold.keepsDecrees = false
+  /** The holds that are in the way of a cut keep only their snapshots from now on. @returns whether there were any */
+  giveUpHeldDecrees(history: KeptHistory): boolean {
+    const first = this.firstOwnNeeded(history)
+    const inTheWay = [...this.holds].filter(({ number, keepsDecrees }) => keepsDecrees && number + 1 < first)
+    for (const hold of inTheWay) hold.keepsDecrees = false
+    return inTheWay.length > 0
   }
 
   /** Those that may go: all but the last two agreed, the last two that are not agreed, and the history's starts. */
@@ -133,17 +139,22 @@ export class SnapshotList {
     return this.infos.filter((info) => !kept.includes(info.number) && (info.number < oldest || waiting.includes(info)))
   }
 
-  /**
-   * The first decree that must stay in the ledger. It follows the older of the last two agreed snapshots, so that a
-   * priest can start even if the newer one is damaged, or an earlier one if that leaves too little history.
-   */
+  /** The first decree that must stay in the ledger. */
   firstNeeded(history: KeptHistory): number {
+    const held = [...this.holds].filter(({ keepsDecrees }) => keepsDecrees).map(({ number }) => number + 1)
+    return Math.min(this.firstOwnNeeded(history), ...held)
+  }
+
+  /**
+   * The same without the holds. It follows the older of the last two agreed snapshots, so that a priest can start even
+   * if the newer one is damaged, or an earlier one if that leaves too little history.
+   */
+  private firstOwnNeeded(history: KeptHistory): number {
     const older = this.agreed.at(-KEPT)
     if (older === undefined) return 1
     const starts = this.startsOf(history)
     const start = starts.findLast(({ bytes }) => bytes >= history.bytes / 2) ?? starts[0] ?? older
-    const held = [...this.holds].filter(({ keepsDecrees }) => keepsDecrees).map(({ number }) => number)
-    return Math.min(older.number, start.number, ...held) + 1
+    return Math.min(older.number, start.number) + 1
   }
 
   /**

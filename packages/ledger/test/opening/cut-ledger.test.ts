@@ -159,6 +159,7 @@ describe('a ledger that was cut', () => {
     ledger.snapshots.hold(10)
     for (const number of [30, 40]) saveAgreed(machine, ledger, number)
     ledger.cut(31)
+    expect([ledger.snapshots.giveUpHeldDecrees(), ledger.snapshots.giveUpHeldDecrees()]).toEqual([true, false])
     ledger.cutNow(2 * PAGE_BYTES)
     pass(machine, ledger, 41, 41)
     expect(ledger.keptFrom).toBeGreaterThan(11)

@@ -308,8 +308,10 @@ export class Snapshots {
       )
     }
     const fitting = Math.max(0, ledger.bytesAfter(0) - lacking)
+    // What is held for others goes first, which may be enough.
+    const mustShorten = lacking > 0 && !ledger.snapshots.giveUpHeldDecrees()
     // The history can only begin at a snapshot. So it is shortened again and again, until that frees enough.
-    const fit = (kept: number, wished: number) => Math.min(lacking > 0 ? Math.floor(kept / 4) : wished, fitting)
+    const fit = (kept: number, wished: number) => Math.min(mustShorten ? Math.floor(kept / 4) : wished, fitting)
     this.keepHistory(fit(this.historyBytes, history))
     this.recentBytes = fit(this.recentBytes, RECENT_BYTES)
     this.shortage = fitting < history ? (this.shortage ?? { keptFrom }) : null

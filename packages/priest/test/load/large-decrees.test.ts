@@ -59,3 +59,15 @@ test('a slow backup does not fill the disk with the decrees after it, and is who
     bytes += next.value.length
   expect(bytes).toBeGreaterThan(VALUE.length)
 })
+
+test('what is held for it goes before any history does', async () => {
+  const { island, alpha, citizen, write } = await setUp({ history: 32 * MIB }, 2 * DISK_RESERVE_BYTES + 90 * MIB)
+  await settled(island, citizen.backup().next())
+  const decrees: number[] = []
+  for (let round = 0; round < 100; round++) {
+    await write(1)
+    decrees.push(alpha.status.passed)
+    expect(alpha.status.historyFrom).toBeLessThanOrEqual((decrees.at(-16) ?? 0) + 1)
+  }
+  expect(alpha.disk.usedBytes).toBeLessThan(85 * MIB)
+})
