@@ -62,9 +62,9 @@ const DEPRECATED = `
 const root = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(root, path), 'utf8')
 const namesIn = (list: string): readonly string[] => list.match(/\b(?!type\b)\w+/g) ?? []
-const sourceOf = (name: string) =>
-  ['', '-browser'].map((end) => read(`packages/parliament/src/${name}${end}.ts`)).join('')
-const [offered, deprecated] = [sourceOf('library'), sourceOf('library-deprecated')]
+const sourceOf = (name: string, ...more: string[]) =>
+  ['', '-browser', ...more].map((end) => read(`packages/parliament/src/${name}${end}.ts`)).join('')
+const [offered, deprecated] = [sourceOf('library', '-client'), sourceOf('library-deprecated')]
 const exportedBy = (source: string) =>
   [...source.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(([, list = '']) => namesIn(list)).sort()
 
@@ -76,10 +76,11 @@ test('paxon exports these names, and passes on no package as a whole', () => {
   expect(namesIn(OFFERED + DEPRECATED)).toEqual(expect.arrayContaining(Object.keys(paxon)))
 })
 
-test('paxon offers the whole client library', () => {
-  const types = [...read('packages/citizen/src/index.ts').matchAll(/^export (?:type )?\{([^}]*)\}/gm)]
-  const names = [...Object.keys(citizen), ...types.flatMap(([, list = '']) => namesIn(list))]
-  expect(names.filter((name) => !namesIn(OFFERED).includes(name))).toEqual([])
+test('paxon and paxon/client offer the whole client library, but for the plans of commands and the console', () => {
+  const index = read('packages/citizen/src/index.ts')
+  const plans = exportedBy(index.replace(/^export [^;']*'(?!\.\/plans\/).*/gm, ''))
+  const names = [...Object.keys(citizen), ...exportedBy(index)].filter((name) => !plans.includes(name))
+  expect(exportedBy(read('packages/parliament/src/library-client.ts'))).toEqual([...new Set(names)].sort())
 })
 
 test('paxon offers what the manual and the examples import from it, or from a package that it stands for', () => {

@@ -114,7 +114,7 @@ export const COMMANDS: readonly Entry[] = [
   },
   {
     usage: 'import [file]',
-    describe: 'load keys from JSON, an env file, or a dump of etcd or Consul',
+    describe: 'load keys from YAML, JSON, an env file, etcd or Consul',
     load: async () => (await import('./commands/import.js')).importKeys,
   },
   {

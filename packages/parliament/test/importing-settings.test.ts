@@ -79,14 +79,40 @@ test.each([
   expect(await read(text, name)).toEqual({ keys: { a: '1' }, notes: [expect.stringContaining(`--format ${format}`)] })
 })
 
+test.each([
+  ['{\n  a: {b: 1}\n}', { 'a/b': '1' }],
+  ['{"a": {"b": 1}}', { 'a/b': '1' }],
+  ['a: &a {b: 1}\nc:\n  !!merge <<: *a', { 'a/b': '1', 'c/b': '1' }],
+  ['a: {"<<": 1}', { 'a/<<': '1' }],
+])('%j is read as YAML', async (text, keys) => {
+  expect(await read(text)).toEqual({ keys, notes: [] })
+})
+
+test.each([
+  ['app.yaml', '# why\n---\na: 1\n---\n# none\n---\na: 3\nb: |\n  ---\n', '---\n'],
+  ['app.properties', 'a=1\r\n#---\r\n#----\r\n!--- \r\na=3\r\nb=\\\r\n#---\r\n', '#---'],
+])('--document chooses one of those in %s, where an empty one counts', async (name, text, b) => {
+  const keysOf = async (document: number) => (await read(text, name, { document })).keys
+  expect([await keysOf(1), await keysOf(2), await keysOf(3)]).toEqual([{ a: '1' }, {}, { a: '3', b }])
+  await expect(keysOf(4)).rejects.toThrow(/no document 4.* 3/)
+})
+
+test('the documents of a properties file are read as one, with a note; other formats have none', async () => {
+  const notes = [expect.stringContaining('--document')]
+  expect(await read('a=1\n#---\na=2', 'app.properties')).toEqual({ keys: { a: '2' }, notes })
+  await expect(read('a=1', 'app.env', { document: 1 })).rejects.toThrow(/--document/)
+})
+
 const doubling = (first: string, next: (alias: string) => string) =>
   Array.from({ length: 28 }, (_, i) => `a${i}: &a${i} ${i === 0 ? first : next(`*a${i - 1}`)}`).join('\n')
 
 test.each<[RegExp, string, string?]>([
   [/"a" twice.*line 2/, 'a: {b: hush}\na: {c: hush}'],
+  [/"<<" twice.*line 2/, '<<: {a: hush}\n<<: {a: hush}'],
+  [/tag/, 'a: !!merge hush'],
   [/tab.*line 2/, 'a:\n\tb: hush'],
   [/invisible.*line 2/, 'a:\n\u00a0\u00a0b: hush'],
-  [/second document.*line 3/, 'a: 1\n---\nb: hush'],
+  [/second document.*line 3.*--document/, 'a: 1\n---\nb: hush'],
   [/Markdown/, '```yaml\na: hush\n```'],
   [/no-break/, 'a:\u00a0hush\nb: 1'],
   [/no mapping/, '- hush'],

@@ -1,12 +1,14 @@
+import type { Citizen } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { putAbsent } from '../importing/put-absent.js'
-import { FORMATS, type Format, readEntries } from '../importing/read-entries.js'
+import { FORMATS, type Format, isPipe, readEntries } from '../importing/read-entries.js'
+import { isFolder, sync } from '../importing/sync.js'
 import { counted, EXIT, print, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { flag, readOrRefuse, type Settings, value } from '../settings/settings.js'
-import { oneOf, path, utf8Argument } from '../settings/value-parsers.js'
+import { flag, readOrRefuse, type Settings, type Values, value } from '../settings/settings.js'
+import { oneOf, path, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 // In a config file, `prefix` and `format` are the settings of `watch` and `ledger`.
 const settings = {
@@ -31,8 +33,18 @@ const settings = {
       isFlagOnly: true,
     },
   ),
+  document: value<number | null>(
+    'which document of a YAML or .properties file to read, from 1',
+    wholeNumber(1, 1_000_000),
+    { default: null, isFlagOnly: true },
+  ),
+  sync: {
+    ...flag('make the keys under --prefix equal to the file: write what differs, and delete what the file lacks'),
+    isFlagOnly: true,
+  },
+  yes: { ...flag('let --sync delete by input from a pipe, or delete over half of the keys'), isFlagOnly: true },
   'if-absent': { ...flag('write only the keys that do not exist, and say how many were skipped'), isFlagOnly: true },
-  'dry-run': flag('check the file, and print its keys and values as list would; no parliament is asked'),
+  'dry-run': flag('write nothing. Print the keys of the file without asking a parliament, or with --sync its plan'),
   ...citizenSettings,
 } satisfies Settings
 
@@ -47,14 +59,17 @@ export const importKeys = command({
     ['import .env --prefix app/', 'PORT=80 becomes the key app/PORT'],
     ['import flags.json --dry-run', 'show what {"dark":"on"} would write'],
     ['import app.json --separator /', '{"db":{"port":80}} becomes the key db/port'],
+    ['import shop.yaml --prefix shop/ --sync', 'at each deploy: afterwards shop/ has what the file has'],
     ['import < keys.jsonl', 'what list --json has printed, or consul kv export'],
     ['import keys.jsonl --if-absent', 'bring back deleted keys from an export, and overwrite nothing'],
   ],
-  run: async ({ values, args: { file: given = '-' }, json }) => {
+  run: async (call) => {
+    const { values, json } = call
+    const { file: given = '-' } = call.args
     const file = given === '-' ? null : readOrRefuse({ read: () => path(given) }, 'the file', [given])
     if (file === null && process.stdin.isTTY)
       throw new ParliamentError('USAGE', 'stdin is a terminal: name a file, or pipe the keys into the command')
-    const { format } = values
+    const { format, document } = values
     const prefix = partOfKeys('--prefix', values.prefix) ?? ''
     const separator = partOfKeys('--separator', values.separator)
     if (separator !== null && format !== null && format !== 'object' && format !== 'yaml')
@@ -62,7 +77,25 @@ export const importKeys = command({
         'USAGE',
         `--separator is for a JSON object or YAML, not for --format ${format}: give one`,
       )
-    const entries = await readEntries(file, { format, prefix, separator, onNote: printNote })
+    checkSync(values, prefix, separator)
+    const entries = await readEntries(file, { format, prefix, separator, document, onNote: printNote })
+    if (values.sync) {
+      if (entries.size === 0)
+        throw new ParliamentError(
+          'USAGE',
+          `nothing was written, since ${file ?? 'stdin'} has no keys: to delete all under the prefix, use "parliament delete --prefix"`,
+        )
+      const wish = {
+        prefix,
+        entries,
+        isPiped: isPipe(file),
+        isDryRun: values['dry-run'],
+        isConfirmed: values.yes,
+        call,
+      }
+      return await asCitizen(values, (citizen, signal, onServed) => sync(citizen, wish, signal, onServed))
+    }
+    noteGluedPrefix(prefix, entries)
     const keys = counted(entries.size, 'key')
     if (values['dry-run']) {
       await printLines(linesOf(entries, json))
@@ -77,7 +110,9 @@ export const importKeys = command({
       }
       const options = { signal, onProgress }
       const writing = values['if-absent'] ? putAbsent(citizen, entries, options) : citizen.putAll(entries, options)
-      return await writing.finally(() => show(''))
+      const written = await writing.finally(() => show(''))
+      if (prefix !== '') await noteOtherKeys(citizen, prefix, entries, signal, isFolder(prefix, separator))
+      return written
     })
     const { decree, ...counts } = result
     const last = counts.written === 0 ? '' : `, the last by decree ${decree}`
@@ -86,6 +121,48 @@ export const importKeys = command({
     return EXIT.DONE
   },
 })
+
+function checkSync(values: Values<typeof settings>, prefix: string, separator: string | null): void {
+  const refusal = (message: string) => new ParliamentError('USAGE', message)
+  if (!values.sync) {
+    if (values.yes) throw refusal('--yes is for --sync: add that, or leave the flag out')
+    return
+  }
+  if (values['if-absent']) throw refusal('--sync overwrites keys, and --if-absent does not: give one of them')
+  if (prefix === '') throw refusal('--sync needs a --prefix such as app/, since it deletes all other keys under it')
+  if (!isFolder(prefix, separator))
+    throw refusal(
+      `--sync would also delete the keys under ${quoted(`${prefix}2/`)}: end the --prefix with / or with the --separator`,
+    )
+}
+
+/** `--prefix config` is mostly meant as `config/`. */
+function noteGluedPrefix(prefix: string, entries: ReadonlyMap<string, string>): void {
+  const [first = ''] = entries.keys()
+  if (/[\p{L}\p{N}]$/u.test(prefix) && /^[\p{L}\p{N}]/u.test(first.slice(prefix.length)))
+    printNote(`nothing is put between --prefix and a name, as in ${quoted(first)}: for a folder, end it with /`)
+}
+
+/** The import has succeeded, also if it may not read the keys, or gets no answer now. */
+async function noteOtherKeys(
+  citizen: Citizen,
+  prefix: string,
+  entries: ReadonlyMap<string, string>,
+  signal: AbortSignal,
+  canSync: boolean,
+): Promise<void> {
+  let others = 0
+  try {
+    for await (const { key } of citizen.list({ prefix }, { values: false, signal })) if (!entries.has(key)) others += 1
+  } catch (error) {
+    if (error instanceof ParliamentError) return
+    throw error
+  }
+  if (others > 0)
+    printNote(
+      `${quoted(prefix)} also has ${counted(others, 'key')} that the input lacks${canSync ? '; --sync deletes such keys' : ''}`,
+    )
+}
 
 function partOfKeys(name: string, given: string | null): string | null {
   if (given === '')

@@ -27,6 +27,7 @@ const settings = {
     default: null,
   }),
   coalesce: flag('run the command once for all changes that have waited for it'),
+  'if-changed': flag('do not run the command for a write of the value that a key has already'),
 } satisfies Settings
 
 export const watch = command({
@@ -43,15 +44,17 @@ export const watch = command({
   ],
   run: async ({ values, origins, args, program, json }) => {
     const key = keyArgument(args.key ?? '')
-    if (values.coalesce && origins.coalesce === '--coalesce' && program.length === 0)
-      throw new ParliamentError('USAGE', '--coalesce is for a command: write one behind --, or leave the flag out')
+    for (const name of ['coalesce', 'if-changed'] as const)
+      if (values[name] && origins[name] === `--${name}` && program.length === 0)
+        throw new ParliamentError('USAGE', `--${name} is for a command: write one behind --, or leave the flag out`)
     const what = values.prefix ? { prefix: key } : { key }
     const file = values['cursor-file'] === null ? null : new CursorFile(values['cursor-file'])
     const after = file?.cursor ?? values.after ?? undefined
     await asCitizen(values, async (citizen, signal, onServed) => {
       const all = citizen.watch(what, { after, signal, deadlineMs: values.deadline })
       const events = keepingPlace(values.coalesce && program.length > 0 ? coalesced(all) : all, after, file, signal)
-      if (program.length > 0) return await runForEach(events, program, signal, onServed)
+      const known = new KnownKeys({ comparesValues: values['if-changed'] })
+      if (program.length > 0) return await runForEach(events, known, program, signal, onServed)
       signal.addEventListener('abort', () => endDespiteReader(EXIT.DONE))
       for await (const event of events) {
         onServed()
@@ -104,6 +107,7 @@ const GRACE_MS = 5_000
  */
 async function runForEach(
   events: AsyncIterable<WatchEvent>,
+  known: KnownKeys,
   program: readonly string[],
   signal: AbortSignal,
   onServed: () => void,
@@ -112,7 +116,6 @@ async function runForEach(
   const runner = new CommandRunner({ graceMs: GRACE_MS, sharesSession: hasTerminal() })
   signal.addEventListener('abort', () => runner.signal('SIGTERM'))
   let input: Buffer[] = []
-  const known = new KnownKeys()
   try {
     for await (const event of events) {
       onServed()

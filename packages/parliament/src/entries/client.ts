@@ -1,5 +1,5 @@
 /** What programs import as `paxon/client`: the client library, without anything that only priests need. */
 
-export * from '@paxon/citizen'
 export { Refused } from '@paxon/law'
 export type { Secret, TlsTrust } from '@paxon/messenger'
+export * from '../library-client.js'

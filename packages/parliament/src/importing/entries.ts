@@ -69,5 +69,8 @@ export const tooManyKeys = (): RangeError =>
 export const tooManyBytes = (where = ''): RangeError =>
   new RangeError(`has more than ${IMPORT_BYTES_MAX / 2 ** 20} MiB${where}: import it in several parts`)
 
+export const noSuchDocument = (wanted: number, count: number): RangeError =>
+  new RangeError(`has no document ${wanted}: give --document from 1 to ${count}`)
+
 const fits = (key: string, value: string): boolean =>
   Buffer.byteLength(value) <= VALUE_BYTES_MAX && attachedPut(key, value).length <= BODY_BYTES_MAX

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { fileText } from '@paxon/wire'
 import { after } from '../settings/json-input.js'
-import type { ImportEntries } from './entries.js'
+import { type ImportEntries, noSuchDocument } from './entries.js'
 
 // Reads what `java.util.Properties.load` reads. The libraries properties-file and dot-properties differ from it in some
 // continued lines.
@@ -11,6 +11,8 @@ const BLANKS = /[ \t\f\r\n]*/y
 const REST_OF_LINE = /[^\r\n]*/y
 const BREAK_AND_INDENT = /\r?\n?[ \t\f]*/y
 const SEPARATOR = /[ \t\f]*[=:]?[ \t\f]*/y
+/** A line that divides the documents of Spring. For Java it is a comment. */
+const DIVIDER = /(?<![^\r\n])[#!]---[ \t\f]*(?![^\r\n])/y
 /** Before any other letter a backslash is dropped. */
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', f: '\f' }
 /** A longer entry is too long whatever its escapes are. */
@@ -23,15 +25,23 @@ export function propertiesText(bytes: Uint8Array): string {
   return text.startsWith('\xEF\xBB\xBF') ? fileText(bytes) : text
 }
 
-/** @throws RangeError as {@link ImportEntries} does */
-export function readProperties(entries: ImportEntries): void {
+/** @param document null for all of them. @throws RangeError as {@link ImportEntries} does */
+export function readProperties(entries: ImportEntries, document: number | null, onNote?: (note: string) => void): void {
   const { text } = entries
-  for (let at = after(BLANKS, text, 0); at < text.length; at = after(BLANKS, text, at))
-    at = text[at] === '#' || text[at] === '!' ? after(REST_OF_LINE, text, at) : readEntry(entries, at)
+  let count = 1
+  for (let at = after(BLANKS, text, 0); at < text.length; at = after(BLANKS, text, at)) {
+    DIVIDER.lastIndex = at
+    if (DIVIDER.test(text)) count += 1
+    const isComment = text[at] === '#' || text[at] === '!'
+    at = isComment ? after(REST_OF_LINE, text, at) : readEntry(entries, at, (document ?? count) === count)
+  }
+  if (document !== null && document > count) throw noSuchDocument(document, count)
+  if (document === null && count > 1)
+    onNote?.(`read all ${count} documents of the file as one; --document N chooses one`)
 }
 
 /** A line that ends with an odd number of backslashes goes on in the next. @returns the end of the last line */
-function readEntry(entries: ImportEntries, at: number): number {
+function readEntry(entries: ImportEntries, at: number, isWanted: boolean): number {
   const { text } = entries
   let line = ''
   for (let from = at; ; ) {
@@ -43,7 +53,7 @@ function readEntry(entries: ImportEntries, at: number): number {
       throw entries.fault(at, 'has too long an entry', `a value may have ${VALUE_BYTES_MAX} bytes`)
     if (line === '') return end
     if (backslashes % 2 === 0 || end === text.length) {
-      addLine(entries, line, at)
+      if (isWanted) addLine(entries, line, at)
       return end
     }
     from = after(BREAK_AND_INDENT, text, end)

@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs'
+import { createReadStream, statSync } from 'node:fs'
 import { fileText, ParliamentError, quoted } from '@paxon/wire'
 import { counted } from '../output/print-and-exit-codes.js'
 import { statOf } from '../stat-of.js'
@@ -17,6 +17,8 @@ interface Reading {
   readonly prefix: string
   /** Joins the names of nested settings. Unless the format is `yaml`, it is `object` then. */
   readonly separator?: string | null
+  /** Which one of a YAML or properties file is read, from 1. */
+  readonly document?: number | null
   /** Hears what was guessed, and what the file has that is not read. */
   readonly onNote?: (note: string) => void
 }
@@ -31,17 +33,32 @@ export async function readEntries(file: string | null, reading: Reading): Promis
   const format = reading.format ?? (extension === 'properties' ? extension : null)
   try {
     const bytes = await bytesOf(file)
-    const isYaml = format === null && /^ya?ml$/.test(extension) && !NOT_YAML.test(firstLineOf(fileText(bytes)))
-    if (format !== 'yaml' && !isYaml) return entriesIn(bytes, { ...reading, format }, extension)
-    const entries = new ImportEntries(fileText(bytes), reading.prefix)
-    if (entries.text.trim() === '') throw new RangeError('is empty: if it may have no keys, write {}')
-    const { readYaml } = await import('./yaml-format.js')
-    readYaml(entries, reading.separator ?? '/')
-    return withNotes(entries, reading)
+    if (format === 'yaml') return await yamlEntriesIn(bytes, reading)
+    if (format !== null || !/^ya?ml$/.test(extension)) return entriesIn(bytes, { ...reading, format }, extension)
+    const line = firstLineOf(fileText(bytes))
+    try {
+      if (NOT_YAML.test(line)) return entriesIn(bytes, { ...reading, format }, extension)
+    } catch (error) {
+      // A mapping of YAML may begin like JSON.
+      if (!(error instanceof RangeError && line.startsWith('{'))) throw error
+    }
+    return await yamlEntriesIn(bytes, reading)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
     throw new ParliamentError('USAGE', `nothing was written, since ${file ?? 'stdin'} ${error.message}`)
   }
+}
+
+/** Whether the input is anything but an ordinary file. @param file null for stdin */
+export const isPipe = (file: string | null): boolean =>
+  !(file === null ? statOf(0) : statSync(file, { bigint: true, throwIfNoEntry: false }))?.isFile()
+
+async function yamlEntriesIn(bytes: Uint8Array, reading: Reading): Promise<ReadonlyMap<string, string>> {
+  const entries = new ImportEntries(fileText(bytes), reading.prefix)
+  if (entries.text.trim() === '') throw new RangeError('is empty: if it may have no keys, write {}')
+  const { readYaml } = await import('./yaml-format.js')
+  readYaml(entries, reading.separator ?? '/', reading.document ?? null)
+  return withNotes(entries, reading)
 }
 
 /** Reads all formats but YAML. @throws RangeError which ends a sentence that begins with the name of the file */
@@ -50,7 +67,9 @@ export function entriesIn(
   reading: Reading & { readonly format: Exclude<Format, 'yaml'> | null },
   extension = '',
 ): ReadonlyMap<string, string> {
-  const { format, prefix, separator = null } = reading
+  const { format, prefix, separator = null, document = null } = reading
+  if (document !== null && (format !== 'properties' || separator !== null))
+    throw new RangeError('is read as a format without documents: leave --document out, or give --format yaml')
   const text = format === 'properties' ? propertiesText(bytes) : fileText(bytes)
   const entries = new ImportEntries(format === 'env' || format === 'properties' ? text : bareJson(text), prefix)
   const first = entries.text.trimStart().charAt(0)
@@ -60,7 +79,7 @@ export function entriesIn(
   let read = format ?? 'env'
   try {
     if (separator !== null) readJson(entries, 'object', separator)
-    else if (format === 'properties') readProperties(entries)
+    else if (format === 'properties') readProperties(entries, document, reading.onNote)
     else if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
     else read = readJson(entries, format, null)
   } catch (error) {

@@ -1,7 +1,7 @@
 import { quoted } from '@paxon/wire'
 import { Composer, isAlias, isMap, isScalar, isSeq, Lexer, type ParsedNode, Parser, visit } from 'yaml'
 import { JSON_DEPTH_MAX } from '../settings/json-input.js'
-import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes } from './entries.js'
+import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, noSuchDocument, tooManyBytes } from './entries.js'
 
 /** The parser keeps a tree of the whole text, which can take several hundred times its size. */
 export const YAML_BYTES_MAX = 1024 * 1024
@@ -10,18 +10,25 @@ const NULL = /^(?:~|null|Null|NULL|)$/
 /** Any other tag, such as `!Ref` or `!!binary`, means something else than its text. */
 const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp|map|seq))$/
 
+const MERGE_TAG = 'tag:yaml.org,2002:merge'
+
 type Members = Map<string, { readonly at: number; readonly value: ParsedNode | null }>
 
-/** Reads a mapping like nested JSON. Each scalar stays as it was typed. @throws RangeError as `entries` does */
-export function readYaml(entries: ImportEntries, separator: string): void {
+/**
+ * Reads a mapping like nested JSON. Each scalar stays as it was typed.
+ * @param document null for the only one. Empty ones count, so that no number changes when a profile is emptied.
+ * @throws RangeError as `entries` does
+ */
+export function readYaml(entries: ImportEntries, separator: string, document: number | null): void {
   if (Buffer.byteLength(entries.text) > YAML_BYTES_MAX)
     throw new RangeError(`has more than ${YAML_BYTES_MAX / 2 ** 20} MiB of YAML: divide it, or convert it to JSON`)
-  const root = rootOf(entries)
+  const root = rootOf(entries, document)
   if (root !== undefined) new YamlTree(entries, separator, root).addMembers(root, '', 1)
 }
 
-function rootOf(entries: ImportEntries): ParsedNode | undefined {
+function rootOf(entries: ImportEntries, document: number | null): ParsedNode | undefined {
   let root: ParsedNode | undefined
+  let count = 0
   // The library's own search for equal keys takes quadratic time, and its messages may quote a secret.
   for (const {
     contents,
@@ -33,11 +40,14 @@ function rootOf(entries: ImportEntries): ParsedNode | undefined {
         `is not valid YAML (${error.code.toLowerCase().replaceAll('_', ' ')})`,
         adviceFor(entries.text),
       )
-    if (contents === null || isNull(contents)) continue
-    if (root !== undefined) throw entries.fault(contents.range[0], 'has a second document', 'import each by itself')
+    count += 1
+    if (contents === null || isNull(contents) || (document ?? count) !== count) continue
+    if (root !== undefined)
+      throw entries.fault(contents.range[0], 'has a second document', 'choose one with --document N')
     if (!isMap(contents)) throw entries.fault(contents.range[0], 'has no mapping', 'write lines such as "colour: blue"')
     root = contents
   }
+  if (document !== null && document > count) throw noSuchDocument(document, count)
   return root
 }
 
@@ -71,10 +81,10 @@ class YamlTree {
     this.separator = separator
     const anchors = new Map<string, ParsedNode>()
     visit(root, {
-      Node: (_, node) => {
+      Node: (place, node) => {
         if (isAlias(node)) this.targets.set(node, anchors.get(node.source))
         else if (node.anchor !== undefined) anchors.set(node.anchor, node as ParsedNode)
-        if (node.tag !== undefined && !PLAIN_TAG.test(node.tag))
+        if (node.tag !== undefined && !PLAIN_TAG.test(node.tag) && !(place === 'key' && isMerge(node as ParsedNode)))
           throw entries.fault(
             node.range?.[0] ?? 0,
             'has a tag, which begins with "!",',
@@ -105,7 +115,7 @@ class YamlTree {
     if (isSeq(node))
       return new Map(node.items.map((value, index) => [`${index}`, { at: (value.range ?? node.range)[0], value }]))
     const members: Members = new Map()
-    const merged: Members[] = []
+    let merged: Members | null = null
     for (const pair of isMap(node) ? node.items : []) {
       const [key, at] = [this.resolved(pair.key), (pair.key.range ?? node.range)[0]]
       if (!isScalar(key))
@@ -117,12 +127,15 @@ class YamlTree {
       // As from a web page. YAML would make it a part of the key, and so move the key to the top.
       if (key.type === 'PLAIN' && /^[\s\u200B]/.test(key.source))
         throw entries.fault(at, 'has an invisible character before a key', 'indent with ordinary spaces')
-      if (key.type === 'PLAIN' && key.source === '<<') merged.push(this.mergedBy(pair.value, at, depth))
-      else if (members.has(key.source))
+      if (isMerge(key)) {
+        // Readers of YAML differ in which of the two wins.
+        if (merged !== null) throw entries.fault(at, 'has the key "<<" twice,', 'write <<: [*FIRST, *SECOND]')
+        merged = this.mergedBy(pair.value, at, depth)
+      } else if (members.has(key.source))
         throw entries.fault(at, `has the key ${quoted(key.source)} twice,`, 'remove one of them')
       else members.set(key.source, { at, value: pair.value })
     }
-    return merged.reduce(fillIn, members)
+    return merged === null ? members : fillIn(members, merged)
   }
 
   private mergedBy(value: ParsedNode | null, at: number, depth: number): Members {
@@ -156,6 +169,10 @@ function fillIn(members: Members, from: Members): Members {
   for (const [name, member] of from) if (!members.has(name)) members.set(name, member)
   return members
 }
+
+/** yq writes it with its tag. */
+const isMerge = (node: ParsedNode): boolean =>
+  isScalar(node) && node.source === '<<' && (node.tag === undefined ? node.type === 'PLAIN' : node.tag === MERGE_TAG)
 
 const isNull = (node: ParsedNode): boolean =>
   isScalar(node) && (node.tag?.endsWith(':null') ?? (node.type === 'PLAIN' && NULL.test(node.source)))

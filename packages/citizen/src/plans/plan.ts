@@ -1,0 +1,66 @@
+import type { Citizen } from '../citizen.js'
+import type { Got } from '../keys/results.js'
+
+// A plan says how keys become equal to a wanted state. `import --sync`, `undo` and the console make one, show it, and
+// write it. These functions use only the public calls of a citizen.
+
+/** A key as it was read. The version null means that it does not exist. */
+export interface SeenKey {
+  readonly key: string
+  readonly version: number | null
+}
+
+/** A write or a deletion, which holds only while the key has this version. */
+export interface PlannedChange extends SeenKey {
+  /** Null for a key that is added. */
+  readonly before: string | null
+  /** Null for a key that is deleted. */
+  readonly after: string | null
+}
+
+/** Why a plan leaves a key as it is, in words that follow the key. */
+export const LEFT_OUT = {
+  expiring: 'has a lease or a TTL',
+  wasExpiring: 'had a lease or a TTL',
+  mayHaveBeenExpiring: 'may have had a lease or a TTL',
+  changedLater: 'was changed later',
+} as const
+
+export interface Plan {
+  readonly changes: readonly PlannedChange[]
+  /** The keys that are as wanted already. */
+  readonly unchanged: readonly SeenKey[]
+  readonly leftOut: readonly { readonly key: string; readonly why: keyof typeof LEFT_OUT }[]
+}
+
+export interface PlanOptions {
+  readonly signal?: AbortSignal | undefined
+}
+
+export const isExpiring = ({ lease, ttlMs }: Got): boolean => lease !== undefined || ttlMs !== undefined
+
+/** So much is read together. */
+const GROUP_KEYS = 512
+const GROUP_CHARS = 2 * 1024 * 1024
+
+/**
+ * Reads each key by itself, since only `get` tells of a lease or a TTL.
+ * @param lengths the keys, and about how long their values are
+ */
+export async function* readEach(
+  citizen: Pick<Citizen, 'get'>,
+  lengths: Iterable<readonly [key: string, length: number]>,
+  { signal }: PlanOptions,
+): AsyncGenerator<readonly [key: string, got: Got], undefined> {
+  const group: string[] = []
+  const readGroup = () =>
+    Promise.all(group.splice(0).map(async (key) => [key, await citizen.get(key, { signal })] as const))
+  let chars = 0
+  for (const [key, length] of lengths) {
+    chars += length
+    if (group.push(key) < GROUP_KEYS && chars < GROUP_CHARS) continue
+    chars = 0
+    yield* await readGroup()
+  }
+  yield* await readGroup()
+}

@@ -1,0 +1,45 @@
+import type { Citizen } from '../citizen.js'
+import { isExpiring, type Plan, type PlannedChange, type PlanOptions, readEach, type SeenKey } from './plan.js'
+
+/**
+ * A key that has the wanted value is asked for its lease or TTL only to tell of it. That takes several times as long as
+ * the list, so it is left out if there are more such keys than this.
+ */
+export const EQUAL_KEYS_READ_MAX = 10_000
+
+/**
+ * Plans to make the permanent keys with a prefix equal to `wanted`.
+ * @param wanted all of its keys begin with the prefix
+ */
+export async function planSync(
+  citizen: Pick<Citizen, 'get' | 'page'>,
+  prefix: string,
+  wanted: ReadonlyMap<string, string>,
+  { signal }: PlanOptions = {},
+): Promise<Plan> {
+  const differing = new Map<string, number>()
+  const unchanged: SeenKey[] = []
+  for (let after: string | null | undefined; after !== null; ) {
+    const { entries, next } = await citizen.page({ prefix }, { after, signal })
+    for (const { key, value, version } of entries)
+      if (value === wanted.get(key)) unchanged.push({ key, version })
+      else differing.set(key, value.length)
+    after = next
+  }
+  const changes: PlannedChange[] = []
+  if (unchanged.length < wanted.size) {
+    const equal = new Set(unchanged.map(({ key }) => key))
+    for (const [key, after] of wanted)
+      if (!equal.has(key) && !differing.has(key)) changes.push({ key, version: null, before: null, after })
+  }
+  const equalToRead = unchanged.length <= EQUAL_KEYS_READ_MAX ? unchanged.splice(0) : []
+  const lengths = [...differing, ...equalToRead.map(({ key }) => [key, wanted.get(key)?.length ?? 0] as const)]
+  const leftOut: Plan['leftOut'][number][] = []
+  for await (const [key, got] of readEach(citizen, lengths, { signal })) {
+    const [{ value: before, version }, after] = [got, wanted.get(key) ?? null]
+    if (isExpiring(got)) leftOut.push({ key, why: 'expiring' })
+    else if (before !== after) changes.push({ key, version, before, after })
+    else if (before !== null) unchanged.push({ key, version })
+  }
+  return { changes, unchanged, leftOut }
+}

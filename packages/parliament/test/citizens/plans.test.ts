@@ -1,0 +1,84 @@
+import { type Citizen, partsOf, planSync, writePlan } from '@paxon/citizen'
+import { TestParliament } from '@paxon/simulator'
+import fc from 'fast-check'
+import { sync } from '../../src/importing/sync.js'
+
+/** The plans of `import --sync` and `undo`, against a real priest. */
+
+let parliament: TestParliament
+let citizen: Citizen
+beforeAll(async () => {
+  parliament = await TestParliament.start({ priests: 1 })
+  citizen = await parliament.connect()
+})
+afterAll(() => parliament.stop())
+afterEach(() => jest.restoreAllMocks())
+
+let folders = 0
+const newFolder = () => `f${++folders}/`
+const under = (prefix: string, values: Readonly<Record<string, string>>) =>
+  new Map(Object.entries(values).map(([name, value]) => [prefix + name, value]))
+
+async function stateOf(prefix: string) {
+  const { entries } = await citizen.page({ prefix })
+  return new Map(entries.map(({ key, value }) => [key, value]))
+}
+
+const anyName = fc.oneof(fc.nat(200).map(String), fc.constantFrom('', 'a/b', 'grün', '"\n', '😀'))
+const anyValue = fc.constantFrom('', 'a', 'b', '\ud800', '"q"'.repeat(400))
+const anyState = fc.dictionary(anyName, anyValue, { maxKeys: 150, size: 'max' })
+
+test('after a sync the permanent keys equal any input, and a second one writes nothing', async () => {
+  const lease = await citizen.lease({ ttlMs: 600_000 })
+  await fc.assert(
+    fc.asyncProperty(anyState, anyState, fc.uniqueArray(anyName, { maxLength: 4 }), async (old, input, passing) => {
+      const prefix = newFolder()
+      const wanted = under(prefix, input)
+      await citizen.putAll(under(prefix, old))
+      const expiring = new Map(passing.map((name) => [prefix + name, 'a']))
+      for (const [place, key] of [...expiring.keys()].entries())
+        await citizen.put(key, 'a', place % 2 === 0 ? { lease } : { ttlMs: 600_000 })
+      const plan = await planSync(citizen, prefix, wanted)
+      expect(plan.leftOut.map(({ key }) => key).sort()).toEqual([...expiring.keys()].sort())
+      const { conflict } = await writePlan(citizen, partsOf(plan))
+      expect([conflict, await stateOf(prefix)]).toEqual([null, new Map([...wanted, ...expiring])])
+      expect((await planSync(citizen, prefix, wanted)).changes).toEqual([])
+    }),
+    { numRuns: 25 },
+  )
+})
+
+test.each(['changed', 'deleted', 'added', 'unchanged'])(
+  'nothing is written if the key that would be %s has been written since the plan',
+  async (name) => {
+    const prefix = newFolder()
+    await citizen.putAll(under(prefix, { changed: '1', deleted: '1', unchanged: '1' }))
+    const plan = await planSync(citizen, prefix, under(prefix, { changed: '2', added: '2', unchanged: '1' }))
+    await citizen.put(prefix + name, '1')
+    const before = await stateOf(prefix)
+    const conflict = { key: prefix + name }
+    expect(await writePlan(citizen, partsOf(plan))).toEqual({ changes: [], decrees: null, conflict })
+    expect(await stateOf(prefix)).toEqual(before)
+  },
+)
+
+test.each([
+  ['a', 1],
+  ['further', 3],
+])('if somebody writes the key %s during a sync, that is no success, and ends with %d', async (name, exit) => {
+  const prefix = newFolder()
+  const transact = citizen.transact.bind(citizen)
+  jest.spyOn(citizen, 'transact').mockImplementationOnce(async (...given) => {
+    await citizen.put(prefix + name, 'other')
+    return await transact(...given)
+  })
+  const [stdout, stderr] = [process.stdout, process.stderr].map((each) =>
+    jest.spyOn(each, 'write').mockReturnValue(true),
+  )
+  const call = { values: {}, origins: {}, json: true } as Parameters<typeof sync>[1]['call']
+  const wish = { prefix, entries: under(prefix, { a: '1' }), isPiped: false, isDryRun: false, isConfirmed: false, call }
+  expect(await sync(citizen, wish, new AbortController().signal, () => {})).toBe(exit)
+  process.exitCode = undefined
+  expect(stdout).toHaveBeenCalledWith(expect.stringContaining('"ok":false'))
+  expect(stderr).toHaveBeenCalledWith(expect.stringContaining(prefix + name))
+})

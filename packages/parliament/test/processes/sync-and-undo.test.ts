@@ -1,0 +1,111 @@
+import { writeFileSync } from 'node:fs'
+import { Citizen } from '@paxon/citizen'
+import { Terminal } from './terminal.js'
+
+/** What users of `import --sync` and `undo` type and read. plans.test.ts has the states that result. */
+
+const terminal = new Terminal()
+let citizen: Citizen
+beforeAll(async () => {
+  citizen = new Citizen({ at: (await terminal.raiseOnePriest()).url })
+})
+afterAll(() => {
+  citizen.close()
+  return terminal.clear()
+})
+
+async function keysUnder(prefix: string) {
+  const { entries } = await citizen.page({ prefix })
+  return Object.fromEntries(entries.map(({ key, value }) => [key.slice(prefix.length), value]))
+}
+
+function deploy(prefix: string, yaml: string, ...flags: string[]) {
+  writeFileSync(terminal.path('app.yaml'), yaml)
+  return terminal.run(['import', 'app.yaml', '--prefix', prefix, '--sync', ...flags])
+}
+
+test('a deploy is one decree, shows no values, and writes nothing the second time', async () => {
+  await citizen.put('shop2/a', 'kept')
+  await deploy('shop/', 'host: old\nport: 1\nservers: [a, b]')
+  await citizen.put('shop/session', 'x', { ttlMs: 600_000 })
+  const yaml = 'host: hush\nport: 1\nservers: [a]\nmore: hush'
+  const dry = await deploy('shop/', yaml, '--dry-run')
+  expect(dry.stdout).toBe('add\tshop/more\t"hush"\nchange\tshop/host\t"old"\t"hush"\ndelete\tshop/servers/1\t"b"\n')
+  const { code, stdout, stderr } = await deploy('shop/', yaml)
+  const { version } = await citizen.get('shop/host')
+  expect([code, stderr]).toEqual([0, expect.stringContaining('shop/session')])
+  expect(stdout).toContain('delete\tshop/servers/1\n')
+  expect(stdout).toContain(`parliament undo shop/ --prefix --decrees ${version}\n`)
+  expect(stdout).not.toContain('hush')
+  expect(await keysUnder('shop')).toEqual({
+    '/host': 'hush',
+    '/more': 'hush',
+    '/port': '1',
+    '/servers/0': 'a',
+    '/session': 'x',
+    '2/a': 'kept',
+  })
+  expect(JSON.parse((await deploy('shop/', yaml, '--json')).stdout)).toEqual({
+    decree: 0,
+    result: {
+      ...{ ok: true, written: 0, deleted: 0, unchanged: 4, changes: [], decrees: null, undo: null },
+      leftOut: [{ key: 'shop/session', why: 'expiring' }],
+    },
+  })
+})
+
+test('--sync is hard to misuse', async () => {
+  await deploy('safe/', '{a: 1, b: 2, c: 3}')
+  const piped = ['import', '--format', 'env', '--prefix', 'safe/', '--sync']
+  writeFileSync(terminal.path('sync.json'), '{"sync":true,"yes":true}')
+  const refusals = [
+    [/no keys/, () => deploy('safe/', '{}', '--yes')],
+    [/--if-absent/, () => deploy('safe/', 'a: 1', '--if-absent')],
+    [/"safe2\/"/, () => deploy('safe', 'a: 1')],
+    [/--prefix/, () => terminal.run(['import', 'app.yaml', '--sync'])],
+    [/--yes is for/, () => terminal.run(['import', 'app.yaml', '--yes'])],
+    [/2 of the 3.*--yes/, () => deploy('safe/', 'a: 5', '--config', 'sync.json')],
+    [/pipe.*--yes/, () => terminal.run(piped, { input: 'a=5\nb=2' })],
+  ] as const
+  for (const [message, run] of refusals)
+    expect(await run()).toMatchObject({ code: 2, stderr: expect.stringMatching(message) })
+  expect(await keysUnder('safe/')).toEqual({ a: '1', b: '2', c: '3' })
+  expect(await terminal.run(piped, { input: 'a=5\nb=2\nc=3' })).toMatchObject({ code: 0 })
+  expect(await terminal.run([...piped, '--yes'], { input: 'a=5' })).toMatchObject({ code: 0 })
+  expect(await keysUnder('safe/')).toEqual({ a: '5' })
+  expect(await deploy('safe.', 'a: {b: 1}', '--separator', '.')).toMatchObject({ code: 0 })
+})
+
+test('a plain import deletes nothing, and tells of other keys and of a prefix that is no folder', async () => {
+  await deploy('plain/', '{a: 1, b: 2}')
+  writeFileSync(terminal.path('app.yaml'), 'a: 3')
+  writeFileSync(terminal.path('sync.json'), '{"sync":true}')
+  const run = (prefix: string) => terminal.run(['import', 'app.yaml', '--prefix', prefix, '--config', 'sync.json'])
+  expect((await run('plain/')).stderr).toMatch(/1 key .*--sync/)
+  expect(await keysUnder('plain/')).toEqual({ a: '3', b: '2' })
+  expect((await run('config')).stderr).toContain('"configa"')
+  expect((await run('APP_')).stderr).toBe('')
+})
+
+test('a sync that stops halfway has deleted nothing, ends with 3, and is completed by the next one', async () => {
+  await citizen.put('half/old', '')
+  await citizen.limitPrefix('half/', 200_000)
+  const yaml = Array.from({ length: 300 }, (_, n) => `k${n}: ${'x'.repeat(1_000)}`).join('\n')
+  expect(await deploy('half/', yaml, '--yes')).toMatchObject({
+    code: 3,
+    stderr: expect.stringMatching(/5 decrees.*parliament undo half\/ --prefix --decrees \d+-\d+/s),
+  })
+  expect(await keysUnder('half/')).toHaveProperty('old')
+  await citizen.limitPrefix('half/', 2 ** 20)
+  expect(await deploy('half/', yaml)).toMatchObject({ code: 0 })
+  expect(Object.keys(await keysUnder('half/'))).toHaveLength(300)
+})
+
+test('watch --if-changed runs its command only for another value', async () => {
+  await citizen.put('beat', 'a')
+  const watch = terminal.start(['watch', 'beat', '--if-changed', '--', 'cat'])
+  await watch.line('"state"')
+  await citizen.put('beat', 'a')
+  await citizen.put('beat', 'b')
+  expect(await watch.line('"change"')).toContain('"b"')
+})
