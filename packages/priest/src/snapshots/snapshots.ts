@@ -311,9 +311,9 @@ export class Snapshots {
     // What is held for others goes first, which may be enough.
     const mustShorten = lacking > 0 && !ledger.snapshots.giveUpHeldDecrees()
     // The history can only begin at a snapshot. So it is shortened again and again, until that frees enough.
-    const fit = (kept: number, wished: number) => Math.min(mustShorten ? Math.floor(kept / 4) : wished, fitting)
-    this.keepHistory(fit(this.historyBytes, history))
-    this.recentBytes = fit(this.recentBytes, RECENT_BYTES)
+    const fitted = (kept: number, wished: number) => Math.min(mustShorten ? Math.floor(kept / 4) : wished, fitting)
+    this.keepHistory(fitted(this.historyBytes, history))
+    this.recentBytes = fitted(this.recentBytes, RECENT_BYTES)
     this.shortage = fitting < history ? (this.shortage ?? { keptFrom }) : null
     if (lacking <= 0) return
     // Pages go only when one is begun, and no write would cause that on a full disk.
