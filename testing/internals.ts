@@ -1,7 +1,7 @@
 /** What a package does not export, and the tests of another one need. */
 
 export { SendQueue } from '../packages/citizen/src/calls/send-queue.js'
-export { Following } from '../packages/citizen/src/watches/following.js'
+export { LiveWatch } from '../packages/citizen/src/watches/live-watch.js'
 export { OpenWatches } from '../packages/citizen/src/watches/watch.js'
 export { readIsland } from '../packages/god/src/island/island-file.js'
 export { ROUTES } from '../packages/http/src/routes.js'

@@ -11,7 +11,7 @@ import {
 } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import { Link } from '../src/connection/link.js'
-import type { PriestConnection, Welcome } from '../src/connection/priest-connection.js'
+import type { PriestConnection } from '../src/connection/priest-connection.js'
 
 function setUp(options: FakePriestOptions = {}) {
   const world = new World()
@@ -748,8 +748,8 @@ test('two of five priests that are cut off together cost one timeout', async () 
 describe('a broken assertion drops the connections and warns, and the call goes on', () => {
   afterEach(() => jest.restoreAllMocks())
 
-  test.each<[string, (link: Link, ended: PriestConnection, welcome: Welcome) => void]>([
-    ['a welcome without a dial', (link, ended, welcome) => link.welcomed(ended, welcome)],
+  test.each<[string, (link: Link, ended: PriestConnection) => void]>([
+    ['a welcome without a dial', (link, ended) => link.welcomed(ended)],
     ['replies from a connection that has ended', (link, ended) => link.received(ended, [])],
     ['a call that waits at such a connection', (link, ended) => link.overdue(ended, 0)],
   ])('%s', async (_, breakRule) => {
@@ -764,7 +764,7 @@ describe('a broken assertion drops the connections and warns, and the call goes 
     const call = citizen.put('a', '3')
     await world.pass(10)
     expect([beta.connections.size, warn.mock.calls]).toEqual([1, []])
-    breakRule(mock.contexts[0], ...(mock.calls[0] as [PriestConnection, Welcome]))
+    breakRule(mock.contexts[0], ...(mock.calls[0] as [PriestConnection]))
     await world.until(call)
     expect([beta.connections.size, gamma.met, world.now()]).toEqual([0, 1, 10])
     expect(warn.mock.calls).toEqual([[expect.stringContaining('settled'), { code: 'PAXON_LINK_RESET' }]])

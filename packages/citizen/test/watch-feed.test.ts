@@ -172,6 +172,21 @@ test('when an older priest skips to the state, another is asked first, and unrea
   for (const kind of ['change', 'state']) expect((await world.until(events.next())).value).toMatchObject({ kind })
 })
 
+test('a change that comes twice is not given, and the watch starts over with a warning', async () => {
+  const { world, priests, citizen } = setUp(['alpha'], serving)
+  const [alpha] = priests as [FakePriest]
+  const events = citizen.watch(key)
+  await world.until(events.next())
+  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  const change = { type: 'event', id: alpha.asked('watch')[0]?.id ?? 0, decree: 2, body: Buffer.from('[]') } as const
+  for (const kind of ['change', 'state']) {
+    alpha.say(change)
+    expect((await world.until(events.next())).value).toMatchObject({ kind })
+  }
+  expect(warn.mock.calls).toEqual([[expect.stringContaining('following'), { code: 'PAXON_LINK_RESET' }]])
+  warn.mockRestore()
+})
+
 test('a watch that catches up tells how far it has got', async () => {
   const { world, citizen } = setUp(['alpha'], (request, ...rest) =>
     request.type === 'watch' ? { type: 'watching', id: request.id, decree: 1 } : serving(request, ...rest),

@@ -377,10 +377,9 @@ export class Member implements LoopListener, MemberFacts {
 
   /** The core hears of a dispute and of its end only at a tick, since most end as soon as a third digest arrives. */
   private followDispute(): void {
-    const { action, mayPreside } = this.lawKeeper.verdict
-    const isDisputed = action === 'hold' && !mayPreside
-    if (isDisputed === this.isDisputedSeat) return
-    this.isDisputedSeat = isDisputed
+    const { isDisputedSeat } = this.lawKeeper.verdict
+    if (isDisputedSeat === this.isDisputedSeat) return
+    this.isDisputedSeat = isDisputedSeat
     this.tellCoreOfLaw()
   }
 

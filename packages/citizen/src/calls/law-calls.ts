@@ -11,6 +11,7 @@ import {
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { badRequest, checkMs, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
+import { isRefusedAsUnknown } from '../connection/abilities.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -129,8 +130,6 @@ const LEASE_ENDED = /^lease \d+ has ended$/
 const NO_COUNTER = '"increment" cannot add to it'
 const COUNTER_ADVICE =
   ' If it looks like one, it has a line end, as from echo or a file, or a space, a byte order mark, quotation marks, a plus or a leading zero: write it again without that.'
-/** How it refuses a call that it does not know yet. A priest of an older release passes such a call on to it. */
-const TOO_NEW = /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/
 
 /**
  * Decodes an answer of the key-value law.
@@ -144,7 +143,7 @@ export function decode<T extends LawAnswer>(
 ): Exclude<T, Refusal> {
   const answer = readOrExplain(read, bytes, outcome)
   if (isRefusal(answer)) {
-    if (TOO_NEW.test(answer.refused))
+    if (isRefusedAsUnknown(answer.refused))
       throw badRequest(
         'This needs a higher feature level, and a priest runs an older release: upgrade all priests, which "parliament status" shows.',
       )

@@ -159,7 +159,7 @@ export class SendQueue {
     let bytes = 0
     const isFull = () => bytes >= FRAME_FILL_BYTES || requests.length >= MESSAGES_MAX
     const take = (call: Call) => {
-      const tooLarge = connection.welcome.attached ? null : detach(call)
+      const tooLarge = connection.can('take attached texts') ? null : detach(call)
       if (tooLarge !== null) return this.#fail(call, tooLarge)
       const request = this.#send(call, connection, now)
       if (request === null) return

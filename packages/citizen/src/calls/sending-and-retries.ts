@@ -1,14 +1,7 @@
 import { EMPTY_QUESTION } from '@paxon/law'
 import { inBackground, realTime, SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
-import {
-  type CitizenReply,
-  decodeMirrorPace,
-  decodeSessionId,
-  type Level,
-  ParliamentError,
-  ROLL_VERSION,
-} from '@paxon/wire'
+import { type CitizenReply, decodeMirrorPace, decodeSessionId, type Level, ParliamentError } from '@paxon/wire'
 import { Link, type LinkOwner } from '../connection/link.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
@@ -298,7 +291,7 @@ export class PendingCalls implements LinkOwner {
     if (connection.replyDueAt <= now) return
     if (this.#queue.session === null && this.#sessionCall === null && this.#queue.petitionCount > 0)
       this.#openSession(now)
-    if (connection.version < ROLL_VERSION) this.#refuseRollCalls(connection)
+    if (!connection.can('answer about the roll')) this.#refuseRollCalls(connection)
     while (connection.isWritable) {
       const requests = this.#queue.takeFrame(connection, now)
       if (requests.length === 0) return

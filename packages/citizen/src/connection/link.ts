@@ -4,7 +4,7 @@ import { BUSY_CALLS } from '../defaults-and-limits.js'
 import { isLocal, isSlowness, lateError } from '../errors.js'
 import { Patience } from './frozen-priest-probe.js'
 import { Moves } from './moving-nearer.js'
-import type { PriestConnection, PriestConnectionOwner, Welcome } from './priest-connection.js'
+import type { PriestConnection, PriestConnectionOwner } from './priest-connection.js'
 import { PriestSearch, type SearchOptions } from './priest-search.js'
 import { Touch, type TouchOwner } from './touch.js'
 
@@ -231,10 +231,10 @@ export class Link implements PriestConnectionOwner {
 
   // What connections report.
 
-  welcomed(next: PriestConnection, welcome: Welcome): void {
+  welcomed(next: PriestConnection): void {
     const state = this.#state
     if (!('next' in state) || next !== state.next) return this.#broken(next, 'only the last dial is welcomed')
-    const objection = this.#options.objectionTo?.(welcome)
+    const objection = this.#options.objectionTo?.(next)
     if (objection) return this.#drop(next, objection)
     this.#search.found()
     if (state.is === 'searching') this.#rest(next, state.previous)

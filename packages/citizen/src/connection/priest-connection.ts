@@ -21,10 +21,9 @@ import {
 } from '@paxon/wire'
 import { FIRST_TIMEOUT_MS, LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from '../defaults-and-limits.js'
 import { wrongParliamentError } from '../errors.js'
+import { ABILITIES, type Ability, type Welcome } from './abilities.js'
 import { type Patience, Probe, type Probed, type ProbeOwner } from './frozen-priest-probe.js'
 import type { LastSeen } from './last-seen.js'
-
-export type Welcome = Extract<CitizenReply, { type: 'welcome' }>
 
 /** Why a connection has ended. `OVERLOADED`: the priest has as many clients as it may have. */
 type EndCode = 'UNREACHABLE' | 'OVERLOADED' | 'WRONG_PARLIAMENT' | 'WRONG_SECRET'
@@ -59,15 +58,17 @@ export interface Environment {
  */
 export class PriestConnection implements Probed {
   readonly url: string
-  /** The version of the messages that both sides speak; 0 before the welcome. */
-  version = 0
   /** How long it took from dialling to the welcome. */
   welcomeMs = 0
   /** The priest has answered something since the citizen last tried to leave it. */
   hasHelped = false
   name = ''
-  /** What the priest has last said of itself and the others. */
-  welcome: Pick<Welcome, 'priests' | 'president' | 'attached'> = { priests: {}, president: null }
+  /** What the priest has last said of itself and the others. The version is 0 before its welcome. */
+  welcome: Pick<Welcome, 'version' | 'priests' | 'president' | 'attached'> = {
+    version: 0,
+    priests: {},
+    president: null,
+  }
   /** Who presided when that was last heard through this priest. */
   president: string | null = null
   /** Until then more pages may be read of a state that this priest keeps. Any other would have to forward them. */
@@ -146,6 +147,11 @@ export class PriestConnection implements Probed {
     this.close(CLOSE.WRONG_PARLIAMENT, 'another parliament')
     this.#owner.ended(this, why)
     return why
+  }
+
+  /** Whether the priest's release has this ability. Some show only in the first reply to a request that needs them. */
+  can(ability: Ability, firstReply?: CitizenReply): boolean {
+    return ABILITIES[ability](this.welcome, firstReply)
   }
 
   get presides(): boolean {
@@ -249,7 +255,7 @@ export class PriestConnection implements Probed {
 
   /** Sends one frame. Only after the welcome. */
   send(requests: readonly CitizenRequest[]): void {
-    const frame = encodeRequests(requests, this.version)
+    const frame = encodeRequests(requests, this.welcome.version)
     const bytes = frame.reduce((sum, { length }) => sum + length, 0)
     if (bytes > LARGE_FRAME_BYTES)
       this.#sendingUntil = Math.max(this.#sendingUntil, this.#clock.now()) + bytes / SLOW_BYTES_PER_MS
@@ -360,7 +366,6 @@ export class PriestConnection implements Probed {
       )
     if (this.endIfForeign(welcome.parliament)) return
     this.#isWelcome = true
-    this.version = welcome.version
     this.name = welcome.name
     this.welcome = welcome
     this.president = welcome.president

@@ -5,7 +5,7 @@ import { fullError } from '../errors.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { AddressBook } from './addresses.js'
-import { type Environment, PriestConnection, type PriestConnectionOwner, type Welcome } from './priest-connection.js'
+import { type Environment, PriestConnection, type PriestConnectionOwner } from './priest-connection.js'
 
 /** What the calls and the watches of a citizen share. */
 export interface SearchOptions extends Environment {
@@ -20,7 +20,7 @@ export interface SearchOptions extends Environment {
   /** Whether to go on with another parliament where only that one answers. */
   readonly followRestore: boolean
   /** Why a priest is of no use for this link. */
-  readonly objectionTo?: (welcome: Welcome) => ParliamentError | null
+  readonly objectionTo?: (priest: PriestConnection) => ParliamentError | null
 }
 
 /**

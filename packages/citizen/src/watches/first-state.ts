@@ -18,6 +18,10 @@ export class FirstState {
   readonly #asking = new AbortController()
   /** The last decree, once a majority has named it. */
   #majority: 'unasked' | 'asked' | 'silent' | number = 'unasked'
+  /** The last decree as of which the state is known to be right. */
+  #decree = 0
+  /** The last request was for an unconfirmed state, which only a voting priest gives. */
+  #isOfVoter = false
   #stopTimer = () => {}
 
   /** @param onNews called when a majority has answered, or has been silent for too long */
@@ -26,14 +30,16 @@ export class FirstState {
     this.#onNews = onNews
   }
 
-  /** Whether the state of a voting priest has to do. */
-  get isUnconfirmed(): boolean {
-    return this.#majority === 'silent'
+  /** The watch is being requested. @returns the fields that the request needs for this */
+  requested(after: number | null): { readonly unconfirmed?: true; readonly checks?: true } {
+    this.#isOfVoter = this.#majority === 'silent'
+    if (this.#isOfVoter) return { unconfirmed: true }
+    return after === null && typeof this.#majority !== 'number' ? { checks: true } : {}
   }
 
-  /** Whether a majority may still answer in time. */
-  get isAwaited(): boolean {
-    return this.#majority === 'unasked' || this.#majority === 'asked'
+  /** The state has arrived, or the priest has shown that nothing in it has changed up to this decree. */
+  noteRightAsOf(decree: number): void {
+    this.#decree = decree
   }
 
   ask(): void {
@@ -50,10 +56,11 @@ export class FirstState {
     latest(this.#asking.signal).then(learn, () => {})
   }
 
-  /** @param isOfVoter the state was asked for as unconfirmed, which only a voting priest answers */
-  judge(decree: number, isOfVoter: boolean): 'wait' | 'ask again' | 'confirmed' | 'unconfirmed' {
-    if (typeof this.#majority === 'number') return decree >= this.#majority ? 'confirmed' : 'ask again'
-    if (this.isUnconfirmed) return isOfVoter ? 'unconfirmed' : 'ask again'
+  /** Asks the majority, if a state has come that was not expected. */
+  judge(): 'wait' | 'ask again' | 'confirmed' | 'unconfirmed' {
+    this.ask()
+    if (typeof this.#majority === 'number') return this.#decree >= this.#majority ? 'confirmed' : 'ask again'
+    if (this.#majority === 'silent') return this.#isOfVoter ? 'unconfirmed' : 'ask again'
     return 'wait'
   }
 

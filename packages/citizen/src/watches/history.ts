@@ -1,21 +1,13 @@
 import { parseAttached } from '@paxon/law'
 import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
-import {
-  badRequest,
-  type CitizenReply,
-  type CitizenRequest,
-  type CountedPlace,
-  EVENT_ROOM_BYTES,
-  ParliamentError,
-  type Topic,
-} from '@paxon/wire'
+import { badRequest, type CountedPlace, ParliamentError, type Topic } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
 import type { LastSeen } from '../connection/last-seen.js'
-import { WATCH_ROOM_BYTES } from '../defaults-and-limits.js'
 import { abortedError, closedError } from '../errors.js'
 import { yieldingItems } from '../yielding.js'
-import type { Follower } from './follower.js'
-import { notPassed, notServed } from './following.js'
+import { Inbox } from './inbox.js'
+import type { News, Served } from './news.js'
+import { KINDS, notPassed, notServed, type Subscriber, type WatchRequest } from './subscriber.js'
 import type { WatchFeed } from './watch-feed.js'
 
 /** What a decree did to a key. */
@@ -90,29 +82,22 @@ export function historyOf(options: ReadingOptions): KeyHistory {
 }
 
 /** A watch that ends. Unlike other watches it never ends early without an error, since a part would pass for all. */
-class Reading implements Follower {
-  readonly topic: Topic
-  readonly wantsEachChange = true
-  readonly wantsConfirmations = false
+class Reading implements Subscriber {
+  readonly kind = KINDS.history
   after: number | null
   reach: HistoryReach | null = null
   hasBegun = false
   readonly #options: ReadingOptions
   readonly #deadline: SharedTimer
   #upTo = Number.POSITIVE_INFINITY
-  #queue: Extract<CitizenReply, { type: 'event' }>[] = []
-  /** The bytes of the events that the program has not got yet, and of those that the priest may still send. */
-  #bytes = 0
-  #granted = 0
-  #isFirstReply = true
+  readonly #inbox = new Inbox<Extract<Served, { is: 'change' }>>((bytes) => this.#options.feed.more(this, bytes))
   #error: ParliamentError | null = null
   readonly #waiting: (() => void)[] = []
   #stopListening: () => void = () => {}
 
   constructor(options: ReadingOptions) {
-    const { topic, place, clock, deadlineMs, feed } = options
+    const { place, clock, deadlineMs, feed } = options
     this.#options = options
-    this.topic = topic
     this.after = place?.decree ?? null
     this.#deadline = new SharedTimer(clock, () => this.fail(notServed(deadlineMs, feed.lastError)))
   }
@@ -120,16 +105,18 @@ class Reading implements Follower {
   async *changes(): AsyncGenerator<HistoryChange, undefined> {
     try {
       await this.#begin()
-      while (this.#queue.length > 0 || !this.#isComplete) {
-        if (this.#queue.length === 0) await this.#progress()
-        for (const { decree, body } of this.#queue.splice(0)) {
-          const [{ time, who, operation }, changes] = parseAttached(body) as [Cause, [string, string | null][]]
-          this.#took(EVENT_ROOM_BYTES + body.length)
-          const { place } = this.#options
-          for (const [key, value] of changes.slice(place?.decree === decree - 1 ? place.count : 0)) {
-            if (this.#error !== null) throw this.#error
-            yield { decree, time, who, operation, key, value }
-          }
+      const { place } = this.#options
+      while (this.#inbox.first !== undefined || !this.#isComplete) {
+        const change = this.#inbox.take()
+        if (change === undefined) {
+          await this.#progress()
+          continue
+        }
+        const { decree, body } = change
+        const [{ time, who, operation }, changes] = parseAttached(body) as [Cause, [string, string | null][]]
+        for (const [key, value] of changes.slice(place?.decree === decree - 1 ? place.count : 0)) {
+          if (this.#error !== null) throw this.#error
+          yield { decree, time, who, operation, key, value }
         }
       }
     } finally {
@@ -148,38 +135,26 @@ class Reading implements Follower {
     }
   }
 
-  request(id: number): CitizenRequest {
-    const { topic, after } = this
-    this.#isFirstReply = true
-    this.#granted = Math.max(0, WATCH_ROOM_BYTES - this.#bytes)
-    return { type: 'watch', id, topic, after, upTo: this.#upTo, seen: this.#upTo, room: this.#granted, attached: true }
+  request(id: number): WatchRequest {
+    const [{ topic }, { after }, upTo] = [this.#options, this, this.#upTo]
+    return { type: 'watch', id, topic, after, upTo, seen: upTo, room: this.#inbox.renewCredit(), attached: true }
   }
 
-  canBeginWith(reply: CitizenReply): boolean {
-    return reply.type === 'watching' && reply.reach !== undefined
-  }
-
-  received(reply: CitizenReply, by: string): void {
-    if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return
-    if (this.#isFirstReply) {
-      if (reply.type !== 'watching' || reply.reach === undefined) return this.fail(tooOld(by))
-      if (this.#needsReach) this.reach = { from: reply.reach.from, to: this.#upTo, since: reply.reach.since }
-      this.#isFirstReply = false
-    }
-    if (reply.type === 'state') return reply.isDamaged ? this.fail(damaged(by, this.after ?? 0)) : this.startOver()
-    if (reply.type === 'event') {
-      this.#queue.push(reply)
-      this.#bytes += EVENT_ROOM_BYTES + reply.body.length
-      this.#granted -= EVENT_ROOM_BYTES + reply.body.length
-    }
-    this.after = reply.decree
+  /** It never starts over: where a watch would, it fails. */
+  receive(news: News): void {
+    const after = this.after ?? 0
+    if (news.is === 'too old') return this.fail(tooOld(news.by))
+    if (news.is === 'replaced') return this.fail(gone(after))
+    if (news.is === 'gap' && this.#options.feed.searchElsewhere(this)) return this.#wake()
+    if (news.is === 'gap' || news.is === 'state')
+      return this.fail(news.isDamaged ? damaged(news.by, after) : gone(after))
+    if (news.is === 'change') this.#inbox.add(news, news.body)
+    else if (news.is !== 'progress') return
+    else if (news.reach !== undefined && this.#needsReach)
+      this.reach = { from: news.reach.from, to: this.#upTo, since: news.reach.since }
+    this.after = news.decree
     if (this.#isComplete) this.#options.feed.leave(this)
     this.#wake()
-  }
-
-  startOver(): void {
-    const why = `The changes after decree ${this.after ?? 0} are no longer in the history: read it again from its beginning.`
-    this.fail(new ParliamentError('STATE_GONE', why))
   }
 
   fail(error: ParliamentError): void {
@@ -193,10 +168,6 @@ class Reading implements Follower {
   end(): void {
     this.fail(closedError('none'))
   }
-
-  seen(): void {}
-  confirmed(): void {}
-  delayed(): void {}
 
   /** Whether no priest so far has had the first changes that are wanted. */
   get #needsReach(): boolean {
@@ -236,20 +207,18 @@ class Reading implements Follower {
     this.#deadline.stop()
     for (const resolve of this.#waiting.splice(0)) resolve()
   }
-
-  #took(bytes: number): void {
-    this.#bytes -= bytes
-    const room = WATCH_ROOM_BYTES - this.#bytes - this.#granted
-    if (room < WATCH_ROOM_BYTES / 2) return
-    this.#granted += room
-    this.#options.feed.more(this, room)
-  }
 }
 
 const foreignCursor = (): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',
     'after is a cursor of another parliament, as after a restore: leave it out to read the history of this one.',
+  )
+
+const gone = (after: number): ParliamentError =>
+  new ParliamentError(
+    'STATE_GONE',
+    `The changes after decree ${after} are no longer in the history: read it again from its beginning.`,
   )
 
 const damaged = (name: string, after: number): ParliamentError =>

@@ -1,15 +1,9 @@
-import {
-  CHANGES_VERSION,
-  type CitizenReply,
-  type CitizenRequest,
-  CLOSE,
-  type ParliamentError,
-  WATCH_VERSION,
-} from '@paxon/wire'
-import type { PriestConnection, PriestConnectionOwner, Welcome } from '../connection/priest-connection.js'
+import { type CitizenReply, type CitizenRequest, CLOSE, ParliamentError } from '@paxon/wire'
+import type { PriestConnection, PriestConnectionOwner } from '../connection/priest-connection.js'
 import { PriestSearch, type SearchOptions } from '../connection/priest-search.js'
 import { isFinal } from '../errors.js'
-import { type Follower, isLacking } from './follower.js'
+import { newsIn } from './news.js'
+import { askedBy, type Subscriber } from './subscriber.js'
 
 /** A priest that is starting may have the changes. It is asked so many times, with so many ms between. */
 export const ASKED_MAX = 30
@@ -19,7 +13,7 @@ const CONFIRMED_MAX = 3
 
 /** The search for the changes after one decree. */
 interface Search {
-  readonly follower: Follower
+  readonly subscriber: Subscriber
   readonly after: number | null
   readonly urls: readonly string[]
   untried: string[]
@@ -50,34 +44,34 @@ interface Visit {
  */
 export class OtherPriests {
   readonly #options: SearchOptions
-  /** The follower goes on at its usual priest. */
-  readonly #giveBack: (follower: Follower) => void
+  /** The subscriber goes on at its usual priest. */
+  readonly #giveBack: (subscriber: Subscriber) => void
   readonly #askMajority: () => Promise<unknown>
   readonly #visits = new Map<string, Visit>()
-  readonly #searches = new Map<Follower, Search>()
-  readonly #ended = new WeakMap<Follower, Search>()
+  readonly #searches = new Map<Subscriber, Search>()
+  readonly #ended = new WeakMap<Subscriber, Search>()
   #lastId = 0
 
-  constructor(options: SearchOptions, giveBack: (follower: Follower) => void, askMajority: () => Promise<unknown>) {
+  constructor(options: SearchOptions, giveBack: (subscriber: Subscriber) => void, askMajority: () => Promise<unknown>) {
     this.#askMajority = askMajority
     this.#options = options
     this.#giveBack = giveBack
   }
 
-  get followers(): Follower[] {
+  get subscribers(): Subscriber[] {
     return [...this.#searches.keys()]
   }
 
-  /** @returns false if nobody is left to ask, so that the follower must take the state */
-  take(follower: Follower, urls: readonly string[]): boolean {
-    const { after } = follower
-    const last = this.#ended.get(follower)
-    this.#ended.delete(follower)
+  /** @returns false if nobody is left to ask, so that the subscriber must take the state */
+  take(subscriber: Subscriber, urls: readonly string[]): boolean {
+    const { after } = subscriber
+    const last = this.#ended.get(subscriber)
+    this.#ended.delete(subscriber)
     const isAgain = last?.after === after
     if (isAgain && !last.isOpen) return false
     const round = isAgain ? last.round + 1 : 1
     const search = {
-      follower,
+      subscriber,
       after,
       urls,
       untried: [...urls],
@@ -87,19 +81,19 @@ export class OtherPriests {
       isOpen: false,
       at: null,
     }
-    this.#searches.set(follower, search)
+    this.#searches.set(subscriber, search)
     this.#tryNext(search)
     return true
   }
 
-  more(follower: Follower, room: number): void {
-    const at = this.#searches.get(follower)?.at
-    if (at && at.visit.connection.version >= CHANGES_VERSION) send(at.visit, { type: 'more', id: at.id, room })
+  more(subscriber: Subscriber, room: number): void {
+    const at = this.#searches.get(subscriber)?.at
+    if (at?.visit.connection.can('pace changes')) send(at.visit, { type: 'more', id: at.id, room })
   }
 
-  leave(follower: Follower): void {
-    const search = this.#searches.get(follower)
-    this.#searches.delete(follower)
+  leave(subscriber: Subscriber): void {
+    const search = this.#searches.get(subscriber)
+    this.#searches.delete(subscriber)
     search?.cancelPause?.()
     if (search !== undefined) this.#depart(search)
   }
@@ -127,7 +121,7 @@ export class OtherPriests {
       () => true,
       ({ code }) => code === 'REFUSED_BY_LAW',
     )
-    if (this.#searches.get(search.follower) !== search) return
+    if (this.#searches.get(search.subscriber) !== search) return
     // An outage does not use up the rounds that are meant for priests that start.
     if (!hasAnswered) return this.#end(Object.assign(search, { isOpen: true, round: 0 }))
     const needed = clock.now() - askedAt < times.firstTimeoutMs ? 1 : CONFIRMED_MAX
@@ -139,14 +133,14 @@ export class OtherPriests {
   }
 
   #end(search: Search): void {
-    this.#ended.set(search.follower, search)
+    this.#ended.set(search.subscriber, search)
     search.cancelPause = this.#options.clock.after(search.isOpen ? ASK_AGAIN_MS : 0, () =>
-      this.#giveBack(search.follower),
+      this.#giveBack(search.subscriber),
     )
   }
 
-  #ask(visit: Visit, id: number, { follower }: Search): void {
-    send(visit, follower.request(id, visit.connection.parliament))
+  #ask(visit: Visit, id: number, { subscriber }: Search): void {
+    send(visit, subscriber.request(id, visit.connection.parliament))
   }
 
   #depart(search: Search): void {
@@ -178,9 +172,9 @@ export class OtherPriests {
       visit.cancelSilence = clock.after(times.deadlineMs, () => end('NO_PRESIDENT'))
     }
     const owner: PriestConnectionOwner = {
-      welcomed: (_, { name, parliament, version }: Welcome) => {
+      welcomed: (priest, { name, parliament }) => {
         if (parliament === null) return end('UNFOUNDED')
-        if (version < WATCH_VERSION) return end()
+        if (!priest.can('serve watches')) return end()
         visit.name = name
         heard()
         for (const [id, search] of visit.searches) this.#ask(visit, id, search)
@@ -198,27 +192,29 @@ export class OtherPriests {
     return visit
   }
 
-  #receive({ searches, connection: { parliament, version }, name }: Visit, reply: CitizenReply): void {
+  #receive({ searches, connection, name }: Visit, reply: CitizenReply): void {
+    const { parliament } = connection
     if (parliament === null || name === null) return
     if ('decree' in reply) this.#options.lastSeen.update(parliament, reply.decree)
     if (reply.type === 'seen') {
       const behind = new Set(reply.behind)
-      for (const [id, { follower, at }] of [...searches]) {
+      for (const [id, { subscriber, at }] of [...searches]) {
         if (!at?.hasBegun || behind.has(id)) continue
-        follower.seen(reply.decree)
-        this.#giveBack(follower)
+        subscriber.receive({ is: 'seen', decree: reply.decree })
+        this.#giveBack(subscriber)
       }
     }
     const search = 'id' in reply ? searches.get(reply.id) : undefined
     if (!search?.at) return
-    if (reply.type === 'error') return this.#tryNext(search, reply.code)
-    const isTooOld = !search.at.hasBegun && search.follower.canBeginWith?.(reply) === false
-    if (isTooOld || isLacking(search.follower, reply, search.at.hasBegun, version)) {
+    const news = newsIn(reply, askedBy(search.subscriber, search.at.hasBegun), connection)
+    if (news === null) return
+    if (news instanceof ParliamentError) return this.#tryNext(search, news.code)
+    if (news.is === 'gap' || news.is === 'too old') {
       search.lacking += 1
       return this.#tryNext(search)
     }
     search.at.hasBegun = true
-    search.follower.received(reply, name)
+    search.subscriber.receive(news)
   }
 }
 

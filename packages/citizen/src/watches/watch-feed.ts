@@ -3,27 +3,26 @@ import { NumberMap } from '@paxon/synod'
 import {
   ALL_WATCHES,
   badRequest,
-  CHANGES_VERSION,
   type CitizenReply,
   type CitizenRequest,
   ParliamentError,
-  WATCH_VERSION,
   WINDOW_BYTES,
 } from '@paxon/wire'
 import { PendingCalls, type Watching } from '../calls/sending-and-retries.js'
-import type { PriestConnection, Welcome } from '../connection/priest-connection.js'
+import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import type { Confirmation } from '../connection/touch.js'
 import { closedError, isFinal } from '../errors.js'
 import { type Moment, momentOf, msBetween } from '../moment.js'
-import { type Follower, isLacking } from './follower.js'
+import { newsIn, type Served } from './news.js'
 import { OtherPriests } from './other-priests.js'
+import { askedBy, type Subscriber } from './subscriber.js'
 import { Window } from './window.js'
 
 interface Followed {
   /** Calls and watches are numbered together, so a call with a higher id was made after the watch began. */
   readonly id: number
-  readonly follower: Follower
+  readonly subscriber: Subscriber
   /** The decree up to which the present priest has sent it everything. */
   reached: number | 'unasked' | 'asked'
   /** The id of the last call whose answer has confirmed it. */
@@ -43,7 +42,7 @@ export class WatchFeed implements Watching {
   #calls: PendingCalls
   readonly #others: OtherPriests
   readonly #followed = new NumberMap<Followed>()
-  readonly #ids = new Map<Follower, number>()
+  readonly #ids = new Map<Subscriber, number>()
   /** Asks again for the watches that the priest has refused, or ends a second link that is not needed any more. */
   readonly #alarm: SharedTimer
   #connection: PriestConnection | null = null
@@ -59,10 +58,11 @@ export class WatchFeed implements Watching {
       if (this.isWanted) this.#ask(this.#followed.values().filter(({ reached }) => reached === 'unasked'))
       else this.#use(this.#main)
     })
-    this.#others = new OtherPriests(options, (follower) => this.follow(follower), askMajority)
+    this.#others = new OtherPriests(options, (subscriber) => this.follow(subscriber), askMajority)
     options.lastSeen.onForgotten(() => {
-      for (const follower of [...this.#ids.keys(), ...this.#others.followers]) follower.startOver()
-      for (const follower of this.#others.followers) this.follow(follower)
+      for (const subscriber of [...this.#ids.keys(), ...this.#others.subscribers])
+        subscriber.receive({ is: 'replaced' })
+      for (const subscriber of this.#others.subscribers) this.follow(subscriber)
     })
   }
 
@@ -79,35 +79,42 @@ export class WatchFeed implements Watching {
     return this.#calls.link.lastError ?? this.#refusal
   }
 
-  /** Begins to follow, or begins again where the follower wants to go on. */
-  follow(follower: Follower): void {
-    if (this.#isClosed) return follower.fail(closedError('none'))
-    this.leave(follower)
+  /** Begins to follow, or begins again where the subscriber wants to go on. */
+  follow(subscriber: Subscriber): void {
+    if (this.#isClosed) return subscriber.fail(closedError('none'))
+    this.leave(subscriber)
     const { clock, times } = this.#options
     const id = this.#calls.nextId()
-    const followed: Followed = { id, follower, reached: 'unasked', confirmedBy: id, checked: momentOf(clock) }
-    this.#ids.set(follower, id)
+    const followed: Followed = { id, subscriber, reached: 'unasked', confirmedBy: id, checked: momentOf(clock) }
+    this.#ids.set(subscriber, id)
     this.#followed.set(id, followed)
     this.#calls.link.touch.wake(times.firstTimeoutMs)
     this.#ask([followed])
   }
 
-  /** The follower has room for so many more bytes. */
-  more(follower: Follower, room: number): void {
-    const id = this.#ids.get(follower)
-    if (id === undefined) this.#others.more(follower, room)
-    else if ((this.#current?.version ?? 0) >= CHANGES_VERSION) this.#current?.send([{ type: 'more', id, room }])
+  /** The subscriber has room for so many more bytes. */
+  more(subscriber: Subscriber, room: number): void {
+    const id = this.#ids.get(subscriber)
+    if (id === undefined) this.#others.more(subscriber, room)
+    else if (this.#current?.can('pace changes')) this.#current.send([{ type: 'more', id, room }])
   }
 
-  leave(follower: Follower): void {
-    this.#others.leave(follower)
-    this.#forget(follower)
+  /** The priest lacks the next changes. @returns false if all others have lacked them too */
+  searchElsewhere(subscriber: Subscriber): boolean {
+    const isSearching = this.#others.take(subscriber, this.#calls.link.elsewhere)
+    if (isSearching) this.#forget(subscriber)
+    return isSearching
   }
 
-  #forget(follower: Follower): void {
-    const id = this.#ids.get(follower)
+  leave(subscriber: Subscriber): void {
+    this.#others.leave(subscriber)
+    this.#forget(subscriber)
+  }
+
+  #forget(subscriber: Subscriber): void {
+    const id = this.#ids.get(subscriber)
     if (id === undefined) return
-    this.#ids.delete(follower)
+    this.#ids.delete(subscriber)
     this.#followed.delete(id)
     this.#current?.send([{ type: 'unwatch', id }])
     const { clock, times } = this.#options
@@ -124,7 +131,7 @@ export class WatchFeed implements Watching {
     if (connection === this.#connection || !this.isWanted) return
     // Events do not name their parliament. A priest that has not named it yet does so when it answers a check.
     if (connection.parliament === null) return this.#calls.link.touch.wake(0)
-    if (this.#calls === this.#main && connection.version < CHANGES_VERSION)
+    if (this.#calls === this.#main && !connection.can('pace changes'))
       return this.#use(new PendingCalls({ ...this.#options, objectionTo }))
     this.#connection = connection
     const { clock, times } = this.#options
@@ -135,41 +142,41 @@ export class WatchFeed implements Watching {
 
   /** A watch has the time to wait until a priest has room. */
   rejected(why: ParliamentError): void {
-    if (why.code !== 'OVERLOADED') for (const { follower } of this.#followed.values()) follower.fail(why)
+    if (why.code !== 'OVERLOADED') for (const { subscriber } of this.#followed.values()) subscriber.fail(why)
   }
 
   received(connection: PriestConnection, reply: CitizenReply): boolean {
     if (connection !== this.#current) return false
     const more = 'body' in reply && this.#window?.took(reply.body, this.#options.clock.now())
     if (more) connection.send([more])
-    if (reply.type === 'seen') {
-      this.#calls.link.answered(connection, reply.decree)
-      const behind = new Set(reply.behind)
-      for (const followed of this.#followed.values()) {
-        if (typeof followed.reached !== 'number' || behind.has(followed.id)) continue
-        followed.reached = reply.decree
-        followed.follower.seen(reply.decree)
-      }
-    }
+    if (reply.type === 'seen') this.#seen(connection, reply.decree, new Set(reply.behind))
     const followed = 'id' in reply ? this.#followed.get(reply.id) : undefined
     if (followed === undefined) return false
-    if (reply.type === 'error')
-      this.#refused(connection, followed, new ParliamentError(reply.code, reply.message, 'none'))
-    if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return true
-    const { follower } = followed
-    this.#calls.link.answered(connection, reply.decree)
-    if (reply.type === 'state') connection.gotOwnPage(reply.body, true)
-    if (follower.wantsConfirmations && (followed.reached === 'asked' || reply.type === 'state')) {
+    const news = newsIn(reply, askedBy(followed.subscriber, followed.reached !== 'asked'), connection)
+    if (news instanceof ParliamentError) this.#refused(connection, followed, news)
+    else if (news !== null) this.#served(connection, followed, news)
+    return true
+  }
+
+  #seen(connection: PriestConnection, decree: number, behind: ReadonlySet<number>): void {
+    this.#calls.link.answered(connection, decree)
+    for (const followed of this.#followed.values()) {
+      if (typeof followed.reached !== 'number' || behind.has(followed.id)) continue
+      followed.reached = decree
+      followed.subscriber.receive({ is: 'seen', decree })
+    }
+  }
+
+  #served(connection: PriestConnection, followed: Followed, news: Served): void {
+    const isState = news.is === 'state' || news.is === 'gap'
+    this.#calls.link.answered(connection, news.decree)
+    if (isState) connection.gotOwnPage(news.body, true)
+    if (followed.subscriber.kind.confirms === 'regularly' && (followed.reached === 'asked' || isState)) {
       followed.checked = null
       this.#calls.link.touch.wake(0)
     }
-    const lacks = isLacking(follower, reply, followed.reached !== 'asked', connection.version)
-    followed.reached = reply.decree
-    if (lacks) follower.received({ type: 'watching', id: reply.id, decree: follower.after ?? 0 }, '')
-    if (!this.#ids.has(follower)) return true
-    if (lacks && this.#others.take(follower, this.#calls.link.elsewhere)) this.#forget(follower)
-    else follower.received(lacks && reply.type === 'state' ? { ...reply, lacks } : reply, connection.name)
-    return true
+    followed.reached = news.decree
+    followed.subscriber.receive(news)
   }
 
   /** A watch cannot say that it is out of touch, so it is checked sooner than a mirror. */
@@ -177,10 +184,10 @@ export class WatchFeed implements Watching {
     const moment = momentOf(this.#options.clock)
     let ms = this.isWanted && this.#calls.link.current?.parliament === null ? AT_ONCE : Number.POSITIVE_INFINITY
     for (const followed of this.#followed.values()) {
-      const { follower, reached, confirmedBy } = followed
+      const { subscriber, reached, confirmedBy } = followed
       if (latest !== null && latest.id > confirmedBy && typeof reached === 'number' && reached >= latest.decree)
         this.#confirm(followed, latest)
-      const everyOwnMs = follower.wantsConfirmations ? everyMs : everyMs - this.#options.times.graceMs
+      const everyOwnMs = subscriber.kind.confirms === 'regularly' ? everyMs : everyMs - this.#options.times.graceMs
       ms = Math.min(ms, followed.checked === null ? AT_ONCE : everyOwnMs - msBetween(followed.checked, moment))
     }
     return moment.now + Math.floor(ms)
@@ -189,11 +196,11 @@ export class WatchFeed implements Watching {
   checked(connection: PriestConnection, check: Confirmation, isOwn: boolean): boolean {
     let isComplete = true
     for (const followed of connection === this.#current ? this.#followed.values() : []) {
-      const { id, follower, reached } = followed
+      const { id, subscriber, reached } = followed
       if (id > check.id) continue
       if (typeof reached !== 'number') {
         followed.checked = check.asOf
-        if ((follower.after ?? 0) > check.decree) follower.delayed()
+        if ((subscriber.after ?? 0) > check.decree) subscriber.receive({ is: 'delayed' })
       } else if (isOwn || reached >= check.decree) {
         followed.reached = Math.max(reached, check.decree)
         this.#confirm(followed, check)
@@ -206,7 +213,7 @@ export class WatchFeed implements Watching {
     if (id < followed.confirmedBy) return
     followed.confirmedBy = id
     followed.checked = asOf
-    if (followed.follower.wantsConfirmations) followed.follower.confirmed(asOf)
+    if (followed.subscriber.kind.confirms === 'regularly') followed.subscriber.receive({ is: 'confirmed', asOf })
   }
 
   /** Null from when the link has lost or left a priest until the watches are sent to the next one. */
@@ -220,7 +227,7 @@ export class WatchFeed implements Watching {
     const { times } = this.#options
     const requests = all.map((followed): CitizenRequest => {
       followed.reached = 'asked'
-      return followed.follower.request(followed.id, connection.parliament)
+      return followed.subscriber.request(followed.id, connection.parliament)
     })
     for (let i = 0; i < requests.length; i += REQUESTS_PER_FRAME) {
       connection.send(requests.slice(i, i + REQUESTS_PER_FRAME))
@@ -229,7 +236,7 @@ export class WatchFeed implements Watching {
   }
 
   #refused(connection: PriestConnection, followed: Followed, why: ParliamentError): void {
-    if (isFinal(why.code)) return followed.follower.fail(why)
+    if (isFinal(why.code)) return followed.subscriber.fail(why)
     const { clock, times } = this.#options
     followed.reached = 'unasked'
     this.#refusal = why
@@ -239,21 +246,21 @@ export class WatchFeed implements Watching {
 
   #use(calls: PendingCalls): void {
     if (calls === this.#calls) return
-    const followers = [...this.#ids.keys()]
-    for (const follower of followers) this.leave(follower)
+    const subscribers = [...this.#ids.keys()]
+    for (const subscriber of subscribers) this.leave(subscriber)
     this.#calls.watching = null
     if (this.#calls !== this.#main) this.#calls.close()
     this.#calls = calls
     this.#connection = null
     calls.watching = this
-    for (const follower of followers) this.follow(follower)
+    for (const subscriber of subscribers) this.follow(subscriber)
   }
 }
 
 const AT_ONCE = Number.NEGATIVE_INFINITY
 
-const objectionTo = ({ name, version }: Welcome): ParliamentError | null =>
-  version < WATCH_VERSION ? badRequest(`${name} runs a release that knows no watches`) : null
+const objectionTo = (priest: PriestConnection): ParliamentError | null =>
+  priest.can('serve watches') ? null : badRequest(`${priest.name} runs a release that knows no watches`)
 
 /** With keys of the greatest length, so many requests fit into a frame. */
 const REQUESTS_PER_FRAME = 256

@@ -16,9 +16,11 @@ import { type Entry, type ListInquiry, type Page, pageOf, readPage } from '../ke
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import { yieldingItems } from '../yielding.js'
-import { type EventReader, Following, notServed, type Piece } from './following.js'
 import { type HistoryOptions, historyOf, type KeyHistory } from './history.js'
+import { type EventMaker, LiveWatch } from './live-watch.js'
 import { type Confirmed, KeyMirror, type KeysEvent, type Mirror, type MirrorEvent } from './mirror.js'
+import type { Piece } from './state-pages.js'
+import { KINDS, type Kind, notServed } from './subscriber.js'
 import type { WatchEvent } from './watch-event.js'
 import type { WatchFeed } from './watch-feed.js'
 
@@ -69,7 +71,7 @@ export interface WatchesOptions {
 /** All that a citizen watches. */
 export class OpenWatches {
   readonly #options: WatchesOptions
-  readonly #followings = new Set<{ end(): void }>()
+  readonly #open = new Set<{ end(): void }>()
   #pagesAwaited = 0
 
   constructor(options: WatchesOptions) {
@@ -79,7 +81,10 @@ export class OpenWatches {
   watch(what: Watched, options: WatchOptions = {}): AsyncIterableIterator<WatchEvent, undefined> {
     const topic = topicFrom(what)
     checkCall('watch', options, { after: true, ...OF_EVERY_CALL })
-    return this.#follow<WatchEvent>(topic, options, { ...this.#readerOfKeys(topic), unconfirmed }, true)
+    return this.#follow(KINDS.changes, topic, options, {
+      ...this.#eventsOfKeys(topic),
+      seen: (decree) => ({ kind: 'seen', decree, cursor: this.#cursor(decree) }),
+    })
   }
 
   history(what: Watched, options: HistoryOptions = {}): KeyHistory {
@@ -94,7 +99,7 @@ export class OpenWatches {
     const { clock, feed, inquiry, lastSeen } = this.#options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
     const latest = () => latestDecree(inquiry, { signal, deadlineMs })
-    return historyOf({ topic, place, signal, deadlineMs, clock, feed, latest, lastSeen, open: this.#followings })
+    return historyOf({ topic, place, signal, deadlineMs, clock, feed, latest, lastSeen, open: this.#open })
   }
 
   /** @param convert makes typed values of the texts */
@@ -109,9 +114,10 @@ export class OpenWatches {
     const { signal } = options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
     const plain = this.#follow<WatchEvent | Confirmed>(
+      KINDS.mirror,
       topic,
       { signal, deadlineMs },
-      { ...this.#readerOfKeys(topic), seen: () => null, confirmed: (asOf) => ({ kind: 'confirmed', asOf }) },
+      { ...this.#eventsOfKeys(topic), confirmed: (asOf) => ({ kind: 'confirmed', asOf }) },
     )
     const events =
       convert === undefined
@@ -131,34 +137,34 @@ export class OpenWatches {
   }
 
   watchLock(name: string, options: Pick<WatchOptions, 'signal'> = {}): AsyncIterableIterator<LockEvent, undefined> {
-    return this.#follow<LockEvent>({ lock: name }, options, { ...readerOfLock(), unconfirmed })
+    return this.#follow(KINDS.lock, { lock: name }, options, eventsOfLock())
   }
 
   /** Tells of the place of one lease in a lock: how it is now, and when the lock is granted to it. */
   watchPlace(lock: string, lease: number, options: CallOptions): AsyncIterableIterator<PlaceEvent, undefined> {
-    const reader = readerOfLock(({ waiting, waitingCount }) => ({
+    const events = eventsOfLock(({ waiting, waitingCount }) => ({
       // Below feature level 4 the answer names the first who wait, whichever lease has asked.
       isQueued: waitingCount === undefined ? undefined : waiting.length > 0,
       mayBeOld: !this.#options.feed.isAtPresident,
     }))
-    return this.#follow({ lock, lease }, options, reader)
+    return this.#follow(KINDS.place, { lock, lease }, options, events)
   }
 
   close(): void {
-    for (const following of this.#followings) following.end()
+    for (const watch of this.#open) watch.end()
     this.#options.feed.close()
   }
 
-  #follow<E>(topic: Topic, options: WatchOptions, reader: EventReader<E>, wantsEachChange = false) {
+  #follow<E>(kind: Kind, topic: Topic, options: WatchOptions, events: EventMaker<E>) {
     const { after, signal, deadlineMs } = options
     const place = after === undefined ? { parliament: null, decree: null } : placeOf(after)
     if (place === null)
       throw badRequest(`after is ${nameValue(after)}: it must be the cursor of an event, or the number of a decree.`)
-    const following = new Following<E>({
+    const watch = new LiveWatch<E>({
+      kind,
       topic,
       place,
-      wantsEachChange,
-      reader,
+      events,
       signal,
       deadlineMs: this.#options.deadlineMs(deadlineMs),
       clock: this.#options.clock,
@@ -169,22 +175,20 @@ export class OpenWatches {
           vital({ signal: ending, deadlineMs: ending && deadlineMs }, this.#options.times.inTouchMs),
         ),
       lastSeen: this.#options.lastSeen,
-      onBegun: () => this.#followings.add(following),
-      onEnded: () => this.#followings.delete(following),
+      open: this.#open,
     })
-    return yieldingItems(this.#options.clock, following)
+    return yieldingItems(this.#options.clock, watch)
   }
 
-  #readerOfKeys(topic: ReturnType<typeof topicFrom>): EventReader<WatchEvent> {
+  #eventsOfKeys(topic: ReturnType<typeof topicFrom>): EventMaker<WatchEvent> {
     return {
-      state: (decree, body, by, isSplit) =>
+      state: ({ decree, body, by, isSplit }) =>
         this.#piece(
           topic,
           'key' in topic ? pageOfKey(topic.key, decree, body) : pageOf(decree, by, body),
           isSplit ? [] : null,
         ),
       change: (decree, body) => ({ kind: 'change', decree, cursor: this.#cursor(decree), changes: changesIn(body) }),
-      seen: (decree) => ({ kind: 'seen', decree, cursor: this.#cursor(decree) }),
     }
   }
 
@@ -262,15 +266,12 @@ export function topicFrom(what: Watched): { readonly key: string } | { readonly 
   return { key }
 }
 
-const unconfirmed = <E>(state: E): E => ({ ...state, unconfirmed: true })
-
-const readerOfLock = (placeIn?: (state: LockState) => Partial<PlaceEvent>): EventReader<PlaceEvent> => ({
-  state(decree, body) {
+const eventsOfLock = (placeIn?: (state: LockState) => Partial<PlaceEvent>): EventMaker<PlaceEvent> => ({
+  state({ decree, body }) {
     const state = decode(readLockState, body, 'none')
     return { event: { decree, holders: state.holders, ...placeIn?.(state) }, size: 0, more: null }
   },
   change: (decree, body) => ({ decree, holders: JSON.parse(textOf(body)) }),
-  seen: () => null,
 })
 
 function pageOfKey(key: string, decree: number, body: Uint8Array): Page {

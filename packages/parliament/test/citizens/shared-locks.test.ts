@@ -2,7 +2,7 @@ import type { Citizen, ListedLock, WebLock } from '@paxon/citizen'
 import { leaseBody, lockBody, shareBody } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
-import { Following, OpenWatches } from '../../../../testing/internals.js'
+import { LiveWatch, OpenWatches } from '../../../../testing/internals.js'
 import { Island } from '../../../../testing/priest/island.js'
 
 /** Shared locks, freeing, and the Web Locks API, with real priests. */
@@ -68,13 +68,13 @@ test('the other locks of a lease stay when one is freed', async () => {
 
 test('a waiter is told of its own grant only', async () => {
   const { island, ada, bob, soon } = await setUp()
-  const events = jest.spyOn(Following.prototype, 'received')
+  const events = jest.spyOn(LiveWatch.prototype, 'receive')
   const first = await soon(bob.acquire('l'))
   const all = Promise.all(Array.from({ length: 20 }, () => ada.lock('l', () => {}, { ttlMs: HOUR })))
   await island.pass(500)
   await soon(first.release())
   await soon(all)
-  expect(events.mock.calls.filter(([{ type }]) => type === 'event')).toHaveLength(20)
+  expect(events.mock.calls.filter(([{ is }]) => is === 'change')).toHaveLength(20)
 })
 
 test.each([

@@ -54,6 +54,8 @@ export interface Verdict {
    * If not, it gets no new seat, and as president it hands over to a priest that may. With a `halt` it resigns at once.
    */
   readonly mayPreside: boolean
+  /** Whether a dispute alone keeps it from presiding. The core hears of that only at a tick, since most end at once. */
+  readonly isDisputedSeat: boolean
   /** Whether a snapshot may be written. Otherwise edited laws could form a majority for a state against the past. */
   readonly maySave: boolean
   /** Only a person can help, so the priest does not even forward requests to the president. */
@@ -84,6 +86,7 @@ export function verdictOn(facts: LawFacts): Verdict {
     isReady,
     // A disputed president may not reach the priest that could end the dispute. A learner may be that priest.
     mayPreside: isReady || (mayRead && facts.wantsSeat),
+    isDisputedSeat: why === 'disputed' && !facts.wantsSeat,
     maySave: facts.isChecked && facts.halt === null,
     hasFailed: action === 'refuse' && why !== 'in doubt',
     halt: facts.halt,

@@ -12,7 +12,7 @@ import {
 import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
 import type { Requester } from '../requester.js'
 import type { Rights } from '../rights/rights.js'
-import type { Watcher } from '../store/watches.js'
+import type { Watcher } from '../store/watch-kinds.js'
 import { splitIntoFrames } from './request.js'
 
 export interface CitizenHandlers {

@@ -1,37 +1,18 @@
 import type { Clock } from '@paxon/messenger'
-import type { Topic } from '@paxon/wire'
 import { TURN_MS_MAX } from '../request-limits.js'
-import type { ChangeHistory, NoStretch, Stretch } from './change-history.js'
+import type { ChangeHistory, Stretch } from './change-history.js'
 import { concerns, encodeWithCause, type SharedBody, sharedBody } from './topics.js'
+import { hasRoom, isCongested, send, type Watch } from './watch-kinds.js'
 
-export type Lack = Exclude<NoStretch, 'later'>
-
-/** A watch that is behind. */
-export interface Reader {
-  readonly topic: Topic
-  /** It reads attached texts. */
-  readonly attached?: true | undefined
-  /** It has been sent all changes up to this decree. Null: it waits for the state. */
-  after: number | null
-  /** Where a reading of the history ends; undefined for a watch that goes on. */
-  readonly upTo: number | undefined
-}
-
-export interface CatchUpOptions<R> {
+export interface CatchUpOptions {
   readonly history: Pick<ChangeHistory, 'read' | 'keepTail'>
   readonly clock: Clock
   /** The last decree that the law has applied; null while its answers must not be given. */
   readonly applied: () => number | null
-  readonly hasRoom: (reader: R) => boolean
-  /** Its connection takes no more, so it does not get the rest of a stretch, which is read again later. */
-  readonly isCongested: (reader: R) => boolean
-  readonly send: (reader: R, decree: number, body: Uint8Array) => void
   /** Sends the state, and moves the reader to its decree. @returns its bytes */
-  readonly sendState: (reader: R) => number
+  readonly sendState: (reader: Watch) => number
   /** A reading of the history has got further, perhaps to its end. */
-  readonly advanced: (reader: R, after: number) => void
-  /** This priest does not have the changes that the reader needs next. */
-  readonly lacks: (reader: R, why: Lack) => void
+  readonly advanced: (reader: Watch, after: number) => void
 }
 
 /** The bytes that one step sends; the last reader may exceed it. */
@@ -47,14 +28,14 @@ const RETRY_MS_MAX = 100
  * Brings watches up to date that are behind. One stretch of the history is in memory at a time, however many read and
  * however far behind they are, and all who are within it share it. The priest does its other work between two steps.
  */
-export class CatchUp<R extends Reader> {
+export class CatchUp {
   /** Since when a stretch is wanted and the disk gives none; null otherwise. */
   stuckSince: number | null = null
-  private readonly options: CatchUpOptions<R>
+  private readonly options: CatchUpOptions
   /** The one that has waited longest comes first. */
-  private readonly behind = new Set<R>()
+  private readonly behind = new Set<Watch>()
   /** The readers that are served next, from the last to the first. Without a stretch they get the state. */
-  private round: { readonly stretch: Stretch | null; readonly readers: R[]; readonly bodies: SharedBody[] } | null =
+  private round: { readonly stretch: Stretch | null; readonly readers: Watch[]; readonly bodies: SharedBody[] } | null =
     null
   private rounds = 0
   private reading: object | null = null
@@ -62,21 +43,21 @@ export class CatchUp<R extends Reader> {
   private retryMs = 1
   private sentBytes = 0
 
-  constructor(options: CatchUpOptions<R>) {
+  constructor(options: CatchUpOptions) {
     this.options = options
   }
 
-  get readers(): ReadonlySet<R> {
+  get readers(): ReadonlySet<Watch> {
     return this.behind
   }
 
-  add(reader: R): void {
+  add(reader: Watch): void {
     this.behind.add(reader)
     if (reader.after !== null) this.options.history.keepTail(true)
     this.wake()
   }
 
-  delete(reader: R): void {
+  delete(reader: Watch): void {
     if (this.behind.delete(reader) && this.behind.size === 0) this.reset()
   }
 
@@ -119,8 +100,8 @@ export class CatchUp<R extends Reader> {
     this.retryMs = Math.min(RETRY_MS_MAX, 2 * this.retryMs)
   }
 
-  private ready(): R[] {
-    return [...this.behind].filter(this.options.hasRoom).reverse()
+  private ready(): Watch[] {
+    return [...this.behind].filter(hasRoom).reverse()
   }
 
   /** @returns whether somebody can be served at once */
@@ -148,7 +129,7 @@ export class CatchUp<R extends Reader> {
   }
 
   private read(after: number): void {
-    const { history, clock, lacks } = this.options
+    const { history, clock } = this.options
     const reading = { isAwaited: false }
     this.reading = reading
     this.stuckSince ??= clock.now()
@@ -158,35 +139,38 @@ export class CatchUp<R extends Reader> {
       if (read === 'later') return this.retry()
       this.stuckSince = null
       this.retryMs = 1
-      if (typeof read === 'string') for (const reader of this.behind) if (reader.after === after) lacks(reader, read)
+      if (typeof read === 'string')
+        for (const reader of this.behind)
+          if (reader.after === after) Object.assign(reader, { after: null, lacks: read })
       this.round = { stretch: typeof read === 'string' ? null : read, readers: this.ready(), bodies: [] }
       if (reading.isAwaited) this.step()
     })
     reading.isAwaited = true
   }
 
-  private serve(reader: R, upTo: number): void {
-    if (!this.behind.has(reader) || !this.options.hasRoom(reader)) return
+  private serve(reader: Watch, upTo: number): void {
+    if (!this.behind.has(reader) || !hasRoom(reader)) return
     if (reader.after === null) this.sentBytes += REPLY_BYTES + this.options.sendState(reader)
     else this.sendStretch(reader, reader.after)
     if (reader.after === upTo) this.delete(reader)
   }
 
-  private sendStretch(reader: R, after: number): void {
+  private sendStretch(reader: Watch, after: number): void {
     const { stretch, bodies = [] } = this.round ?? {}
     if (!stretch || after < stretch.after || after >= stretch.to) return
     const isOwn = concerns(reader.topic)
-    const isReading = reader.upTo !== undefined
-    const to = Math.min(stretch.to, reader.upTo ?? stretch.to)
+    const isReading = reader.kind === 'history'
+    const to = isReading ? Math.min(stretch.to, reader.upTo) : stretch.to
     const unsent = stretch.changed.find(({ number, decree, changes }, at) => {
       if (number <= after || number > to || !changes.some(isOwn)) return false
-      if (this.options.isCongested(reader)) return true
+      // The rest of the stretch is read again later.
+      if (isCongested(reader)) return true
       const isShared = !isReading && changes.every(isOwn)
       const bodyIn = (isShared ? bodies[at] : undefined) ?? sharedBody(changes.filter(isOwn))
       if (isShared) bodies[at] = bodyIn
       const body = isReading ? encodeWithCause(changes.filter(isOwn), decree, reader.attached) : bodyIn(reader.attached)
       this.sentBytes += REPLY_BYTES + body.length
-      this.options.send(reader, number, body)
+      send(reader, number, body)
       return false
     })
     reader.after = unsent === undefined ? to : unsent.number - 1

@@ -1,12 +1,12 @@
-import { hasMore, type KeyValueLaw, memoryOf } from '@paxon/law'
+import { hasMore, type KeyValueLaw } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { LegislatorCore } from '@paxon/synod'
 import {
   ALL_WATCHES,
+  badRequest,
   CHANGES_VERSION,
   type CitizenReply,
   type CitizenRequest,
-  EVENT_ROOM_BYTES,
   ParliamentError,
   WINDOW_BYTES,
 } from '@paxon/wire'
@@ -14,22 +14,21 @@ import type { LawKeeper } from '../law/law-keeper.js'
 import { roomBeside, shareOf } from '../memory-budget.js'
 import { TURN_BYTES_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
-import { CatchUp, type Lack, type Reader } from './catch-up.js'
+import { CatchUp } from './catch-up.js'
 import type { ChangeHistory } from './change-history.js'
 import { KeptCopies } from './kept-copies.js'
-import { nameIn, questionFor, type SharedBody, TopicIndex } from './topics.js'
-
-/** The connection of a citizen that watches. */
-export interface Watcher {
-  /** The replies of one turn leave together. */
-  push(reply: CitizenReply): void
-  /** Bytes that were sent to the citizen and not taken by the network yet. */
-  readonly unreadBytes: number
-  /** Of the messages that the citizen speaks. */
-  readonly version: number
-  /** How many more bytes of events and states may be on their way, if the citizen limits that. */
-  window?: number
-}
+import { questionFor, type SharedBody, TopicIndex } from './topics.js'
+import {
+  bytesOf,
+  hasRoom,
+  send,
+  useWindow,
+  type Watch,
+  type Watcher,
+  type WatchRequest,
+  wantsEachChange,
+  watchFor,
+} from './watch-kinds.js'
 
 export interface WatchesOptions {
   readonly me: string
@@ -44,28 +43,14 @@ export interface WatchesOptions {
 }
 
 type Reach = Extract<CitizenReply, { type: 'watching' }>['reach']
-type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
-
-/** `after` counts only until the watch is up to date. From then on it gets each change as the law makes it. */
-interface Watch extends Reader, Readonly<Pick<WatchRequest, 'id' | 'seen'>> {
-  readonly watcher: Watcher
-  /** How many more bytes of events its reader takes. Null for one that is content with the state, such as a mirror. */
-  room: number | null
-  /** Why this priest does not have its changes, if that is why it waits for the state. */
-  lacks: Lack | null
-}
 
 /** The most watches of one citizen. */
 export const WATCHES_OF_CITIZEN_MAX = 10_000
 /** The most watches of all citizens of a priest. */
 export const WATCHES_MAX = 100_000
-/** What V8 needs for a watch beside the characters of its topic, about. */
-const WATCH_BYTES = 280
-/** What it needs for an event until it is sent, and for a body beside its bytes. */
+/** What V8 needs for an event until it is sent, and for a body beside its bytes. */
 const EVENT_BYTES = 64
 const BODY_BYTES = 200
-/** With more bytes that the network has not taken, the watches of a citizen wait. */
-export const UNREAD_BYTES_MAX = 1024 * 1024
 /** A watch is far behind if more bytes of the ledger follow its place. */
 export const FAR_BYTES = 4 * 1024 * 1024
 /** The most citizens that begin far behind and have not caught up. */
@@ -82,10 +67,6 @@ const PACE_MS = 3_000
 
 const NO_BYTES: Uint8Array = new Uint8Array(0)
 
-/** The index has another text with the name of a lock for each who waits for it. */
-const bytesOf = ({ topic }: Pick<Watch, 'topic'>): number =>
-  WATCH_BYTES + ('lease' in topic ? 2 : 1) * memoryOf(nameIn(topic))
-
 /**
  * What citizens follow at this priest. Changes come from its own law, so any priest can serve a watch, and each change
  * is sent once and in the order of the decrees. A watch is a place in that order: one that has no room for a change, or
@@ -97,7 +78,7 @@ export class Watches {
   /** Why the law does not know a question yet, because of the parliament's feature level. */
   private readonly refusalForLevel: (question: Uint8Array) => ParliamentError | null
   private readonly options: WatchesOptions
-  private readonly catchUp: CatchUp<Watch>
+  private readonly catchUp: CatchUp
   private readonly index = new TopicIndex<Watch>()
   private readonly byWatcher = new Map<Watcher, Map<number, Watch>>()
   private count = 0
@@ -119,19 +100,12 @@ export class Watches {
     this.refusalForLevel = refusalForLevel
     this.options = options
     const { clock, history, keeper } = options
-    this.catchUp = new CatchUp<Watch>({
+    this.catchUp = new CatchUp({
       history,
       clock,
       applied: () => (keeper.verdict.mayRead ? keeper.number : null),
-      hasRoom,
-      isCongested: ({ watcher }) => (watcher.window ?? 1) <= 0,
-      send,
-      sendState: (watch) => this.sendState(watch),
+      sendState: (watch) => (watch.kind === 'history' ? this.breakOff(watch) : this.sendState(watch)),
       advanced: (watch, after) => this.tellProgress(watch, after),
-      lacks: (watch, why) => {
-        watch.after = null
-        watch.lacks = why
-      },
     })
     this.copies = new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
   }
@@ -161,7 +135,8 @@ export class Watches {
     const own = byCitizen.get(citizen)
     if (own === undefined) return 'no watcher'
     const { readers } = this.catchUp
-    if (readers.size > 0) for (const watch of own.values()) if (watch.room === null && readers.has(watch)) return 'owed'
+    if (readers.size > 0)
+      for (const watch of own.values()) if (!wantsEachChange(watch) && readers.has(watch)) return 'owed'
     return 'served'
   }
 
@@ -176,49 +151,17 @@ export class Watches {
   }
 
   watch(watcher: Watcher, request: WatchRequest): void {
-    const { me, core } = this.options
-    const { id, topic, after, upTo, unconfirmed, attached, room = null } = request
-    const seen = unconfirmed ? Math.max(request.seen, core.passedTo) : request.seen
-    const refuse = (error: ParliamentError) => watcher.push(errorReply(id, error))
-    if (upTo !== undefined && (room === null || 'lock' in topic))
-      return refuse(new ParliamentError('BAD_REQUEST', 'a reading of the history is about keys, and names its room'))
-    let question: Uint8Array
-    try {
-      question = questionFor(topic)
-    } catch (error) {
-      if (!(error instanceof RangeError)) throw error
-      return refuse(new ParliamentError('BAD_REQUEST', error.message))
-    }
-    const refusal = this.refusalForState() ?? this.refusalForLevel(question)
-    if (refusal !== null) return refuse(refusal)
-    if (unconfirmed && core.state !== 'legislator')
-      return refuse(new ParliamentError('BEHIND', `no majority answers, and ${me} has no vote, so it may lack any key`))
+    const { id, seen, unconfirmed } = request
+    const watch = watchFor(request, watcher, unconfirmed ? Math.max(seen, this.options.core.passedTo) : seen)
+    if (watch === null)
+      return watcher.push(errorReply(id, badRequest('a reading of the history is about keys, and names its room')))
+    const refusal = this.refusalToServe(request) ?? this.refusalForLimits(watch)
+    if (refusal !== null) return watcher.push(errorReply(id, refusal))
+    if (this.beginsFarBehind(watch)) this.far.add(watcher)
     const own = this.byWatcher.get(watcher) ?? new Map<number, Watch>()
-    if (own.size >= WATCHES_OF_CITIZEN_MAX)
-      return refuse(
-        new ParliamentError('BAD_REQUEST', `a citizen may have ${WATCHES_OF_CITIZEN_MAX} watches: end some`),
-      )
-    if (this.count >= WATCHES_MAX || this.watchBytes + bytesOf(request) > shareOf(this.law))
-      return refuse(new ParliamentError('OVERLOADED', `${me} serves ${this.count} watches already: ask another priest`))
-    if (
-      room !== null &&
-      (after !== null || upTo !== undefined) &&
-      !this.far.has(watcher) &&
-      this.options.history.bytesAfter(after ?? 0) > FAR_BYTES
-    ) {
-      if (this.far.size >= FAR_CITIZENS_MAX)
-        return refuse(
-          new ParliamentError(
-            'OVERLOADED',
-            `${FAR_CITIZENS_MAX} clients catch up at ${me} already: ask another priest`,
-          ),
-        )
-      this.far.add(watcher)
-    }
     // An id that is used twice replaces the first watch.
     this.unwatch(watcher, id)
     this.law.tellsLocks = true
-    const watch: Watch = { id, topic, after, upTo, seen, watcher, room, attached, lacks: null }
     this.byWatcher.set(watcher, own)
     own.set(id, watch)
     this.count += 1
@@ -227,10 +170,43 @@ export class Watches {
     if (request.checks) this.checking.set(watcher, (this.checking.get(watcher) ?? new Set<Watch>()).add(watch))
   }
 
+  private refusalToServe({ topic, unconfirmed }: WatchRequest): ParliamentError | null {
+    const { me, core } = this.options
+    let question: Uint8Array
+    try {
+      question = questionFor(topic)
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error
+      return badRequest(error.message)
+    }
+    const refusal = this.refusalForState() ?? this.refusalForLevel(question)
+    if (refusal !== null || !unconfirmed || core.state === 'legislator') return refusal
+    return new ParliamentError('BEHIND', `no majority answers, and ${me} has no vote, so it may lack any key`)
+  }
+
+  private refusalForLimits(watch: Watch): ParliamentError | null {
+    const { me } = this.options
+    if ((this.byWatcher.get(watch.watcher)?.size ?? 0) >= WATCHES_OF_CITIZEN_MAX)
+      return badRequest(`a citizen may have ${WATCHES_OF_CITIZEN_MAX} watches: end some`)
+    if (this.count >= WATCHES_MAX || this.watchBytes + bytesOf(watch) > shareOf(this.law))
+      return new ParliamentError('OVERLOADED', `${me} serves ${this.count} watches already: ask another priest`)
+    if (this.far.size >= FAR_CITIZENS_MAX && !this.far.has(watch.watcher) && this.beginsFarBehind(watch))
+      return new ParliamentError(
+        'OVERLOADED',
+        `${FAR_CITIZENS_MAX} clients catch up at ${me} already: ask another priest`,
+      )
+    return null
+  }
+
+  private beginsFarBehind({ kind, after }: Watch): boolean {
+    const readsHistory = kind === 'history' || (kind === 'changes' && after !== null)
+    return readsHistory && this.options.history.bytesAfter(after ?? 0) > FAR_BYTES
+  }
+
   more(watcher: Watcher, { id, room }: Extract<CitizenRequest, { type: 'more' }>): void {
     if (id === ALL_WATCHES) this.catchUp.wake()
     const watch = this.byWatcher.get(watcher)?.get(id)
-    if (watch === undefined || watch.room === null) return
+    if (watch === undefined || !wantsEachChange(watch)) return
     watch.room += room
     if (this.catchUp.readers.has(watch)) this.catchUp.wake()
   }
@@ -272,10 +248,9 @@ export class Watches {
     const { number } = this.options.keeper
     const { size } = this.waiting
     for (const watch of this.waiting) {
-      const { after, upTo, seen } = watch
-      if (number < Math.max(after ?? 0, upTo ?? 0, seen)) continue
-      if (upTo === undefined) this.beginWatch(watch)
-      else if (this.options.history.findDate(upTo)) this.beginReading(watch, upTo)
+      if (number < watch.beginsAt) continue
+      if (watch.kind !== 'history') this.beginWatch(watch)
+      else if (this.options.history.findDate(watch.upTo)) this.beginReading(watch)
     }
     if (this.waiting.size < size) this.catchUp.step()
   }
@@ -289,15 +264,15 @@ export class Watches {
   }
 
   /** A reading of the history is behind until it ends, so it needs no place in the index. */
-  private beginReading(watch: Watch, upTo: number): void {
+  private beginReading(watch: Watch): void {
     const { from, since } = this.options.history
-    const after = watch.after ?? Math.min(from - 1, upTo)
+    const after = watch.after ?? Math.min(from - 1, watch.upTo)
     this.waiting.delete(watch)
     this.fallBehind(watch, after)
     this.tellProgress(watch, after, { from, since })
   }
 
-  private tellProgress({ watcher, id, upTo = 0 }: Watch, decree: number, reach?: Reach): void {
+  private tellProgress({ watcher, id, upTo }: Watch, decree: number, reach?: Reach): void {
     watcher.push({ type: 'watching', id, decree, ...(reach && { reach }) })
     if (decree >= upTo) this.unwatch(watcher, id)
   }
@@ -349,7 +324,7 @@ export class Watches {
   private needsSeen(watcher: Watcher, own: ReadonlyMap<number, Watch>): boolean {
     if (!this.paced.has(watcher)) return true
     if (watcher.version < CHANGES_VERSION) return this.watchers <= CROWD
-    return [...own.values()].some(({ room }) => room !== null)
+    return [...own.values()].some(wantsEachChange)
   }
 
   /** This priest leaves, or opens its ledger again. */
@@ -385,7 +360,7 @@ export class Watches {
     const why = new ParliamentError('BEHIND', `the disk of ${this.options.me} is too slow to read old changes`, 'none')
     this.catchUp.stuckSince = now
     for (const watch of this.catchUp.readers) {
-      if (watch.room === null) watch.after = null
+      if (!wantsEachChange(watch)) watch.after = null
       if (watch.after === null || !hasRoom(watch)) continue
       watch.watcher.push(errorReply(watch.id, why))
       this.unwatch(watch.watcher, watch.id)
@@ -431,25 +406,28 @@ export class Watches {
     this.catchUp.add(watch)
   }
 
-  /**
-   * Locks have no history. For a mirror, the state is cheaper once the ledger has grown by more than the store takes.
-   */
-  private prefersState({ topic, room, after }: Watch): boolean {
-    if (after === null || 'lock' in topic) return true
-    if (room !== null) return false
+  private prefersState({ kind, topic, after }: Watch): boolean {
+    if (after === null || kind === 'lock') return true
+    if (kind !== 'mirror') return false
+    // The state is cheaper once the ledger has grown by more than the store takes.
     return this.options.history.bytesAfter(after) > FAR_BYTES + ('key' in topic ? 0 : this.law.use.usedBytes)
+  }
+
+  /** A reading of the history has no use for a state, so an empty one tells it that it cannot go on here. */
+  private breakOff({ watcher, id, lacks }: Watch): number {
+    const why = {
+      ...(lacks !== null && { lacks: true as const }),
+      ...(lacks === 'damaged' && { isDamaged: true as const }),
+    }
+    watcher.push({ type: 'state', id, decree: this.options.keeper.number, ...why, body: NO_BYTES })
+    this.unwatch(watcher, id)
+    return 0
   }
 
   private sendState(watch: Watch): number {
     const { keeper } = this.options
     const { id, topic } = watch
     const lacks = watch.lacks !== null
-    if (watch.upTo !== undefined) {
-      const why = { ...(lacks && { lacks }), ...(watch.lacks === 'damaged' && { isDamaged: true as const }) }
-      watch.watcher.push({ type: 'state', id, decree: keeper.number, ...why, body: NO_BYTES })
-      this.unwatch(watch.watcher, id)
-      return 0
-    }
     watch.after = keeper.number
     const question = questionFor(topic, watch.attached && this.law.takesAttached)
     const answer = keeper.inquire(question)
@@ -476,20 +454,4 @@ export class Watches {
     })
     return body.length
   }
-}
-
-/** What is told of a lock is short, and does not wait for the window. */
-const hasRoom = ({ watcher, room, topic }: Watch): boolean =>
-  (room === null || room > 0) &&
-  watcher.unreadBytes <= UNREAD_BYTES_MAX &&
-  ((watcher.window ?? 1) > 0 || 'lock' in topic)
-
-function useWindow({ watcher }: Watch, body: Uint8Array): void {
-  if (watcher.window !== undefined) watcher.window -= EVENT_ROOM_BYTES + body.length
-}
-
-function send(watch: Watch, decree: number, body: Uint8Array): void {
-  if (watch.room !== null) watch.room -= EVENT_ROOM_BYTES + body.length
-  useWindow(watch, body)
-  watch.watcher.push({ type: 'event', id: watch.id, decree, body })
 }

@@ -18,8 +18,8 @@ facts            | action | why                    | status            | what is
 nothing          | answer | good                   | good              | mayRead isReady mayPreside maySave
 unproven         | hold   | unconfirmed            | good              | holdsWrites mayRead isReady mayPreside maySave
 migrated         | hold   | unconfirmed            | good              | holdsWrites mayRead isReady mayPreside maySave
-dispute          | hold   | disputed               | good              | holdsWrites mayRead maySave
-dispute unproven | hold   | disputed               | good              | holdsWrites mayRead maySave
+dispute          | hold   | disputed               | good              | holdsWrites mayRead isDisputedSeat maySave
+dispute unproven | hold   | disputed               | good              | holdsWrites mayRead isDisputedSeat maySave
 dispute learner  | hold   | disputed               | good              | holdsWrites mayRead mayPreside maySave
 rebuild          | wait   | rebuilding             | rebuilding        | maySave
 rebuild learner  | wait   | rebuilding             | rebuilding        | maySave

@@ -73,7 +73,7 @@ describe('a planted bug is found:', () => {
   })
 
   it('a priest sends the state although it has the changes', async () => {
-    jest.spyOn(ChangeHistory.prototype, 'read').mockImplementation((_, done) => done('lacking'))
+    jest.spyOn(ChangeHistory.prototype, 'read').mockImplementation((_, done) => done('cut'))
     expect((await firstFailure({ changePlan: only({ 'power loss': 600 }) })).why).toMatch(
       /each history has the changes/,
     )

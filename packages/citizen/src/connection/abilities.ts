@@ -1,0 +1,36 @@
+import { CHANGES_VERSION, type CitizenReply, ROLL_VERSION, WATCH_VERSION } from '@paxon/wire'
+
+// Priests of all releases work side by side. This file alone knows how each shows what it can do, and
+// `PriestConnection.can` is how the rest of the client asks.
+
+export type Welcome = Extract<CitizenReply, { type: 'welcome' }>
+
+export type Ability =
+  | 'serve watches'
+  | 'answer about the roll'
+  | 'pace changes'
+  | 'take attached texts'
+  | 'tell a history'
+
+/** @param firstReply to a request that needs the ability, where an older priest ignores a field instead of refusing */
+type Sign = (welcome: Pick<Welcome, 'version' | 'attached'>, firstReply?: CitizenReply) => boolean
+
+export const ABILITIES: Readonly<Record<Ability, Sign>> = {
+  /** From 0.2 on. */
+  'serve watches': ({ version }) => version >= WATCH_VERSION,
+  /** From 0.3 on. */
+  'answer about the roll': ({ version }) => version >= ROLL_VERSION,
+  /** From 0.6 on, a priest sends only the changes that the client has room for, and says if it lacks some. */
+  'pace changes': ({ version }) => version >= CHANGES_VERSION,
+  /** From 0.7 on, and only with the built-in law. */
+  'take attached texts': ({ attached }) => attached === true,
+  /** From 0.7 on. An older priest serves an ordinary watch instead. */
+  'tell a history': (_, firstReply) => firstReply?.type === 'watching' && firstReply.reach !== undefined,
+}
+
+/**
+ * What the law can do depends on the feature level of the parliament, and not on one priest. A priest of an older
+ * release passes a call that it does not know on to its law, which refuses it with these words.
+ */
+export const isRefusedAsUnknown = (refusal: string): boolean =>
+  /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/.test(refusal)

@@ -1,0 +1,385 @@
+import { type Clock, inBackground, warn } from '@paxon/messenger'
+import type { ParliamentError, Place, Topic } from '@paxon/wire'
+import { onAbort } from '../calls/sending-and-retries.js'
+import type { LastSeen } from '../connection/last-seen.js'
+import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
+import { isFinal } from '../errors.js'
+import type { Moment } from '../moment.js'
+import { FirstState } from './first-state.js'
+import { Inbox } from './inbox.js'
+import type { News, Served, State } from './news.js'
+import { type Piece, StatePages } from './state-pages.js'
+import { type Kind, notPassed, notServed, type Subscriber, type WatchRequest } from './subscriber.js'
+import type { WatchFeed } from './watch-feed.js'
+
+/** Makes events of what arrives. Whatever it throws ends the iteration. */
+export interface EventMaker<E> {
+  state(state: State): Piece<E>
+  change(decree: number, body: Uint8Array): E
+  seen?(decree: number): E
+  confirmed?(asOf: Moment): E
+}
+
+export interface LiveWatchOptions<E> {
+  readonly kind: Kind
+  readonly topic: Topic
+  readonly place: Place
+  readonly events: EventMaker<E>
+  readonly signal: AbortSignal | undefined
+  /** How long it may take until a priest serves it. After that it goes on whatever happens. */
+  readonly deadlineMs: number
+  readonly clock: Clock
+  readonly feed: WatchFeed
+  /** Asks a majority for the last decree. Rejects with `WRONG_PARLIAMENT` if the citizen has seen a later one. */
+  readonly latest: (signal?: AbortSignal) => Promise<number>
+  readonly lastSeen: LastSeen
+  /** Those that end when the citizen is closed. */
+  readonly open: Set<{ end(): void }>
+}
+
+type Phase =
+  /** The program has not asked for an event yet, so nothing was sent. */
+  | { readonly is: 'new' }
+  /** It is subscribed, and holds its first state back until `first` lets that pass. */
+  | { readonly is: 'confirming'; readonly first: FirstState }
+  /** It is subscribed, and gives what arrives. */
+  | { readonly is: 'following' }
+  /** Too much is unread, so it has left the feed. It subscribes again when the program has read everything. */
+  | { readonly is: 'paused'; readonly first: FirstState | null }
+  /** `error` is given to the program once. It is null after that, and after an orderly end. */
+  | { readonly is: 'over'; readonly error: unknown }
+
+/**
+ * A watch *starts over* when the program gets a state although it has had events, or has named where to go on. This
+ * table has all reasons for that, and `#startOver` carries them out. Nothing else is one: after a lost connection, at
+ * another priest, or with a slow reader of each change, the watch goes on after the last decree that has arrived.
+ *
+ * - `unread`: whether the events that wait for the program stay. An unfinished state among them never does.
+ * - `next`: where the new state comes from.
+ */
+const STARTS_OVER = {
+  /** No priest that can be reached has the changes. A mirror does not ask the others, and takes the state at once. */
+  'changes are lost': { unread: 'stay', next: 'it has arrived' },
+  /** The priest has rebuilt its law and may have told wrong things, or the state is cheaper for a mirror or a lock. */
+  'the priest sends a state': { unread: 'go', next: 'it has arrived' },
+  /** The priest no longer keeps the rest of a long state, or is gone. */
+  'a page is lost': { unread: 'go', next: 'ask now' },
+  /** A majority is further than the first state, or is silent so that a voter has to give one. The program got none. */
+  'the first state is stale': { unread: 'go', next: 'ask now' },
+  /** The program reads too slowly, and does not want each change. */
+  'too much is unread': { unread: 'go', next: 'ask after the pause' },
+  /** The client follows a restored parliament. A cursor of another parliament leads to a state likewise: see `after`. */
+  'the parliament is replaced': { unread: 'go', next: 'the feed asks' },
+  'an assertion has failed': { unread: 'go', next: 'ask now' },
+} as const
+
+interface Unread<E> extends Omit<Piece<E>, 'size'> {
+  readonly kind: 'state' | 'change' | 'seen'
+}
+
+interface Waiting<E> {
+  readonly resolve: (result: IteratorResult<E, undefined>) => void
+  readonly reject: (error: unknown) => void
+}
+
+/**
+ * One iteration over what changes, for `watch`, `mirror` and locks. It begins with the first `next`, and ends without
+ * an error by `return` (as `break` calls it), when its signal aborts, and when the citizen is closed.
+ *
+ * News from the feed become events in the inbox, where they wait until the program asks. {@link Phase} says what it is
+ * doing, and {@link STARTS_OVER} when the program gets the state again.
+ */
+export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefined> {
+  readonly kind: Kind
+  readonly #options: LiveWatchOptions<E>
+  readonly #inbox: Inbox<Unread<E>>
+  readonly #waiting: Waiting<E>[] = []
+  #phase: Phase = { is: 'new' }
+  /** Everything up to here has arrived. It names a parliament only while no priest serves the watch. */
+  #place: Place
+  /** Of the last state. A page that is due comes before the inbox. */
+  #pages: StatePages<E> | null = null
+  /** A state was lost before its end. Later ones are fetched at once, or a slow reader might never finish any. */
+  #readsAhead = false
+  /** The program is reading a first state that no majority has confirmed. */
+  #isUnconfirmed = false
+  #stopListening = () => {}
+  #stopDeadline = () => {}
+
+  constructor(options: LiveWatchOptions<E>) {
+    this.#options = options
+    this.kind = options.kind
+    this.#place = options.place
+    this.#inbox = new Inbox(this.kind.wantsEachChange ? (bytes) => options.feed.more(this, bytes) : null)
+  }
+
+  // What the program calls.
+
+  next(): Promise<IteratorResult<E, undefined>> {
+    return new Promise((resolve, reject) => {
+      if (this.#phase.is === 'new') this.#begin()
+      this.#waiting.push({ resolve, reject })
+      this.#give()
+    })
+  }
+
+  async return(): Promise<IteratorResult<E, undefined>> {
+    this.end()
+    return { done: true, value: undefined }
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  end(): void {
+    this.fail(null)
+  }
+
+  // What the feed calls.
+
+  get after(): number | null {
+    return this.#afterIn(this.#options.lastSeen.parliament)
+  }
+
+  request(id: number, parliament: string | null): WatchRequest {
+    const { topic, lastSeen } = this.#options
+    const after = this.#afterIn(parliament)
+    const room = this.kind.wantsEachChange && { room: this.#inbox.renewCredit() }
+    const ofFirst = this.#first?.requested(after)
+    return { type: 'watch', attached: true, id, topic, after, seen: lastSeen.decree, ...room, ...ofFirst }
+  }
+
+  receive(news: News): void {
+    switch (news.is) {
+      case 'seen':
+        return this.#seen(news.decree)
+      case 'confirmed':
+        return this.#addSeen(this.#options.events.confirmed?.(news.asOf))
+      case 'delayed':
+        return this.#checkPlace()
+      case 'replaced':
+        return this.#startOver('the parliament is replaced')
+      case 'too old':
+        return this.#broken('every priest that has watches serves one that goes on')
+      default:
+        return this.#served(news)
+    }
+  }
+
+  /** From any phase to `over`. */
+  fail(error: unknown): void {
+    if (this.#phase.is === 'over') return
+    const first = this.#first
+    this.#phase = { is: 'over', error }
+    this.#dropUnread()
+    this.#stopListening()
+    this.#stopDeadline()
+    first?.stop()
+    this.#options.feed.leave(this)
+    this.#options.open.delete(this)
+    this.#give()
+  }
+
+  // The transitions.
+
+  /** From `new` to `confirming` or `following`. */
+  #begin(): void {
+    const { signal, clock, deadlineMs, feed, lastSeen, open } = this.#options
+    if (signal?.aborted) return this.end()
+    open.add(this)
+    if (signal !== undefined) this.#stopListening = onAbort(signal, () => this.end())
+    this.#stopDeadline = clock.after(deadlineMs, () => this.fail(notServed(deadlineMs, feed.lastError)))
+    if ((this.after ?? 0) > lastSeen.decree) this.#checkPlace()
+    this.#subscribe(this.kind.confirms === 'first state' ? new FirstState(this.#options, () => this.#give()) : null)
+    if (this.after === null) this.#first?.ask()
+  }
+
+  /** To `confirming` or `following`. A request that was sent before is taken back. */
+  #subscribe(first = this.#first): void {
+    this.#phase = first === null ? { is: 'following' } : { is: 'confirming', first }
+    inBackground(() => this.#options.feed.follow(this))
+  }
+
+  /** From `confirming` to `following`, unless the first event is a state that may be old. @returns whether it went */
+  #confirm(first: FirstState): boolean {
+    const verdict = this.#inbox.first?.kind === 'state' ? first.judge() : 'confirmed'
+    if (verdict === 'ask again') this.#startOver('the first state is stale')
+    if (verdict === 'ask again' || verdict === 'wait') return false
+    this.#isUnconfirmed = verdict === 'unconfirmed'
+    first.stop()
+    this.#phase = this.#phase.is === 'paused' ? { is: 'paused', first: null } : { is: 'following' }
+    this.#stopDeadline()
+    return true
+  }
+
+  /** From `confirming` or `following` to `paused`. A priest that honours credit never sends so much. */
+  #pause(): void {
+    const { feed, lastSeen } = this.#options
+    this.#phase = { is: 'paused', first: this.#first }
+    if (this.kind.wantsEachChange) this.#place = { ...this.#place, parliament: lastSeen.parliament }
+    else this.#startOver('too much is unread')
+    feed.leave(this)
+    // The program may be waiting for the rest of a state, which is outdated now.
+    this.#give()
+  }
+
+  #startOver(why: keyof typeof STARTS_OVER): void {
+    const { unread, next } = STARTS_OVER[why]
+    const hasState = this.#pages?.isDue || this.#inbox.has(({ kind }) => kind === 'state')
+    if (unread === 'go' || hasState) this.#dropUnread()
+    // A cursor that no priest has served yet may be of the new parliament.
+    const keepsPlace = next === 'it has arrived' || (next === 'the feed asks' && this.#place.parliament !== null)
+    if (!keepsPlace) this.#place = { parliament: null, decree: null }
+    if (next === 'ask now') this.#subscribe()
+  }
+
+  /** To throw would end the user's program. A state is right whatever has gone wrong before, so the watch gets one. */
+  #broken(rule: string): void {
+    const { is } = this.#phase
+    if (this.#isSubscribed) this.#startOver('an assertion has failed')
+    else this.#options.feed.leave(this)
+    warn(
+      'PAXON_LINK_RESET',
+      `A watch was reset, since a rule was broken in the phase "${is}": ${rule}. Please report this bug.`,
+    )
+  }
+
+  // From the feed into the inbox.
+
+  #served(news: Exclude<Served, { is: 'too old' }>): void {
+    const { after } = this
+    if (!this.#isSubscribed) return this.#broken('replies come only while it is subscribed')
+    if (news.is === 'change' && news.decree <= (after ?? 0)) return this.#broken('each change comes once and in order')
+    if (news.is === 'gap') {
+      // This priest serves the watch, and knows of nothing wrong up to the gap.
+      this.#arrived('progress', after ?? 0)
+      if (this.#options.feed.searchElsewhere(this)) return
+    }
+    const holdsState = this.#holdsFirstState
+    this.#arrived(news.is === 'gap' ? 'state' : news.is, news.decree)
+    try {
+      if (news.is === 'change') this.#addChange(news.decree, news.body)
+      else if (news.is !== 'progress') this.#addState(news)
+      // In a long replay of a quiet prefix, nothing else tells the program that the watch gets on.
+      else if (after !== null && news.decree > after && !holdsState) this.#seen(news.decree)
+    } catch (error) {
+      this.fail(error)
+    }
+  }
+
+  /** Moves the place, and ends the deadline if nothing more is needed for a first event. */
+  #arrived(what: 'progress' | 'change' | 'state', decree: number): void {
+    const first = this.#first
+    if (what === 'state') first?.noteRightAsOf(decree)
+    else if (this.#holdsFirstState && !this.#inbox.has(({ kind }) => kind === 'change'))
+      first?.noteRightAsOf(what === 'change' ? decree - 1 : decree)
+    if (first === null ? what !== 'change' : what === 'progress' && this.#inbox.first === undefined)
+      this.#stopDeadline()
+    this.#place = { parliament: null, decree }
+  }
+
+  #addState(state: State): void {
+    const piece = this.#options.events.state(state)
+    this.#startOver(state.followsGap ? 'changes are lost' : 'the priest sends a state')
+    this.#pages = new StatePages(this.#options.clock)
+    const { event, more } = this.#pages.begin(piece, this.#readsAhead)
+    this.#inbox.add({ kind: 'state', event, more })
+    this.#give()
+  }
+
+  #addChange(decree: number, body: Uint8Array): void {
+    this.#inbox.add({ kind: 'change', event: this.#options.events.change(decree, body), more: null }, body)
+    this.#give()
+    // A long state takes time to read, and that is no lag. So as many changes may wait in addition.
+    if (this.#inbox.bytes > WATCH_LAG_BYTES_MAX + (this.#pages?.size ?? 0)) this.#pause()
+  }
+
+  #seen(decree: number): void {
+    this.#place = { ...this.#place, decree }
+    this.#addSeen(this.#options.events.seen?.(decree))
+  }
+
+  /** Only the latest of consecutive such events is kept, so that an unread watch does not grow. */
+  #addSeen(event: E | undefined): void {
+    if (event === undefined || !this.#isSubscribed) return
+    this.#inbox.addInstead({ kind: 'seen', event, more: null }, ({ kind }) => kind === 'seen')
+    this.#give()
+  }
+
+  /** A priest would wait for ever for an `after` that never passes, as after a restore. So a majority is asked. */
+  #checkPlace(): void {
+    const { after } = this
+    this.#options.latest().then(
+      (latest) => {
+        if (after !== null && after === this.after && after > latest) this.fail(notPassed(after, latest))
+      },
+      (error) => {
+        if (isFinal(error.code) && error.code !== 'REFUSED_BY_LAW') this.fail(error)
+      },
+    )
+  }
+
+  // From the inbox to the program.
+
+  #give(): void {
+    while (this.#waiting.length > 0) {
+      if (this.#phase.is === 'over') return this.#giveEnd(this.#phase.error)
+      if (this.#pages?.isDue) return this.#fetch(this.#pages)
+      const first = this.#first
+      if (first !== null && this.#inbox.first !== undefined && !this.#confirm(first)) return
+      const next = this.#inbox.take()
+      if (next === undefined) return this.#phase.is === 'paused' ? this.#subscribe() : undefined
+      this.#pages?.given(next.more)
+      if (next.event === null) continue
+      const value = this.#isUnconfirmed ? { ...next.event, unconfirmed: true } : next.event
+      this.#isUnconfirmed &&= next.more !== null
+      this.#waiting.shift()?.resolve({ done: false, value })
+    }
+  }
+
+  #giveEnd(error: unknown): void {
+    this.#phase = { is: 'over', error: null }
+    if (error !== null) this.#waiting.shift()?.reject(error)
+    for (const { resolve } of this.#waiting.splice(0)) resolve({ done: true, value: undefined })
+  }
+
+  #fetch(pages: StatePages<E>): void {
+    pages.fetch(
+      ({ event, more }) => {
+        this.#inbox.addFirst({ kind: 'state', event, more })
+        this.#give()
+      },
+      (error) => {
+        const { code } = error as Partial<ParliamentError>
+        if (code !== undefined && code !== 'STATE_GONE' && isFinal(code)) return this.fail(error)
+        this.#readsAhead = this.kind.wantsEachChange
+        this.#startOver('a page is lost')
+      },
+    )
+  }
+
+  #dropUnread(): void {
+    this.#pages?.drop()
+    this.#pages = null
+    this.#inbox.clear()
+  }
+
+  get #isSubscribed(): boolean {
+    return this.#phase.is === 'confirming' || this.#phase.is === 'following'
+  }
+
+  get #first(): FirstState | null {
+    return 'first' in this.#phase ? this.#phase.first : null
+  }
+
+  get #holdsFirstState(): boolean {
+    return this.#first !== null && this.#inbox.first?.kind === 'state'
+  }
+
+  /** A place in another parliament means nothing, so the state is asked for. */
+  #afterIn(parliament: string | null): number | null {
+    const own = this.#place.parliament
+    return own === null || parliament === null || own === parliament ? this.#place.decree : null
+  }
+}

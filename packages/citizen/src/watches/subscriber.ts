@@ -1,0 +1,51 @@
+import { badRequest, type CitizenRequest, ParliamentError } from '@paxon/wire'
+import { isFinal } from '../errors.js'
+import type { Asked, News } from './news.js'
+
+/** The kinds of watches. A priest tells them apart by their requests, in `priest/src/store/watch-kinds.ts`. */
+export const KINDS = {
+  /** `watch`, which `consume` reads too. */
+  changes: { wantsEachChange: true, confirms: 'first state' },
+  mirror: { wantsEachChange: false, confirms: 'regularly' },
+  /** Who holds a lock, as for `leaders`. */
+  lock: { wantsEachChange: false, confirms: 'first state' },
+  /** Whether a lock has been granted to a lease that waits. */
+  place: { wantsEachChange: false, confirms: 'nothing' },
+  history: { wantsEachChange: true, confirms: 'nothing' },
+} as const satisfies Record<string, Kind>
+
+export interface Kind {
+  /** The state is no substitute for the changes that have led to it, so they come only as fast as they are read. */
+  readonly wantsEachChange: boolean
+  /** What a majority has to confirm, since one priest may lag without knowing it. */
+  readonly confirms: 'first state' | 'regularly' | 'nothing'
+}
+
+/** The reader of a watch, as the feed sees it. */
+export interface Subscriber {
+  readonly kind: Kind
+  /** Where to go on: after this decree; null for the state. */
+  readonly after: number | null
+  /** What a priest of this parliament is asked, to go on where the subscriber is. */
+  request(id: number, parliament: string | null): WatchRequest
+  receive(news: News): void
+  /** No other attempt can help. */
+  fail(error: ParliamentError): void
+}
+
+export type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
+
+export const askedBy = ({ kind, after }: Subscriber, hasBegun: boolean): Asked => ({
+  needsChanges: kind.wantsEachChange && after !== null,
+  isHistory: kind === KINDS.history,
+  hasBegun,
+})
+
+export const notPassed = (after: number, latest: number): ParliamentError =>
+  badRequest(`after is ${after}, and the parliament has only come to decree ${latest}: it must have passed.`)
+
+export function notServed(ms: number, last: ParliamentError | null): ParliamentError {
+  const why = last === null ? '' : ` (the last try: ${last.message})`
+  const code = last === null || !isFinal(last.code) ? 'UNREACHABLE' : last.code
+  return new ParliamentError(code, `No priest has served this watch in ${ms} ms${why}.`, 'none', { cause: last })
+}
