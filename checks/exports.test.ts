@@ -25,7 +25,7 @@ const OFFERED = `
   WatchEvent WatchOptions Watched WebSocketNetwork WebSocketSettings addressesFrom commandGod endIsland getQuestion
   httpDoor nodeEnvironment
   WriteCharterOptions writeCharter Founder Founded FoundOptions found ServeOptions Serving serve
-  HistoryChange HistoryOptions HistoryReach KeyHistory
+  HistoryChange HistoryOptions HistoryReach KeyHistory PastEntry PastOptions
   PrefixDeleted PrefixLimited PutAll PutAllOptions
   putBody readGetAnswer readIsland refound restore setPresence systemClock
   TlsCertificates TlsOptions TlsTrust

@@ -39,5 +39,6 @@ export { type PlanPart, type PlanWritten, partsOf, writePlan } from './plans/wri
 export type { ChangeRollOptions, RollStatus, RollWish } from './roll-requests.js'
 export type { HistoryChange, HistoryOptions, HistoryReach, KeyHistory } from './watches/history.js'
 export type { Mirror, MirrorChange } from './watches/mirror.js'
+export type { PastEntry, PastOptions } from './watches/past.js'
 export type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 export type { WatchEvent } from './watches/watch-event.js'

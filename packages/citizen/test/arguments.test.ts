@@ -18,6 +18,7 @@ type CallName = Exclude<
   | 'mirror'
   | 'watch'
   | 'history'
+  | 'past'
   | 'watchLock'
   | symbol
 >
@@ -275,35 +276,41 @@ test.each<object>([
 })
 
 /** These return iterators, so their arguments are refused at the call. */
-const ITERATIONS: readonly (readonly [call: 'list' | 'watch' | 'history', args: readonly unknown[], named: RegExp])[] =
-  [
-    ['list', [], /range .*undefined/],
-    ['list', [{ from: 5 }], /^from .*5/],
-    // It would list, and then perhaps delete, all keys.
-    ['list', [{ key: 'a' }], /range .*"key".*prefix/],
-    ['list', [{ from: HALF }], /^from .*surrogate/],
-    ['list', [{ to: HALF }], /^to .*surrogate/],
-    ['list', [{}, { valuse: false }], /"valuse".*values/],
-    ['list', [{}, { limit: -1 }], /^limit .*-1/],
-    ['list', [{}, { signal: null }], /^signal .*null/],
-    ['list', [{}, { version: 7 }], /"version".*cas.*transact/],
-    ['watch', [{ key: 'a' }, { ifVersion: 7 }], /"ifVersion".*cas.*transact/],
-    ['history', [{}], /one key or one prefix/],
-    ['history', [{ key: 'a' }, { after: -1 }], /^after .*-1/],
-    ['history', [{ key: 'a' }, { aftr: 7 }], /"aftr".*after/],
-    ['watch', [], /watch .*undefined/],
-    ['watch', ['colour'], /watch .*"colour"/],
-    ['watch', [{}], /one key or one prefix/],
-    ['watch', [{ key: 'a', prefix: 'a' }], /one key or one prefix/],
-    ['watch', [{ key: '' }], /^key .*empty/],
-    ['watch', [{ key: HALF }], /^key .*surrogate/],
-    ['watch', [{ prefix: HALF }], /^prefix .*surrogate/],
-    ['watch', [{ key: 'a', recursive: true }], /watch .*"recursive".*prefix/],
-    ['watch', [{ key: 'a' }, { after: '7' }], /^after .*"7"/],
-    ['watch', [{ key: 'a' }, { aftr: 7 }], /"aftr".*after/],
-    ['watch', [{ key: 'a' }, { deadlineMs: '7' }], /^deadlineMs .*"7"/],
-    ['watch', [{ key: 'a' }, { signal: {} }], /^signal .*object/],
-  ]
+const ITERATIONS: readonly (readonly [
+  call: 'list' | 'watch' | 'history' | 'past',
+  args: readonly unknown[],
+  named: RegExp,
+])[] = [
+  ['list', [], /range .*undefined/],
+  ['list', [{ from: 5 }], /^from .*5/],
+  // It would list, and then perhaps delete, all keys.
+  ['list', [{ key: 'a' }], /range .*"key".*prefix/],
+  ['list', [{ from: HALF }], /^from .*surrogate/],
+  ['list', [{ to: HALF }], /^to .*surrogate/],
+  ['list', [{}, { valuse: false }], /"valuse".*values/],
+  ['list', [{}, { limit: -1 }], /^limit .*-1/],
+  ['list', [{}, { signal: null }], /^signal .*null/],
+  ['list', [{}, { version: 7 }], /"version".*cas.*transact/],
+  ['watch', [{ key: 'a' }, { ifVersion: 7 }], /"ifVersion".*cas.*transact/],
+  ['past', [{ key: 'a' }], /^before .*undefined/],
+  ['past', [{ key: 'a' }, { before: 0 }], /^before .*0/],
+  ['past', [{ key: 'a' }, { befor: 1 }], /"befor".*before/],
+  ['history', [{}], /one key or one prefix/],
+  ['history', [{ key: 'a' }, { after: -1 }], /^after .*-1/],
+  ['history', [{ key: 'a' }, { aftr: 7 }], /"aftr".*after/],
+  ['watch', [], /watch .*undefined/],
+  ['watch', ['colour'], /watch .*"colour"/],
+  ['watch', [{}], /one key or one prefix/],
+  ['watch', [{ key: 'a', prefix: 'a' }], /one key or one prefix/],
+  ['watch', [{ key: '' }], /^key .*empty/],
+  ['watch', [{ key: HALF }], /^key .*surrogate/],
+  ['watch', [{ prefix: HALF }], /^prefix .*surrogate/],
+  ['watch', [{ key: 'a', recursive: true }], /watch .*"recursive".*prefix/],
+  ['watch', [{ key: 'a' }, { after: '7' }], /^after .*"7"/],
+  ['watch', [{ key: 'a' }, { aftr: 7 }], /"aftr".*after/],
+  ['watch', [{ key: 'a' }, { deadlineMs: '7' }], /^deadlineMs .*"7"/],
+  ['watch', [{ key: 'a' }, { signal: {} }], /^signal .*object/],
+]
 
 test.each(ITERATIONS)('%s with %j throws at once, names the argument, and sends nothing', async (call, args, named) => {
   const { world, alpha, citizen } = onePriest()

@@ -62,7 +62,7 @@ export {
   type SweepEnvelope,
   type WantEnvelope,
 } from './executor/envelope.js'
-export * from './executor/first-state.js'
+export { type FirstState, firstStateInPieces, firstStateOf } from './executor/first-state.js'
 export * from './executor/law-executor.js'
 export { isOwner, ownerBytesOf } from './executor/owner.js'
 export type { FirstRoll, Membership, ReadmissionRefusal, RollInForce, RollSeat } from './executor/roll-history.js'
@@ -74,6 +74,7 @@ export {
   SESSIONS_MAX,
   UNACKED_ANSWERS_MAX,
 } from './executor/sessions.js'
+export { SnapshotKeys } from './executor/snapshot-keys.js'
 export type { AmendEnvelope } from './executor/terms.js'
 export {
   ATTACHED_LEVEL,
@@ -88,9 +89,11 @@ export {
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,
 } from './feature-level.js'
-export { changesByNote, noteOf } from './key-value/change-notes.js'
-export { memoryOf } from './key-value/entries.js'
+export { changesByNote, noteOf, operationIn } from './key-value/change-notes.js'
+export { ChangedKeys, type SavedKey } from './key-value/changed-keys.js'
+export { isBefore, memoryOf } from './key-value/entries.js'
 export * from './key-value/key-value-law.js'
+export { type Effect, effectOf, type Life } from './key-value/lifetimes.js'
 export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'
 export { PAGE_BYTES_MAX } from './key-value/pages.js'
 export type { Law } from './law.js'

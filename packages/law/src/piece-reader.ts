@@ -8,6 +8,8 @@ export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
  * bytes end too early.
  */
 export class PieceReader {
+  /** How many bytes were read or skipped. */
+  offset = 0
   private readonly pieces: AsyncIterator<Uint8Array> | Iterator<Uint8Array>
   private unread: Uint8Array = new Uint8Array(0)
 
@@ -37,6 +39,7 @@ export class PieceReader {
   }
 
   private async read(count: number, take: (part: Uint8Array) => void): Promise<void> {
+    this.offset += count
     let left = count
     while (left > this.unread.length) {
       take(this.unread)

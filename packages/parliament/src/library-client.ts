@@ -57,6 +57,8 @@ export {
   type Page,
   type PageOptions,
   ParliamentError,
+  type PastEntry,
+  type PastOptions,
   type PrefixDeleted,
   type PrefixLimited,
   type PriestHere,

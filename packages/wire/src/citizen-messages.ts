@@ -148,6 +148,12 @@ const requestSchema = () =>
        * `after` it begins at the oldest one. A priest before 0.7 ignores this, and names no `reach`.
        */
       upTo: numberSchema.optional(),
+      /**
+       * With `upTo`: the state after that decree is wanted. The priest sends the changes after a snapshot as `[key,
+       * value, effect]`, and then that snapshot's keys in events with its decree. A priest before 0.8 ignores this, and
+       * names no `past`.
+       */
+      past: z.literal(true).optional(),
       /** A check follows. Before its answer, a priest from 0.7 on says by `watching` how far this watch has got. */
       checks: z.literal(true).optional(),
       /** No majority has confirmed `seen`, so a priest without a vote refuses. Priests before 0.7 ignore it. */
@@ -396,6 +402,13 @@ const replySchema = () =>
       decree: numberSchema,
       /** In the first reply to a reading of the history: `historyFrom` and `historySince` of the status. */
       reach: object({ from: numberSchema, since: z.string().nullable() }).optional(),
+      /**
+       * In the first reply to a reading of the past: the decree of the snapshot, or 0 for the empty state, and the
+       * oldest decree before which this priest can tell the state.
+       */
+      past: object({ base: numberSchema, oldest: numberSchema.nullable() }).optional(),
+      /** A reading of the past is complete. */
+      isLast: z.literal(true).optional(),
     }),
     /**
      * What a watch is about, as of this decree: the law's answer to the question for it. The first reply to a watch

@@ -11,6 +11,7 @@ export type Ability =
   | 'pace changes'
   | 'take attached texts'
   | 'tell a history'
+  | 'tell the past'
 
 /** @param firstReply to a request that needs the ability, where an older priest ignores a field instead of refusing */
 type Sign = (welcome: Pick<Welcome, 'version' | 'attached'>, firstReply?: CitizenReply) => boolean
@@ -26,6 +27,8 @@ export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   'take attached texts': ({ attached }) => attached === true,
   /** From 0.7 on. An older priest serves an ordinary watch instead. */
   'tell a history': (_, firstReply) => firstReply?.type === 'watching' && firstReply.reach !== undefined,
+  /** From 0.8 on. An older priest serves a history or a watch instead. */
+  'tell the past': (_, firstReply) => firstReply?.type === 'watching' && firstReply.past !== undefined,
 }
 
 /**

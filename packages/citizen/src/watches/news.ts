@@ -1,4 +1,5 @@
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
+import type { Ability } from '../connection/abilities.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { Moment } from '../moment.js'
 
@@ -8,13 +9,13 @@ export type News = Served | Noticed
 /** What a priest has sent for this very watch. Each brings it up to `decree`, except a gap. */
 export type Served =
   /** The watch has begun there, or has got so far while it catches up. */
-  | (Pick<Reply<'watching'>, 'decree' | 'reach'> & { readonly is: 'progress' })
+  | (Pick<Reply<'watching'>, 'decree' | 'reach' | 'past' | 'isLast'> & { readonly is: 'progress' })
   | { readonly is: 'change'; readonly decree: number; readonly body: Uint8Array }
   /** It was asked for, or the priest's law was rebuilt, or it is cheaper than the changes. */
   | ({ readonly is: 'state' } & State)
   /** The priest lacks the changes that are wanted, and offers this state instead. Another priest may have them. */
   | ({ readonly is: 'gap' } & State)
-  /** The priest's release has taken a reading of the history for an ordinary watch. */
+  /** The priest's release does not know this kind of watch, and serves another. */
   | { readonly is: 'too old'; readonly decree: number; readonly by: string }
 
 export interface State {
@@ -47,7 +48,8 @@ type Reply<Type> = Extract<CitizenReply, { type: Type }>
 export interface Asked {
   /** Whether the subscriber needs each change from some decree on, so that a state would leave a gap. */
   readonly needsChanges: boolean
-  readonly isHistory: boolean
+  /** What the first reply has to show, since older priests ignore the fields that ask for it. */
+  readonly needs: Ability | undefined
   /** Whether the priest has replied to it before. */
   readonly hasBegun: boolean
 }
@@ -58,14 +60,15 @@ export interface Asked {
  */
 export function newsIn(
   reply: CitizenReply,
-  { needsChanges, isHistory, hasBegun }: Asked,
+  { needsChanges, needs, hasBegun }: Asked,
   priest: Pick<PriestConnection, 'name' | 'can'>,
 ): Served | ParliamentError | null {
   if (reply.type === 'error') return new ParliamentError(reply.code, reply.message, 'none')
   if (reply.type !== 'watching' && reply.type !== 'state' && reply.type !== 'event') return null
   const [{ decree }, by] = [reply, priest.name]
-  if (isHistory && !hasBegun && !priest.can('tell a history', reply)) return { is: 'too old', decree, by }
-  if (reply.type === 'watching') return { is: 'progress', decree, reach: reply.reach }
+  if (needs !== undefined && !hasBegun && !priest.can(needs, reply)) return { is: 'too old', decree, by }
+  if (reply.type === 'watching')
+    return { is: 'progress', decree, reach: reply.reach, past: reply.past, isLast: reply.isLast }
   const { body } = reply
   if (reply.type === 'event') return { is: 'change', decree, body }
   const { lacks = false, isSplit = false, isDamaged = false } = reply

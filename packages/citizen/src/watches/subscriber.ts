@@ -1,4 +1,5 @@
 import { badRequest, type CitizenRequest, ParliamentError } from '@paxon/wire'
+import type { Ability } from '../connection/abilities.js'
 import { isFinal } from '../errors.js'
 import type { Asked, News } from './news.js'
 
@@ -11,7 +12,8 @@ export const KINDS = {
   lock: { wantsEachChange: false, confirms: 'first state' },
   /** Whether a lock has been granted to a lease that waits. */
   place: { wantsEachChange: false, confirms: 'nothing' },
-  history: { wantsEachChange: true, confirms: 'nothing' },
+  history: { wantsEachChange: true, confirms: 'nothing', needs: 'tell a history' },
+  past: { wantsEachChange: true, confirms: 'nothing', needs: 'tell the past' },
 } as const satisfies Record<string, Kind>
 
 export interface Kind {
@@ -19,6 +21,8 @@ export interface Kind {
   readonly wantsEachChange: boolean
   /** What a majority has to confirm, since one priest may lag without knowing it. */
   readonly confirms: 'first state' | 'regularly' | 'nothing'
+  /** What a priest has to be able to do, beyond serving watches. */
+  readonly needs?: Ability
 }
 
 /** The reader of a watch, as the feed sees it. */
@@ -37,7 +41,7 @@ export type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
 
 export const askedBy = ({ kind, after }: Subscriber, hasBegun: boolean): Asked => ({
   needsChanges: kind.wantsEachChange && after !== null,
-  isHistory: kind === KINDS.history,
+  needs: kind.needs,
   hasBegun,
 })
 

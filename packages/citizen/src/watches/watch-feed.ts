@@ -14,6 +14,7 @@ import type { SearchOptions } from '../connection/priest-search.js'
 import type { Confirmation } from '../connection/touch.js'
 import { closedError, isFinal } from '../errors.js'
 import { type Moment, momentOf, msBetween } from '../moment.js'
+import { askForReach } from './furthest-reach.js'
 import { newsIn, type Served } from './news.js'
 import { OtherPriests } from './other-priests.js'
 import { askedBy, type Subscriber } from './subscriber.js'
@@ -104,6 +105,11 @@ export class WatchFeed implements Watching {
     const isSearching = this.#others.take(subscriber, this.#calls.link.elsewhere)
     if (isSearching) this.#forget(subscriber)
     return isSearching
+  }
+
+  /** Finds out how far back the histories of the other priests go. @returns cancels that */
+  askForReach(done: (from: number) => void): () => void {
+    return askForReach(this.#options, this.#calls.link.elsewhere, done)
   }
 
   leave(subscriber: Subscriber): void {

@@ -19,6 +19,8 @@ import { yieldingItems } from '../yielding.js'
 import { type HistoryOptions, historyOf, type KeyHistory } from './history.js'
 import { type EventMaker, LiveWatch } from './live-watch.js'
 import { type Confirmed, KeyMirror, type KeysEvent, type Mirror, type MirrorEvent } from './mirror.js'
+import { type PastEntry, type PastOptions, PastReading } from './past.js'
+import type { ReadingOptions } from './reading.js'
 import type { Piece } from './state-pages.js'
 import { KINDS, type Kind, notServed } from './subscriber.js'
 import type { WatchEvent } from './watch-event.js'
@@ -90,16 +92,22 @@ export class OpenWatches {
   history(what: Watched, options: HistoryOptions = {}): KeyHistory {
     const topic = topicFrom(what)
     checkCall('history', options, { after: true, ...OF_EVERY_CALL })
-    const { after, signal } = options
+    const { after } = options
     const place = after === undefined ? undefined : countedPlaceOf(after)
     if (place === null)
       throw badRequest(
         `after is ${nameValue(after)}: it must be the number of a decree, or the cursor of a change or of a consumer.`,
       )
-    const { clock, feed, inquiry, lastSeen } = this.#options
-    const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
-    const latest = () => latestDecree(inquiry, { signal, deadlineMs })
-    return historyOf({ topic, place, signal, deadlineMs, clock, feed, latest, lastSeen, open: this.#open })
+    return historyOf(this.#reading(topic, options), place)
+  }
+
+  past(what: Watched, options: PastOptions): AsyncIterableIterator<PastEntry, undefined> {
+    const topic = topicFrom(what)
+    checkCall('past', options ?? {}, { before: true, ...OF_EVERY_CALL })
+    const before = options?.before
+    if (!Number.isSafeInteger(before) || before < 1)
+      throw badRequest(`before is ${nameValue(before)}: it must be the number of a decree.`)
+    return yieldingItems(this.#options.clock, new PastReading(this.#reading(topic, options), before).entries())
   }
 
   /** @param convert makes typed values of the texts */
@@ -153,6 +161,12 @@ export class OpenWatches {
   close(): void {
     for (const watch of this.#open) watch.end()
     this.#options.feed.close()
+  }
+
+  #reading(topic: Topic, options: HistoryOptions | PastOptions): ReadingOptions {
+    const { clock, feed, inquiry, lastSeen } = this.#options
+    const limits = { signal: options.signal, deadlineMs: this.#options.deadlineMs(options.deadlineMs) }
+    return { ...limits, topic, clock, feed, lastSeen, latest: () => latestDecree(inquiry, limits), open: this.#open }
   }
 
   #follow<E>(kind: Kind, topic: Topic, options: WatchOptions, events: EventMaker<E>) {

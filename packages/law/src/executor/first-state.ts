@@ -75,7 +75,7 @@ const ROLLS_BYTES_MAX = 16 * 1024 * 1024
  * Reads what `LawExecutor.snapshotInPieces` writes before the state of the law. Sessions end anyway, and their answers
  * may have hundreds of MiB, so they are skipped.
  */
-async function headWithoutSessions(reader: PieceReader): Promise<Uint8Array> {
+export async function headWithoutSessions(reader: PieceReader): Promise<Uint8Array> {
   const head = new ByteWriter()
   const version = await reader.bytes(1)
   head.bytes(version)

@@ -53,7 +53,7 @@ export function changesByNote(note: Uint8Array, decree: Uint8Array, version: num
 const stepsOf = (operation: Operation | null) =>
   operation !== null && 'then' in operation ? [...operation.then, ...operation.else] : []
 
-function operationIn(decree: Uint8Array): Operation | null {
+export function operationIn(decree: Uint8Array): Operation | null {
   const envelope = decodeEnvelope(decree)
   const operation = envelope?.kind === 'decree' ? readOperation(envelope.body) : null
   return typeof operation === 'string' ? null : operation

@@ -49,6 +49,7 @@ const ITERATORS: Record<string, () => AsyncIterable<unknown>> = {
   'citizen.leaders': () => citizen.leaders('k/0', { signal }),
   'citizen.list': () => citizen.list({ prefix: 'k/' }),
   'citizen.listLocks': () => citizen.listLocks(),
+  'citizen.past': () => citizen.past({ prefix: 'k/' }, { before: after + COUNT }),
   'citizen.watch': () => citizen.watch({ prefix: 'k/' }, { after }),
   'jsonKeys.list': () => citizen.json('k/').list(),
   'jsonKeys.watch': () => citizen.json('k/').watch({ prefix: '' }, { after }),

@@ -1,5 +1,4 @@
-import { relative } from 'node:path'
-import { PastStore } from '@paxon/archive'
+import type { PastStore } from '@paxon/archive'
 import type { Citizen, Entry } from '@paxon/citizen'
 import { DATES_LEVEL, KeyValueLaw, leaseBody } from '@paxon/law'
 import { cursorOf } from '@paxon/wire'
@@ -7,6 +6,7 @@ import { citizenOf, failure, said, settled } from '../../../../testing/citizen/c
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
 import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { storeOf } from '../../../../testing/priest/past-store.js'
 import { withoutReach } from '../../../../testing/priest/without-reach.js'
 import { putAbsent } from '../../src/importing/put-absent.js'
 
@@ -14,16 +14,6 @@ import { putAbsent } from '../../src/importing/put-absent.js'
 
 const ALL = ['alpha', 'beta', 'gamma']
 
-/** The simulated disk of a host knows its paths only as relative ones. */
-function storeOf({ disk, name }: Host, beforeAccess: (path: string) => void = () => {}): PastStore {
-  const view = Object.create(disk)
-  for (const call of ['list', 'size', 'read'] as const)
-    view[call] = (path: string, from: number, length: number) => {
-      beforeAccess(path)
-      return disk[call](relative('.', path), from, length)
-    }
-  return PastStore.ofFolder(view, `island/${name}`)
-}
 const changesIn = (store: PastStore) => [...store.advance(store.to, () => true)].flat()
 
 async function collect<T>(all: AsyncIterable<T>): Promise<T[]> {
@@ -377,6 +367,20 @@ describe('a reading of the history at a priest', () => {
     } finally {
       requests.restore()
     }
+  })
+
+  test('comes from the priest that reaches furthest back, although another is frozen', async () => {
+    const { island, alpha, soon, write, decrees } = await filled(0, { ...SHORT, history: 'all' }, ALL)
+    alpha.kill()
+    await soon(alpha.start({ ...SHORT, history: 0 }))
+    while ((alpha.status.historyFrom ?? 1) <= 2) await write(10)
+    const read = async () => {
+      const history = citizenOf(island, ['alpha'], { learn: true }).history({ key: 'k' })
+      return [(await collect(history)).map(({ decree }) => decree), (await history.reach()).from]
+    }
+    expect(await soon(read())).toEqual([decrees, 1])
+    island.host(island.president.name === 'beta' ? 'gamma' : 'beta').freeze()
+    expect(await soon(read())).toEqual([decrees, 1])
   })
 
   test('never ends early without an error', async () => {

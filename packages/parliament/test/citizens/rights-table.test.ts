@@ -147,6 +147,10 @@ const LIBRARY: Readonly<
     ['a key', 'to read', (c) => c.history({ key: 'a/k' }).reach()],
     ['a wider prefix', 'all keys', (c) => c.history({ prefix: 'a' }).reach()],
   ],
+  past: [
+    ['a key', 'to read', (c) => c.past({ key: 'a/k' }, { before: 1 }).next()],
+    ['a wider prefix', 'all keys', (c) => c.past({ prefix: 'a' }, { before: 1 }).next()],
+  ],
   watchLock: [['a name', 'to read', (c) => first(c.watchLock('a/l'))]],
   lockStatus: atEachLevel((c, options) => c.lockStatus('a/l', options)),
   propose: [

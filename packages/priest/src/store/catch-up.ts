@@ -1,8 +1,8 @@
 import type { Clock } from '@paxon/messenger'
 import { TURN_MS_MAX } from '../request-limits.js'
 import type { ChangeHistory, Stretch } from './change-history.js'
-import { concerns, encodeWithCause, type SharedBody, sharedBody } from './topics.js'
-import { hasRoom, isCongested, send, type Watch } from './watch-kinds.js'
+import { concerns, encodeWithCause, encodeWithEffects, type SharedBody, sharedBody } from './topics.js'
+import { hasRoom, isCongested, isReading, send, type Watch } from './watch-kinds.js'
 
 export interface CatchUpOptions {
   readonly history: Pick<ChangeHistory, 'read' | 'keepTail'>
@@ -159,16 +159,17 @@ export class CatchUp {
     const { stretch, bodies = [] } = this.round ?? {}
     if (!stretch || after < stretch.after || after >= stretch.to) return
     const isOwn = concerns(reader.topic)
-    const isReading = reader.kind === 'history'
-    const to = isReading ? Math.min(stretch.to, reader.upTo) : stretch.to
+    const encode = reader.kind === 'past' ? encodeWithEffects : encodeWithCause
+    const ends = isReading(reader)
+    const to = ends ? Math.min(stretch.to, reader.upTo) : stretch.to
     const unsent = stretch.changed.find(({ number, decree, changes }, at) => {
       if (number <= after || number > to || !changes.some(isOwn)) return false
       // The rest of the stretch is read again later.
       if (isCongested(reader)) return true
-      const isShared = !isReading && changes.every(isOwn)
+      const isShared = !ends && changes.every(isOwn)
       const bodyIn = (isShared ? bodies[at] : undefined) ?? sharedBody(changes.filter(isOwn))
       if (isShared) bodies[at] = bodyIn
-      const body = isReading ? encodeWithCause(changes.filter(isOwn), decree, reader.attached) : bodyIn(reader.attached)
+      const body = ends ? encode(changes.filter(isOwn), decree, reader.attached) : bodyIn(reader.attached)
       this.sentBytes += REPLY_BYTES + body.length
       send(reader, number, body)
       return false
@@ -176,6 +177,6 @@ export class CatchUp {
     reader.after = unsent === undefined ? to : unsent.number - 1
     this.behind.delete(reader)
     this.behind.add(reader)
-    if (isReading) this.options.advanced(reader, reader.after)
+    if (ends) this.options.advanced(reader, reader.after)
   }
 }

@@ -9,7 +9,7 @@ import {
   noteOf,
   type Operation,
 } from '@paxon/law'
-import { isTemporaryError, type Ledger, type NotedLaw } from '@paxon/ledger'
+import { isTemporaryError, type Ledger, type NotedLaw, type SnapshotStore } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
 import type { FaultLog } from '../logging/fault-log.js'
 import type { Log } from '../logging/log.js'
@@ -24,6 +24,12 @@ export interface Stretch {
     readonly decree: Decree
     readonly changes: readonly KeyChange[]
   }[]
+}
+
+/** Where earlier states come from. */
+export interface PastSource {
+  readonly snapshots: Pick<SnapshotStore, 'all' | 'read' | 'hold'>
+  readonly onUnreadable: (error: Error) => void
 }
 
 /** Why a stretch cannot be read: the ledger does not give it yet, it was cut, or the disk has damaged it. */
@@ -45,6 +51,8 @@ export class ChangeHistory {
   /** What the decree has changed that the law has carried out last. */
   last = NO_CHANGES
   readonly law: KeyValueLaw
+  /** Null for a subclass of the store, whose snapshots and decrees may have other forms. */
+  readonly pastSource: PastSource | null
   private readonly ledger: Ledger
   private readonly faults: FaultLog
   private changes = NO_CHANGES
@@ -71,6 +79,9 @@ export class ChangeHistory {
     this.ledger = ledger
     this.faults = faults
     const isBuiltIn = isBuiltInLaw(law)
+    this.pastSource = isBuiltIn
+      ? { snapshots: ledger.snapshots, onUnreadable: (error) => faults.unreadable(error) }
+      : null
     law.onChanges = (_, changes, operation = null) => {
       // A subclass may carry out several operations for one decree, and other ones than the decree has.
       this.changes = this.changes.length === 0 ? changes : [...this.changes, ...changes]

@@ -1,12 +1,14 @@
 import {
   attachedQuestion,
   type Change,
+  effectOf,
   encodeAttached,
   getQuestion,
   type KeyChange,
   type LockChange,
   listQuestion,
   lockQuestion,
+  operationIn,
 } from '@paxon/law'
 import { causeOf } from '@paxon/ledger'
 import { type Topic, utf8 } from '@paxon/wire'
@@ -22,7 +24,7 @@ export function questionFor(topic: Topic, attached = false): Uint8Array {
 export const nameIn = (topic: Topic): string =>
   'key' in topic ? topic.key : 'prefix' in topic ? topic.prefix : topic.lock
 
-export const concerns = (topic: Topic): ((change: KeyChange) => boolean) =>
+export const concerns = (topic: Topic): ((change: Pick<KeyChange, 'key'>) => boolean) =>
   'key' in topic ? ({ key }) => key === topic.key : ({ key }) => 'prefix' in topic && key.startsWith(topic.prefix)
 
 /** The body of an event: `[key, value, version]` for each key, or the holders of the lock. */
@@ -42,7 +44,16 @@ export function encodeChanges(changes: readonly Change[], attached = false): Uin
 export const encodeWithCause = (changes: readonly KeyChange[], decree: Uint8Array, attached = false): Uint8Array =>
   encodeIn(attached, [causeOf(decree), changes.map(({ key, value }) => [key, value])])
 
-const encodeIn = (attached: boolean, json: object): Uint8Array =>
+/** The same in a reading of the past: `[key, value, effect]` for each key. */
+export function encodeWithEffects(changes: readonly KeyChange[], decree: Uint8Array, attached = false): Uint8Array {
+  const operation = operationIn(decree)
+  return encodeIn(
+    attached,
+    changes.map(({ key, value }) => [key, value, value === null ? '-' : effectOf(operation, key, value)]),
+  )
+}
+
+export const encodeIn = (attached: boolean | undefined, json: object): Uint8Array =>
   attached ? encodeAttached(json) : utf8(JSON.stringify(json))
 
 /** The body of an event that many may get, in the form that each has asked for. Each form is encoded at most once. */

@@ -27,8 +27,9 @@ export type Lack = Exclude<NoStretch, 'later'>
  * | `mirror` | the present keys; so is each watch of a citizen before 0.6 | the same, unless the state is cheaper |
  * | `lock` | the holders of a lock | it gets the state, since locks have no history |
  * | `history` | the changes up to a decree with their causes, as room is granted | it always is, and ends at `upTo` |
+ * | `past` | the changes from a snapshot up to a decree, and then that snapshot's keys | likewise |
  */
-export type Kind = 'changes' | 'mirror' | 'lock' | 'history'
+export type Kind = 'changes' | 'mirror' | 'lock' | 'history' | 'past'
 
 export interface Watch {
   readonly kind: Kind
@@ -39,7 +40,7 @@ export interface Watch {
   readonly attached: true | undefined
   /** It begins once the law has this decree. */
   readonly beginsAt: number
-  /** The last decree of a `history`. Other kinds go on, and have 0. */
+  /** The last decree of a `history` or a `past`. Other kinds go on, and have 0. */
   readonly upTo: number
   /**
    * It has been sent all changes up to this decree. Null: it waits for the state. This counts only while the watch is
@@ -53,10 +54,10 @@ export interface Watch {
 }
 
 /** @returns null for a reading of the history that is about a lock, or names no room */
-function kindOf({ topic, room, upTo }: WatchRequest): Kind | null {
+function kindOf({ topic, room, upTo, past }: WatchRequest): Kind | null {
   if ('lock' in topic) return upTo === undefined ? 'lock' : null
   if (upTo === undefined) return room === undefined ? 'mirror' : 'changes'
-  return room === undefined ? null : 'history'
+  return room === undefined ? null : past ? 'past' : 'history'
 }
 
 /** @param seen no state before this decree may be shown @returns null for a request of no kind */
@@ -68,7 +69,10 @@ export function watchFor(request: WatchRequest, watcher: Watcher, seen: number):
 }
 
 /** The others are content with the state, and name no room. */
-export const wantsEachChange = ({ kind }: Watch): boolean => kind === 'changes' || kind === 'history'
+export const wantsEachChange = ({ kind }: Watch): boolean => kind !== 'mirror' && kind !== 'lock'
+
+/** A reading ends at `upTo`, and has no use for the present state. */
+export const isReading = ({ kind }: Watch): boolean => kind === 'history' || kind === 'past'
 
 /** What V8 needs for a watch beside the characters of its topic, about. */
 const WATCH_BYTES = 280

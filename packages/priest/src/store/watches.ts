@@ -17,10 +17,13 @@ import { errorReply } from '../requester.js'
 import { CatchUp } from './catch-up.js'
 import type { ChangeHistory } from './change-history.js'
 import { KeptCopies } from './kept-copies.js'
+import { PastStates } from './past-states.js'
 import { questionFor, type SharedBody, TopicIndex } from './topics.js'
 import {
   bytesOf,
   hasRoom,
+  isReading,
+  type Lack,
   send,
   useWindow,
   type Watch,
@@ -38,7 +41,7 @@ export interface WatchesOptions {
   readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind' | 'state' | 'passedTo'>
   readonly history: Pick<
     ChangeHistory,
-    'last' | 'agreedTo' | 'bytesAfter' | 'read' | 'keepTail' | 'from' | 'since' | 'findDate'
+    'last' | 'agreedTo' | 'bytesAfter' | 'read' | 'keepTail' | 'from' | 'since' | 'findDate' | 'pastSource'
   >
 }
 
@@ -79,6 +82,8 @@ export class Watches {
   private readonly refusalForLevel: (question: Uint8Array) => ParliamentError | null
   private readonly options: WatchesOptions
   private readonly catchUp: CatchUp
+  /** Null for a subclass of the store. */
+  private readonly pasts: PastStates | null
   private readonly index = new TopicIndex<Watch>()
   private readonly byWatcher = new Map<Watcher, Map<number, Watch>>()
   private count = 0
@@ -104,9 +109,12 @@ export class Watches {
       history,
       clock,
       applied: () => (keeper.verdict.mayRead ? keeper.number : null),
-      sendState: (watch) => (watch.kind === 'history' ? this.breakOff(watch) : this.sendState(watch)),
-      advanced: (watch, after) => this.tellProgress(watch, after),
+      sendState: (watch) => (isReading(watch) ? this.breakOff(watch) : this.sendState(watch)),
+      advanced: (watch, after) =>
+        watch.kind === 'past' ? this.pastAdvanced(watch, after) : this.tellProgress(watch, after),
     })
+    const done = (watch: Watch, lack: Lack | null) => this.endPast(watch, lack)
+    this.pasts = history.pastSource && new PastStates({ ...history.pastSource, clock, done })
     this.copies = new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
   }
 
@@ -170,8 +178,10 @@ export class Watches {
     if (request.checks) this.checking.set(watcher, (this.checking.get(watcher) ?? new Set<Watch>()).add(watch))
   }
 
-  private refusalToServe({ topic, unconfirmed }: WatchRequest): ParliamentError | null {
+  private refusalToServe({ topic, unconfirmed, past }: WatchRequest): ParliamentError | null {
     const { me, core } = this.options
+    if (past && this.pasts === null)
+      return badRequest('only the built-in store can tell its past: this parliament has a subclass of it')
     let question: Uint8Array
     try {
       question = questionFor(topic)
@@ -198,17 +208,21 @@ export class Watches {
     return null
   }
 
-  private beginsFarBehind({ kind, after }: Watch): boolean {
-    const readsHistory = kind === 'history' || (kind === 'changes' && after !== null)
-    return readsHistory && this.options.history.bytesAfter(after ?? 0) > FAR_BYTES
+  private beginsFarBehind(watch: Watch): boolean {
+    const readsHistory = isReading(watch) || (watch.kind === 'changes' && watch.after !== null)
+    return readsHistory && this.options.history.bytesAfter(watch.after ?? 0) > FAR_BYTES
   }
 
   more(watcher: Watcher, { id, room }: Extract<CitizenRequest, { type: 'more' }>): void {
-    if (id === ALL_WATCHES) this.catchUp.wake()
+    if (id === ALL_WATCHES) {
+      this.catchUp.wake()
+      this.pasts?.wake()
+    }
     const watch = this.byWatcher.get(watcher)?.get(id)
     if (watch === undefined || !wantsEachChange(watch)) return
     watch.room += room
     if (this.catchUp.readers.has(watch)) this.catchUp.wake()
+    else if (watch.kind === 'past') this.pasts?.wake()
   }
 
   unwatch(watcher: Watcher, id: number): void {
@@ -249,7 +263,8 @@ export class Watches {
     const { size } = this.waiting
     for (const watch of this.waiting) {
       if (number < watch.beginsAt) continue
-      if (watch.kind !== 'history') this.beginWatch(watch)
+      if (watch.kind === 'past') this.beginPast(watch)
+      else if (watch.kind !== 'history') this.beginWatch(watch)
       else if (this.options.history.findDate(watch.upTo)) this.beginReading(watch)
     }
     if (this.waiting.size < size) this.catchUp.step()
@@ -270,6 +285,30 @@ export class Watches {
     this.waiting.delete(watch)
     this.fallBehind(watch, after)
     this.tellProgress(watch, after, { from, since })
+  }
+
+  private beginPast(watch: Watch): void {
+    const { base = null, oldest = null } = this.pasts?.begin(watch, this.options.history.from) ?? {}
+    const decree = base ?? watch.upTo
+    this.waiting.delete(watch)
+    watch.watcher.push({ type: 'watching', id: watch.id, decree, past: { base: decree, oldest } })
+    if (base === null) this.endPast(watch, 'cut')
+    else if (base === watch.upTo) this.pasts?.sendKeys(watch)
+    else this.fallBehind(watch, base)
+  }
+
+  private pastAdvanced(watch: Watch, decree: number): void {
+    watch.watcher.push({ type: 'watching', id: watch.id, decree })
+    if (decree < watch.upTo) return
+    this.catchUp.delete(watch)
+    this.pasts?.sendKeys(watch)
+  }
+
+  private endPast(watch: Watch, lack: Lack | null): void {
+    watch.lacks = lack
+    if (lack !== null) return void this.breakOff(watch)
+    watch.watcher.push({ type: 'watching', id: watch.id, decree: watch.upTo, isLast: true })
+    this.unwatch(watch.watcher, watch.id)
   }
 
   private tellProgress({ watcher, id, upTo }: Watch, decree: number, reach?: Reach): void {
@@ -346,7 +385,7 @@ export class Watches {
   /** Tells those that catch up how far they have got, since few changes may concern them. @returns their ids */
   private reviewBehind(): Map<Watcher, number[]> {
     const behind = new Map<Watcher, number[]>()
-    for (const watch of this.catchUp.readers) {
+    for (const watch of [...this.catchUp.readers, ...(this.pasts?.readers ?? [])]) {
       const { watcher, id } = watch
       if (this.prefersState(watch)) watch.after = null
       if (watch.after !== null && hasRoom(watch)) watcher.push({ type: 'watching', id, decree: watch.after })
@@ -387,6 +426,7 @@ export class Watches {
     this.checking.get(watch.watcher)?.delete(watch)
     this.waiting.delete(watch)
     this.catchUp.delete(watch)
+    this.pasts?.delete(watch)
   }
 
   private changed(watch: Watch, decree: number, bodyIn: SharedBody): void {
@@ -402,6 +442,7 @@ export class Watches {
   private fallBehind(watch: Watch, after: number | null): void {
     watch.after = after
     watch.lacks = null
+    if (after === null) this.pasts?.delete(watch)
     if (this.prefersState(watch)) watch.after = null
     this.catchUp.add(watch)
   }

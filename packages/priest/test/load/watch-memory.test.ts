@@ -26,6 +26,7 @@ function setUp() {
     agreedTo: 0,
     from: 1,
     since: null,
+    pastSource: null,
     findDate: () => true,
     reads: 0,
     backlogBytes: 0,

@@ -1,0 +1,125 @@
+import { ChangedKeys, type Effect, isBefore, type Life, parseAttached, type SavedKey } from '@paxon/law'
+import { badRequest, ParliamentError } from '@paxon/wire'
+import type { News, Served } from './news.js'
+import { damaged, Reading, type ReadingOptions } from './reading.js'
+import { KINDS, type WatchRequest } from './subscriber.js'
+
+/** A key as it was at an earlier time. */
+export interface PastEntry {
+  readonly key: string
+  readonly value: string
+  /** The decree that had written it. */
+  readonly version: number
+  /**
+   * Whether it was to end with a lease, or after a time to live. A key with both has `lease`. It is `unknown` in rare
+   * cases, as when both branches of a transaction write the same value, and only one of them with a TTL.
+   */
+  readonly lifetime: 'permanent' | 'lease' | 'ttl' | 'unknown'
+}
+
+/** Options of `past`. */
+export interface PastOptions {
+  /** The keys are as they were just before this decree. It may be the one after the last, for the present. */
+  readonly before: number
+  /** When it aborts, the loop throws `ABORTED`. */
+  readonly signal?: AbortSignal | undefined
+  /** How long the reading may make no progress, in ms. */
+  readonly deadlineMs?: number | undefined
+}
+
+const LIFETIMES: Partial<Record<Life, PastEntry['lifetime']>> = { p: 'permanent', l: 'lease', b: 'lease', t: 'ttl' }
+
+/**
+ * A priest names the snapshot that it starts from, sends the changes after it, then that snapshot's keys in order, and
+ * says that it has finished. Another priest may have another snapshot, so there all begins again, and the keys that the
+ * program has got are skipped.
+ */
+export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'change' }>> {
+  readonly kind = KINDS.past
+  /** The state is that after this decree. */
+  readonly after: number
+  /** The lowest `before` that any priest has said it can tell. */
+  #oldest = Number.POSITIVE_INFINITY
+
+  constructor(options: ReadingOptions, before: number) {
+    super(options)
+    this.after = before - 1
+  }
+
+  async *entries(): AsyncGenerator<PastEntry, undefined> {
+    try {
+      await this.begin((latest) => {
+        if (this.after > latest) throw notReached(this.after + 1, latest)
+      })
+      let [base, changed, last] = [0, new ChangedKeys(), '']
+      for (let isOver = false; !isOver; ) {
+        const news = this.inbox.take()
+        let saved: readonly (SavedKey | null)[] = []
+        if (news === undefined) await this.progress()
+        else if (news.is === 'progress') {
+          if (news.past !== undefined) [base, changed] = [news.past.base, new ChangedKeys()]
+          isOver = news.isLast === true
+          if (isOver) saved = [null]
+        } else if (news.decree <= base) saved = parseAttached(news.body) as SavedKey[]
+        else
+          for (const [key, value, effect] of parseAttached(news.body) as [string, string | null, Effect][])
+            changed.change(key, value, news.decree, effect)
+        for (const each of saved)
+          for (const [key, value, version, life] of changed.upTo(each)) {
+            if (this.error !== null) throw this.error
+            if (!isBefore(last, key)) continue
+            last = key
+            yield { key, value, version, lifetime: LIFETIMES[life] ?? 'unknown' }
+          }
+      }
+    } finally {
+      this.end()
+    }
+  }
+
+  request(id: number): WatchRequest {
+    const [{ topic }, upTo, room] = [this.options, this.after, this.inbox.renewCredit()]
+    return { type: 'watch', id, topic, after: null, upTo, past: true, seen: upTo, room, attached: true }
+  }
+
+  receive(news: News): void {
+    const what = `the state before decree ${this.after + 1}`
+    if ((news.is === 'gap' || news.is === 'too old') && this.options.feed.searchElsewhere(this)) return this.wake()
+    if (news.is === 'too old') return this.fail(tooOld(news.by))
+    if (news.is === 'gap') return this.fail(news.isDamaged ? damaged(news.by, what) : this.#outOfReach(what))
+    if (news.is === 'state' || news.is === 'replaced') return this.fail(interrupted(what))
+    if (news.is === 'change') this.inbox.add(news, news.body)
+    else if (news.is !== 'progress') return
+    else if (news.past !== undefined || news.isLast) {
+      this.#oldest = Math.min(this.#oldest, news.past?.oldest ?? this.#oldest)
+      this.inbox.add(news)
+      if (news.isLast) this.options.feed.leave(this)
+    }
+    this.wake()
+  }
+
+  #outOfReach(what: string): ParliamentError {
+    const isKnown = Number.isFinite(this.#oldest) && this.#oldest > this.after + 1
+    const oldest = isKnown ? ` The oldest that one has is that before decree ${this.#oldest}.` : ''
+    return new ParliamentError(
+      'STATE_GONE',
+      `No priest that can be reached has ${what} any more.${oldest} For an earlier one, export a backup from that time.`,
+    )
+  }
+}
+
+const notReached = (before: number, latest: number): ParliamentError =>
+  badRequest(
+    `before is ${before}, and the parliament has only come to decree ${latest}: it may be ${latest + 1} at most.`,
+  )
+
+const interrupted = (what: string): ParliamentError =>
+  new ParliamentError(
+    'STATE_GONE',
+    `The reading of ${what} was broken off, since the parliament was restored or a priest has rebuilt its law: read it again.`,
+  )
+
+const tooOld = (name: string): ParliamentError =>
+  badRequest(
+    `${name} runs a release before 0.8, which cannot tell an earlier state: upgrade it, or read its folder with "parliament export FOLDER".`,
+  )

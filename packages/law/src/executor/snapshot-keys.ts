@@ -1,0 +1,95 @@
+import { decodeUtf8, joined } from '../encoding.js'
+import type { SavedKey } from '../key-value/changed-keys.js'
+import { isBefore } from '../key-value/entries.js'
+import { lifeOf } from '../key-value/lifetimes.js'
+import { LINE_END, notASnapshot, parseLine } from '../key-value/snapshot-lines.js'
+import { KEY_VALUE } from '../law.js'
+import { isKey, isValue, isVersion } from '../operations/fields.js'
+import { PieceReader } from '../piece-reader.js'
+import { headWithoutSessions } from './first-state.js'
+
+/** Within so many bytes, reading on is as cheap as searching. */
+const NEAR_BYTES = 16 * 1024
+
+/**
+ * Reads keys from a snapshot of the built-in law, without restoring it. Its lines are in the order of their keys, so
+ * one is found by bisection. Each method rejects with a RangeError where the bytes are no such snapshot.
+ */
+export class SnapshotKeys {
+  private readonly bytes: number
+  private readonly readAt: (offset: number) => Promise<Uint8Array>
+  /** Where the lines after the law's own head begin. */
+  private start: number | null = null
+
+  /** @param readAt gives some of the bytes from an offset on */
+  constructor(bytes: number, readAt: (offset: number) => Promise<Uint8Array>) {
+    this.bytes = bytes
+    this.readAt = readAt
+  }
+
+  /** @returns where a line begins that is shortly before the first key from this one on */
+  async seek(key: string): Promise<number> {
+    this.start ??= await this.findStart()
+    let [low, high] = [this.start, this.bytes]
+    while (high - low > NEAR_BYTES) {
+      const middle = Math.floor((low + high) / 2)
+      const next = middle + (await this.linesAt(middle)).indexOf(LINE_END) + 1
+      const [line] = next < high ? await this.keysAt(next) : []
+      if (line !== undefined && (line.saved === null || isBefore(line.saved[0], key))) low = next
+      else high = middle
+    }
+    return low
+  }
+
+  /**
+   * The next lines, each with the offset behind it. There are none only at the end. `saved` is null for a line of a
+   * lease or a lock, and these come before all keys.
+   */
+  async keysAt(offset: number): Promise<Iterable<{ readonly saved: SavedKey | null; readonly end: number }>> {
+    const lines = await this.linesAt(offset)
+    return (function* () {
+      for (let from = 0, end = 0; from < lines.length; from = end) {
+        end = lines.indexOf(LINE_END, from) + 1
+        yield { saved: keyIn(lines.subarray(from, end)), end: offset + end }
+      }
+    })()
+  }
+
+  /** The bytes from this offset up to a line end. */
+  private async linesAt(offset: number): Promise<Uint8Array> {
+    const parts: Uint8Array[] = []
+    for await (const piece of this.piecesFrom(offset)) {
+      const end = piece.lastIndexOf(LINE_END) + 1
+      if (end > 0) return parts.length === 0 ? piece.subarray(0, end) : joined([...parts, piece.subarray(0, end)])
+      parts.push(piece)
+    }
+    if (parts.length > 0) throw notASnapshot('its last line is cut off')
+    return new Uint8Array(0)
+  }
+
+  private async *piecesFrom(offset: number): AsyncGenerator<Uint8Array, undefined> {
+    for (let at = offset; at < this.bytes; ) {
+      const piece = await this.readAt(at)
+      if (piece.length === 0) throw notASnapshot('it ends too early')
+      at += piece.length
+      yield piece
+    }
+  }
+
+  private async findStart(): Promise<number> {
+    const reader = new PieceReader(this.piecesFrom(0))
+    await headWithoutSessions(reader)
+    const lines = await this.linesAt(reader.offset)
+    const end = lines.indexOf(LINE_END) + 1
+    if (parseLine(decodeUtf8(lines.subarray(0, end)) ?? '')[0] !== KEY_VALUE) throw notASnapshot('its head is another')
+    return reader.offset + end
+  }
+}
+
+/** `KeyValueLaw.snapshot` says which lines there are. */
+function keyIn(line: Uint8Array): SavedKey | null {
+  const [key, value, version, lease = 0, endsAt = 0] = parseLine(decodeUtf8(line) ?? '')
+  if (key === null || typeof key === 'number') return null
+  if (!isKey(key) || !isValue(value) || !isVersion(version)) throw notASnapshot('an entry has another form')
+  return [key, value, version, lifeOf(lease !== 0, endsAt !== 0)]
+}

@@ -1,0 +1,226 @@
+import { basename } from 'node:path'
+import type { Citizen, PastEntry, Watched } from '@paxon/citizen'
+import { KeyValueLaw, putBody, type TransactOperation, transactBody } from '@paxon/law'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { PAST_HOLD_MS, Watches } from '../../../../testing/internals.js'
+import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { storeOf } from '../../../../testing/priest/past-store.js'
+
+/** Earlier states from real priests in memory. */
+
+const ALL = ['alpha', 'beta', 'gamma']
+const SHORT = { history: 0, snapshotIntervals: { decrees: 20 } }
+
+async function collect(entries: AsyncIterable<PastEntry>): Promise<PastEntry[]> {
+  const got: PastEntry[] = []
+  for await (const entry of entries) got.push(entry)
+  return got
+}
+
+async function setUp(options: HostOptions = SHORT, names = ['alpha']) {
+  const island = await Island.foundedWith(options, ...names)
+  const citizen = citizenOf(island, names)
+  const alpha = island.host('alpha')
+  const soon = <T>(call: Promise<T>) => settled(island, call, 60_000)
+  const past = (what: Watched, before: number, reader = citizen) =>
+    failure(island, collect(reader.past(what, { before })))
+  /** Writes until that decree has left the history of alpha. */
+  async function cutPast(decree: number) {
+    while ((alpha.status.historyFrom ?? 1) <= decree) await soon(citizen.put('other', 'x'.repeat(5_000)))
+  }
+  async function snapshots(count: number) {
+    for (let i = 0; i < count; i++) {
+      const { passed } = alpha.status
+      while ((alpha.status.snapshot?.decree ?? 0) <= passed) await soon(citizen.put('other', 'x'.repeat(100_000)))
+    }
+    await island.pass(1_000)
+  }
+  /** 1.5 MB in 15 keys, more than a reader has room for, which a snapshot has. @returns the decree that overwrites the last one */
+  async function oldKeys() {
+    for (let i = 10; i < 25; i++) await soon(citizen.put(`old/${i}`, `${i}`.repeat(50_000)))
+    await snapshots(1)
+    return (await soon(citizen.put('old/24', 'a mistake'))).decree
+  }
+  return { island, alpha, citizen, soon, past, cutPast, snapshots, oldKeys }
+}
+
+const snapshotsOf = ({ disk, name }: Host): string[] =>
+  (disk.list(`island/${name}/snapshots`) ?? [])
+    .filter((file) => file.endsWith('.snapshot'))
+    .map((file) => `island/${name}/snapshots/${file}`)
+
+afterEach(() => jest.restoreAllMocks())
+
+/** The last three sort otherwise in UTF-8 than in JavaScript. */
+const ENDS = ['', '/', '/a', '/b', '\n"', 'Π', '\ue000', '\uffff', '😀']
+
+function randomWrite(citizen: Citizen, draw: (below: number) => number, lease: number): Promise<unknown> {
+  const key = () => `k/${draw(4)}${ENDS[draw(ENDS.length)]}`
+  const value = () => `${draw(2)}`.padEnd(draw(40) === 0 ? 300_000 : draw(3) * 2_000, '\n')
+  const steps: (() => TransactOperation)[] = [
+    () => ({ put: key(), value: value() }),
+    () => ({ put: key(), value: '1', ttlMs: 1 + draw(60_000) }),
+    () => ({ put: key(), value: '1', lease }),
+    () => ({ put: key(), value: '1', lease, ttlMs: 60_000 }),
+    () => ({ put: key(), value: '1', keepTtl: true }),
+    () => ({ increment: key() }),
+    () => ({ increment: key(), ttlMs: 60_000 }),
+    () => (draw(4) === 0 ? { deletePrefix: `k/${draw(4)}/` } : { delete: key() }),
+  ]
+  const branch = () => Array.from({ length: 1 + draw(4) }, () => steps[draw(steps.length)]?.() ?? { delete: key() })
+  if (draw(5) === 0) return citizen.propose(putBody(key(), value(), draw(2) === 0 ? lease : undefined))
+  if (draw(9) === 0) return citizen.cas(key(), { ifAbsent: true, to: value() })
+  // The law takes more than the library does, such as a lease with a TTL. What it refuses changes nothing.
+  return citizen.propose(transactBody({ if: [{ key: key(), is: null }], then: branch(), else: branch() }))
+}
+
+test.each([1, 2, 3])('seed %d: each state from a priest is the one in its folder, across cuts', async (seed) => {
+  const chance = drawer(seed)
+  const draw = (below: number) => Math.floor(chance() * below)
+  const { island, alpha, citizen, soon, past } = await setUp({ history: 400_000, snapshotIntervals: { decrees: 17 } })
+  const { id: lease } = await soon(citizen.lease({ ttlMs: 600_000 }))
+  await soon(citizen.acquire('a lock', { ttlMs: 600_000 }))
+  const count = { permanent: 0, lease: 0, ttl: 0, unknown: 0, olderThanHistory: 0 }
+  const starts = new Set<number>()
+  for (let round = 0; round < 5; round++) {
+    for (let i = 0; i < 50; i++) await soon(randomWrite(citizen, draw, lease))
+    await island.pass(1_100)
+    const store = storeOf(alpha)
+    starts.add(store.from)
+    if (store.from > 1) expect(await past({ prefix: '' }, store.from - 1)).toEqual(said('STATE_GONE', 'none'))
+    for (let before = store.from; before <= store.to + 1; before += 1 + draw(12)) {
+      Array.from(store.advance(before - 1))
+      const name = `k/${draw(4)}${ENDS[draw(ENDS.length)]}`
+      for (const what of [{ prefix: '' }, { prefix: name }, { key: name }]) {
+        const told = (await past(what, before)) as PastEntry[]
+        const stored = [...store.keys(what.prefix ?? name)].filter(({ key }) => what.key === undefined || key === name)
+        const expected = stored.map(({ key, value, version, ...end }, at) => {
+          const known = 'lease' in end ? 'lease' : 'ttlMs' in end ? 'ttl' : 'permanent'
+          return { key, value, version, lifetime: told[at]?.lifetime === 'unknown' ? 'unknown' : known }
+        })
+        expect(told).toEqual(expected)
+        for (const { lifetime } of told) count[lifetime] += 1
+        count.olderThanHistory += told.filter(({ version }) => version < store.from).length
+      }
+    }
+  }
+  const { unknown, ...others } = count
+  expect(starts.size).toBeGreaterThan(2)
+  expect(Math.min(...Object.values(others))).toBeGreaterThan(Math.max(20, 5 * unknown))
+})
+
+test('a lifetime is unknown only where both branches may have written the value, until the key is written again', async () => {
+  const { citizen, soon, past } = await setUp()
+  const lifetimeAfter = async (write: Promise<{ decree: number }>) =>
+    ((await past({ key: 'k' }, (await soon(write)).decree + 1)) as PastEntry[])[0]?.lifetime
+  const either = (value: string) =>
+    citizen.transact({
+      if: [{ key: 'x', is: null }],
+      then: [{ put: 'k', value: '1', ttlMs: 60_000 }],
+      else: [{ put: 'k', value }],
+    })
+  expect(await lifetimeAfter(either('2'))).toBe('ttl')
+  expect(await lifetimeAfter(either('1'))).toBe('unknown')
+  expect(await lifetimeAfter(citizen.increment('k'))).toBe('unknown')
+  expect(await lifetimeAfter(citizen.put('k', '1'))).toBe('permanent')
+})
+
+test('it reaches from the oldest state to the present, says how far, and leaves no watch', async () => {
+  const { alpha, citizen, soon, past, cutPast } = await setUp()
+  expect(await past({ prefix: '' }, 1)).toEqual([])
+  const { decree } = await soon(citizen.put('k', 'old'))
+  const old = [{ key: 'k', value: 'old', version: decree, lifetime: 'permanent' }]
+  expect([await past({ key: 'k' }, decree), await past({ key: 'k' }, decree + 1)]).toEqual([[], old])
+  expect(await past({ key: 'k' }, decree + 2)).toEqual(said('BAD_REQUEST', 'none', new RegExp(`${decree + 1} at most`)))
+  await cutPast(decree + 1)
+  const { historyFrom = 0 } = alpha.status
+  expect(await past({ key: 'k' }, decree + 1)).toEqual(
+    said('STATE_GONE', 'none', new RegExp(`decree ${historyFrom}\\.`)),
+  )
+  expect(await past({ key: 'k' }, historyFrom)).toEqual(old)
+  expect(await alpha.priest.metrics()).toMatch(/^paxon_watches 0$/m)
+})
+
+test('it comes from another priest if its own does not reach so far', async () => {
+  const { island, alpha, citizen, soon, past, cutPast } = await setUp({ ...SHORT, history: 'all' }, ALL)
+  alpha.kill()
+  await soon(alpha.start(SHORT))
+  await soon(citizen.put('k', 'old'))
+  const { decree } = await soon(citizen.put('k', 'new'))
+  await cutPast(decree)
+  expect(await past({ key: 'k' }, decree, citizenOf(island, ['alpha']))).toEqual(said('STATE_GONE', 'none'))
+  expect(await past({ key: 'k' }, decree, citizenOf(island, ['alpha'], { learn: true }))).toMatchObject([
+    { value: 'old' },
+  ])
+})
+
+test('a slow reader gets each key once, also if its priest ends halfway', async () => {
+  const { island, alpha, soon, oldKeys } = await setUp(SHORT, ALL)
+  const before = await oldKeys()
+  const entries = citizenOf(island, ['alpha'], { learn: true }).past({ prefix: 'old/' }, { before })
+  const { value: first } = await soon(entries.next())
+  await island.pass(11_000)
+  alpha.kill()
+  const got = [first, ...(await soon(collect(entries)))]
+  expect(got.map((entry) => entry?.value.slice(0, 2))).toEqual(Array.from({ length: 15 }, (_, i) => `${10 + i}`))
+})
+
+test('a reader that stalls holds its snapshot for a minute, and then gets an error for the rest', async () => {
+  const { island, alpha, citizen, soon, snapshots, oldKeys } = await setUp()
+  const before = await oldKeys()
+  const entries = citizen.past({ prefix: 'old/' }, { before })
+  await soon(entries.next())
+  const base = snapshotsOf(alpha).find((file) => Number.parseInt(basename(file), 10) === alpha.status.snapshot?.decree)
+  await snapshots(3)
+  expect(snapshotsOf(alpha)).toContain(base)
+  await island.pass(PAST_HOLD_MS)
+  expect(snapshotsOf(alpha)).not.toContain(base)
+  expect(await failure(island, collect(entries))).toEqual(said('STATE_GONE', 'none'))
+})
+
+test.each<[string, (host: Host, file: string) => void]>([
+  ['damaged', ({ disk }, file) => disk.flip(file, 1_000_000, 1)],
+  ['cut short', ({ disk }, file) => disk.cut(file, 1_000_000)],
+])('a snapshot that is %s gives an error and a line in the log, never a part of the keys', async (_, harm) => {
+  const { alpha, past, oldKeys } = await setUp()
+  const before = await oldKeys()
+  for (const file of snapshotsOf(alpha)) harm(alpha, file)
+  expect(await past({ prefix: 'old/' }, before)).toEqual(said('STATE_GONE', 'none', /alpha.*damaged/))
+  expect(alpha.lines.filter(({ event }) => event === 'unreadable')).not.toEqual([])
+})
+
+test('it never ends early without an error', async () => {
+  const { island, citizen, soon, oldKeys } = await setUp()
+  const before = await oldKeys()
+  const stop = new AbortController()
+  const [aborted, closed] = [stop.signal, undefined].map((signal) => citizen.past({ prefix: '' }, { before, signal }))
+  if (aborted === undefined || closed === undefined) throw new Error('there are two')
+  await soon(Promise.all([aborted.next(), closed.next()]))
+  stop.abort()
+  expect(await failure(island, collect(aborted))).toEqual(said('ABORTED', 'none'))
+  citizen.close()
+  expect(await failure(island, collect(closed))).toEqual(said('CLOSED', 'none'))
+})
+
+test('a priest that ignores the request, as those before 0.8 do, is passed over or gives an error', async () => {
+  const { island, citizen, soon, past } = await setUp({}, ALL)
+  await soon(citizen.put('k', 'old'))
+  const { decree } = await soon(citizen.put('k', 'new'))
+  const { watch } = Watches.prototype
+  const older = (...[watcher, { past: _, ...request }]: Parameters<typeof watch>) => [watcher, request] as const
+  const spy = jest.spyOn(Watches.prototype, 'watch')
+  spy.mockImplementationOnce(function (this: Watches, ...asked) {
+    watch.call(this, ...older(...asked))
+  })
+  expect(await past({ key: 'k' }, decree)).toMatchObject([{ value: 'old' }])
+  spy.mockImplementation(function (this: Watches, ...asked) {
+    watch.call(this, ...older(...asked))
+  })
+  expect(await past({ key: 'k' }, decree, citizenOf(island, ALL))).toEqual(said('BAD_REQUEST', 'none', /before 0\.8/))
+})
+
+test('a subclass of the store is refused', async () => {
+  const { past } = await setUp({ law: new (class extends KeyValueLaw {})() })
+  expect(await past({ key: 'k' }, 1)).toEqual(said('BAD_REQUEST', 'none', /built-in/))
+})

@@ -1,0 +1,179 @@
+import { isBefore, type SavedKey, SnapshotKeys } from '@paxon/law'
+import { isTemporaryError, type SnapshotInfo } from '@paxon/ledger'
+import type { Clock } from '@paxon/messenger'
+import type { PastSource } from './change-history.js'
+import { concerns, encodeIn, nameIn } from './topics.js'
+import { hasRoom, type Lack, send, type Watch } from './watch-kinds.js'
+
+export interface PastStatesOptions extends PastSource {
+  readonly clock: Clock
+  /** The watch was sent all keys of its snapshot, or cannot get them. */
+  readonly done: (watch: Watch, lack: Lack | null) => void
+}
+
+/** A snapshot is kept from being cut for at most this time in one go, ms, however many read it and however slowly. */
+export const PAST_HOLD_MS = 60_000
+/** An event has keys and values of about so many characters. */
+const EVENT_CHARS = 16 * 1024
+/** Nothing tells when a network or the disk is ready again, so they are asked after this time, ms. */
+const RETRY_MS = 50
+
+interface Source {
+  readonly number: number
+  readonly keys: SnapshotKeys
+}
+
+/** How far a watch has got in its snapshot. */
+interface Scan {
+  readonly source: Source
+  /** Of the next line; null before the first was sought. */
+  offset: number | null
+}
+
+/**
+ * Sends watches of the kind `past` the keys of a snapshot, after `CatchUp` has sent them the changes that follow it.
+ * The citizen puts the two together, so no earlier state is ever built here. The watches take turns, and one piece of a
+ * snapshot is read at a time. Between two turns a watch is only an offset.
+ */
+export class PastStates {
+  private readonly options: PastStatesOptions
+  private readonly held = new Map<number, Source & { readonly release: () => void }>()
+  private readonly scans = new Map<Watch, Scan>()
+  /** Those that have all changes. The one that has waited longest comes first. */
+  private readonly due = new Set<Watch>()
+  private lastRead: { readonly number: number; readonly offset: number; readonly bytes: Uint8Array } | null = null
+  private isSending = false
+  private cancelRetry = () => {}
+
+  constructor(options: PastStatesOptions) {
+    this.options = options
+  }
+
+  get readers(): ReadonlySet<Watch> {
+    return this.due
+  }
+
+  /**
+   * Chooses the newest state from which the changes lead to `upTo`.
+   * @param from the first decree whose changes this priest has
+   * @returns `base`: the decree of that state, which is empty for 0; null if there is none. `oldest`: the first decree
+   * before which this priest can tell the state
+   */
+  begin(watch: Watch, from: number): { readonly base: number | null; readonly oldest: number | null } {
+    const agreed = this.options.snapshots.all.filter(({ agreed }) => agreed)
+    const starts = [0, ...agreed.map(({ number }) => number)].filter((number) => number + 1 >= from)
+    const base = starts.findLast((number) => number <= watch.upTo) ?? null
+    const info = agreed.find(({ number }) => number === base)
+    if (info !== undefined) this.scans.set(watch, { source: this.hold(info), offset: null })
+    return { base, oldest: starts[0] === undefined ? null : starts[0] + 1 }
+  }
+
+  /** The watch was sent all changes. */
+  sendKeys(watch: Watch): void {
+    if (!this.scans.has(watch)) return this.options.done(watch, null)
+    this.due.add(watch)
+    this.wake()
+  }
+
+  delete(watch: Watch): void {
+    if (!this.scans.delete(watch)) return
+    this.due.delete(watch)
+    if (this.scans.size > 0) return
+    for (const { release } of this.held.values()) release()
+    this.cancelRetry()
+    this.lastRead = null
+  }
+
+  /** A watch may have room again. */
+  wake(): void {
+    if (this.isSending || this.due.size === 0) return
+    this.cancelRetry()
+    const watch = [...this.due].find(hasRoom)
+    const scan = watch && this.scans.get(watch)
+    if (watch === undefined || scan === undefined) return this.retry(RETRY_MS)
+    this.due.delete(watch)
+    this.due.add(watch)
+    this.isSending = true
+    void this.sendSome(watch, scan)
+      .then(
+        () => 0,
+        (error: Error) => this.failed(watch, scan, error),
+      )
+      .then((pauseMs) => {
+        this.isSending = false
+        if (this.due.size > 0) this.retry(pauseMs)
+        else this.lastRead = null
+      })
+  }
+
+  private retry(ms: number): void {
+    this.cancelRetry = this.options.clock.after(ms, () => this.wake())
+  }
+
+  private async sendSome(watch: Watch, scan: Scan): Promise<void> {
+    const { keys, number } = scan.source
+    const [name, isOwn] = [nameIn(watch.topic), concerns(watch.topic)]
+    scan.offset ??= await keys.seek(name)
+    const lines = await keys.keysAt(scan.offset)
+    if (!this.due.has(watch)) return
+    const page: SavedKey[] = []
+    let [chars, isOver] = [0, true]
+    const flush = () => {
+      if (page.length > 0) send(watch, number, encodeIn(watch.attached, page.splice(0)))
+      chars = 0
+    }
+    for (const { saved, end } of lines) {
+      const isWanted = saved !== null && isOwn({ key: saved[0] })
+      isOver = saved !== null && !isWanted && !isBefore(saved[0], name)
+      if (isOver) break
+      scan.offset = end
+      if (!isWanted) continue
+      page.push(saved)
+      chars += saved[0].length + saved[1].length
+      if (chars < EVENT_CHARS) continue
+      flush()
+      if (!hasRoom(watch)) break
+    }
+    flush()
+    if (isOver) this.options.done(watch, null)
+  }
+
+  /** @returns how long to wait before the next reading, ms */
+  private failed(watch: Watch, { source }: Scan, error: Error): number {
+    const { snapshots, onUnreadable, done } = this.options
+    if (isTemporaryError(error.cause)) return RETRY_MS
+    const isCut = !snapshots.all.some(({ number }) => number === source.number)
+    if (!isCut) onUnreadable(error)
+    if (this.due.has(watch)) done(watch, isCut ? 'cut' : 'damaged')
+    return 0
+  }
+
+  /** A later reader does not prolong the hold. After its end, a reading goes on as long as the snapshot stays. */
+  private hold({ number, bytes }: SnapshotInfo): Source {
+    const known = this.held.get(number)
+    if (known !== undefined) return known
+    const letGo = this.options.snapshots.hold(number)
+    const release = () => {
+      cancel()
+      this.held.delete(number)
+      letGo()
+    }
+    const cancel = this.options.clock.after(PAST_HOLD_MS, release)
+    const source = { number, keys: new SnapshotKeys(bytes, (offset) => this.read(number, offset)), release }
+    this.held.set(number, source)
+    return source
+  }
+
+  private async read(number: number, offset: number): Promise<Uint8Array> {
+    const last = this.lastRead
+    if (last?.number === number && offset >= last.offset && offset < last.offset + last.bytes.length)
+      return last.bytes.subarray(offset - last.offset)
+    const bytes = await new Promise<Uint8Array>((resolve, reject) =>
+      this.options.snapshots.read(number, offset, Number.POSITIVE_INFINITY, (read, error) =>
+        read === null ? reject(error) : resolve(read),
+      ),
+    )
+    this.lastRead = { number, offset, bytes }
+    return bytes
+  }
+}
