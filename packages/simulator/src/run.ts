@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { KeyValueLaw } from '@paxon/law'
-import { type Disk, readLedger, type SimulatedDisk } from '@paxon/ledger'
+import { DISK_RESERVE_BYTES, type Disk, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
 import { checkDigests } from './checkers/agreement.js'
 import { AnswerChecker } from './checkers/answers.js'
@@ -245,7 +245,8 @@ class SeedRun {
     const { scheduler, verdict, links, monitor } = world
     if (plan.programs === null) throw new Error('the plan has no programs')
     const programs = new Programs(world, plan.programs, hosts, new Chance(`${plan.seed}`).split('programs'))
-    const { aheadMs, outage } = plan.programs
+    const { aheadMs, outage, shortOfRoom } = plan.programs
+    hosts.find(({ name }) => name === shortOfRoom)?.fillDisk(1.5 * DISK_RESERVE_BYTES)
     scheduler.after(0, () => programs.begin())
     await scheduler.runUntil(() => false, aheadMs)
     god.start()
@@ -270,6 +271,9 @@ class SeedRun {
     if (!(await this.until(() => isConcluded, PROGRAMS_MS, 'the programs did not come to an end'))) return
     this.checkLedgers()
     programs.check(monitor.agreement.withoutGaps, monitor.founding?.format ?? 1)
+    const areEqual = this.checkedRarely(() => this.areSeated() && this.areEqual())
+    if (await this.until(areEqual, READMISSION_MS + PROGRESS_MS, 'the ledgers did not become equal'))
+      this.checkInvariants()
   }
 
   async run(): Promise<void> {

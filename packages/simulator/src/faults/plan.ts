@@ -1,6 +1,6 @@
 import type { PriestOptions } from '@paxon/priest'
 import { BOUNDS, TIMING } from '@paxon/synod'
-import type { ProgramsPlan } from '../programs/plan.js'
+import type { ProgramsPlan } from '../programs/services.js'
 import { Chance, portable } from '../world/chance.js'
 
 /** Every parameter of a run. It is drawn from the seed and printed with a failure. */

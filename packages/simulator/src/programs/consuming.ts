@@ -1,17 +1,18 @@
-import type { ConsumeOptions, HeldLock, KeyChange, Tx } from '@paxon/citizen'
+import type { ConsumeOptions, Consuming, HeldLock, KeyChange, Tx } from '@paxon/citizen'
 import { ParliamentError, placeOf } from '@paxon/wire'
 import type { Chance } from '../world/chance.js'
 import { Attempt } from './attempts.js'
-import { type Call, OwnError, type Program } from './program.js'
-import type { Goal } from './programs.js'
+import { type Call, callOf, type Goal, OwnError, type Program } from './program.js'
 import { checkGone } from './reading.js'
 import type { Replay } from './replay.js'
-import { ORDERS, tolerating } from './writing.js'
+import { ORDERS, tolerating, writeOnce } from './writing.js'
 
 const NAME = 'consumer'
 /** Each batch reads and writes this key, as a sum would be. */
 const SUM = 'sum'
 const KEYS = { prefix: ORDERS }
+
+type OnGap = NonNullable<ConsumeOptions['onGap']>
 
 /** The key that a handler writes for a change. */
 const markOf = ({ version, key }: KeyChange): string => `handled/${version}/${key.slice(ORDERS.length)}`
@@ -20,65 +21,66 @@ const markOf = ({ version, key }: KeyChange): string => `handled/${version}/${ke
 export class Consumers {
   /** The decrees of the states that `onGap` has got. */
   private readonly gaps: number[] = []
+  /** The decree that the cursor had to reach in the end. */
+  private upTo = 0
+  /** How many calls had begun when the first instance was ready. */
+  private readyAfter = Number.POSITIVE_INFINITY
 
   /** The job of one instance. */
   consume(program: Program, chance: Chance): Goal {
     void program.repeat(chance, () => this.callOnce(program, chance), { lasts: true })
     return async ({ citizen, decree }) => {
+      this.upTo = decree
       const [cursor = ''] = (await citizen.get(NAME)).value?.split('+') ?? []
       return (placeOf(cursor)?.decree ?? 0) >= decree ? null : `the consumer stands at ${cursor || 'no cursor'}`
     }
   }
 
   private async callOnce(program: Program, chance: Chance): Promise<void> {
-    const catches = program.draws('catches everything', chance) && false
-    const copies = program.draws('writes too much', chance) ? chance.pick([2, 5, 20]) : 0
+    const instance = new Instance(program, chance)
     const hasOnGap = program.scene.isCalm || chance.happens(0.7)
-    let batch: readonly KeyChange[] = []
-    let batches = 0
     const consume = (call: Call) => {
-      const handle = async (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => {
-        batch = changes
-        const attempt = new Attempt(`${call.tag}-${++batches}`, lock)
-        program.note(`${attempt.value} handles ${changes.length} changes from decree ${changes[0]?.version}`)
-        program.check(call, (replay) => objectionToBatch(replay, changes) ?? attempt.objection(replay))
-        await tolerating(catches, () => attempt.get(tx, SUM))
-        await tolerating(catches, () => attempt.put(tx, SUM))
-        for (const change of changes)
-          await tolerating(catches, () => {
-            for (let copy = 0; copy < copies; copy++) attempt.put(tx, `copies/${changes.indexOf(change)}/${copy}`)
-            attempt.put(tx, markOf(change))
-          })
-        await program.stumble(chance, lock.signal)
-        attempt.mayPass = !lock.signal.aborted
-      }
-      const onGap: ConsumeOptions['onGap'] = async ({ decree, entries }, lock) => {
-        program.note(`${call.tag} has a gap up to decree ${decree}`)
-        if (program.scene.world.histories.look() === 0) program.wrong(call, 'it has a gap, and no history has one')
-        const state = new Map(entries.map(({ key, value }) => [key, value]))
-        program.check(call, (replay) => (replay.hadState(decree, KEYS, state) ? null : 'onGap got a wrong state'))
-        await program.stumble(chance, lock.signal)
-        this.gaps.push(decree)
-      }
-      return program.citizen.consume(NAME, KEYS, handle, { ...program.lasting, ...(hasOnGap && { onGap }) })
+      const consuming = program.citizen.consume(NAME, KEYS, (...given) => instance.handle(call, ...given), {
+        ...program.lasting(call),
+        maxBatch: instance.maxBatch,
+        onGap: hasOnGap ? (state, lock) => this.onGap(program, chance, call, state, lock) : undefined,
+      })
+      if (chance.happens(0.7)) void this.writeWhenReady(program, chance, consuming)
+      return consuming
     }
     const call = await program.call('consume', consume, { lasts: true })
     const { error } = call
     checkGone(program, call)
     if (error === undefined && !program.isEnding) program.wrong(call, 'it has ended by itself')
-    if (error === undefined || error instanceof OwnError) return
-    // One change may have run out of time again and again.
-    const isTooSlow = error instanceof ParliamentError && error.code === 'BAD_REQUEST' && batch.length === 1
-    if (!isTooSlow && (hasOnGap || error.code !== 'STATE_GONE')) program.wrong(call, 'it should have gone on')
+    if (error === undefined || error instanceof GapError) return
+    if (error instanceof ParliamentError && error.code === 'STATE_GONE' && !hasOnGap) return
+    const why = instance.objectionToEnd(error, call.reports)
+    if (why !== null) program.wrong(call, why)
   }
 
-  /** @param isComplete whether the consumer has come to the last change */
-  objection(replay: Replay, upTo: number): string | null {
-    const [first] = replay.changesOf({ key: NAME })
-    if (first === undefined) return null
+  private async writeWhenReady(program: Program, chance: Chance, { ready }: Consuming): Promise<void> {
+    const { outcome } = await program.call('ready', async () => await ready)
+    if (outcome !== 'done') return
+    this.readyAfter = Math.min(this.readyAfter, program.scene.calls)
+    if (!program.isEnding) await writeOnce(program, chance)
+  }
+
+  private async onGap(program: Program, chance: Chance, call: Call, ...[{ decree, entries }, lock]: Parameters<OnGap>) {
+    program.note(`${call.tag} has a gap up to decree ${decree}`)
+    if (program.scene.world.histories.look() === 0) program.wrong(call, 'it has a gap, and no history has one')
+    const state = new Map(entries.map(({ key, value }) => [key, value]))
+    program.check(call, (replay) => (replay.hadState(decree, KEYS, state) ? null : 'onGap got a wrong state'))
+    await program.stumble(chance, lock.signal).catch(() => Promise.reject(new GapError('a planned failure')))
+    this.gaps.push(decree)
+  }
+
+  objection(replay: Replay): string | null {
     const changes = replay.changesOf(KEYS)
     const commitsOf = (change: KeyChange) => replay.changesOf({ key: markOf(change) }).map(({ version }) => version)
     const handled = changes.filter((change) => commitsOf(change).length > 0)
+    const promised = changes.find(({ value }) => value !== null && callOf(value) > this.readyAfter)
+    const from = Math.min(...[handled[0], promised].map((change) => change?.version ?? Number.POSITIVE_INFINITY))
+    const to = Math.max(this.upTo, (handled.at(-1)?.version ?? 0) - 1)
     let before = 0
     for (const change of changes) {
       const { version, key } = change
@@ -87,14 +89,83 @@ export class Consumers {
       if (again !== undefined) return `the consumer has committed ${what} twice, as decrees ${commit} and ${again}`
       if (commit !== undefined && commit < before) return `the consumer has committed ${what} before an earlier one`
       before = commit ?? before
-      if (commit !== undefined || version > upTo) continue
-      if (version <= Math.min(first.version, (handled[0]?.version ?? Number.POSITIVE_INFINITY) - 1)) continue
+      if (commit !== undefined || version < from || version > to) continue
       const next = handled.find((each) => each.version > version)?.version ?? Number.POSITIVE_INFINITY
       if (!this.gaps.some((gap) => gap >= version && gap < next)) return `the consumer has skipped ${what}`
     }
     return null
   }
 }
+
+/** What `onGap` throws. */
+class GapError extends OwnError {}
+
+/** The handler of one call of `consume`, with the flaws that it keeps for the whole call. */
+class Instance {
+  readonly maxBatch: number | undefined
+  private readonly program: Program
+  private readonly chance: Chance
+  /** What it does with an error of the transaction. */
+  private readonly atError: 'passes it on' | 'swallows it' | 'wraps it'
+  /** How many keys it writes for each change beside the mark. */
+  private readonly copies: number
+  /** It throws at the changes of each decree whose number is a multiple of this. */
+  private readonly badEvery: number
+  private batch: readonly KeyChange[] = []
+  private batches = 0
+
+  constructor(program: Program, chance: Chance) {
+    this.program = program
+    this.chance = chance
+    this.maxBatch = chance.happens(0.25) ? chance.integer(2, 20) : undefined
+    const catches = program.draws('catches everything', chance)
+    this.atError = catches ? chance.pick(['swallows it', 'swallows it', 'wraps it'] as const) : 'passes it on'
+    this.copies = program.draws('writes too much', chance) ? chance.pick([2, 5, 10, 30]) : 0
+    this.badEvery = program.draws('throws', chance) ? chance.integer(5, 50) : Number.POSITIVE_INFINITY
+  }
+
+  async handle(call: Call, changes: readonly KeyChange[], tx: Tx, lock: HeldLock): Promise<void> {
+    const { program, chance } = this
+    const attempt = new Attempt(`${call.tag}-${++this.batches}`, lock)
+    this.batch = changes
+    program.note(`${attempt.value} handles ${changes.length} changes from decree ${changes[0]?.version}`)
+    program.check(call, (replay) => objectionToBatch(replay, changes) ?? attempt.objection(replay))
+    if (changes.length > (this.maxBatch ?? changes.length)) program.wrong(call, 'a batch is larger than maxBatch')
+    await this.guarded(() => attempt.get(tx, SUM))
+    await this.guarded(() => attempt.put(tx, SUM))
+    for (const [at, change] of changes.entries()) {
+      if (change.version % this.badEvery === 0) throw new OwnError('a bad change')
+      // A deletion needs no copies, so the size of a batch does not follow from that of the last ones.
+      const copies = change.value === null ? 0 : this.copies
+      await this.guarded(() => {
+        for (let copy = 0; copy < copies; copy++) attempt.put(tx, `copies/${at}/${copy}`)
+        attempt.put(tx, markOf(change))
+      })
+    }
+    await program.stumble(chance, lock.signal)
+    attempt.mayPass = !lock.signal.aborted
+  }
+
+  private async guarded(step: () => unknown): Promise<void> {
+    await tolerating(this.atError === 'swallows it', step).catch((cause: unknown) => {
+      throw this.atError === 'wraps it' ? new WrappedError('a step has failed', { cause }) : cause
+    })
+  }
+
+  /** The call only rejects for a single change that it has named: for its error, or since it is always too slow. */
+  objectionToEnd(error: ParliamentError | OwnError, reports: readonly string[]): string | null {
+    const [change, second] = this.batch
+    const isOfChange =
+      error instanceof ParliamentError ? error.code === 'BAD_REQUEST' : !(error instanceof WrappedError)
+    if (!isOfChange || change === undefined) return 'it should have gone on'
+    if (second !== undefined) return `it has given up at a batch of ${this.batch.length} changes`
+    const isNamed = reports.some((text) => text.includes(change.key) && text.includes(`decree ${change.version}`))
+    return isNamed ? null : `onError was not told of ${change.key} in decree ${change.version}`
+  }
+}
+
+/** A handler's own error around one of the transaction. Each single change fits, so none may end the call. */
+class WrappedError extends OwnError {}
 
 /** A batch has changes that happened, one after the other. */
 function objectionToBatch(replay: Replay, batch: readonly KeyChange[]): string | null {

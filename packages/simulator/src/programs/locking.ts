@@ -1,9 +1,7 @@
 import type { HeldLock, HeldLocks, RanOnce } from '@paxon/citizen'
 import type { Chance } from '../world/chance.js'
 import { LibraryLock } from '../world/library-holders.js'
-import type { Lock } from './attempts.js'
-import { type Call, OwnError, type Program } from './program.js'
-import type { Goal } from './programs.js'
+import { type Call, type Goal, OwnError, type Program } from './program.js'
 import { writeOnce } from './writing.js'
 
 /** The lock for which programs stand. */
@@ -21,9 +19,10 @@ export function lead(program: Program, chance: Chance, terms: Terms): void {
     await work(program, chance, lock, staysOn).finally(() => terms.delete(lock))
     return lock.token
   }
-  const options = { ...program.lasting, value: program.plan.name }
   const stand = async () => {
-    const call = await program.call('lead', () => program.citizen.lead(OFFICE, term, options), { lasts: true })
+    const standing = (call: Call) =>
+      program.citizen.lead(OFFICE, term, { ...program.lasting(call), value: program.plan.name })
+    const call = await program.call('lead', standing, { lasts: true })
     const hasEndedByWork = call.result !== undefined || call.error instanceof OwnError
     if (!hasEndedByWork && (call.error !== undefined || !program.isEnding))
       program.wrong(call, 'it should have gone on')
@@ -50,18 +49,18 @@ export function locks(program: Program, chance: Chance): void {
 async function work(program: Program, chance: Chance, held: HeldLock | HeldLocks, staysOn = false): Promise<void> {
   const isDeaf = program.draws('ignores its signal', chance)
   const { signal } = held
-  const write = async (lock: Lock) => {
-    if (isDeaf || !signal.aborted) await writeOnce(program, chance, lock)
+  const write = async () => {
+    if (isDeaf || !signal.aborted) await writeOnce(program, chance, held)
   }
   await holding(program, 'tokens' in held ? held.tokens : { [held.name]: held.token }, signal, async () => {
-    await write(held)
+    await write()
     await program.stumble(chance, signal)
     if (staysOn) await program.wait(Number.POSITIVE_INFINITY, signal)
     if (isDeaf) await program.wait(chance.logBetween(1, 2_000))
-    await write(held)
+    await write()
   })
   // A write that nobody awaits may be sent after the release.
-  if (isDeaf) void program.wait(chance.logBetween(1, 500)).then(() => (program.isEnding ? undefined : write(held)))
+  if (isDeaf) void program.wait(chance.logBetween(1, 500)).then(() => (program.isEnding ? undefined : write()))
 }
 
 /** Tells the checker of locks for how long a program counts on them. */
@@ -126,7 +125,7 @@ export function register(program: Program, chance: Chance, service: string): Goa
   let latest = ''
   const keep = async (call: Call) => {
     latest = call.tag
-    const registration = await program.citizen.register(key, latest, program.lasting)
+    const registration = await program.citizen.register(key, latest, program.lasting(call))
     const set = (setting: Call) => {
       latest = setting.tag
       program.check(setting, (replay) =>

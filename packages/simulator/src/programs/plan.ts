@@ -1,40 +1,10 @@
-import type { Plan } from '../faults/plan.js'
+import { CLOCK_RATES, GOD, type Plan } from '../faults/plan.js'
 import { Chance } from '../world/chance.js'
-import type { ProgramPlan } from '../world/programs.js'
-
-/** The programs of a run, and what happens to them. */
-export interface ProgramsPlan {
-  readonly services: readonly ServicePlan[]
-  /** Of all locks and registrations. */
-  readonly ttlMs: number
-  /** For how long the programs run before the priests are started. */
-  readonly aheadMs: number
-  /** When no priest can be reached, counted from the founding, and for how long; null for never. */
-  readonly outage: { readonly afterMs: number; readonly forMs: number } | null
-}
-
-/** A program that is started again some time after each of its ends. */
-export interface ServicePlan extends ProgramPlan {
-  /** What it does, all at the same time and with one citizen. */
-  readonly jobs: readonly Job[]
-  /** How likely each of its functions has a flaw. */
-  readonly flaws: Readonly<Record<Flaw, number>>
-  /** The mean pause between two calls of a job. */
-  readonly thinkMs: number
-  readonly deadlineMs: number
-  /** The mean times for which it runs, and for which it stays away. */
-  readonly lifeMs: number
-  readonly awayMs: number
-}
-
-export const JOBS = ['write', 'mirror', 'history', 'consume', 'lead', 'register', 'locks', 'runOnce'] as const
-export type Job = (typeof JOBS)[number]
-
-export const FLAWS = ['is slow', 'throws', 'catches everything', 'writes too much', 'ignores its signal'] as const
-export type Flaw = (typeof FLAWS)[number]
+import { JOBS, type ProgramsPlan, type ServicePlan } from './services.js'
 
 /** So many seeds have a run with programs. It takes about as long as the first run of a seed. */
 const SHARE = 1 / 7
+const LONG_TTL_MS = 12_000
 
 export const drawsPrograms = (seed: number): boolean => new Chance(`${seed}`).split('has programs').happens(SHARE)
 
@@ -64,7 +34,7 @@ export function planOfPrograms(plan: Plan): Plan {
     godLeavesMs: null,
     olderReleaseShare: 0,
     mayLoseMajority: false,
-    priests: plan.priests.map((priest) => ({ ...priest, processor: null, gods: ['god'] })),
+    priests: plan.priests.map((priest) => ({ ...priest, processor: null, gods: [GOD] })),
     links: { ...plan.links, distanceMs: {} },
     faults: Object.fromEntries(Object.entries(plan.faults).map(([fault, everyMs]) => [fault, everyMs * rarer])),
     faultsFrom: 'founding',
@@ -73,10 +43,13 @@ export function planOfPrograms(plan: Plan): Plan {
   }
 }
 
-function drawPrograms({ priests, links }: Plan, chance: Chance): ProgramsPlan {
+function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance): ProgramsPlan {
   // A write may be forwarded, so it takes three round trips. The manual asks for a TTL of ten writes.
   const writeMs = 6 * (links.latencyMs + links.jitterMs) + 3 * Math.max(...priests.map(({ disk }) => disk.syncMs))
-  const ttlMs = Math.round(Math.max(10 * writeMs, chance.logBetween(1_000, 10_000)))
+  const hasOutage = chance.happens(0.3)
+  // Only a long TTL shows whether somebody has waited for a lease to run out. Most are short, since runs wait for them.
+  const wishedTtlMs = hasOutage && chance.happens(0.4) ? LONG_TTL_MS : chance.logBetween(1_000, 5_000)
+  const ttlMs = Math.round(Math.max(10 * writeMs, wishedTtlMs))
   // With few kinds of jobs in a run, several programs have the same ones and get in each other's way.
   const jobs = JOBS.filter((job) => job === 'write' || chance.happens(0.5))
   const names = priests.map(({ name }) => name)
@@ -87,7 +60,7 @@ function drawPrograms({ priests, links }: Plan, chance: Chance): ProgramsPlan {
       name: `p${i + 1}`,
       at: of.happens(0.5) ? names : [of.pick(names)],
       learn: of.happens(0.6),
-      clockRate: of.between(0.9, 1.1),
+      clockRate: of.between(...CLOCK_RATES),
       freezeEveryMs: of.happens(0.4) ? of.logBetween(1_000, 10_000) : null,
       freezeMs: [ttlMs / 4, 2 * ttlMs],
       jobs: jobs.filter((job) => (i === 0 && job === 'write') || of.happens(0.7)),
@@ -107,9 +80,8 @@ function drawPrograms({ priests, links }: Plan, chance: Chance): ProgramsPlan {
   return {
     services,
     ttlMs,
-    aheadMs: chance.happens(0.3) ? chance.logBetween(10, 6_000) : 0,
-    outage: chance.happens(0.3)
-      ? { afterMs: chance.between(500, 4_000), forMs: chance.between(0.5, 1.5) * ttlMs }
-      : null,
+    aheadMs: chance.happens(0.3) ? chance.between(0, 6_000) : 0,
+    shortOfRoom: snapshots !== null && chance.happens(0.25) ? chance.pick(names) : null,
+    outage: hasOutage ? { afterMs: chance.between(500, 4_000), forMs: chance.between(0.7, 1.5) * ttlMs } : null,
   }
 }

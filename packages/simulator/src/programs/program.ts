@@ -4,8 +4,8 @@ import type { Chance } from '../world/chance.js'
 import type { World } from '../world/hosts.js'
 import type { SimulatedProcess } from '../world/process.js'
 import { SimulatedProgram } from '../world/programs.js'
-import type { Flaw, ServicePlan } from './plan.js'
 import type { Replay } from './replay.js'
+import type { Flaw, ServicePlan } from './services.js'
 
 /** What the programs of a run share. Only the checks use it: programs talk to each other through the parliament. */
 export class Scene {
@@ -26,6 +26,16 @@ export class Scene {
   }
 }
 
+/** The last write of a run, which gives `tag` to the key `last` among the cells and the orders. */
+interface LastWrite {
+  readonly citizen: Citizen
+  readonly tag: string
+  readonly decree: number
+}
+
+/** What a job must reach once the faults have ended. @returns what is still missing, or null */
+export type Goal = (last: LastWrite) => Promise<string | null>
+
 /** What a function of a program throws by itself. */
 export class OwnError extends Error {}
 
@@ -37,6 +47,8 @@ export class Call<T = unknown> {
   readonly what: string
   /** The last decree of which any program had been told when it began. */
   readonly after: number
+  /** The messages that its `onError` has got. */
+  readonly reports: string[] = []
   /** Null while it is open, and for ever if its program was killed. */
   ending: { readonly result: T } | { readonly error: ParliamentError | OwnError } | null = null
 
@@ -71,12 +83,18 @@ export class Call<T = unknown> {
   }
 }
 
+/** The number of the call that has written a value. */
+export const callOf = (value: string): number => Number(value.split('-')[1])
+
 /** How a program ends. After `abort` it stays there with an open citizen; the last two first wait for all its calls. */
 export const ENDS = ['kill', 'close', 'dispose', 'abort', 'abort and close', 'abort and exit'] as const
 export type End = (typeof ENDS)[number]
 
 /** A slow function takes up to this long, which is more than most deadlines and TTLs. */
 const SLOW_MS = [10, 6_000] as const
+
+/** How much later than its deadline a call may settle, or tell `onError` why it does not. */
+const LATE_MS = 1_000
 
 /** One process of a service, from its start to its end. Its jobs make their calls through it. */
 export class Program extends SimulatedProgram<ServicePlan> {
@@ -98,20 +116,24 @@ export class Program extends SimulatedProgram<ServicePlan> {
     this.scene = scene
   }
 
-  /** The options of `lead`, `register` and `consume`. */
-  get lasting(): LastingOptions {
-    const { deadlineMs } = this.plan
-    const onError = ({ code }: ParliamentError) => this.note(`hears of ${code}`)
-    return { ttlMs: this.scene.ttlMs, deadlineMs, signal: this.shutdown.signal, onError }
+  /** The options of `lead`, `register` and `consume`. While no parliament exists, they must say why they wait. */
+  lasting(call: Call): LastingOptions {
+    const { monitor } = this.world
+    const onError = ({ code, message }: ParliamentError) => {
+      call.reports.push(message)
+      this.note(`${call.tag} hears of ${code}`, message)
+    }
+    const isExcused = () => call.reports.length > 0 || this.isEnding || monitor.founding !== null
+    if (!isExcused()) this.atDeadline(call, () => (isExcused() ? null : 'it has not said why it waits'))
+    return { ttlMs: this.scene.ttlMs, signal: this.shutdown.signal, onError }
   }
 
   /** The options of any other call. Some have a signal that aborts at any moment. */
   limits(chance: Chance): CallOptions {
-    const { deadlineMs } = this.plan
-    if (this.scene.isCalm || !chance.happens(0.1)) return { deadlineMs, signal: this.shutdown.signal }
+    if (this.scene.isCalm || !chance.happens(0.1)) return { signal: this.shutdown.signal }
     const own = new AbortController()
-    this.process.clock.after(chance.logBetween(0.1, deadlineMs), () => own.abort())
-    return { deadlineMs, signal: own.signal }
+    this.process.clock.after(chance.logBetween(0.1, this.plan.deadlineMs), () => own.abort())
+    return { signal: own.signal }
   }
 
   /** Makes a call, and notes how it ends. It never rejects. */
@@ -129,6 +151,20 @@ export class Program extends SimulatedProgram<ServicePlan> {
     this.note(String(call), call.error?.message)
     if (this.open.size === 0) this.onSettled()
     return call
+  }
+
+  /** Demands that a call settles by its deadline. */
+  mustSettle(call: Call): void {
+    this.atDeadline(call, () => 'it has not settled at its deadline')
+  }
+
+  /** A frozen program cannot keep to a deadline. */
+  private atDeadline(call: Call, objection: () => string | null): void {
+    if (this.plan.freezeEveryMs !== null) return
+    this.process.clock.after(this.plan.deadlineMs + LATE_MS, () => {
+      const why = call.ending === null ? objection() : null
+      if (why !== null) this.world.verdict.noProgress(`${call}: ${why}`)
+    })
   }
 
   /** Repeats a step with pauses until the program ends, and unless it `lasts` only until the faults have ended. */

@@ -1,4 +1,3 @@
-import type { Citizen } from '@paxon/citizen'
 import type { Decree } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import { CLOCK_RATES } from '../faults/plan.js'
@@ -7,28 +6,18 @@ import type { PriestHost, World } from '../world/hosts.js'
 import { type ProgramPlan, SimulatedProgram } from '../world/programs.js'
 import { Consumers } from './consuming.js'
 import { lead, locks, NODES, OFFICE, register, runOnce, type Terms } from './locking.js'
-import type { Job, ProgramsPlan, ServicePlan } from './plan.js'
-import { ENDS, Program, Scene } from './program.js'
+import { ENDS, type Goal, Program, Scene } from './program.js'
 import { history, mirror } from './reading.js'
 import { Replay } from './replay.js'
+import type { Job, ProgramsPlan, ServicePlan } from './services.js'
 import { CELLS, ORDERS, write } from './writing.js'
 
-/** The last write of a run, which gives `tag` to the key `last` among the cells and the orders. */
-interface LastWrite {
-  readonly citizen: Citizen
-  readonly tag: string
-  readonly decree: number
-}
-
-/** What a job must reach once the faults have ended. @returns what is still missing, or null */
-export type Goal = (last: LastWrite) => Promise<string | null>
-
 /** For how long nobody may lead, unless old work still runs or the lock is with a program that is gone. */
-const LEADERLESS_MS = 20_000
+const LEADERLESS_MS = 8_000
 /** The time for calls to settle and for jobs to reach their goals. The leases of programs that are gone come on top. */
 const SETTLING_MS = 60_000
 /** How much later than its TTL a lease may end. */
-const LEASE_END_MS = 1_000
+const LEASE_END_MS = 2_000
 const LOOK_MS = 250
 
 /** Starts and ends the programs of a run, and judges them. Its own citizen only looks on, once the faults have ended. */
@@ -41,7 +30,6 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
   private readonly running = new Map<ServicePlan, { readonly program: Program; readonly goals: readonly Goal[] }>()
   private readonly consumers = new Consumers()
   private readonly terms: Terms = new Map()
-  private lastWrite = 0
 
   constructor(world: World, { services, ttlMs }: ProgramsPlan, hosts: readonly PriestHost[], chance: Chance) {
     const plan = { name: 'judge', at: [], learn: true, clockRate: 1, freezeEveryMs: null, freezeMs: [0, 0] } as const
@@ -98,22 +86,25 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     const leaseMs = scene.ttlMs / CLOCK_RATES[0] + LEASE_END_MS
     const withinMs = SETTLING_MS + leaseMs
     await Promise.all([this.somebodyLeads(leaseMs), this.until(withinMs, async () => this.openCall(false))])
-    const tag = 'last'
+    const tag = `last-${++scene.calls}`
+    let decree = 0
     const request = { then: [CELLS, ORDERS].map((prefix) => ({ put: `${prefix}last`, value: tag })) }
     await this.until(withinMs, async () => {
-      this.lastWrite = (await citizen.transact(request)).decree
+      decree = (await citizen.transact(request)).decree
       return null
     })
     for (const { program, goals } of this.running.values())
       for (const goal of goals)
         await this.until(withinMs, async () => {
-          const missing = await goal({ citizen, tag, decree: this.lastWrite })
+          const missing = await goal({ citizen, tag, decree })
           return missing && `${program.plan.name}: ${missing}`
         })
     for (const { program } of this.running.values()) program.end(this.chance.pick(ENDS))
     await this.wait(0)
     await this.until(withinMs, async () => this.openCall(true))
-    await this.wait(leaseMs)
+    // Each new president counts the time of a lease anew.
+    const presidents = () => this.hosts.map(({ status }) => JSON.stringify(status?.ballot)).join()
+    for (let before = ''; before !== presidents(); await this.wait(leaseMs)) before = presidents()
     world.trace.log(world.scheduler.now, '*', 'all programs have ended a TTL ago')
   }
 
@@ -127,7 +118,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
 
   /** @param leaseMs for how long the lease of a program that is gone may last */
   private async somebodyLeads(leaseMs: number): Promise<void> {
-    const { scheduler, verdict } = this.world
+    const { scheduler, verdict, trace } = this.world
     if (!this.services.some(({ jobs }) => jobs.includes('lead'))) return
     let excusedAt = scheduler.now
     await this.until(SETTLING_MS + leaseMs, async () => {
@@ -137,7 +128,9 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
       const isGone = this.started.some(({ plan, isGone }) => isGone && plan.name === holder?.value)
       if (terms.length > 0 || isGone) excusedAt = scheduler.now
       const missing = `nobody leads, and the lock is ${holder ? `with lease ${holder.lease} of ${holder.value}` : 'free'}`
-      if (scheduler.now - excusedAt > LEADERLESS_MS) verdict.noProgress(`for ${LEADERLESS_MS} ms ${missing}`)
+      const forMs = Math.round(scheduler.now - excusedAt)
+      trace.log(scheduler.now, '*', `for ${forMs} ms ${missing}`)
+      if (forMs > LEADERLESS_MS) verdict.noProgress(`for ${forMs} ms ${missing}`)
       return missing
     })
   }
@@ -165,10 +158,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
   check(decrees: readonly Decree[], level: number): void {
     const { verdict, leases } = this.world
     const replay = new Replay(decrees, level)
-    for (const why of [
-      this.consumers.objection(replay, this.lastWrite),
-      ...this.scene.checks.map((check) => check(replay)),
-    ])
+    for (const why of [this.consumers.objection(replay), ...this.scene.checks.map((check) => check(replay))])
       if (why !== null) verdict.wrong(why)
     leases.check(decrees, level)
     for (const key of replay.stateAfter(replay.last, { prefix: NODES }).keys())

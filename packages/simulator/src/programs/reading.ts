@@ -1,8 +1,7 @@
 import type { HistoryReach, Mirror } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import type { Chance } from '../world/chance.js'
-import { type Call, OwnError, type Program } from './program.js'
-import type { Goal } from './programs.js'
+import { type Call, type Goal, OwnError, type Program } from './program.js'
 import type { Keys } from './replay.js'
 import { CELLS, drawCell, ORDERS } from './writing.js'
 
@@ -11,8 +10,7 @@ export function mirror(program: Program, chance: Chance): Goal {
   const keys = { prefix: chance.pick([CELLS, ORDERS]) }
   let latest: Mirror | null = null
   const follow = async (call: Call) => {
-    const { deadlineMs, signal } = program.limits(chance)
-    const map = program.citizen.mirror(keys, { deadlineMs, signal })
+    const map = program.citizen.mirror(keys, program.limits(chance))
     latest = map
     const byChanges = new Map<string, string>()
     let before = 0
@@ -48,7 +46,7 @@ export function history(program: Program, chance: Chance): void {
     const after = chance.happens(0.7) ? chance.integer(Math.floor(0.7 * call.after), call.after) : undefined
     const most = chance.happens(0.2) ? chance.integer(1, 20) : Number.POSITIVE_INFINITY
     const stumblesAt = chance.integer(1, 10)
-    const { deadlineMs, signal } = program.limits(chance)
+    const { signal } = program.limits(chance)
     const got: string[] = []
     program.check(call, (replay) => {
       const { from = 0, to = replay.last } = call.result ?? {}
@@ -62,7 +60,7 @@ export function history(program: Program, chance: Chance): void {
       const expected = call.result ? all : all.slice(begin, begin + got.length)
       return expected.join() === got.join() ? null : `it gave [${got}] instead of [${expected}]`
     })
-    const changes = program.citizen.history(keys, { after, deadlineMs, signal })
+    const changes = program.citizen.history(keys, { after, signal })
     for await (const { decree, key, value } of changes) {
       got.push(`${decree} ${key} ${value}`)
       if (got.length === most) return null

@@ -1,4 +1,4 @@
-import type { WriteOptions } from '@paxon/citizen'
+import type { HeldLock, HeldLocks, WriteOptions } from '@paxon/citizen'
 import type { Chance } from '../world/chance.js'
 import { Attempt, fenceObjection, type Lock, objectionToAttempts } from './attempts.js'
 import { type Call, OwnError, type Program } from './program.js'
@@ -18,8 +18,10 @@ export function write(program: Program, chance: Chance): void {
 }
 
 /** Makes one of the calls that write. */
-export async function writeOnce(program: Program, chance: Chance, lock?: Lock): Promise<void> {
-  const options = { ...program.limits(chance), ...(lock && { lock }) }
+export async function writeOnce(program: Program, chance: Chance, lock?: HeldLock | HeldLocks): Promise<void> {
+  // The lock itself in the place of the options fences a write too.
+  const options =
+    lock !== undefined && chance.happens(0.3) ? lock : { ...program.limits(chance), ...(lock && { lock }) }
   await chance.pick([plain, plain, plain, update, update, update, atomically, atomically, atomically, bulk])(
     program,
     chance,
@@ -32,6 +34,7 @@ const plain: Write = (program, chance, options, lock) => {
   const { citizen } = program
   const what = chance.pick(['put', 'put with a TTL', 'cas', 'transact'] as const)
   return program.call<unknown>(what, (call) => {
+    program.mustSettle(call)
     const { tag } = call
     const key = what !== 'cas' && chance.happens(0.5) ? drawCell(chance) : ORDERS + tag
     const attempt = new Attempt(tag, lock)
@@ -50,6 +53,7 @@ const update: Write = (program, chance, options, lock) => {
   const deletes = chance.happens(0.1)
   const attempts: Attempt[] = []
   return program.call<{ readonly decree: number }>(`update ${key}`, (call) => {
+    program.mustSettle(call)
     program.check(call, (replay) => {
       const [last, { result }] = [attempts.at(-1), call]
       if (!deletes || last === undefined || result === undefined) return objectionToAttempts(replay, call, attempts)
@@ -79,6 +83,7 @@ const atomically: Write = (program, chance, options, lock) => {
   const catches = program.draws('catches everything', chance)
   const attempts: Attempt[] = []
   return program.call<string>('atomically', (call) => {
+    program.mustSettle(call)
     program.check(call, (replay) => {
       const last = attempts.at(-1)
       if (call.outcome === 'done' && call.result !== last?.value) return 'that is not what its last run returned'

@@ -5,7 +5,10 @@ import type { Chance } from './chance.js'
 import type { World } from './hosts.js'
 import { freezeNowAndThen, ProcessNetwork, SimulatedProcess } from './process.js'
 
-export type ProgramPlan = Pick<HolderPlan, 'name' | 'at' | 'learn' | 'clockRate' | 'freezeEveryMs' | 'freezeMs'>
+export type ProgramPlan = Pick<HolderPlan, 'name' | 'at' | 'learn' | 'clockRate' | 'freezeEveryMs' | 'freezeMs'> & {
+  /** That of its citizen. */
+  readonly deadlineMs?: number
+}
 
 /**
  * A program that uses a parliament through one citizen. Its process has a clock with its own rate, and is frozen now
@@ -31,6 +34,7 @@ export class SimulatedProgram<P extends ProgramPlan> {
     this.citizen = new Citizen({
       at: urls,
       learn: plan.learn,
+      deadlineMs: plan.deadlineMs,
       network: new ProcessNetwork(this.network, this.process, null),
       clock: this.process.clock,
       chance: chance.split('citizen').next,

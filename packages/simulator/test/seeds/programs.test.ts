@@ -1,0 +1,148 @@
+import { Citizen } from '@paxon/citizen'
+import { Attempt } from '../../../citizen/src/keys/attempt.js'
+import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.js'
+import { KeyMirror } from '../../../citizen/src/watches/mirror.js'
+import { drawPlan, failureText, type Plan, simulate, simulatePrograms } from '../../src/index.js'
+import { drawsPrograms } from '../../src/programs/plan.js'
+import { JOBS, type ProgramsPlan, type ServicePlan } from '../../src/programs/services.js'
+
+/** Several seeds may have to run until one shows the bug. */
+jest.setTimeout(180_000)
+
+afterEach(() => jest.restoreAllMocks())
+
+const CAREFUL = { 'is slow': 0, throws: 0, 'catches everything': 0, 'writes too much': 0, 'ignores its signal': 0 }
+
+/** Two programs of one kind and no faults, so that most seeds meet a bug of these programs. */
+const only =
+  (service: Partial<ServicePlan>, programs: Partial<ProgramsPlan> = {}, safetyMs = 3_000) =>
+  (plan: Plan): Plan => ({
+    ...plan,
+    faults: {},
+    snapshots: null,
+    safetyMs,
+    programs: plan.programs && {
+      ...plan.programs,
+      aheadMs: 0,
+      outage: null,
+      shortOfRoom: null,
+      ...programs,
+      services: plan.programs.services
+        .slice(0, 2)
+        .map((each) => ({ ...each, flaws: CAREFUL, thinkMs: 200, ...service })),
+    },
+  })
+
+/** Each change of the client makes other runs of all seeds, so there are many more than a bug needs. */
+async function firstComplaint(changePlan: (plan: Plan) => Plan): Promise<string> {
+  for (let seed = 1; seed <= 25; seed++) {
+    const { why } = await simulatePrograms({ seed, changePlan })
+    if (why !== null) return why
+  }
+  return 'all seeds are clean'
+}
+
+test('programs with all jobs are clean, and get an answer to each kind of call', async () => {
+  const calls = 'put cas transact update atomically putAll deletePrefix history lock runOnce set ready'.split(' ')
+  const unseen = new Set([
+    ...calls.map((call) => new RegExp(`-\\d+ ${call} [^→]*→ ([{"]|done)`)),
+    ...[/handles \d+ changes/, /shows \d+ keys/, /holds office/],
+  ])
+  const onLine = (line: string) => {
+    for (const pattern of unseen) if (pattern.test(line)) unseen.delete(pattern)
+  }
+  for (let seed = 1; seed <= 10 && unseen.size > 0; seed++) {
+    const outcome = await simulatePrograms({ seed, changePlan: only({ jobs: JOBS, lifeMs: 1e9 }), onLine })
+    if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
+  }
+  expect([...unseen]).toEqual([])
+})
+
+test('the trace is the same in each run, and covers what programs are told', async () => {
+  const changePlan = only({ jobs: ['write'], lifeMs: 1e9, freezeEveryMs: null })
+  const traceOf = async () => (await simulatePrograms({ seed: 1, changePlan })).trace
+  const trace = await traceOf()
+  expect(await traceOf()).toBe(trace)
+  const { update } = Citizen.prototype
+  jest.spyOn(Citizen.prototype, 'update').mockImplementation(async function (this: Citizen, ...given) {
+    return { ...(await update.apply(this, given)), more: true }
+  })
+  expect(await traceOf()).not.toBe(trace)
+})
+
+test('a seed that draws programs fails with them, and names the line that runs them again', async () => {
+  const isSmall = ({ priests, rollChanges }: Plan) => priests.length === 1 && rollChanges === null
+  const seed = Array.from({ length: 2_000 }, (_, i) => i).find((i) => drawsPrograms(i) && isSmall(drawPlan(i))) ?? 0
+  jest.spyOn(Citizen.prototype, 'update').mockRejectedValue(new TypeError('a planted bug'))
+  const outcome = await simulate({ seed })
+  expect(outcome).toMatchObject({ ending: 'crash', why: expect.stringContaining('a planted bug') })
+  expect(failureText(outcome)).toContain(`simulate --seed ${seed} --programs --verbose`)
+})
+
+describe('a planted bug is found:', () => {
+  test('consume commits a batch that was too large, if the handler catches the error', async () => {
+    jest.spyOn(Attempt.prototype, 'excess', 'get').mockReturnValue(null)
+    const flaws = { ...CAREFUL, 'catches everything': 1, 'writes too much': 1 }
+    expect(await firstComplaint(only({ jobs: ['write', 'consume'], flaws }))).toMatch(
+      /the consumer has skipped|it should have gone on/,
+    )
+  })
+
+  test('consume is ready before it has read its start', async () => {
+    const { consume } = Citizen.prototype
+    jest.spyOn(Citizen.prototype, 'consume').mockImplementation(function (this: Citizen, ...given) {
+      const begin = () => consume.apply(this, given)
+      const late = this.put('detour', '').then(begin, begin)
+      return Object.assign(late, { ready: Promise.resolve() })
+    })
+    expect(await firstComplaint(only({ jobs: ['write', 'consume'], lifeMs: 1e9 }))).toMatch(/the consumer has skipped/)
+  })
+
+  test('a write with a lock in the place of its options is not fenced', async () => {
+    for (const name of ['put', 'cas', 'transact', 'update', 'atomically', 'putAll'] as const) {
+      const write = Citizen.prototype[name]
+      jest.spyOn(Citizen.prototype, name).mockImplementation(function (this: Citizen, ...given: unknown[]) {
+        const { token, tokens, signal } = Object(given.at(-1))
+        return Reflect.apply(write, this, (token ?? tokens) === undefined ? given : [...given.slice(0, -1), { signal }])
+      })
+    }
+    const flaws = { ...CAREFUL, 'ignores its signal': 1 }
+    expect(await firstComplaint(only({ jobs: ['locks'], flaws, lifeMs: 1e9 }, {}, 10_000))).toMatch(
+      /the fenced write has passed/,
+    )
+  })
+
+  test('a release is tried only for the time that its lease has left, so nobody leads after an outage', async () => {
+    jest.spyOn(LeaseRenewer.prototype, 'untilAnswered').mockImplementation(async function (
+      this: LeaseRenewer,
+      lease,
+      ask,
+    ) {
+      await ask({ deadlineMs: this.leftMs(lease) }).catch(() => {})
+    })
+    const outage = { afterMs: 2_000, forMs: 14_000 }
+    const changePlan = only({ jobs: ['lead'], lifeMs: 1e9, freezeEveryMs: null }, { ttlMs: 12_000, outage }, 16_000)
+    expect(await firstComplaint(changePlan)).toMatch(/nobody leads, and the lock is with lease/)
+  })
+
+  test('update writes without looking whether the key has changed', async () => {
+    jest.spyOn(Citizen.prototype, 'update').mockImplementation(async function (this: Citizen, key, change, options) {
+      const value = await change((await this.get(key, options)).value)
+      const { decree } = await (value === null ? this.delete(key, options) : this.put(key, value, options))
+      return value === null ? { decree, value, version: null } : { decree, value, version: decree }
+    })
+    expect(await firstComplaint(only({ jobs: ['write'], lifeMs: 1e9 }))).toMatch(/lost an update/)
+  })
+
+  test('a mirror names a decree whose state it does not have yet', async () => {
+    jest.spyOn(KeyMirror.prototype, 'decree', 'get').mockReturnValue(Number.MAX_SAFE_INTEGER)
+    expect(await firstComplaint(only({ jobs: ['write', 'mirror'] }))).toMatch(/it showed a state that decree/)
+  })
+
+  test('register goes on renewing its lease after its end', async () => {
+    jest.spyOn(LeaseRenewer.prototype, 'abandon').mockResolvedValue()
+    expect(await firstComplaint(only({ jobs: ['register'], lifeMs: 500, awayMs: 10 }))).toMatch(
+      /lease \d+ has not ended/,
+    )
+  })
+})
