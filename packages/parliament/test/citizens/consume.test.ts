@@ -385,7 +385,7 @@ describe('a change that the handler throws at', () => {
     await storeCursor()
     await soon(bob.transact(inOneDecree(orders(5))))
     const onError = jest.fn()
-    void consume(jest.fn(count).mockRejectedValueOnce(malformed), { onError })
+    void consume(jest.fn(count).mockImplementationOnce(() => Promise.reject(malformed)), { onError })
     await comesTo('count', '5')
     expect(onError.mock.calls).toMatchObject([[{ cause: malformed, message: expect.not.stringContaining('cas') }]])
   })

@@ -129,9 +129,9 @@ const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
     expect(await terminal.start([...lock, '--', 'true']).ended).toMatchObject({ code: 0 })
   },
   async 'A consumer lags or is stuck'(next) {
-    const [{ parliament: id }] = await parliament('status')
-    const [{ decree }] = await parliament('put', 'orders/16', 'lamp')
-    await parliament('put', 'billing', `p${id}.${decree}`)
+    const [status] = await parliament('status')
+    const [handled] = await parliament('put', 'orders/16', 'lamp')
+    await parliament('put', 'billing', `p${status?.parliament}.${handled?.decree}`)
     await parliament('put', 'orders/17', 'desk')
     expect(await next()).not.toContain('orders/16')
   },
