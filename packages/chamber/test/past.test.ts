@@ -26,11 +26,32 @@ test('a difference has both values whole', () => {
   )
 })
 
-test('an excerpt shows what has changed, also in a long line, and stays short for the largest values', () => {
+test('an excerpt has all that has changed, however long or many the lines are', () => {
   const shown = (before: string, after: string) => excerptOf(lineDifference(before, after)).map((line) => line.join(''))
   expect(shown([...'a123456b'].join('\n'), [...'123456c'].join('\n')).join()).toBe('-a, 1, 2,…, 5, 6,-b,+c')
-  expect(shown(`${'x'.repeat(9_000)}old`, `${'x'.repeat(9_000)}new`).join()).toMatch(/^-…x+old,\+…x+new$/)
-  expect(shown('a\n'.repeat(500_000), 'b\n'.repeat(500_000))).toHaveLength(61)
+  const long = (word: string) => `${word}${'x'.repeat(9_000)}${word}`
+  expect(shown(long('old'), long('new'))).toEqual([`-${long('old')}`, `+${long('new')}`])
+  expect(shown('a\n'.repeat(5_000), 'b\n'.repeat(5_000))).toHaveLength(10_001)
+})
+
+test('JSON on one line is compared field by field, also if it is malformed', () => {
+  const changed = (before: string, after: string) =>
+    lineDifference(before, after).flatMap(([sign, text]) => (sign === ' ' ? [] : sign + text))
+  const settings = (port: string) => `{"name":"a,\\"{b","db":{"port":${port},"tags":[]},"id":12345678901234567891}`
+  expect(changed(settings('1'), settings('2'))).toEqual(['-    "port":1,', '+    "port":2,'])
+  expect(changed('{"a":1,"b":2}\n', '{"a":1,"b":')).toEqual(['-  "b":2', '-}', '-', '+  "b":'])
+  expect(lineDifference(null, '['.repeat(100_000)).every(([, text]) => text.length < 100)).toBe(true)
+})
+
+test('values that differ always have a line that differs', () => {
+  const value = fc.array(fc.constantFrom(...'{}[],"\\ \na')).map((letters) => `{${letters.join('')}`)
+  fc.assert(
+    fc.property(value, fc.nat(), fc.constantFrom(' ', '\n', '\n  ', ','), (before, place, more) => {
+      const at = place % (before.length + 1)
+      const lines = lineDifference(before, before.slice(0, at) + more + before.slice(at))
+      expect(lines.some(([sign]) => sign !== ' ')).toBe(true)
+    }),
+  )
 })
 
 test('the latest writes are found behind housekeeping, and each is read once', async () => {

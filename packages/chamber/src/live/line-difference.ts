@@ -1,15 +1,19 @@
-/** `…` stands for lines that are left out. */
+/** `…` stands for equal lines that are left out. */
 export type DiffLine = readonly [sign: ' ' | '-' | '+' | '…', text: string]
 
 /** Beyond so many pairs of lines, all between the first and the last difference counts as replaced. */
 const PAIRS_MAX = 1_000_000
 const CONTEXT_LINES = 2
-const LINES_MAX = 60
-const LETTERS_MAX = 500
+const INDENTS_MAX = 16
+/** A value that looks like JSON, and has one line. */
+const ONE_LINE_JSON = /^[[{][^\n]*\n?$/
 
 /** All lines of two values, with those marked that only one has. Null has no lines. */
 export function lineDifference(before: string | null, after: string | null): DiffLine[] {
-  const [old, now] = [before?.split('\n') ?? [], after?.split('\n') ?? []]
+  // If only one of them had one line, breaking that could hide the difference.
+  const isJson = [before, after].every((value) => value === null || ONE_LINE_JSON.test(value))
+  const linesOf = (value: string | null) => (value === null ? [] : (isJson ? broken(value) : value).split('\n'))
+  const [old, now] = [linesOf(before), linesOf(after)]
   const shorter = Math.min(old.length, now.length)
   let [head, tail] = [0, 0]
   while (head < shorter && old[head] === now[head]) head++
@@ -19,6 +23,28 @@ export function lineDifference(before: string | null, after: string | null): Dif
     ...shortestEdit(old.slice(head, old.length - tail), now.slice(head, now.length - tail)),
     ...marked(' ', old.slice(old.length - tail)),
   ]
+}
+
+/** Gives each field a line. It only adds white space, since a parser would round numbers and drop doubled fields. */
+function broken(json: string): string {
+  let [text, from, depth, isInString] = ['', 0, 0, false]
+  const breakAt = (at: number) => {
+    text += `${json.slice(from, at)}\n${'  '.repeat(Math.max(0, Math.min(depth, INDENTS_MAX)))}`
+    from = at
+  }
+  for (let at = 0; at < json.length; at++) {
+    const letter = json.charAt(at)
+    if (letter === '"') isInString = !isInString
+    else if (isInString) at += letter === '\\' ? 1 : 0
+    else if (letter === ',') breakAt(at + 1)
+    else if (['{}', '[]'].includes(json.slice(at, at + 2))) at++
+    else if ('{[]}'.includes(letter)) {
+      const opens = '{['.includes(letter)
+      depth += opens ? 1 : -1
+      breakAt(opens ? at + 1 : at)
+    }
+  }
+  return text + json.slice(from)
 }
 
 const marked = (sign: DiffLine[0], lines: readonly string[]): DiffLine[] => lines.map((line) => [sign, line])
@@ -45,24 +71,13 @@ function shortestEdit(old: readonly string[], now: readonly string[]): DiffLine[
   return [...lines, ...marked('-', old.slice(i)), ...marked('+', now.slice(j))]
 }
 
-/** As much of a difference as a page shows: the changed lines with their neighbours. */
+/** The changed lines with their neighbours. */
 export function excerptOf(lines: readonly DiffLine[]): DiffLine[] {
   const shown: DiffLine[] = []
-  for (const [at, [sign, text]] of lines.entries()) {
-    if (shown.length >= LINES_MAX) return [...shown, ['…', `${lines.length - at} more lines`]]
-    const isNear = lines.slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1).some(([each]) => each !== ' ')
-    const other = sign === ' ' ? undefined : lines[sign === '-' ? at + 1 : at - 1]
-    if (isNear) shown.push([sign, shortened(text, other?.[1] ?? '')])
+  for (const [at, line] of lines.entries()) {
+    const isNear = lines.slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1).some(([sign]) => sign !== ' ')
+    if (isNear) shown.push(line)
     else if (shown.at(-1)?.[0] !== '…') shown.push(['…', ''])
   }
   return shown
-}
-
-/** JSON is often one long line, so this shows the place where it begins to differ from its counterpart. */
-function shortened(text: string, other: string): string {
-  if (text.length <= LETTERS_MAX) return text
-  let same = 0
-  while (same < text.length && text[same] === other[same]) same++
-  const from = Math.max(0, same - LETTERS_MAX / 10)
-  return `${from > 0 ? '…' : ''}${text.slice(from, from + LETTERS_MAX)}${from + LETTERS_MAX < text.length ? '…' : ''}`
 }

@@ -1,11 +1,10 @@
 import type { Citizen, Got, HistoryChange } from '@paxon/citizen'
-import { withoutControls } from '@paxon/law'
 import { type Past, readDeleted, readKeyPast, valueBefore } from '../../live/key-history.js'
 import { changeKey } from '../../live/keys.js'
-import { excerptOf, lineDifference } from '../../live/line-difference.js'
 import { authorText, countText, dateText, oneLine } from '../../live/value-texts.js'
 import { button, type Child, html, patch, remark } from '../elements.js'
 import { askFirst, openDialog, textOf } from './dialog.js'
+import { difference } from './difference.js'
 
 // The dialogs for the history of a key, and for the deleted keys of a folder.
 
@@ -84,18 +83,6 @@ const causeOf = ({ time, who, operation, decree, value }: HistoryChange): HTMLEl
     html('b', {}, dateText(time)),
     ` ${ENDINGS[operation] ?? `${value === null ? 'deleted' : 'written'} by ${authorText(who)}`}, decree ${decree}`,
   )
-
-function difference(before: string | null, after: string | null): HTMLElement {
-  if (before === after) return remark('The value stayed the same.')
-  const lines = excerptOf(lineDifference(before, after)).map(([sign, text]) =>
-    html(
-      sign === '+' ? 'ins' : sign === '-' ? 'del' : 'span',
-      {},
-      `${sign} ${withoutControls(text.replace(/\r$/, '↵'), '\t')}`,
-    ),
-  )
-  return html('pre', { class: 'difference' }, ...lines)
-}
 
 interface PastDialog {
   readonly reload: () => void
