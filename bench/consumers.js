@@ -1,17 +1,15 @@
 /**
- * Compares the client with that of 0.6.0 under `serve`, and `consume` with the loop of its example:
+ * Compares puts, locks, watches and `consume` with those of another version under `serve`:
  * node bench/consumers.js DIR [ROUNDS] [BACKLOG]
- * DIR is a built clone of 0.6.0.
+ * DIR is a built clone of 0.7.0 or later.
  */
 import { join, resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { keyOf, load, runBenchmark } from './measure.js'
 import { startServed } from './product.js'
 import { machine, median, whole } from './report.js'
 import { VALUE } from './values.js'
 
 const [clone = '', rounds = '7', backlog = '3000'] = process.argv.slice(2)
-const { consume } = await import(pathToFileURL(resolve(clone, 'examples/consumer/consume.js')))
 const count = Number(backlog)
 const prefix = 'orders/'
 
@@ -41,10 +39,7 @@ async function countAll(citizen) {
   const stop = new AbortController()
   const { signal } = stop
   const add = async ({ length }, tx) => tx.put('count', `${Number((await tx.get('count')).value) + length}`)
-  const handle = ({ length }) => [{ increment: 'count', by: length }]
-  const consuming =
-    citizen.consume?.('cursor', { prefix }, add, { signal }) ??
-    consume(citizen, { name: 'cursor', prefix, handle, signal })
+  const consuming = citizen.consume('cursor', { prefix }, add, { signal })
   for await (const { entries, changes } of citizen.watch({ key: 'count' }))
     if ((entries ?? changes)?.[0].value === backlog) break
   stop.abort()
