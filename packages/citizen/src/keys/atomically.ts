@@ -83,7 +83,7 @@ class AtomicCall {
       const ending = await this.#budget.awaitProgram('The function of atomically', attempt.run(work), this.#turn)
       return { attempt, ending }
     } catch (error) {
-      attempt.end()
+      attempt.end(error)
       // A read has the same deadline. If the function waits for one, its error tells the cause.
       await Promise.all(underWay)
       throw error

@@ -38,6 +38,8 @@ export class Attempt implements Tx {
   #failure: { readonly error: unknown } | null = null
   #excess: ParliamentError | null = null
   #isOver = false
+  /** Why the transaction has ended before its function. */
+  #cutShortBy: unknown
 
   constructor(read: (key: string) => Promise<KeyState>, otherConditions: number) {
     this.#read = read
@@ -81,7 +83,8 @@ export class Attempt implements Tx {
     }
   }
 
-  end(): void {
+  end(cause?: unknown): void {
+    if (!this.#isOver) this.#cutShortBy = cause
     this.#isOver = true
   }
 
@@ -146,6 +149,11 @@ export class Attempt implements Tx {
   /** Checks that the transaction is open, and has room for the key among its reads or its writes. */
   #admit(key: string, among: ReadonlyMap<string, unknown>): void {
     checkText('key', key)
+    const cause = this.#cutShortBy
+    if (cause instanceof Error) {
+      const message = `${quoted(key)} comes too late, since its transaction has ended and writes nothing: ${cause.message}`
+      throw new ParliamentError('BAD_REQUEST', message, 'none', { cause })
+    }
     if (this.#isOver)
       throw badRequest(`${quoted(key)} is used after the function of atomically has ended: await all of its work.`)
     if (among.has(key)) return

@@ -78,14 +78,26 @@ function jobFrom(parts: Parts, name: string, what: Watched, handle: Handle, opti
   const mostMs = Math.min(ttlMs, parts.calls.deadlineMs(options.deadlineMs))
   const batchMs = Math.min(BATCH_TIME.ms, BATCH_TIME.part * mostMs)
   const givenUp = new AbortController()
-  return { name, topic, handle, onGap, onError, maxBatch, batchMs, size: new BatchSize(), late: null, givenUp }
+  const listener = listenerOf(parts, `The consumer ${quoted(name)}`, options)
+  return {
+    name,
+    topic,
+    handle,
+    onGap,
+    onError,
+    listener,
+    maxBatch,
+    batchMs,
+    size: new BatchSize(),
+    late: null,
+    givenUp,
+  }
 }
 
 async function run(parts: Parts, job: Job, options: ConsumeOptions, onReady: () => void): Promise<void> {
   const { ttlMs, value, deadlineMs } = options
-  const onError = listenerOf(parts, `The consumer ${quoted(job.name)}`, options)
   const { signal, detach } = anyOf([options.signal, parts.end.signal, job.givenUp.signal])
-  const ofLead = { onError, signal, ttlMs, value, deadlineMs }
+  const ofLead = { onError: job.listener, signal, ttlMs, value, deadlineMs }
   try {
     // The loop of retries begins a moment later, which would be after the program's next write.
     const reads = [get(parts.calls, job.name, { signal, deadlineMs, failFast: false })]

@@ -47,6 +47,8 @@ export interface Job {
   readonly handle: Handle
   readonly onGap: OnGap | undefined
   readonly onError: LastingOptions['onError']
+  /** That one, or else one that warns of retries. */
+  readonly listener: (error: ParliamentError) => void
   readonly maxBatch: number
   /** How long a batch should take. */
   readonly batchMs: number
@@ -155,6 +157,7 @@ export class Consumer {
       if (mayHeal) throw error
       if (changes.length === 1 && (!isLate || this.#countLate() >= LATE_ATTEMPTS)) this.#giveUp(first, batch, error)
       if (!isTooMuch) this.#suspects = { error, piece: Math.ceil(changes.length / PIECES), left: changes.length }
+      else if (changes.length > 1) report({ onError: job.listener }, tooMuchError(changes.length, isLate, error))
       return
     }
     backlog.drop(batch.events, progress.count)
@@ -184,7 +187,7 @@ export class Consumer {
     const { name, givenUp } = this.#job
     const words = ['--if', this.#stored.text ?? '', '--', name, textOfProgress(progress)]
     this.#tell(
-      `The consumer ${quoted(name)} stops at the change of "${showInvisible(changes[0]?.key ?? '')}" in decree ${decree}, and so will every instance. The cause is: ${textOf(error)}\nMend that, or skip this one change, and then start the consumer again. This line skips it: parliament cas ${words.map(shellWord).join(' ')}`,
+      `The consumer ${quoted(name)} stops at the change of "${showInvisible(changes[0]?.key ?? '')}" in decree ${decree}, and so will every instance. The cause is: ${textOf(error)}\nMend that, or skip this one change, and then start the consumer again. This line skips it, with your URL or charter: parliament decree cas ${words.map(shellWord).join(' ')}`,
       error,
     )
     if (this.#limits.signal.aborted) givenUp.abort(error)
@@ -210,7 +213,7 @@ export class Consumer {
       for (const [key, step] of tx.writes)
         if (key === name ? step !== own : isWithin(topic, key))
           throw badRequest(
-            `The consumer ${quoted(name)} may not write ${quoted(key)}: keep its results apart from its cursor and from the keys that it consumes.`,
+            `The consumer ${quoted(name)} may not write ${quoted(key)}: keep its results apart from its cursor and from the keys that it consumes, and give those a ttlMs if they should go.`,
           )
     }
     try {
@@ -279,6 +282,14 @@ export const isWithin = (topic: Watched, key: string): boolean =>
 
 const movedError = (name: string): ParliamentError =>
   new ParliamentError('BEHIND', `The cursor ${quoted(name)} was written meanwhile, so the consumer goes on from there.`)
+
+const tooMuchError = (changes: number, isLate: boolean, cause: unknown): ParliamentError =>
+  new ParliamentError(
+    'TOO_LARGE',
+    `A batch of ${changes} changes was too ${isLate ? 'slow for its deadline' : 'large for a transaction'}, so they are handled again in smaller ones. A lower maxBatch avoids that.`,
+    'none',
+    { cause },
+  )
 
 const gapError = (name: string): ParliamentError =>
   new ParliamentError(

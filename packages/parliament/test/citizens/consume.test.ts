@@ -355,7 +355,7 @@ describe('a change that the handler throws at', () => {
     expect(onError.mock.calls).toMatchObject([[{ cause: malformed }]])
     const { message } = onError.mock.calls[0][0]
     expect(message).toContain(`"o/${at}" in decree ${(await soon(bob.get(`o/${at}`))).version}`)
-    const [, was = '', to = ''] = /parliament cas --if (\S+) -- c (\S+)$/.exec(message) ?? []
+    const [, was = '', to = ''] = /parliament decree cas --if (\S+) -- c (\S+)$/.exec(message) ?? []
     expect(await soon(bob.cas('c', { if: was, to }))).toMatchObject({ ok: true })
     void consume(failsAt(`o/${at}`))
     await comesTo('count', `${length - 1}`)
@@ -385,7 +385,10 @@ describe('a change that the handler throws at', () => {
     await storeCursor()
     await soon(bob.transact(inOneDecree(orders(5))))
     const onError = jest.fn()
-    void consume(jest.fn(count).mockImplementationOnce(() => Promise.reject(malformed)), { onError })
+    void consume(
+      jest.fn(count).mockImplementationOnce(() => Promise.reject(malformed)),
+      { onError },
+    )
     await comesTo('count', '5')
     expect(onError.mock.calls).toMatchObject([[{ cause: malformed, message: expect.not.stringContaining('cas') }]])
   })
@@ -453,9 +456,11 @@ describe('the size of batches', () => {
       await pause(150 * changes.length)
       await count(changes, tx)
     })
-    void consume(handle, { deadlineMs: 1_000, onError() {} })
+    const onError = jest.fn()
+    void consume(handle, { deadlineMs: 1_000, onError })
     await island.pass(5_000)
     await comesTo('count', '40')
+    expect(onError.mock.calls.join()).toMatch(/20 changes.*maxBatch/)
     expect(handle.mock.calls.map(([{ length }]) => length).filter((length) => length > 2)).toEqual([20])
   })
 })
@@ -468,4 +473,17 @@ test('one change that outlasts its term each time rejects the call', async () =>
   await expect(soon(consume(handle, { deadlineMs: 200, onError }))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(handle).toHaveBeenCalledTimes(3)
   expect(onError.mock.calls.at(-1)[0].message).toContain('"o/1"')
+})
+
+test('a handler that goes on after the signal is told why its writes do not count', async () => {
+  const { island, bob, soon, consume, storeCursor, pause, read } = await setUp()
+  await storeCursor()
+  await soon(bob.put('o/1', ''))
+  const [stop, caught] = [new AbortController(), jest.fn()]
+  const handle = catching((_, tx) => pause(500).then(() => tx.put('done', '')), caught)
+  const consuming = consume(handle, { signal: stop.signal })
+  await island.pass(200)
+  stop.abort()
+  await soon(consuming)
+  expect([caught.mock.calls, await read('done')]).toMatchObject([[[{ cause: { code: 'ABORTED' } }]], null])
 })
