@@ -53,12 +53,12 @@ export type Operation =
   | { readonly op: 'put'; readonly key: string; readonly value: string; readonly lease: number | undefined }
   | { readonly op: 'delete'; readonly key: string }
   | ({ readonly op: 'cas'; readonly key: string; readonly to: string } & CasCondition)
-  /** The law calls it `transact2` if its step is an increment, or has `ttlMs` or `keepTtl`. */
   | ({ readonly op: 'transact' } & Transaction)
 
 /**
  * Chooses the simplest operation that does all that a write asks for. That works at the lowest feature level, and has
- * the most room for its value. Only a transaction can check a lock, or give a key a time to live.
+ * the most room for its value. Only a transaction can check a lock, or give a key a time to live. It is
+ * encoded as `transact2` if its step is an increment or has `ttlMs` or `keepTtl`, and otherwise as `transact`.
  */
 export function operationOf({ key, value, lifetime, condition, fence }: Write): Operation {
   if (fence === NO_FENCE) {
@@ -70,6 +70,7 @@ export function operationOf({ key, value, lifetime, condition, fence }: Write): 
     if (value.kind === 'put' && condition?.tellsValue && lifetime.kind === 'permanent')
       return { op: 'cas', key, to: value.text, ...casConditionOf(condition) }
   }
+  // Each lock is a condition `{ held, token }`.
   return {
     op: 'transact',
     if: [...(condition === null ? [] : [{ key, ...condition.has }]), ...fence.conditions],

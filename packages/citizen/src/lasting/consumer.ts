@@ -3,7 +3,6 @@ import { warn } from '@paxon/messenger'
 import {
   badRequest,
   cursorOf,
-  type ErrorCode,
   nameValue,
   ParliamentError,
   placeOf,
@@ -23,7 +22,7 @@ import type { Watched } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { Backlog, type Batch, type Progress, progressIn, textOfProgress } from './backlog.js'
 import type { BatchSize, Load } from './batch-size.js'
-import { type AttemptLimits, type LastingOptions, report } from './retry-loop.js'
+import { type AttemptLimits, type LastingOptions, mayHeal, report } from './retry-loop.js'
 
 export type Handle = (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => unknown
 export type OnGap = (state: { readonly decree: number; readonly entries: readonly Entry[] }, lock: HeldLock) => unknown
@@ -35,8 +34,6 @@ const LATE_ATTEMPTS = 3
  * the effects of a change again and again.
  */
 const PIECES = 32
-/** Another attempt cannot mend these, so like the program's own errors they may come from one change. */
-const OF_A_CHANGE: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
 /** The cursor of a quiet prefix moves after so many decrees, bytes of the ledger or ms, to stay within the history. */
 const QUIET = { decrees: 1_000, bytes: 1024 * 1024, ms: 3_600_000 }
 
@@ -130,7 +127,7 @@ export class Consumer {
 
   /** Commits one batch, or makes the next one smaller. */
   async #handle(backlog: Backlog, first: Change): Promise<void> {
-    const [job, { clock, calls }] = [this.#job, this.#parts]
+    const [job, { clock, calls, search }] = [this.#job, this.#parts]
     const most = Math.min(job.maxBatch, this.#suspects?.piece ?? job.maxBatch, this.#suspects?.left ?? job.maxBatch)
     const batch = backlog.batch(first, Math.min(most, job.size.limit), Math.min(most, job.size.wholeUpTo))
     const { changes, progress } = batch
@@ -151,10 +148,12 @@ export class Consumer {
       if (used === null) throw error
       const code = error instanceof ParliamentError ? error.code : null
       const isLate = code === 'BAD_REQUEST' && clock.now() >= deadlineAt
-      const mayHeal = code !== null && !OF_A_CHANGE.includes(code)
       const isTooMuch = isLate || code === 'TOO_LARGE' || error === used.excess
-      if (mayHeal || isTooMuch) job.size.failed(changes.length, used.load)
-      if (mayHeal) throw error
+      const isRetried = error instanceof ParliamentError && mayHeal(search, error)
+      if (isRetried || isTooMuch) job.size.failed(changes.length, used.load)
+      // The end of the term is not the fault of a change, unless that has taken too long.
+      if (this.#limits.signal.aborted && !isLate) throw error
+      if (isRetried) throw changes.length === 1 ? failedAt(first, batch, error) : error
       if (changes.length === 1 && (!isLate || this.#countLate() >= LATE_ATTEMPTS)) this.#giveUp(first, batch, error)
       if (!isTooMuch) this.#suspects = { error, piece: Math.ceil(changes.length / PIECES), left: changes.length }
       else if (changes.length > 1) report({ onError: job.listener }, tooMuchError(changes.length, isLate, error))
@@ -183,11 +182,11 @@ export class Consumer {
   }
 
   /** Names the one change of a batch, and ends the call with its error. */
-  #giveUp({ decree }: Change, { changes, progress }: Batch, error: unknown): never {
+  #giveUp(first: Change, batch: Batch, error: unknown): never {
     const { name, givenUp } = this.#job
-    const words = ['--if', this.#stored.text ?? '', '--', name, textOfProgress(progress)]
+    const words = ['--if', this.#stored.text ?? '', '--', name, textOfProgress(batch.progress)]
     this.#tell(
-      `The consumer ${quoted(name)} stops at the change of "${showInvisible(changes[0]?.key ?? '')}" in decree ${decree}, and so will every instance. The cause is: ${textOf(error)}\nMend that, or skip this one change, and then start the consumer again. This line skips it, with your URL or charter: parliament decree cas ${words.map(shellWord).join(' ')}`,
+      `The consumer ${quoted(name)} stops at ${nameOf(first, batch)}: ${textOf(error)}\nIf that trouble passes, start the consumer again. If the change itself is bad, every instance stops there until you mend the program or skip it. This line skips it alone, with your URL or charter: parliament decree cas ${words.map(shellWord).join(' ')}`,
       error,
     )
     if (this.#limits.signal.aborted) givenUp.abort(error)
@@ -282,6 +281,14 @@ export const isWithin = (topic: Watched, key: string): boolean =>
 
 const movedError = (name: string): ParliamentError =>
   new ParliamentError('BEHIND', `The cursor ${quoted(name)} was written meanwhile, so the consumer goes on from there.`)
+
+const nameOf = ({ decree }: Change, { changes }: Batch): string =>
+  `the change of "${showInvisible(changes[0]?.key ?? '')}" in decree ${decree}`
+
+const failedAt = (first: Change, batch: Batch, cause: ParliamentError): ParliamentError =>
+  new ParliamentError(cause.code, `It has failed at ${nameOf(first, batch)}: ${cause.message}`, cause.outcome, {
+    cause,
+  })
 
 const tooMuchError = (changes: number, isLate: boolean, cause: unknown): ParliamentError =>
   new ParliamentError(

@@ -46,6 +46,9 @@ const INCURABLE: ReadonlySet<ErrorCode> = new Set([
   'CLOSED',
 ])
 
+export const mayHeal = (search: LoopParts['search'], { code }: ParliamentError): boolean =>
+  code === 'WRONG_PARLIAMENT' ? search.followRestore : !INCURABLE.has(code)
+
 /** @throws ParliamentError BAD_REQUEST, CLOSED */
 export function checkLasting({ end }: LoopParts, call: string, options: LastingOptions, more: OptionNames = {}): void {
   refuseFence(call, options, 'give it the signal of the lock instead')
@@ -67,8 +70,6 @@ export async function retrying<T>(
   attempt: (limits: AttemptLimits) => Promise<T>,
 ): Promise<T | undefined> {
   const { signal, detach } = anyOf([options.signal, end.signal])
-  const mayHeal = ({ code }: ParliamentError) =>
-    code === 'WRONG_PARLIAMENT' ? search.followRestore : !INCURABLE.has(code)
   try {
     await clock.eventLoop?.pause()
     for (let pauseMs = PAUSE_MS_MIN; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
@@ -78,7 +79,7 @@ export async function retrying<T>(
       } catch (error) {
         if (!(error instanceof ParliamentError)) throw error
         if (signal.aborted) break
-        if (!mayHeal(error)) throw error
+        if (!mayHeal(search, error)) throw error
         report(options, error)
       }
       if (clock.now() - begunAt > PAUSE_MS_MAX) pauseMs = PAUSE_MS_MIN

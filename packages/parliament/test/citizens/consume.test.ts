@@ -1,4 +1,4 @@
-import type { ConsumeOptions, KeyChange, Tx } from '@paxon/citizen'
+import { type ConsumeOptions, type KeyChange, ParliamentError, type Tx } from '@paxon/citizen'
 import { twoPrograms } from './two-programs.js'
 
 type Handle = (changes: readonly KeyChange[], tx: Tx) => unknown
@@ -378,6 +378,22 @@ describe('a change that the handler throws at', () => {
     await expect(soon(consume(failsAt('o/1')))).rejects.toBe(malformed)
     expect(warning.mock.calls).toEqual([[expect.stringContaining('"o/1"'), { code: 'PAXON_BAD_CHANGE' }]])
     warning.mockRestore()
+  })
+
+  test.each([
+    ['STATE_GONE', 'ends the call'],
+    ['REFUSED_BY_LAW', 'is tried again'],
+  ] as const)('is also named if the error is %s, which %s', async (code, what) => {
+    const { island, bob, soon, consume, storeCursor, read } = await setUp()
+    await storeCursor()
+    await soon(bob.transact(inOneDecree(orders(5))))
+    const [onError, ended, error] = [jest.fn(), jest.fn(), () => new ParliamentError(code, 'no')]
+    const handle: Handle = (changes, tx) =>
+      changes.some(({ key }) => key === 'o/3') ? Promise.reject(error()) : count(changes, tx)
+    consume(handle, { onError }).catch(ended)
+    await island.pass(10_000)
+    expect([await read('count'), ended.mock.calls]).toEqual(['3', what === 'ends the call' ? [[error()]] : []])
+    expect(onError.mock.calls.join()).toContain('"o/3" in decree')
   })
 
   test('is not blamed if the error does not come again', async () => {
