@@ -133,19 +133,25 @@ export function passWrite<Value extends NewValue, T>(
   })
 }
 
-/** The same for a write that may have a condition. */
-export async function tryWrite(calls: LawCalls, write: Write, limits: CallOptions | undefined): Promise<Written> {
+/** The same for a write that may have a condition. It is no async function, which would cost a promise for each key. */
+export function tryWrite(calls: LawCalls, write: Write, limits: CallOptions | undefined): Promise<Written> {
+  const { fence, condition } = write
   const [operation, begunAt] = [operationOf(write), calls.clock.now()]
-  const written = await calls.petition(
+  const passing = calls.petition(
     () => bodyOf(write, operation),
     limits,
-    ({ decree, body }) => writtenIn(operation.op, decree, body),
+    ({ decree, body }) => {
+      const written = writtenIn(operation.op, decree, body)
+      if (!written.ok && condition === null) throw notHeldError(fence)
+      return written
+    },
   )
-  if (written.ok || write.fence === NO_FENCE) return written
-  if (write.condition === null) throw notHeldError(write.fence)
+  if (fence === NO_FENCE || condition === null) return passing
   // The law does not say which condition has failed.
-  await checkHeld(calls, write.fence, restOf(calls, limits, begunAt))
-  return written
+  return passing.then(async (written) => {
+    if (!written.ok) await checkHeld(calls, fence, restOf(calls, limits, begunAt))
+    return written
+  })
 }
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
