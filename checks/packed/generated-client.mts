@@ -39,6 +39,10 @@ for await (const part of stream ?? []) {
   break
 }
 assert.match(await done(client.GET('/v1/history', { params: { query: { key: 'n' } }, parseAs: 'text' })), /"key":"n"/)
+assert.match(
+  await done(client.GET('/v1/past', { params: { query: { key: 'n', before: 1 } }, parseAs: 'text' })),
+  /"kind":"end"/,
+)
 assert.equal((await done(client.POST('/v1/delete', { body: { key: 'n' } }))).deleted, true)
 
 const held = await done(client.POST('/v1/lock', { body: { name: 'l', mode: 'exclusive', ttlMs: 600_000 } }))

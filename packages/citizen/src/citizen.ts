@@ -550,11 +550,9 @@ export class Citizen {
   }
 
   /**
-   * Yields the past changes of a key, or of all keys with a prefix, the oldest first, with who made them and when. It
-   * includes each write that was complete at the call, and comes from the priest whose history goes furthest back.
-   * `reach()` says how far that is.
-   * @throws ParliamentError in the loop: `STATE_GONE` if changes leave the history before they are read; `BAD_REQUEST`
-   * at a priest before 0.7
+   * Yields the past changes of a key or a prefix, the oldest first, with who made them and when. It has each write that
+   * was complete at the call, and comes from the priest that goes furthest back. `reach()` says how far that is.
+   * @throws ParliamentError in the loop: `STATE_GONE` if changes leave the history before they are read
    * @example for await (const { time, who, value } of citizen.history({ key: 'colour' })) console.log(time, who, value)
    */
   history(what: Watched, options?: HistoryOptions): KeyHistory {
@@ -564,10 +562,8 @@ export class Citizen {
   /**
    * Yields a key, or all keys with a prefix, as they were just before a decree of the history, in the order of
    * {@link list}. Their values may be older than the history. The state is whole only if the loop ends without an error.
-   * @throws ParliamentError in the loop: `STATE_GONE` if no priest that can be reached goes back so far; `BAD_REQUEST`
-   * if `before` lies in the future, or the priests run a release before 0.8
-   * @example const { decree } = await citizen.put('colour', 'a mistake')
-   * for await (const { value } of citizen.past({ key: 'colour' }, { before: decree })) console.log(value)
+   * @throws ParliamentError in the loop: `STATE_GONE` if no priest that can be reached goes back so far
+   * @example for await (const { value } of citizen.past({ key: 'colour' }, { before: 1 })) console.log(value)
    */
   past(what: Watched, options: PastOptions): AsyncIterableIterator<PastEntry, undefined> {
     return this.#parts.watches.past(what, options)

@@ -27,7 +27,7 @@ export function queryFields(query: string, { shape }: z.ZodObject): Record<strin
       .map((part) => unescaped('The query', part.replaceAll('+', ' ')))
     if (fields.has(name)) throw badRequest(`The query has ${quoted(name)} twice.`)
     const field: unknown = shape[name]
-    const isNumber = field instanceof z.ZodOptional && takesNumbers(field.unwrap()) && /^-?\d+$/.test(text)
+    const isNumber = takesNumbers(field instanceof z.ZodOptional ? field.unwrap() : field) && /^-?\d+$/.test(text)
     fields.set(name, isNumber ? Number(text) : text)
   }
   return Object.fromEntries(fields)

@@ -13,6 +13,8 @@ export const HTTP_LIMITS = {
   unreadBytesMax: 64 * MIB,
   /** Readings of the history. Each keeps up to 2 MiB of changes for a slow reader. */
   historiesMax: 32,
+  /** Readings of the past. Each keeps those of its keys that have changed since a snapshot. */
+  pastsMax: 2,
   /** A stream ends when the priest has heard no president for so long. */
   outOfTouchMs: 2_000,
   /** How long a priest that leaves waits for open requests. */

@@ -220,10 +220,28 @@ const OF_KEYS: readonly Route[] = [
     },
     ({ citizen, request, streams }, given) => {
       const { after, deadlineMs, ...what } = given ?? {}
-      return streams.writeHistory(
-        request,
-        citizen.history(what as Watched, { after, deadlineMs, signal: request.signal }),
-      )
+      return streams.readings.history(request, citizen, what as Watched, { after, deadlineMs, signal: request.signal })
+    },
+  ),
+  byUrl(
+    {
+      method: 'GET',
+      path: '/v1/past',
+      id: 'past',
+      summary:
+        'Gives a line of JSON for one key, or for each key with a prefix, as it was just before a decree. The state is whole only if a line of the kind "end" follows.',
+      takes: z.strictObject({
+        key: key.optional(),
+        prefix: z.string().optional(),
+        before: decree.describe('The keys are as they were just before this decree of the history.'),
+        ...ofCall,
+      }),
+      gives: s.pastLine,
+      answerType: LINES_TYPE,
+    },
+    ({ citizen, request, streams }, given) => {
+      const { before = 0, deadlineMs, ...what } = given ?? {}
+      return streams.readings.past(request, citizen, what as Watched, { before, deadlineMs, signal: request.signal })
     },
   ),
 ]

@@ -117,6 +117,18 @@ export const watchLine = z.union([
   errorLine,
 ])
 
+export const pastLine = z.union([
+  z.object({
+    kind: z.literal('entry'),
+    key,
+    value,
+    version,
+    lifetime: z.enum(['permanent', 'lease', 'ttl', 'unknown']).describe('Whether the key was to end by itself.'),
+  }),
+  z.object({ kind: z.literal('end'), decree: decree.describe('The last decree that the state includes.') }),
+  errorLine,
+])
+
 export const historyLine = z.union([
   z.object({
     kind: z.literal('change'),

@@ -1,9 +1,11 @@
-import { Citizen, type KeyHistory, type Page, type WatchEvent, type Watched, type WatchOptions } from '@paxon/citizen'
+import type { Citizen, Page, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
 import { jsonLine } from '@paxon/law'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@paxon/wire'
+import { Readings } from './history-and-past.js'
 import type { HttpLimits } from './limits.js'
 import type { OpenRequest } from './open-request.js'
+import { type Peers, Relays } from './relays.js'
 
 /** How often the door looks whether its priest hears a president, while it has streams, ms. */
 const LOOK_MS = 100
@@ -11,8 +13,6 @@ const LOOK_MS = 100
 const STALL_MS = 50
 
 type Events = AsyncIterableIterator<WatchEvent, undefined>
-
-type Peers = NonNullable<ReturnType<HttpHost['peersFor']>>
 
 /** Why a watch of the door has ended, and where the next one goes on. */
 type Stop = { readonly place: WatchOptions['after'] } & (
@@ -23,17 +23,18 @@ type Stop = { readonly place: WatchOptions['after'] } & (
 
 /** The watches of the door. Each is written only as fast as it is read. */
 export class Streams {
+  readonly readings: Readings
   private readonly host: HttpHost
   private readonly limits: HttpLimits
   private readonly open = new Set<OpenRequest>()
-  private histories = 0
-  /** The clients that streams share while they catch up at other priests, by the addresses of those. */
-  private readonly relays = new Map<string, { readonly citizen: Citizen; streams: number }>()
+  private readonly relays: Relays
   private cancelLook: () => void = () => {}
 
   constructor(host: HttpHost, limits: HttpLimits) {
     this.host = host
     this.limits = limits
+    this.relays = new Relays(host)
+    this.readings = new Readings(host, limits, this.relays)
   }
 
   get size(): number {
@@ -68,33 +69,6 @@ export class Streams {
     }
   }
 
-  /** The status is sent with the first line, so that a reading that is refused has that of its error. */
-  async writeHistory(request: OpenRequest, history: KeyHistory): Promise<void> {
-    if (this.histories >= this.limits.historiesMax)
-      throw new ParliamentError(
-        'OVERLOADED',
-        `${this.histories} histories are being read: try again, or ask another priest.`,
-      )
-    this.histories += 1
-    try {
-      let hasBegun = false
-      const write = (line: object) => {
-        if (!hasBegun) request.beginStream(false)
-        hasBegun = true
-        return request.writeLine(line)
-      }
-      if (!request.isHead)
-        for await (const change of history) if (!write({ kind: 'change', ...change })) await request.drained()
-      write({ kind: 'end', ...(await history.reach()) })
-      request.endStream()
-    } catch (error) {
-      if (!(error instanceof ParliamentError) || error.code !== 'STATE_GONE') throw error
-      throw new ParliamentError(error.code, `${error.message} Or ask another priest, which may still have them.`)
-    } finally {
-      this.histories -= 1
-    }
-  }
-
   private stopHere(event: WatchEvent, place: WatchOptions['after']): Stop | null {
     if (event.kind !== 'state') return null
     const after = place === undefined ? null : (placeOf(place)?.decree ?? null)
@@ -108,30 +82,16 @@ export class Streams {
    * accepted the same watch, so the reader has the right to it.
    * @returns where this priest goes on; undefined for the state
    */
-  private async catchUpAt(peers: Peers, request: OpenRequest, what: Watched, options: WatchOptions) {
-    const { clock, roundTripMs } = this.host
+  private catchUpAt(peers: Peers, request: OpenRequest, what: Watched, options: WatchOptions) {
     const { signal } = request
-    const urls = [...peers.at].sort().join(' ')
-    const relay = this.relays.get(urls) ?? {
-      citizen: new Citizen({ ...peers, clock, roundTripMs, learn: false }),
-      streams: 0,
-    }
-    this.relays.set(urls, relay)
-    relay.streams += 1
-    try {
+    return this.relays.use(peers, async (relay) => {
       let stop: Stop = { why: 'paused', place: options.after }
       while (stop.why === 'paused' && !signal.aborted) {
-        const events: Events = relay.citizen.watch(what, { ...options, after: stop.place, signal })
+        const events: Events = relay.watch(what, { ...options, after: stop.place, signal })
         stop = await this.writeEvents(request, events, stop.place, stopElsewhere)
       }
       return stop.place
-    } finally {
-      relay.streams -= 1
-      if (relay.streams === 0) {
-        relay.citizen.close()
-        this.relays.delete(urls)
-      }
-    }
+    })
   }
 
   /** Writes events until their watch ends, or until one is a reason to stop. */

@@ -47,3 +47,23 @@ test('no line of JSON has a character at which some readers split it', async () 
   for (const route of ['history', 'locks'])
     expect((await island.ask(`/v1/${route}?prefix=a`)).text.match(/"a\\u0085\\u2028\\u2029"/g)).toHaveLength(2)
 })
+
+test('the past has a line for each key, and a last one that says that the state is whole', async () => {
+  island = await HttpIsland.start()
+  const citizen = island.citizen()
+  const [kept, expiring] = [await citizen.put('a/k', '1'), await citizen.put('a/t', '2', { ttlMs: 60_000 })]
+  const { decree } = await citizen.deletePrefix('a/')
+  const { text } = await island.ask(`/v1/past?prefix=a/&before=${decree}`)
+  expect(
+    text
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toEqual([
+    { kind: 'entry', key: 'a/k', value: '1', version: kept.decree, lifetime: 'permanent' },
+    { kind: 'entry', key: 'a/t', value: '2', version: expiring.decree, lifetime: 'ttl' },
+    { kind: 'end', decree: decree - 1 },
+  ])
+  for (const query of ['key=a', 'before=1', 'key=a&before=0', 'key=a&before=99'])
+    expect(await island.ask(`/v1/past?${query}`)).toMatchObject(refused(400, 'BAD_REQUEST'))
+})

@@ -45,6 +45,25 @@ test('a watch asks the priests that are connected now, while an earlier one wait
   gone.close()
 })
 
-test('a history that this priest lacks advises another one', async () => {
-  expect(await island.ask('/v1/history?key=k&after=0')).toMatchObject(refused(410, 'STATE_GONE', /another priest/))
+test.each([
+  ['/v1/history?key=k&after=0', ['1', '2', '3']],
+  ['/v1/history?key=k', ['1', '2', '3']],
+  ['/v1/past?key=k&before=NEXT', ['3']],
+])('%s is read from the other priests, and advises to ask one if none is connected', async (path, values) => {
+  const url = path.replace('NEXT', `${(await island.citizen().get('k')).decree + 1}`)
+  const { text } = await island.ask(url)
+  expect(
+    text
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toMatchObject([...values.map((value) => ({ value })), { kind: 'end' }])
+  priest.peersFor = () => null
+  expect(await island.ask(url)).toMatchObject(refused(410, 'STATE_GONE', /another priest/))
+})
+
+test('a history comes from the others if theirs begins earlier', async () => {
+  const { history } = (priest as unknown as { member: { store: { history: object } } }).member.store
+  Object.defineProperty(history, 'from', { value: (await island.citizen().get('k')).decree + 1 })
+  expect((await island.ask('/v1/history?key=k')).text).toMatch(/"value":"1".*"from":1,/s)
 })

@@ -214,7 +214,7 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/history-and-export.js')).history,
   },
   {
-    usage: 'export <source> [prefix]',
+    usage: 'export [source] [prefix]',
     describe: 'print keys as they were before a decree, or in a backup',
     load: async () => (await import('./commands/history-and-export.js')).exportKeys,
   },

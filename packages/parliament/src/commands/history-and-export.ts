@@ -1,5 +1,6 @@
 import { existsSync, statSync } from 'node:fs'
 import { type PastChange, PastStore } from '@paxon/archive'
+import type { Citizen } from '@paxon/citizen'
 import { BackupSource } from '@paxon/god'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { archivesIn, NodeDisk } from '@paxon/ledger'
@@ -31,14 +32,14 @@ export const history = command({
     ['history flags/dark', 'a line for each change, the oldest first'],
     ['history flags/ --prefix --json', 'for all keys with a prefix; "value" is null for a deletion'],
     ['history orders/ --prefix --after "$(parliament get mailer)"', 'what the consumer "mailer" has not handled yet'],
-    ['history island/alpha flags/dark', 'without a majority, and with the value from before the history'],
+    ['history island/alpha flags/dark', 'without a majority, and with TTLs and leases'],
   ],
   run: async ({ values, all, json }) => {
     const [given = '', folder] = all.toReversed()
     const key = keyArgument(given)
     if (key === '' && !values.prefix)
       throw new ParliamentError('USAGE', 'the key is empty: name one, or add --prefix for all keys')
-    if (folder === undefined && !values.prefix && existsSync(`${key}/ledger`) && existsSync(`${key}/lock`))
+    if (folder === undefined && !values.prefix && isFolderOfPriest(key))
       throw new ParliamentError('USAGE', `${key} is the folder of a priest: name a key after it`)
     if (folder !== undefined && values.after !== null)
       throw new ParliamentError('USAGE', '--after is for asking a priest: leave out either the flag or the folder')
@@ -70,7 +71,7 @@ const printFromPriest = (values: Values<typeof historySettings>, key: string, pr
     const { from, to, since } = await changes.reach()
     if (from > 1 && values.after === null)
       printNote(
-        `for a value that was written before decree ${from} and replaced since, run "parliament history DIR/NAME ${withoutControls(shellWord(key))}${values.prefix ? ' --prefix' : ''}" on a priest's machine`,
+        `for a value that was written before decree ${from} and replaced since, run "parliament export ${withoutControls(shellWord(key))} --before DECREE" with the decree that has replaced it`,
       )
     if (from > to) return `the history begins after decree ${from - 1}`
     return `the history has decrees ${from} to ${to}${since === null ? '' : `, since ${since}`}`
@@ -145,57 +146,127 @@ const exportSettings = {
     isFlagOnly: true,
   }),
   expiring: { ...flag('also print keys with a TTL or a lease, which import makes permanent'), isFlagOnly: true },
+  ...citizenSettings,
 } satisfies Settings
 
 export const exportKeys = command({
-  usage: 'export <source> [prefix]',
+  usage: 'export [source] [prefix]',
   describe:
-    "print the keys of a priest's folder or of a backup as list --json does, for import. The priest may be running",
+    "print keys as list --json does, for import, also as they were before a decree. It asks a priest, or reads a priest's folder or a backup if you name one",
   settings: exportSettings,
   args: {
     source: 'the folder of a priest, DIR/NAME, or a backup, also compressed with gzip; - for a backup on stdin',
     prefix: 'only keys that begin with this text, UTF-8',
   },
+  needless: (args) => (namesSource(args) ? citizenSettings : {}),
   examples: [
-    ['export island/alpha flags/ --before 8121 > keys.jsonl', 'the keys just before decree 8121'],
+    ['export flags/ --before 8121 > keys.jsonl', 'the keys just before decree 8121'],
+    ['export island/alpha flags/ > keys.jsonl', "from a priest's folder, which needs no majority"],
     ['export paxon.backup flags/ > keys.jsonl', 'the keys of a backup'],
   ],
-  run: async ({ values, args: { source = '', prefix: given = '' } }) => {
-    const prefix = utf8Argument('the prefix', given, 'leave its last character out')
-    const file = source === '-' ? 'the backup' : source
-    const { name, store } =
-      source === '-' || isFile(source)
-        ? { name: file, store: await openBackup(source, file) }
-        : openBefore(source, values.before)
-    const before = values.before ?? store.to + 1
-    if (before < store.from || before > store.to + 1)
-      throw new ParliamentError(
-        'USAGE',
-        `--before ${before} is out of reach, since ${knownIn(name, store)}: try another priest's folder or a backup from that time; priests with "--history all" keep every decree`,
-      )
-    for (const _ of withProgress(store, before - 1, null));
-    const count = { printed: 0, leftOut: 0 }
-    function* lines(): Generator<string, undefined> {
-      for (const entry of store.keys(prefix)) {
-        const isLeftOut = !values.expiring && ('ttlMs' in entry || 'lease' in entry)
-        count[isLeftOut ? 'leftOut' : 'printed'] += 1
-        if (!isLeftOut) yield jsonLine(entry)
-      }
-    }
-    await printLines(lines())
-    printNote(
-      `${knownIn(name, store)}; exported ${counted(count.printed, 'key')}${soughtIfNone(count.printed, prefix)} as of decree ${store.decree}`,
-    )
-    if (count.leftOut > 0)
-      printNote(`left out ${counted(count.leftOut, 'key')} with a TTL or a lease; --expiring includes such keys`)
-    const split = store.splitDeletion(prefix)
-    if (split !== undefined)
-      printNote(
-        `warning: keys are missing, since the deletion of ${quoted(split.prefix)} took several decrees and began at ${split.first}: export with --before ${split.first} to get all of them`,
-      )
+  run: async ({ values, origins, all }) => {
+    const [first = '', second = ''] = all
+    const hasAddress = (['url', 'charter', 'at', 'dir'] as const).some((name) => origins[name] === `--${name}`)
+    const isSure = all.length === 0 || hasAddress
+    // A word that is nothing on this machine may be a misspelt backup, which must not pass for an empty export.
+    const asksPriest = !namesSource(all) && (isSure || first.endsWith('/') || values.before !== null)
+    const prefix = utf8Argument('the prefix', asksPriest ? first : second, 'leave its last character out')
+    await (asksPriest ? exportFromPriest(values, prefix, isSure) : exportFromSource(values, first, prefix))
     return EXIT.DONE
   },
 })
+
+type ExportValues = Values<typeof exportSettings>
+
+const isFolderOfPriest = (path: string): boolean => existsSync(`${path}/ledger`) && existsSync(`${path}/lock`)
+
+/** A folder that is no priest's is not one, since settings with the prefix `config/` often come from such a folder. */
+const namesSource = ([first = '', second]: readonly string[]): boolean =>
+  second !== undefined || first === '-' || (existsSync(first) && (isFile(first) || existsSync(`${first}/ledger`)))
+
+/** It prints nothing before it has the whole state. @param isSure the user cannot have meant a file by the prefix */
+const exportFromPriest = (values: ExportValues, prefix: string, isSure: boolean): Promise<void> =>
+  asCitizen(values, async (citizen, signal, onServed) => {
+    const before = values.before ?? (await citizen.page({ prefix }, { limit: 1, values: false, signal })).decree + 1
+    const lines: string[] = []
+    let leftOut = 0
+    for await (const { lifetime, ...entry } of citizen.past({ prefix }, { before, signal })) {
+      onServed()
+      if (lifetime === 'permanent') lines.push(jsonLine(entry))
+      else if (values.expiring) lines.push(jsonLine({ ...entry, lifetime }))
+      else leftOut += 1
+    }
+    if (!isSure && lines.length + leftOut === 0)
+      throw new ParliamentError(
+        'USAGE',
+        `${quoted(prefix)} is neither a priest's folder nor a backup, and no key began with it before decree ${before}: check the spelling`,
+      )
+    const split = values.before === null ? null : await deletionAround(citizen, prefix, before, signal)
+    await printLines(lines)
+    printNote(
+      `exported ${counted(lines.length, 'key')}${soughtIfNone(lines.length, prefix)} as of decree ${before - 1}`,
+    )
+    noteLeftOut(leftOut)
+    if (split !== null)
+      printNote(
+        `warning: keys may be missing, since a deletion can take several decrees, and one began at ${split}: export with --before ${split} to get its keys too`,
+      )
+  })
+
+/**
+ * A history does not say which decrees belong to one call, as a folder does.
+ * @returns the first of the deletions of prefixes that directly precede one in this decree; null if there are none
+ */
+async function deletionAround(citizen: Citizen, prefix: string, before: number, signal: AbortSignal) {
+  let isDeletion = false
+  for await (const { decree, operation } of citizen.history({ prefix }, { after: before - 1, signal })) {
+    isDeletion = decree === before && operation === 'deletePrefix'
+    break
+  }
+  let first: number | null = null
+  for await (const { decree, operation } of isDeletion ? citizen.history({ prefix }, { signal }) : []) {
+    if (decree >= before) break
+    first = operation === 'deletePrefix' ? (first ?? decree) : null
+  }
+  return first
+}
+
+async function exportFromSource(values: ExportValues, source: string, prefix: string): Promise<void> {
+  const file = source === '-' ? 'the backup' : source
+  const { name, store } =
+    source === '-' || isFile(source)
+      ? { name: file, store: await openBackup(source, file) }
+      : openBefore(source, values.before)
+  const before = values.before ?? store.to + 1
+  if (before < store.from || before > store.to + 1)
+    throw new ParliamentError(
+      'USAGE',
+      `--before ${before} is out of reach, since ${knownIn(name, store)}: try another priest's folder or a backup from that time; priests with "--history all" keep every decree`,
+    )
+  for (const _ of withProgress(store, before - 1, null));
+  const count = { printed: 0, leftOut: 0 }
+  function* lines(): Generator<string, undefined> {
+    for (const entry of store.keys(prefix)) {
+      const isLeftOut = !values.expiring && ('ttlMs' in entry || 'lease' in entry)
+      count[isLeftOut ? 'leftOut' : 'printed'] += 1
+      if (!isLeftOut) yield jsonLine(entry)
+    }
+  }
+  await printLines(lines())
+  printNote(
+    `${knownIn(name, store)}; exported ${counted(count.printed, 'key')}${soughtIfNone(count.printed, prefix)} as of decree ${store.decree}`,
+  )
+  noteLeftOut(count.leftOut)
+  const split = store.splitDeletion(prefix)
+  if (split !== undefined)
+    printNote(
+      `warning: keys are missing, since the deletion of ${quoted(split.prefix)} took several decrees and began at ${split.first}: export with --before ${split.first} to get all of them`,
+    )
+}
+
+function noteLeftOut(count: number): void {
+  if (count > 0) printNote(`left out ${counted(count, 'key')} with a TTL or a lease; --expiring includes such keys`)
+}
 
 /** A pipe counts as a file. */
 function isFile(path: string): boolean {

@@ -82,7 +82,9 @@ function addRecord(entries: ImportEntries, object: FlatObject, format: Exclude<J
 
 /** Consul calls a lease a session, and etcd may write the lease 0 for none. */
 const endsKey = ({ name, value }: Field): boolean =>
-  /^(?:ttlMs|lease|session)$/i.test(name) && Boolean(value) && value !== '0'
+  name === 'lifetime'
+    ? value !== 'permanent'
+    : /^(?:ttlMs|lease|session)$/i.test(name) && Boolean(value) && value !== '0'
 
 /** Consul's HTTP interface writes the names with capitals. */
 const fieldOf = ({ fields }: FlatObject, name: string): Field | undefined =>

@@ -241,6 +241,10 @@ const HTTP: Readonly<Record<string, readonly (readonly [needs: keyof typeof ALLO
     ['to read', '?prefix=a/&after=0'],
     ['all keys', '?prefix=a'],
   ],
+  past: [
+    ['to read', '?key=a/k&before=1'],
+    ['all keys', '?prefix=a&before=1'],
+  ],
   history: [
     ['to read', '?key=a/k'],
     ['to read', '?prefix=a/&after=0'],

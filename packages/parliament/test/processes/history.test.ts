@@ -1,4 +1,4 @@
-import { appendFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { eventually } from '../../../../testing/eventually.js'
@@ -164,9 +164,33 @@ test('history tells a TTL, and export warns of a deletion that it splits', async
     expect((await run(`export island/alpha K1 --before ${before}`)).stderr).toContain(`--before ${last - 2} `)
   for (const words of [`K --before ${last - 2}`, `K --before ${last + 1}`, `other --before ${last}`])
     expect((await run(`export island/alpha ${words}`)).stderr).not.toContain('warning')
+  expect((await run(`export K --before ${last}`)).stderr).toContain(`--before ${last - 2} `)
+  expect((await run(`export K --before ${last - 2}`)).stderr).not.toContain('warning')
   expect(await run('history island/alpha')).toMatchObject(refusal(2, /name a key/))
   expect(await json('history island/alpha session')).toMatchObject([{ ttlMs: 60_000 }])
   expect((await run('history island/alpha session')).stderr).toContain('60000 ms')
+})
+
+test('export gives the same from a priest as from its folder, and takes no misspelt file for a prefix', async () => {
+  await terminal.raiseOnePriest()
+  await json('put config/a old')
+  await json('put config/session x --ttl 60s')
+  const before = Number((await json('put config/a new'))[0]?.decree)
+  await recorded()
+  mkdirSync(terminal.path('config'))
+  for (const words of ['config/', `config/ --before ${before}`, `config/a --before ${before}`])
+    expect(await json(`export ${words}`)).toEqual(await json(`export island/alpha ${words}`))
+  expect(await json('export')).toEqual(await json('export island/alpha'))
+  const { stdout } = await run(`export config/ --before ${before} --expiring`)
+  expect(stdout).toMatch(/"old".*\n.*"lifetime":"ttl"/)
+  expect((await terminal.run(['import', '--dry-run'], { input: stdout })).stderr).toContain('TTL or lease of 1 key')
+  for (const words of ['paxon.backup', 'island/alpah/', 'paxon.backup --before 2'])
+    expect(await run(`export ${words}`)).toMatchObject(refusal(2, /backup|alpah/))
+  expect(await run('export nothing --dir island')).toMatchObject({ code: 0, stdout: '' })
+  expect(await run('export config/ --before 99')).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining('at most'),
+  })
 })
 
 test('no line of JSON has a character at which some readers split it', async () => {

@@ -1,0 +1,102 @@
+import type { Citizen, HistoryOptions, KeyHistory, PastOptions, Watched } from '@paxon/citizen'
+import type { HttpHost } from '@paxon/priest'
+import { countedPlaceOf, ParliamentError } from '@paxon/wire'
+import type { HttpLimits } from './limits.js'
+import type { OpenRequest } from './open-request.js'
+import type { Relays } from './relays.js'
+
+/** The lines of an answer. */
+interface Lines {
+  readonly kind: 'change' | 'entry'
+  readonly items: AsyncIterable<object>
+  /** The fields of the last line. */
+  readonly end: () => Promise<object>
+}
+
+/**
+ * Serves `history` and `past`. This priest is asked first, so that it checks the caller's rights, and the others if
+ * they reach further back.
+ */
+export class Readings {
+  private readonly host: HttpHost
+  private readonly limits: HttpLimits
+  private readonly relays: Relays
+  private readonly count = { historiesMax: 0, pastsMax: 0 }
+
+  constructor(host: HttpHost, limits: HttpLimits, relays: Relays) {
+    this.host = host
+    this.limits = limits
+    this.relays = relays
+  }
+
+  history(request: OpenRequest, citizen: Citizen, what: Watched, options: HistoryOptions): Promise<void> {
+    const own = citizen.history(what, options)
+    const linesOf = (history: KeyHistory): Lines => ({ kind: 'change', items: history, end: () => history.reach() })
+    const after = countedPlaceOf(options.after)?.decree ?? 0
+    return this.counted('historiesMax', async () => {
+      const peers = options.after === undefined ? this.host.peersFor(0) : null
+      const writeOwn = () => this.write(request, linesOf(own), after, (relay) => linesOf(relay.history(what, options)))
+      if (peers === null) return await writeOwn()
+      const { from } = await own.reach()
+      await this.relays.use(peers, async (relay) => {
+        const theirs = relay.history(what, options)
+        const reach = await theirs.reach().catch(() => null)
+        await (reach !== null && reach.from < from ? this.write(request, linesOf(theirs)) : writeOwn())
+      })
+    })
+  }
+
+  past(request: OpenRequest, citizen: Citizen, what: Watched, options: PastOptions): Promise<void> {
+    const end = async () => ({ decree: options.before - 1 })
+    const linesAt = (asked: Citizen): Lines => ({ kind: 'entry', items: asked.past(what, options), end })
+    const own = linesAt(citizen)
+    return this.counted('pastsMax', () => this.write(request, own, 0, linesAt))
+  }
+
+  private async counted(limit: keyof Readings['count'], read: () => Promise<void>): Promise<void> {
+    const { count } = this
+    if (count[limit] >= this.limits[limit])
+      throw new ParliamentError(
+        'OVERLOADED',
+        `${count[limit]} such readings are under way: try again, or ask another priest.`,
+      )
+    count[limit] += 1
+    try {
+      await read()
+    } finally {
+      count[limit] -= 1
+    }
+  }
+
+  /**
+   * The status is sent with the first line, so that a reading that is refused has that of its error.
+   * @param elsewhere makes the same reading at the other priests, if this one lacks changes after the decree `after`
+   */
+  private async write(
+    request: OpenRequest,
+    lines: Lines,
+    after = 0,
+    elsewhere?: (relay: Citizen) => Lines,
+  ): Promise<void> {
+    let hasBegun = false
+    const write = (line: object) => {
+      if (!hasBegun) request.beginStream(false)
+      hasBegun = true
+      return request.writeLine(line)
+    }
+    try {
+      for await (const item of lines.items) {
+        // The first item has shown the status.
+        if (request.isHead) break
+        if (!write({ kind: lines.kind, ...item })) await request.drained()
+      }
+      write({ kind: 'end', ...(await lines.end()) })
+      request.endStream()
+    } catch (error) {
+      if (!(error instanceof ParliamentError) || error.code !== 'STATE_GONE' || elsewhere === undefined) throw error
+      const peers = hasBegun ? null : this.host.peersFor(after)
+      if (peers === null) throw new ParliamentError(error.code, `${error.message} Or ask another priest.`)
+      await this.relays.use(peers, (relay) => this.write(request, elsewhere(relay)))
+    }
+  }
+}
