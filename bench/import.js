@@ -1,4 +1,5 @@
-// Measures `parliament import` beside the library's puts of as many new keys.
+// Measures `parliament import` beside the library's puts of as many new keys, and `--sync` of unchanged keys beside
+// `parliament list` of them.
 // node bench/import.js [KEYS] [ROUNDS]
 //
 // The time of an import is that of its whole process: starting, reading, checking and writing.
@@ -35,13 +36,13 @@ await runOnProduct(async (product, island) => {
   await rateOf(puts)
   console.log(`${count} keys of ${FILLER.length} bytes, puts with ${IN_FLIGHT} in flight, medians of ${rounds} rounds`)
   for (const [format, text] of Object.entries(FILES)) await compare(island, format, text)
+  await compareSync(island)
 })
 
 async function compare(island, format, text) {
   const file = join(island, '..', format)
   writeFileSync(file, text)
-  const importing = () =>
-    promisify(execFile)(process.execPath, [PROGRAM, 'import', file, '--prefix', PREFIX, '--dir', island])
+  const importing = () => parliament(island, 'import', file, '--prefix', PREFIX)
   const rates = new Map([puts, importing].map((write) => [write, []]))
   for (let round = 0; round < rounds; round++)
     for (const write of round % 2 === 0 ? [puts, importing] : [importing, puts])
@@ -49,6 +50,26 @@ async function compare(island, format, text) {
   const [ofPuts, ofImport] = [...rates.values()].map((each) => Math.round(median(each)))
   const ratio = ofImport / ofPuts
   console.log(`${format.padEnd(6)}  import ${ofImport} keys a second, puts ${ofPuts}: ${ratio.toFixed(2)}`)
+}
+
+async function compareSync(island) {
+  await puts()
+  const file = join(island, '..', 'object')
+  const commands = { list: ['list', PREFIX], sync: ['import', file, '--prefix', PREFIX, '--sync'] }
+  const seconds = { list: [], sync: [] }
+  for (let round = 0; round < 2 * rounds + 1; round++)
+    for (const [name, words] of Object.entries(commands)) {
+      const begin = performance.now()
+      const { stdout } = await parliament(island, ...words)
+      seconds[name].push((performance.now() - begin) / 1000)
+      if (name === 'sync' && !stdout.includes(`${count} unchanged`)) throw new Error('The keys were not unchanged.')
+    }
+  const [list, sync] = [median(seconds.list), median(seconds.sync)]
+  console.log(`--sync of unchanged keys ${sync.toFixed(2)} s, list ${list.toFixed(2)} s: ${(sync / list).toFixed(2)}`)
+}
+
+function parliament(island, ...words) {
+  return promisify(execFile)(process.execPath, [PROGRAM, ...words, '--dir', island], { maxBuffer: 2 ** 28 })
 }
 
 async function puts() {

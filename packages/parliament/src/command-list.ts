@@ -214,6 +214,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/history-and-export.js')).history,
   },
   {
+    usage: 'undo <key>',
+    describe: 'put keys back to what they were before a mistake',
+    load: async () => (await import('./commands/undo.js')).undo,
+  },
+  {
     usage: 'export [source] [prefix]',
     describe: 'print keys as they were before a decree, or in a backup',
     load: async () => (await import('./commands/history-and-export.js')).exportKeys,
@@ -266,7 +271,7 @@ export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
   'More about keys and locks': ['cas', 'increment', 'decree', 'inquire', 'locks', 'unlock'],
   'Connect a program or a browser': ['url', 'token', 'console', 'chamber'],
   'Run on several machines': ['init', 'serve', 'found', 'roll', 'preside', 'authority'],
-  'Back up and recover': ['backup', 'restore', 'refound', 'adopt', 'export', 'import'],
+  'Back up and recover': ['undo', 'backup', 'restore', 'refound', 'adopt', 'export', 'import'],
   'Find out what happened': ['logs', 'history', 'ledger', 'messagebook', 'audit'],
   'Use your own state machine (law)': ['call', 'ask', 'law'],
   'Try out Paxos and failures': ['synod', 'simulate', 'citizen', 'absent', 'present'],

@@ -33,6 +33,12 @@ export interface Plan {
   readonly leftOut: readonly { readonly key: string; readonly why: keyof typeof LEFT_OUT }[]
 }
 
+/** The first and the last of some decrees. */
+export interface Span {
+  readonly from: number
+  readonly to: number
+}
+
 export interface PlanOptions {
   readonly signal?: AbortSignal | undefined
 }

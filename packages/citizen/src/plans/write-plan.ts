@@ -2,7 +2,7 @@ import { attachedTransaction, type Condition, TRANSACTION_SIZE_MAX } from '@paxo
 import { ParliamentError, quoted } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
-import type { Plan, PlannedChange, PlanOptions, SeenKey } from './plan.js'
+import type { Plan, PlannedChange, PlanOptions, SeenKey, Span } from './plan.js'
 
 /** What one decree of a plan does. */
 export interface PlanPart {
@@ -15,8 +15,8 @@ export interface PlanPart {
 export interface PlanWritten {
   /** The changes that have passed. */
   readonly changes: readonly PlannedChange[]
-  /** The first and the last of their decrees; null while there is none. */
-  readonly decrees: { readonly from: number; readonly to: number } | null
+  /** Null while none has passed. */
+  readonly decrees: Span | null
   /** Somebody has changed a key since the plan was made, so the rest is not written. The key may be unknown. */
   readonly conflict: { readonly key: string | null } | null
 }
@@ -71,7 +71,7 @@ export async function writePlan(
   { signal, onProgress }: WritePlanOptions = {},
 ): Promise<PlanWritten> {
   const changes: PlannedChange[] = []
-  let decrees: PlanWritten['decrees'] = null
+  let decrees: Span | null = null
   let from: number | undefined
   for (const part of parts) {
     const { ok, decree } = await citizen.transact(transactionOf(part), { signal }).catch((cause: unknown) => {

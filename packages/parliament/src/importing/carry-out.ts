@@ -5,6 +5,7 @@ import {
   type PlannedChange,
   type PlanWritten,
   partsOf,
+  type Span,
   writePlan,
 } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
@@ -45,16 +46,19 @@ export async function printPlan({ plan, call: { json } }: Job): Promise<number> 
   return EXIT.DONE
 }
 
-/**
- * Writes the plan, and prints what has changed and how to undo that.
- * @param findConflict is called after the last write, and gives a key that is not as planned, or null
- * @returns the exit code
- */
+interface Judging {
+  /** Is called after the last write, and gives a key that is not as planned, or null. */
+  readonly findConflict?: () => Promise<string | null>
+  /** The plan leaves out all that was asked for, so that it is no success. */
+  readonly isRefused?: boolean
+}
+
+/** Writes the plan, and prints what has changed and how to undo that. @returns the exit code */
 export async function carryOut(
   citizen: Citizen,
   job: Job,
   signal: AbortSignal,
-  findConflict: () => Promise<string | null> = async () => null,
+  { findConflict = async () => null, isRefused = false }: Judging = {},
 ): Promise<number> {
   const { plan, call } = job
   const parts = partsOf(plan)
@@ -77,7 +81,7 @@ export async function carryOut(
     if (done.decrees !== null) printNote(`to undo what is known to have passed: ${undoLine(job, done.decrees)}`)
     throw error
   }
-  return await printWritten(job, done)
+  return await printWritten(job, done, done.conflict === null && !isRefused)
 }
 
 function notChecked(cause: unknown): never {
@@ -86,17 +90,17 @@ function notChecked(cause: unknown): never {
   throw new ParliamentError(cause.code, message, 'unknown', { cause })
 }
 
-async function printWritten(job: Job, { changes, decrees, conflict }: PlanWritten): Promise<number> {
+async function printWritten(job: Job, { changes, decrees, conflict }: PlanWritten, ok: boolean): Promise<number> {
   const { unchanged, leftOut } = job.plan
-  const exit = conflict === null ? EXIT.DONE : decrees === null ? EXIT.NOT_DONE : EXIT.UNKNOWN
+  const exit = ok ? EXIT.DONE : decrees === null ? EXIT.NOT_DONE : EXIT.UNKNOWN
   const counts = { ...countsOf(changes), unchanged: unchanged.length }
   const undo = decrees && undoLine(job, decrees)
   if (job.call.json) {
     process.exitCode = exit
     const keys = changes.map((change) => ({ action: actionOf(change), key: change.key }))
-    const result = { ok: conflict === null, ...counts, changes: keys, leftOut, decrees, undo }
+    const result = { ok, ...counts, changes: keys, leftOut, decrees, undo }
     print(true, { decree: decrees?.to ?? 0, result }, '')
-  } else if (conflict === null || decrees !== null) {
+  } else if (ok || decrees !== null) {
     const by = decrees === null ? '' : ` in decree${decrees.from < decrees.to ? 's' : ''} ${spanOf(decrees)}`
     const summary = `wrote ${counted(counts.written, 'key')} and deleted ${counts.deleted}${by}; ${counts.unchanged} unchanged`
     await printLines([...changes.map(lineOf), summary, ...(undo === null ? [] : [`to undo it: ${undo}`])], exit)
@@ -116,7 +120,7 @@ function noteLeftOut({ leftOut }: Plan): void {
 }
 
 /** It repeats the flags that name the parliament, but not `--url`, which has the secret. */
-function undoLine({ topic, call: { values, origins } }: Job, decrees: { from: number; to: number }): string {
+function undoLine({ topic, call: { values, origins } }: Job, decrees: Span): string {
   const flags = (['charter', 'at', 'dir', 'secret-file', 'tls-ca'] as const)
     .filter((name) => origins[name] === `--${name}`)
     .flatMap((name) => [values[name] ?? []].flat().flatMap((value) => [`--${name}`, shellWord(value)]))
@@ -127,7 +131,7 @@ function undoLine({ topic, call: { values, origins } }: Job, decrees: { from: nu
   return withoutControls(`parliament undo ${words.join(' ')}`)
 }
 
-const spanOf = ({ from, to }: { from: number; to: number }): string => (from === to ? `${from}` : `${from}-${to}`)
+const spanOf = ({ from, to }: Span): string => (from === to ? `${from}` : `${from}-${to}`)
 
 const actionOf = ({ before, after }: PlannedChange): string =>
   after === null ? 'delete' : before === null ? 'add' : 'change'

@@ -33,7 +33,8 @@ export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, on
   if (doubt !== null)
     throw new ParliamentError('USAGE', `nothing was written, since ${doubt}: check it with --dry-run, and add --yes`)
   // No transaction can check that a prefix has no further keys.
-  return await carryOut(citizen, job, signal, async () => (await makePlan()).changes[0]?.key ?? null)
+  const findConflict = async () => (await makePlan()).changes[0]?.key ?? null
+  return await carryOut(citizen, job, signal, { findConflict })
 }
 
 function doubtAbout({ changes, unchanged }: Plan, { prefix, isPiped }: Sync): string | null {

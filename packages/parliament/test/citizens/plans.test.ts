@@ -1,4 +1,4 @@
-import { type Citizen, partsOf, planSync, writePlan } from '@paxon/citizen'
+import { type Citizen, partsOf, planSync, planUndo, type Span, writePlan } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import fc from 'fast-check'
 import { sync } from '../../src/importing/sync.js'
@@ -24,11 +24,18 @@ async function stateOf(prefix: string) {
   return new Map(entries.map(({ key, value }) => [key, value]))
 }
 
+/** @returns what is left out, and why */
+async function undo(prefix: string, span: Span) {
+  const plan = await planUndo(citizen, { prefix }, span)
+  expect(await writePlan(citizen, partsOf(plan))).toMatchObject({ conflict: null })
+  return plan.leftOut.map(({ key, why }) => `${key.slice(prefix.length)} ${why}`).sort()
+}
+
 const anyName = fc.oneof(fc.nat(200).map(String), fc.constantFrom('', 'a/b', 'grün', '"\n', '😀'))
 const anyValue = fc.constantFrom('', 'a', 'b', '\ud800', '"q"'.repeat(400))
 const anyState = fc.dictionary(anyName, anyValue, { maxKeys: 150, size: 'max' })
 
-test('after a sync the permanent keys equal any input, and a second one writes nothing', async () => {
+test('after a sync the permanent keys equal any input, a second one writes nothing, and undo gives the state before', async () => {
   const lease = await citizen.lease({ ttlMs: 600_000 })
   await fc.assert(
     fc.asyncProperty(anyState, anyState, fc.uniqueArray(anyName, { maxLength: 4 }), async (old, input, passing) => {
@@ -38,11 +45,16 @@ test('after a sync the permanent keys equal any input, and a second one writes n
       const expiring = new Map(passing.map((name) => [prefix + name, 'a']))
       for (const [place, key] of [...expiring.keys()].entries())
         await citizen.put(key, 'a', place % 2 === 0 ? { lease } : { ttlMs: 600_000 })
+      const before = await stateOf(prefix)
       const plan = await planSync(citizen, prefix, wanted)
       expect(plan.leftOut.map(({ key }) => key).sort()).toEqual([...expiring.keys()].sort())
-      const { conflict } = await writePlan(citizen, partsOf(plan))
+      const { conflict, decrees } = await writePlan(citizen, partsOf(plan))
       expect([conflict, await stateOf(prefix)]).toEqual([null, new Map([...wanted, ...expiring])])
       expect((await planSync(citizen, prefix, wanted)).changes).toEqual([])
+      if (decrees === null) return
+      expect(await undo(prefix, decrees)).toEqual([])
+      expect(await stateOf(prefix)).toEqual(before)
+      expect(await planUndo(citizen, { prefix }, decrees)).toMatchObject({ changes: [], leftOut: [] })
     }),
     { numRuns: 25 },
   )
@@ -81,4 +93,38 @@ test.each([
   process.exitCode = undefined
   expect(stdout).toHaveBeenCalledWith(expect.stringContaining('"ok":false'))
   expect(stderr).toHaveBeenCalledWith(expect.stringContaining(prefix + name))
+})
+
+test('undo names the keys that were changed later, or that have or had a lease or a TTL, and leaves them', async () => {
+  const prefix = newFolder()
+  const at = (name: string) => prefix + name
+  const lease = await citizen.lease({ ttlMs: 600_000 })
+  await citizen.putAll(under(prefix, { back: '1', written: '1', deletedAgain: '1', taken: '1' }))
+  await citizen.put(at('leased'), '1', { lease })
+  await citizen.put(at('due'), '1', { ttlMs: 600_000 })
+  const { decree: from } = await citizen.deletePrefix(prefix)
+  await citizen.put(at('added'), '2')
+  const { decree: to } = await citizen.put(at('taken'), '2', { lease })
+  await citizen.putAll(under(prefix, { written: '3', deletedAgain: '3', other: '3' }))
+  await citizen.delete(at('deletedAgain'))
+  expect(await undo(prefix, { from, to })).toEqual([
+    'deletedAgain changedLater',
+    expect.stringMatching(/^due \w+Expiring$/),
+    expect.stringMatching(/^leased \w+Expiring$/),
+    'taken expiring',
+    'written changedLater',
+  ])
+  expect(await stateOf(prefix)).toEqual(under(prefix, { back: '1', other: '3', taken: '2', written: '3' }))
+})
+
+test('undo leaves a key that is written while the past is read, and refuses decrees that have not passed', async () => {
+  const key = newFolder()
+  const { decree } = await citizen.put(key, '1')
+  await expect(planUndo(citizen, { key }, { from: decree, to: decree + 1_000 })).rejects.toThrow(/has not passed/)
+  const past = citizen.past.bind(citizen)
+  jest.spyOn(citizen, 'past').mockImplementationOnce(async function* (...given) {
+    await citizen.put(key, '2')
+    yield* past(...given)
+  })
+  expect(await undo(key, { from: decree, to: decree })).toEqual([' changedLater'])
 })

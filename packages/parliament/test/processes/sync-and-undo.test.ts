@@ -5,9 +5,11 @@ import { Terminal } from './terminal.js'
 /** What users of `import --sync` and `undo` type and read. plans.test.ts has the states that result. */
 
 const terminal = new Terminal()
+let url: string
 let citizen: Citizen
 beforeAll(async () => {
-  citizen = new Citizen({ at: (await terminal.raiseOnePriest()).url })
+  url = (await terminal.raiseOnePriest()).url
+  citizen = new Citizen({ at: url })
 })
 afterAll(() => {
   citizen.close()
@@ -99,6 +101,35 @@ test('a sync that stops halfway has deleted nothing, ends with 3, and is complet
   await citizen.limitPrefix('half/', 2 ** 20)
   expect(await deploy('half/', yaml)).toMatchObject({ code: 0 })
   expect(Object.keys(await keysUnder('half/'))).toHaveLength(300)
+})
+
+test('the line that a sync prints undoes it, and the line that undo prints undoes that', async () => {
+  const prefix = "it's/"
+  await deploy(prefix, '{a: 1, b: 2}')
+  const runLineIn = ({ stdout }: { stdout: string }, more = '') =>
+    terminal.run([], { shell: `exec "$0" "$1" ${/parliament (undo .*)/.exec(stdout)?.[1]} ${more}` })
+  const bad = await deploy(prefix, '{a: 5, c: 6}', '--at', url)
+  expect(bad.stdout).toContain(`--at ${url}`)
+  expect((await runLineIn(bad, '--dry-run')).stdout).toContain('change\tit\'s/a\t"5"\t"1"\n')
+  const undone = await runLineIn(bad)
+  expect([undone.code, await keysUnder(prefix)]).toEqual([0, { a: '1', b: '2' }])
+  expect(await runLineIn(bad)).toMatchObject({ code: 0, stdout: expect.stringContaining('3 unchanged') })
+  expect([(await runLineIn(undone)).code, await keysUnder(prefix)]).toEqual([0, { a: '5', c: '6' }])
+})
+
+test('an undo that can do nothing is no success', async () => {
+  const { decree } = await citizen.put('once', '1')
+  await citizen.put('once', '2')
+  for (const [code, message, ...words] of [
+    [1, /once .*later/, 'once', '--decrees', `${decree}`],
+    [1, /no change.*--prefix/, 'onc', '--decrees', `${decree}`],
+    [1, /not passed/, 'once', '--decrees', `${decree}-${decree + 1_000}`],
+    [2, /--decrees/, 'once'],
+    [2, /17-19/, 'once', '--decrees', '9-8'],
+    [2, /empty/, '', '--prefix', '--decrees', `${decree}`],
+  ] as const)
+    expect(await terminal.run(['undo', ...words])).toMatchObject({ code, stderr: expect.stringMatching(message) })
+  expect((await citizen.get('once')).value).toBe('2')
 })
 
 test('watch --if-changed runs its command only for another value', async () => {
