@@ -124,10 +124,10 @@ class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
   }
 
   receive(news: News): void {
-    const after = this.after ?? 0
+    const [after, reachBefore] = [this.after ?? 0, this.#reach]
     if (news.is === 'too old') return this.fail(tooOld(news.by))
     if (news.is === 'replaced') return this.fail(gone(after))
-    if (news.is === 'gap' && this.options.feed.searchElsewhere(this)) return this.wake()
+    if (news.is === 'gap' && this.options.feed.searchElsewhere(this)) return
     if (news.is === 'gap' && after === this.#offered) return this.#beginAfter(null)
     if (news.is === 'gap' || news.is === 'state')
       return this.fail(news.isDamaged ? damaged(news.by, `the changes after decree ${after}`) : gone(after))
@@ -140,7 +140,7 @@ class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
     }
     this.after = news.decree
     if (this.#isComplete) this.options.feed.leave(this)
-    this.wake()
+    this.wake(news.decree > after || this.#reach?.from !== reachBefore?.from)
   }
 
   override fail(error: ParliamentError): void {

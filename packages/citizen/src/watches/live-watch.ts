@@ -50,9 +50,12 @@ type Phase =
   | { readonly is: 'over'; readonly error: unknown }
 
 /**
- * A watch *starts over* when the program gets a state although it has had events, or has named where to go on. This
- * table has all reasons for that, and `#startOver` carries them out. Nothing else is one: after a lost connection, at
- * another priest, or with a slow reader of each change, the watch goes on after the last decree that has arrived.
+ * A watch *starts over* when it gives up its place, or a state that it holds, and goes on from a new state. This table
+ * has all reasons for that, and `#startOver` carries them out. Nothing else is one: after a lost connection, at another
+ * priest, or with a slow reader of each change, the watch goes on after the last decree that has arrived.
+ *
+ * A watch *begins* with a state if it has no place that a priest can use: without `after`, or with a cursor of an
+ * unfinished state or of another parliament (`#afterIn`). It has nothing to give up then.
  *
  * - `unread`: whether the events that wait for the program stay. An unfinished state among them never does.
  * - `next`: where the new state comes from.
@@ -64,11 +67,11 @@ const STARTS_OVER = {
   'the priest sends a state': { unread: 'go', next: 'it has arrived' },
   /** The priest no longer keeps the rest of a long state, or is gone. */
   'a page is lost': { unread: 'go', next: 'ask now' },
-  /** A majority is further than the first state, or is silent so that a voter has to give one. The program got none. */
+  /** A majority is further than the first state, or is silent so that a voter has to give one. It was held back. */
   'the first state is stale': { unread: 'go', next: 'ask now' },
   /** The program reads too slowly, and does not want each change. */
   'too much is unread': { unread: 'go', next: 'ask after the pause' },
-  /** The client follows a restored parliament. A cursor of another parliament leads to a state likewise: see `after`. */
+  /** The client follows a restored parliament. */
   'the parliament is replaced': { unread: 'go', next: 'the feed asks' },
   'an assertion has failed': { unread: 'go', next: 'ask now' },
 } as const

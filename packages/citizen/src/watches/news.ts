@@ -9,7 +9,7 @@ export type News = Served | Noticed
 /** What a priest has sent for this very watch. Each brings it up to `decree`, except a gap. */
 export type Served =
   /** The watch has begun there, or has got so far while it catches up. */
-  | (Pick<Reply<'watching'>, 'decree' | 'reach' | 'past' | 'isLast'> & { readonly is: 'progress' })
+  | (Pick<Reply<'watching'>, 'decree' | 'reach' | 'past' | 'isLast'> & { readonly is: 'progress'; readonly by: string })
   | { readonly is: 'change'; readonly decree: number; readonly body: Uint8Array }
   /** It was asked for, or the priest's law was rebuilt, or it is cheaper than the changes. */
   | ({ readonly is: 'state' } & State)
@@ -68,7 +68,7 @@ export function newsIn(
   const [{ decree }, by] = [reply, priest.name]
   if (needs !== undefined && !hasBegun && !priest.can(needs, reply)) return { is: 'too old', decree, by }
   if (reply.type === 'watching')
-    return { is: 'progress', decree, reach: reply.reach, past: reply.past, isLast: reply.isLast }
+    return { is: 'progress', decree, by, reach: reply.reach, past: reply.past, isLast: reply.isLast }
   const { body } = reply
   if (reply.type === 'event') return { is: 'change', decree, body }
   const { lacks = false, isSplit = false, isDamaged = false } = reply

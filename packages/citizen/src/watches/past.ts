@@ -40,6 +40,9 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
   readonly after: number
   /** The lowest `before` that any priest has said it can tell. */
   #oldest = Number.POSITIVE_INFINITY
+  /** How far the present request has got, and the furthest that any has got at each priest. */
+  #attempt = { by: '', replies: 0, decree: -1 }
+  readonly #mostReplies = new Map<string, number>()
 
   constructor(options: ReadingOptions, before: number) {
     super(options)
@@ -69,6 +72,8 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
             if (this.error !== null) throw this.error
             if (!isBefore(last, key)) continue
             last = key
+            // The program's time does not count.
+            this.wake()
             yield { key, value, version, lifetime: LIFETIMES[life] ?? 'unknown' }
           }
       }
@@ -84,18 +89,30 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
 
   receive(news: News): void {
     const what = `the state before decree ${this.after + 1}`
-    if ((news.is === 'gap' || news.is === 'too old') && this.options.feed.searchElsewhere(this)) return this.wake()
+    if ((news.is === 'gap' || news.is === 'too old') && this.options.feed.searchElsewhere(this)) return
     if (news.is === 'too old') return this.fail(tooOld(news.by))
     if (news.is === 'gap') return this.fail(news.isDamaged ? damaged(news.by, what) : this.#outOfReach(what))
     if (news.is === 'state' || news.is === 'replaced') return this.fail(interrupted(what))
+    if (news.is !== 'change' && news.is !== 'progress') return
     if (news.is === 'change') this.inbox.add(news, news.body)
-    else if (news.is !== 'progress') return
     else if (news.past !== undefined || news.isLast) {
       this.#oldest = Math.min(this.#oldest, news.past?.oldest ?? this.#oldest)
       this.inbox.add(news)
       if (news.isLast) this.options.feed.leave(this)
     }
-    this.wake()
+    this.wake(this.#advances(news))
+  }
+
+  /** A priest that fails at the same point again and again sends the same replies, which must not put off the deadline. */
+  #advances(news: Extract<Served, { is: 'progress' | 'change' }>): boolean {
+    if (news.is === 'progress' && news.past !== undefined) this.#attempt = { by: news.by, replies: 0, decree: -1 }
+    const attempt = this.#attempt
+    if (news.is === 'progress' && !news.isLast && news.decree <= attempt.decree) return false
+    attempt.decree = Math.max(attempt.decree, news.decree)
+    attempt.replies += 1
+    if (attempt.replies <= (this.#mostReplies.get(attempt.by) ?? 0)) return false
+    this.#mostReplies.set(attempt.by, attempt.replies)
+    return true
   }
 
   #outOfReach(what: string): ParliamentError {

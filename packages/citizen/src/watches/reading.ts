@@ -85,8 +85,9 @@ export abstract class Reading<Item> implements Subscriber {
     await new Promise<void>((resolve) => this.#waiting.push(resolve))
   }
 
-  protected wake(): void {
-    this.#deadline.stop()
+  /** @param hasAdvanced false for a reply that tells nothing new, as from a priest whose disk is stuck */
+  protected wake(hasAdvanced = true): void {
+    if (hasAdvanced) this.#deadline.stop()
     for (const resolve of this.#waiting.splice(0)) resolve()
   }
 }

@@ -70,7 +70,7 @@ export interface WatchesOptions {
   readonly lastSeen: LastSeen
 }
 
-/** All that a citizen watches. */
+/** All that a citizen watches. `STARTS_OVER` in live-watch.ts says when a watch gives the state again. */
 export class OpenWatches {
   readonly #options: WatchesOptions
   readonly #open = new Set<{ end(): void }>()

@@ -167,7 +167,7 @@ test('a slow reader gets each key once, also if its priest ends halfway', async 
 })
 
 test('a reader that stalls holds its snapshot for a minute, and then gets an error for the rest', async () => {
-  const { island, alpha, citizen, soon, snapshots, oldKeys } = await setUp()
+  const { island, alpha, citizen, soon, cutPast, snapshots, oldKeys } = await setUp()
   const before = await oldKeys()
   const entries = citizen.past({ prefix: 'old/' }, { before })
   await soon(entries.next())
@@ -176,6 +176,8 @@ test('a reader that stalls holds its snapshot for a minute, and then gets an err
   expect(snapshotsOf(alpha)).toContain(base)
   await island.pass(PAST_HOLD_MS)
   expect(snapshotsOf(alpha)).not.toContain(base)
+  // Until the ledger is cut, the rest would come from an older state.
+  await cutPast(before)
   expect(await failure(island, collect(entries))).toEqual(said('STATE_GONE', 'none'))
 })
 
@@ -188,6 +190,37 @@ test.each<[string, (host: Host, file: string) => void]>([
   for (const file of snapshotsOf(alpha)) harm(alpha, file)
   expect(await past({ prefix: 'old/' }, before)).toEqual(said('STATE_GONE', 'none', /alpha.*damaged/))
   expect(alpha.lines.filter(({ event }) => event === 'unreadable')).not.toEqual([])
+})
+
+describe.each<[string, (done: (error: Error, bytes: Uint8Array) => void) => void]>([
+  ['is out of files', (done) => done(Object.assign(new Error('too many'), { code: 'EMFILE' }), new Uint8Array(0))],
+  ['never answers', () => {}],
+])('a priest whose disk %s', (_, answer) => {
+  function breakReads({ disk }: Host, island: Island, files: string) {
+    const { readLater } = disk
+    disk.readLater = (path, from, length, done) =>
+      path.endsWith(files)
+        ? void island.clock.after(1, () => answer(done))
+        : readLater.call(disk, path, from, length, done)
+  }
+
+  test('is left for another', async () => {
+    const { island, alpha, citizen, soon, past, snapshots } = await setUp(SHORT, ALL)
+    await soon(citizen.put('k', 'old'))
+    await snapshots(1)
+    const { decree } = await soon(citizen.put('k', 'new'))
+    breakReads(alpha, island, '.snapshot')
+    expect(await past({ key: 'k' }, decree, citizenOf(island, ALL))).toMatchObject([{ value: 'old' }])
+  })
+
+  test.each(['past', 'history'] as const)('lets %s end at its deadline', async (call) => {
+    const { island, alpha, citizen, soon, snapshots } = await setUp({ ...SHORT, history: 'all' })
+    await snapshots(1)
+    const { decree: before } = await soon(citizen.put('k', 'new'))
+    breakReads(alpha, island, call === 'past' ? '.snapshot' : '.page')
+    const items = call === 'past' ? citizen.past({ key: 'k' }, { before }) : citizen.history({ key: 'k' })
+    expect(await failure(island, items[Symbol.asyncIterator]().next())).toEqual(said('UNREACHABLE', 'none', /disk/))
+  })
 })
 
 test('it never ends early without an error', async () => {

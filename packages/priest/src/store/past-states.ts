@@ -36,13 +36,16 @@ interface Scan {
  * snapshot is read at a time. Between two turns a watch is only an offset.
  */
 export class PastStates {
+  /** Since when a piece is wanted and the disk gives none; null otherwise. */
+  stuckSince: number | null = null
   private readonly options: PastStatesOptions
   private readonly held = new Map<number, Source & { readonly release: () => void }>()
   private readonly scans = new Map<Watch, Scan>()
   /** Those that have all changes. The one that has waited longest comes first. */
   private readonly due = new Set<Watch>()
   private lastRead: { readonly number: number; readonly offset: number; readonly bytes: Uint8Array } | null = null
-  private isSending = false
+  /** The turn that is under way. */
+  private turn: object | null = null
   private cancelRetry = () => {}
 
   constructor(options: PastStatesOptions) {
@@ -81,26 +84,37 @@ export class PastStates {
     if (this.scans.size > 0) return
     for (const { release } of this.held.values()) release()
     this.cancelRetry()
-    this.lastRead = null
+    this.lastRead = this.turn = this.stuckSince = null
+  }
+
+  /** Stops waiting for the disk. @returns the watches that have waited, which are to end */
+  giveUp(): Watch[] {
+    this.turn = this.stuckSince = null
+    return [...this.due]
   }
 
   /** A watch may have room again. */
   wake(): void {
-    if (this.isSending || this.due.size === 0) return
+    if (this.turn !== null || this.due.size === 0) return
     this.cancelRetry()
     const watch = [...this.due].find(hasRoom)
     const scan = watch && this.scans.get(watch)
-    if (watch === undefined || scan === undefined) return this.retry(RETRY_MS)
+    if (watch === undefined || scan === undefined) {
+      this.stuckSince = null
+      return this.retry(RETRY_MS)
+    }
     this.due.delete(watch)
     this.due.add(watch)
-    this.isSending = true
+    const turn = {}
+    this.turn = turn
     void this.sendSome(watch, scan)
       .then(
         () => 0,
         (error: Error) => this.failed(watch, scan, error),
       )
       .then((pauseMs) => {
-        this.isSending = false
+        if (this.turn !== turn) return
+        this.turn = null
         if (this.due.size > 0) this.retry(pauseMs)
         else this.lastRead = null
       })
@@ -142,6 +156,7 @@ export class PastStates {
   private failed(watch: Watch, { source }: Scan, error: Error): number {
     const { snapshots, onUnreadable, done } = this.options
     if (isTemporaryError(error.cause)) return RETRY_MS
+    this.stuckSince = null
     const isCut = !snapshots.all.some(({ number }) => number === source.number)
     if (!isCut) onUnreadable(error)
     if (this.due.has(watch)) done(watch, isCut ? 'cut' : 'damaged')
@@ -168,12 +183,14 @@ export class PastStates {
     const last = this.lastRead
     if (last?.number === number && offset >= last.offset && offset < last.offset + last.bytes.length)
       return last.bytes.subarray(offset - last.offset)
+    this.stuckSince ??= this.options.clock.now()
     const bytes = await new Promise<Uint8Array>((resolve, reject) =>
       this.options.snapshots.read(number, offset, Number.POSITIVE_INFINITY, (read, error) =>
         read === null ? reject(error) : resolve(read),
       ),
     )
-    this.lastRead = { number, offset, bytes }
+    this.stuckSince = null
+    if (this.scans.size > 0) this.lastRead = { number, offset, bytes }
     return bytes
   }
 }

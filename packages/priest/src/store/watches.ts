@@ -342,6 +342,8 @@ export class Watches {
     const { core, keeper, history } = this.options
     const { stuckSince } = this.catchUp
     if (stuckSince !== null && now - stuckSince > STUCK_MS) this.goOnWithoutDisk(now)
+    if (now - (this.pasts?.stuckSince ?? now) > STUCK_MS)
+      for (const watch of this.pasts?.giveUp() ?? []) this.endForDisk(watch)
     if (now - this.seenAt < SEEN_MS_MIN) return
     if (now - this.seenAt < SEEN_MS && history.bytesAfter(this.seenDecree) <= FAR_BYTES) return
     // A president resigns without a majority. So a priest that hears one, and lacks no decree, has missed no change.
@@ -396,15 +398,18 @@ export class Watches {
   }
 
   private goOnWithoutDisk(now: number): void {
-    const why = new ParliamentError('BEHIND', `the disk of ${this.options.me} is too slow to read old changes`, 'none')
     this.catchUp.stuckSince = now
     for (const watch of this.catchUp.readers) {
       if (!wantsEachChange(watch)) watch.after = null
-      if (watch.after === null || !hasRoom(watch)) continue
-      watch.watcher.push(errorReply(watch.id, why))
-      this.unwatch(watch.watcher, watch.id)
+      if (watch.after !== null && hasRoom(watch)) this.endForDisk(watch)
     }
     this.catchUp.wake()
+  }
+
+  private endForDisk({ watcher, id }: Watch): void {
+    const why = new ParliamentError('BEHIND', `the disk of ${this.options.me} is too slow to read old changes`, 'none')
+    watcher.push(errorReply(id, why))
+    this.unwatch(watcher, id)
   }
 
   private refusalForState(): ParliamentError | null {
