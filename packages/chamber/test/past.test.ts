@@ -1,7 +1,7 @@
 import type { Citizen } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import fc from 'fast-check'
-import { readDeleted, readKeyPast, valueBefore } from '../src/live/key-history.js'
+import { readDeleted, readFolderPast, readKeyPast, valueBefore } from '../src/live/key-history.js'
 import { excerptOf, lineDifference } from '../src/live/line-difference.js'
 import { readWrites, writeText } from '../src/live/recent-writes.js'
 
@@ -63,14 +63,22 @@ test('the latest writes are found behind housekeeping, and each is read once', a
   expect(JSON.stringify(writes)).not.toContain('hidden')
 })
 
-test('a key that was written again is not deleted, and a value before the history is out of reach', async () => {
+test('a key that was written again is not deleted', async () => {
   await citizen.putAll(['f/a', 'f/b'].map((key) => [key, 'old'] as const))
   await citizen.deletePrefix('f/')
   await citizen.put('f/a', 'new')
   expect((await readDeleted(citizen, 'f/', signal)).changes).toMatchObject([{ key: 'f/b' }])
   const past = await readKeyPast(citizen, 'f/b', signal)
   expect([valueBefore(past, 0), valueBefore(past, 1)]).toEqual(['old', null])
-  expect(valueBefore({ ...past, reach: { ...past.reach, from: 2 } }, 1)).toBeUndefined()
+})
+
+test('the history of a folder has a line for each decree, and no values', async () => {
+  await citizen.transact({ then: ['g/a', 'g/b', 'h'].map((put) => ({ put, value: 'hidden' })) })
+  await citizen.deletePrefix('g/')
+  expect((await readFolderPast(citizen, 'g/', signal)).changes).toMatchObject([
+    { key: 'g/a', value: null, more: 1 },
+    { key: 'g/a', value: '', more: 1 },
+  ])
 })
 
 test('of a history that is too large for a page, the latest changes are kept', async () => {

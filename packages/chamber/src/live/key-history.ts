@@ -1,24 +1,69 @@
-import type { Citizen, Got, HistoryChange, HistoryReach } from '@paxon/citizen'
+import { type Citizen, type Got, type HistoryChange, type HistoryReach, ParliamentError } from '@paxon/citizen'
+import { HOUSEKEEPING } from './recent-writes.js'
 
 /** The page keeps about so many characters of a history, and drops the oldest changes beyond that. */
 const LETTERS_MAX = 64 * 2 ** 20
 const sizeOf = ({ key, value }: HistoryChange): number => 200 + key.length + (value?.length ?? 0)
 
-export interface Past {
+export interface Past<Change extends HistoryChange = HistoryChange> {
   /** The latest first. */
-  readonly changes: readonly HistoryChange[]
+  readonly changes: readonly Change[]
   readonly reach: HistoryReach
   /** The history has older changes than the page keeps. */
   readonly isCut: boolean
 }
 
-/** The changes of a key. It is read before them, so a write that they do not show makes `now` out of date. */
-export async function readKeyPast(citizen: Citizen, key: string, signal: AbortSignal): Promise<Past & { now: Got }> {
+export interface KeyPast extends Past {
+  /** It is read before the changes, so a write that they do not show makes it out of date. */
+  readonly now: Got
+  /** What the oldest of the changes has replaced, as for {@link valueBefore}. */
+  readonly earliest: string | null | undefined
+}
+
+export async function readKeyPast(citizen: Citizen, key: string, signal: AbortSignal): Promise<KeyPast> {
   const now = await citizen.get(key, { signal })
   const history = citizen.history({ key }, { signal })
   const kept = new LatestChanges<HistoryChange>()
   for await (const change of history) kept.add(change, change)
-  return { now, ...kept.result, reach: await history.reach() }
+  const past = { now, ...kept.result, reach: await history.reach() }
+  const oldest = past.changes.at(-1)
+  if (oldest === undefined || (past.reach.from <= 1 && !past.isCut)) return { ...past, earliest: null }
+  return { ...past, earliest: await readValueBefore(citizen, oldest, signal) }
+}
+
+async function readValueBefore(citizen: Citizen, { key, decree }: HistoryChange, signal: AbortSignal) {
+  try {
+    let value: string | null = null
+    for await (const entry of citizen.past({ key }, { before: decree, signal })) value = entry.value
+    return value
+  } catch (error) {
+    // Priests before 0.8 refuse the question.
+    if (error instanceof ParliamentError && ['STATE_GONE', 'BAD_REQUEST'].includes(error.code)) return undefined
+    throw error
+  }
+}
+
+/** The first change of a decree without its value, and how many further keys that has changed. */
+export type FolderChange = HistoryChange & { readonly more: number }
+
+/** The decrees by which somebody has changed keys with a prefix. */
+export async function readFolderPast(
+  citizen: Citizen,
+  prefix: string,
+  signal: AbortSignal,
+): Promise<Past<FolderChange>> {
+  const history = citizen.history({ prefix }, { signal })
+  const kept = new LatestChanges<number, FolderChange>()
+  let last: (HistoryChange & { more: number }) | undefined
+  for await (const change of history) {
+    if (HOUSEKEEPING.includes(change.operation)) continue
+    if (last?.decree === change.decree) last.more += 1
+    else {
+      last = { ...change, value: change.value === null ? null : '', more: 0 }
+      kept.add(change.decree, last)
+    }
+  }
+  return { ...kept.result, reach: await history.reach() }
 }
 
 /** The deletions of the keys with a prefix that have not been written since. */
@@ -33,22 +78,21 @@ export async function readDeleted(citizen: Citizen, prefix: string, signal: Abor
 }
 
 /** What the change at this place has replaced: null if the key did not exist, and undefined if that is out of reach. */
-export function valueBefore({ changes, reach, isCut }: Past, place: number): string | null | undefined {
+export function valueBefore({ changes, earliest }: KeyPast, place: number): string | null | undefined {
   const earlier = changes[place + 1]
-  if (earlier !== undefined) return earlier.value
-  return reach.from <= 1 && !isCut ? null : undefined
+  return earlier === undefined ? earliest : earlier.value
 }
 
-class LatestChanges<Id> {
-  private readonly changes = new Map<Id, HistoryChange>()
+class LatestChanges<Id, Change extends HistoryChange = HistoryChange> {
+  private readonly changes = new Map<Id, Change>()
   private letters = 0
   private isCut = false
 
-  get result(): Omit<Past, 'reach'> {
+  get result(): Omit<Past<Change>, 'reach'> {
     return { changes: [...this.changes.values()].reverse(), isCut: this.isCut }
   }
 
-  add(id: Id, change: HistoryChange): void {
+  add(id: Id, change: Change): void {
     this.changes.set(id, change)
     this.letters += sizeOf(change)
     if (this.letters <= LETTERS_MAX) return

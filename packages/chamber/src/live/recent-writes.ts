@@ -5,7 +5,7 @@ export const WRITES_MAX = 12
 /** So many decrees are searched for them, in turn. A small window is enough under load, when reading costs most. */
 const WINDOWS = [16, 256, 4_096, 65_536]
 /** What the parliament does by itself. */
-const HOUSEKEEPING = ['ttl', 'leaseEnd']
+export const HOUSEKEEPING = ['ttl', 'leaseEnd']
 
 /** A decree of a user that has changed keys. It has no value, so that none can get onto the screen. */
 export interface Write extends Pick<HistoryChange, 'decree' | 'time' | 'who' | 'key'> {
@@ -52,5 +52,5 @@ async function writesIn(citizen: Citizen, after: number, to: number): Promise<Wr
   return writes
 }
 
-export const writeText = ({ key, isDeletion, more }: Write): string =>
+export const writeText = ({ key, isDeletion, more }: Pick<Write, 'key' | 'isDeletion' | 'more'>): string =>
   `${isDeletion ? 'delete' : 'put'} ${key}${more === 0 ? '' : ` and ${more} more`}`

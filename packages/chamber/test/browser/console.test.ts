@@ -99,7 +99,7 @@ inBrowser(
       expect((await citizen.get('app/db')).value).toBe('theirs')
       await press('Cancel')
       await shows('.past ins', 'theirs')
-      await page.locator('.past li:last-child button').press('Enter')
+      await page.locator('.past li:last-child button').first().press('Enter')
       await press('Put back')
       await shows('.past li:first-child del', 'theirs')
       expect((await citizen.get('app/db')).value).toBe(good)
@@ -115,6 +115,60 @@ inBrowser(
       await shows('.past', 'no deleted keys')
       const { value, ttlMs } = await citizen.get(HOSTILE)
       expect([value, ttlMs]).toEqual(['brief', undefined])
+    })
+
+    test('undoes changes of settings that are older than the history, with one confirmation of its plan', async () => {
+      const valuesOf = async () =>
+        (await client().page({ prefix: 'old/' })).entries.map(({ key, value }) => [key, value])
+      const flags = Array.from({ length: 120 }, (_, at) => [`old/flags/${at}`, `${at}`] as const)
+      await client().putAll([['old/db', '{"host":"a","port":1}'], ...flags])
+      const before = await valuesOf()
+      await cluster.age()
+      const citizen = client()
+      await citizen.put('old/db', '{"host":"a","port":2}')
+      await page.goto(`${link}&view=keys`)
+      await page.getByRole('searchbox').first().fill('old/d')
+      await press('old/db')
+      await press('History')
+      await shows('.past del', /^- +"port":1$/)
+      await press('Undo…')
+      await shows('.past', 'changes 1 key in one decree')
+      await press('Undo')
+      await shows('.past li:first-child ins', '"port":1')
+      await press('Close')
+
+      await citizen.put('old/flags/brief', '', { ttlMs: 600_000 })
+      await citizen.deletePrefix('old/flags/')
+      await page.getByRole('searchbox').first().fill('old/')
+      await page.setViewportSize(PHONE)
+      await press('Folder history')
+      await press('Undo…')
+      await shows('.past', 'changes 120 keys in 2 decrees')
+      await shows('.past li', 'old/flags/brief had a lease or a TTL')
+      await expectUsable()
+      await citizen.put('old/flags/0', 'theirs')
+      await press('Undo')
+      await shows('.past [role=status]', 'old/flags/0 meanwhile')
+      await shows('.past li', 'old/flags/0 was changed later')
+      expect(await valuesOf()).toHaveLength(2)
+      await press('Undo')
+      await page.locator('[aria-label=plan]').waitFor({ state: 'detached' })
+      expect(await valuesOf()).toEqual(before.map(([key, value]) => [key, key === 'old/flags/0' ? 'theirs' : value]))
+
+      await citizen.put('old/db', 'first mistake')
+      const { decree } = await citizen.put('old/new', 'second mistake')
+      await press('Close')
+      await press('Folder history')
+      await page.locator('.past li:nth-child(2)').getByRole('button', { name: 'Undo…' }).press('Enter')
+      await press('Up to the latest')
+      await shows('.past li', 'old/new is deleted')
+      expect(await page.getByLabel('To decree').inputValue()).toBe(`${decree}`)
+      await press('Undo')
+      await page.locator('[aria-label=plan]').waitFor({ state: 'detached' })
+      expect([(await citizen.get('old/db')).value, (await citizen.get('old/new')).value]).toEqual([
+        before[0]?.[1],
+        null,
+      ])
     })
 
     test('keeps the lease of a registered key, and warns before it takes that away', async () => {
@@ -185,7 +239,7 @@ inBrowser(
       expect(await page.locator('*').count()).toBeLessThan(1_500)
     })
 
-    test('follows a restore, and says that a value from before it is out of reach', async () => {
+    test('follows a restore, and brings back a value from before it', async () => {
       await client().put('ancient', 'old')
       const [backup, restored] = [join(cluster.folder, 'backup'), join(cluster.folder, 'restored')]
       await cluster.json('backup', '--to', backup)
@@ -201,7 +255,7 @@ inBrowser(
       await client().delete('ancient')
       await press('Deleted keys')
       await press('Bring back…')
-      await shows('.past [role=status]', 'out of reach')
+      await shows('dialog ins', 'old')
     })
 
     test('gives no verdict without the token, nor once the console has ended', async () => {

@@ -10,7 +10,7 @@ import { countText, oneLine, timeText } from '../../live/value-texts.js'
 import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
 import { askFirst } from './dialog.js'
 import { createKey, editKey } from './editor.js'
-import { showDeleted } from './past.js'
+import { showDeleted, showFolderPast } from './past.js'
 
 /** So many of those who hold one lock, and of those who wait for it, are named. */
 const NAMED_MAX = 20
@@ -106,6 +106,7 @@ export class KeysView extends ListView<KeyPage, string> {
   protected override tools(): Child[] {
     return [
       button('Up', () => this.open(this.input.value.replace(/(?<![^/])[^/]*\/?$/, ''))),
+      button('Folder history', () => showFolderPast(this.follower.citizen, this.input.value)),
       button('Deleted keys', () => showDeleted(this.follower.citizen, this.input.value)),
       button('New key…', () => createKey(this.follower.citizen, this.input.value), { class: 'main' }),
     ]

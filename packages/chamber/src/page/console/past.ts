@@ -1,16 +1,18 @@
-import type { Citizen, Got, HistoryChange } from '@paxon/citizen'
-import { type Past, readDeleted, readKeyPast, valueBefore } from '../../live/key-history.js'
+import type { Citizen, Got, HistoryChange, Watched } from '@paxon/citizen'
+import { type Past, readDeleted, readFolderPast, readKeyPast, valueBefore } from '../../live/key-history.js'
 import { changeKey } from '../../live/keys.js'
+import { writeText } from '../../live/recent-writes.js'
 import { authorText, countText, dateText, oneLine } from '../../live/value-texts.js'
-import { button, type Child, html, patch, remark } from '../elements.js'
-import { askFirst, openDialog, textOf } from './dialog.js'
+import { button, type Child, html, remark } from '../elements.js'
+import { askFirst } from './dialog.js'
 import { difference } from './difference.js'
+import { PagedDialog } from './paged-dialog.js'
+import { showUndo } from './undo.js'
 
-// The dialogs for the history of a key, and for the deleted keys of a folder.
+// The dialogs for the history of a key, for that of a folder, and for its deleted keys.
 
-const CHANGES_SHOWN = 20
 const OUT_OF_REACH =
-  'The value before this is out of reach. On a priest’s machine, "parliament history FOLDER KEY" may still find it; otherwise look into a backup.'
+  'The value before this is out of reach: no priest has the state of that time, or they run a release before 0.8. Look into a backup.'
 const PERMANENT = 'The key comes back as a permanent one, without any lease or time to live that it had.'
 const ENDINGS: Readonly<Record<string, string>> = { ttl: 'its time to live ended', leaseEnd: 'its lease ended' }
 
@@ -27,10 +29,27 @@ export function showKeyPast(citizen: Citizen, key: string): void {
           title: `the value of decree ${decree}`,
         })
       const action = value === null ? '' : value === past.now.value ? html('b', {}, 'current value') : putBack(value)
+      const undo = before === undefined ? '' : undoButton(citizen, { key }, change, past, reload)
       return [
-        html('div', { class: 'head' }, causeOf(change), action),
+        html('div', { class: 'head' }, causeOf(change), html('span', {}, action, ' ', undo)),
         ...(value === null && before === undefined ? [] : [difference(before ?? null, value)]),
         ...(before === undefined ? [remark(OUT_OF_REACH)] : []),
+      ]
+    },
+  )
+}
+
+export function showFolderPast(citizen: Citizen, prefix: string): void {
+  openPast(
+    prefix === '' ? 'History of all keys' : `History of ${prefix}`,
+    'changes',
+    (signal) => readFolderPast(citizen, prefix, signal),
+    (change, _, past, { reload }) => {
+      const text = writeText({ ...change, isDeletion: change.value === null })
+      const name = button(oneLine(text), () => showKeyPast(citizen, change.key), { class: 'link' })
+      return [
+        html('div', { class: 'head' }, name, undoButton(citizen, { prefix }, change, past, reload)),
+        causeOf(change),
       ]
     },
   )
@@ -42,7 +61,7 @@ export function showDeleted(citizen: Citizen, prefix: string): void {
     title,
     'deleted keys',
     (signal) => readDeleted(citizen, prefix, signal),
-    (change, _, __, { reload, attempt }) => {
+    (change, _, deleted, { reload, attempt }) => {
       const { key } = change
       const bringBack = async (signal: AbortSignal) => {
         const past = await readKeyPast(citizen, key, signal)
@@ -58,12 +77,31 @@ export function showDeleted(citizen: Citizen, prefix: string): void {
           'div',
           { class: 'head' },
           name,
-          button('Bring back…', () => attempt(bringBack)),
+          html(
+            'span',
+            {},
+            button('Bring back…', () => attempt(bringBack)),
+            ' ',
+            undoButton(citizen, { prefix }, change, deleted, reload),
+          ),
         ),
         causeOf(change),
       ]
     },
   )
+}
+
+function undoButton(
+  citizen: Citizen,
+  what: Watched,
+  { decree }: HistoryChange,
+  { changes }: Past,
+  onWritten: () => void,
+) {
+  const latest = changes[0]?.decree ?? decree
+  return button('Undo…', () => showUndo(citizen, { what, decree, latest, onWritten }), {
+    title: `all that decree ${decree} has changed here`,
+  })
 }
 
 function askPutBack(citizen: Citizen, key: string, now: Got, value: string, onEnd: () => void): void {
@@ -86,71 +124,39 @@ const causeOf = ({ time, who, operation, decree, value }: HistoryChange): HTMLEl
 
 interface PastDialog {
   readonly reload: () => void
-  /** Runs one reading at a time, and shows its error or what it resolves with. Closing the dialog ends it. */
-  readonly attempt: (read: (signal: AbortSignal) => Promise<string>) => void
+  readonly attempt: PagedDialog['attempt']
 }
 
-/** A dialog that reads a part of the history, and shows it page by page. */
 function openPast<P extends Past>(
   title: string,
   what: string,
   read: (signal: AbortSignal) => Promise<P>,
-  itemOf: (change: HistoryChange, place: number, past: P, dialog: PastDialog) => Child[],
+  itemOf: (change: P['changes'][number], place: number, past: P, dialog: PastDialog) => Child[],
 ): void {
-  const [summary, answer] = [remark(), html('p', { role: 'status' })]
-  const list = html('ol', { class: 'changes', tabindex: 0, 'aria-label': what })
-  const pages = html('span', { class: 'pages' })
-  const buttons = html(
-    'p',
-    { class: 'buttons' },
-    pages,
-    button('Close', () => dialog.close()),
-  )
-  const dialog = openDialog(title, summary, answer, list, buttons)
-  dialog.className = 'past list'
-  let reading = new AbortController()
-  dialog.addEventListener('close', () => reading.abort())
+  const dialog = new PagedDialog({ title, label: what, turns: ['Newer', 'Older', 'Oldest'] })
+  const attempt = dialog.attempt.bind(dialog)
   reload()
-
-  async function attempt(act: (signal: AbortSignal) => Promise<string>): Promise<void> {
-    reading.abort()
-    reading = new AbortController()
-    const { signal } = reading
-    Object.assign(answer, { className: '', textContent: 'The history is being read…' })
-    const text = await act(signal).catch((error) => `The history was not read: ${textOf(error)}`)
-    if (!signal.aborted) Object.assign(answer, { className: 'bad', textContent: oneLine(text) })
-  }
 
   function reload(): void {
     void attempt(async (signal) => {
-      show(await read(signal), 0)
+      const past = await read(signal)
+      const { length } = past.changes
+      const range = (first: number, last: number) =>
+        `Showing ${countText(first)} to ${countText(last)} of ${countText(length)}, the latest first`
+      dialog.show(
+        past.changes,
+        (change, place) => itemOf(change, place, past, { reload, attempt }),
+        (first, last) => `${length === 0 ? `There are no ${what}` : range(first, last)}. ${reachText(past)}`,
+      )
       // The button that had the focus may be gone.
-      list.focus()
+      dialog.list.focus()
       return ''
     })
-  }
-
-  function show(past: P, first: number): void {
-    const { changes } = past
-    const items = changes
-      .slice(first, first + CHANGES_SHOWN)
-      .map((change, at) => html('li', {}, ...itemOf(change, first + at, past, { reload, attempt })))
-    const range = `${countText(first + 1)} to ${countText(first + items.length)} of ${countText(changes.length)}`
-    summary.textContent = `${items.length === 0 ? `There are no ${what}` : `Showing ${range}, the latest first`}. ${reachText(past)}`
-    list.replaceChildren(...items)
-    list.scrollTop = 0
-    const turn = (label: string, to: number) => {
-      const isThere = to !== first && to >= 0 && to < changes.length
-      return button(label, () => isThere && show(past, to), { 'aria-disabled': `${!isThere}` })
-    }
-    const oldest = changes.length - 1 - ((changes.length - 1) % CHANGES_SHOWN)
-    const turns = [turn('Newer', first - CHANGES_SHOWN), turn('Older', first + CHANGES_SHOWN), turn('Oldest', oldest)]
-    patch(pages, ...(changes.length > CHANGES_SHOWN ? turns : []))
   }
 }
 
 function reachText({ reach: { from, since }, isCut }: Past): string {
   if (isCut) return 'Older ones do not fit into this page, but "parliament history" prints them.'
   if (from <= 1) return 'The history reaches back to the founding.'
-  return `The history begins ${since === null ? `with decree ${from}` : `at ${dateText(since)}`}, and what is older is out of reach.`
+  return `The history begins ${since === null ? `with decree ${from}` : `at ${dateText(since)}`}, and older changes are out of reach.`
 }

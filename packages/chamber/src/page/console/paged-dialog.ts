@@ -1,0 +1,68 @@
+import { oneLine } from '../../live/value-texts.js'
+import { button, type Child, html, patch, remark } from '../elements.js'
+import { openDialog, textOf } from './dialog.js'
+
+const ITEMS_SHOWN = 20
+
+export interface PagedOptions {
+  readonly title: string
+  /** Names the list for those who cannot see it. */
+  readonly label: string
+  /** The buttons for the page before, the next one and the last one. */
+  readonly turns: readonly [string, string, string]
+  /** What stands above the list. */
+  readonly head?: readonly Child[]
+  /** What stands beside the button that closes the dialog. */
+  readonly buttons?: readonly Child[]
+}
+
+/** A dialog that reads from the history, and shows a list page by page. */
+export class PagedDialog {
+  readonly element: HTMLDialogElement
+  readonly list: HTMLElement
+  private readonly turns: PagedOptions['turns']
+  private readonly summary = remark()
+  private readonly answer = html('p', { role: 'status' })
+  private readonly pages = html('span', { class: 'pages' })
+  private reading = new AbortController()
+
+  constructor({ title, label, turns, head = [], buttons = [] }: PagedOptions) {
+    this.turns = turns
+    this.list = html('ol', { class: 'changes', tabindex: 0, 'aria-label': label })
+    const close = button('Close', () => this.element.close())
+    const foot = html('p', { class: 'buttons' }, this.pages, close, ...buttons)
+    this.element = openDialog(title, ...head, this.summary, this.answer, this.list, foot)
+    this.element.className = 'past list'
+    this.element.addEventListener('close', () => this.reading.abort())
+  }
+
+  /** Runs one reading at a time, and shows its error or what it resolves with. Closing the dialog ends it. */
+  async attempt(read: (signal: AbortSignal) => Promise<string>): Promise<void> {
+    this.reading.abort()
+    this.reading = new AbortController()
+    const { signal } = this.reading
+    Object.assign(this.answer, { className: '', textContent: 'The history is being read…' })
+    const text = await read(signal).catch((error) => `The history was not read: ${textOf(error)}`)
+    if (!signal.aborted) Object.assign(this.answer, { className: 'bad', textContent: oneLine(text) })
+  }
+
+  /** @param summaryOf gets the places of the first and the last item of the page, counted from 1 */
+  show<Item>(
+    all: readonly Item[],
+    itemOf: (item: Item, place: number) => Child[],
+    summaryOf: (first: number, last: number) => string,
+    first = 0,
+  ): void {
+    const items = all.slice(first, first + ITEMS_SHOWN).map((item, at) => html('li', {}, ...itemOf(item, first + at)))
+    this.summary.textContent = summaryOf(first + 1, first + items.length)
+    this.list.replaceChildren(...items)
+    this.list.scrollTop = 0
+    const starts = [first - ITEMS_SHOWN, first + ITEMS_SHOWN, all.length - 1 - ((all.length - 1) % ITEMS_SHOWN)]
+    const turns = starts.map((to, at) => {
+      const isThere = to !== first && to >= 0 && to < all.length
+      const turn = () => isThere && this.show(all, itemOf, summaryOf, to)
+      return button(this.turns[at] ?? '', turn, { 'aria-disabled': `${!isThere}` })
+    })
+    patch(this.pages, ...(all.length > ITEMS_SHOWN ? turns : []))
+  }
+}

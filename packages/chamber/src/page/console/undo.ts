@@ -1,0 +1,116 @@
+import {
+  type Citizen,
+  LEFT_OUT,
+  type Plan,
+  type PlannedChange,
+  type PlanPart,
+  partsOf,
+  planUndo,
+  type Watched,
+  writePlan,
+} from '@paxon/citizen'
+import { countText, oneLine } from '../../live/value-texts.js'
+import { button, type Child, html, remark } from '../elements.js'
+import { textOf } from './dialog.js'
+import { difference } from './difference.js'
+import { PagedDialog } from './paged-dialog.js'
+
+export interface UndoWish {
+  readonly what: Watched
+  /** The span begins as this one decree. */
+  readonly decree: number
+  /** The last decree that has changed these keys. */
+  readonly latest: number
+  /** Something may have been written. */
+  readonly onWritten: () => void
+}
+
+/** Shows the plan that undoes a span of decrees, and writes that very plan when the user confirms it. */
+export function showUndo(citizen: Citizen, { what, decree, latest, onWritten }: UndoWish): void {
+  const field = () => html('input', { class: 'decree', type: 'number', min: 1, step: 1, value: decree })
+  const [from, to] = [field(), field()]
+  const toLatest = button('Up to the latest', () => {
+    to.value = `${latest}`
+    plan()
+  })
+  toLatest.className = 'latest'
+  const span = html(
+    'fieldset',
+    { class: 'span', 'aria-label': 'Decrees' },
+    html('label', {}, 'From decree', from),
+    html('label', {}, 'To decree', to),
+    latest > decree ? toLatest : '',
+  )
+  const confirm = button('Undo', () => void write(), { class: 'danger' })
+  const dialog = new PagedDialog({
+    title: `Undo changes of ${(what.key ?? what.prefix) || 'all keys'}`,
+    label: 'plan',
+    turns: ['Previous', 'Next', 'Last'],
+    head: [span],
+    buttons: [confirm],
+  })
+  /** Those of the plan that is shown. */
+  let parts: readonly PlanPart[] = []
+  from.oninput = to.oninput = () => plan()
+  plan()
+  dialog.list.focus()
+
+  /** @param trouble why the plan is made again */
+  function plan(trouble = ''): void {
+    const decrees = { from: from.valueAsNumber, to: to.valueAsNumber }
+    confirm.disabled = true
+    dialog.show([], itemOf, () => '')
+    void dialog.attempt(async (signal) => {
+      if (!(from.validity.valid && to.validity.valid && decrees.from <= decrees.to))
+        return 'Give the first and the last decree that are to be undone.'
+      const made = await planUndo(citizen, what, decrees, { signal }).catch((error) => {
+        throw trouble === '' ? error : new Error(`${textOf(error)} ${trouble}`)
+      })
+      signal.throwIfAborted()
+      parts = partsOf(made)
+      // What is left out comes first, so that nobody misses it behind many pages.
+      dialog.show([...made.leftOut, ...made.changes], itemOf, () => summaryOf(made, parts.length))
+      confirm.disabled = parts.length === 0
+      return trouble
+    })
+  }
+
+  async function write(): Promise<void> {
+    confirm.disabled = span.disabled = true
+    dialog.list.focus()
+    const trouble = await writePlan(citizen, parts).then(
+      ({ changes, conflict }) =>
+        conflict &&
+        `Somebody has changed ${conflict.key ?? 'a key'} meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}. This is the new plan.`,
+      (error) => `The undo has failed: ${textOf(error)}`,
+    )
+    onWritten()
+    span.disabled = false
+    if (trouble === null) return dialog.element.close()
+    // The user must hear of it even after closing the dialog.
+    if (!dialog.element.open) {
+      document.body.append(dialog.element)
+      dialog.element.showModal()
+    }
+    plan(trouble)
+  }
+}
+
+function itemOf(item: PlannedChange | Plan['leftOut'][number]): Child[] {
+  const name = html('b', {}, oneLine(item.key))
+  if ('why' in item) return [html('p', { class: 'bad' }, name, ` ${LEFT_OUT[item.why]}, and is left out.`)]
+  const verb = item.before === null ? 'comes back' : item.after === null ? 'is deleted' : 'changes'
+  return [remark(name, ` ${verb}`), difference(item.before, item.after)]
+}
+
+function summaryOf({ changes, unchanged, leftOut }: Plan, decrees: number): string {
+  if (changes.length + unchanged.length + leftOut.length === 0) return 'These decrees have changed no key here.'
+  const how = decrees === 1 ? 'in one decree' : `in ${countText(decrees)} decrees, so others can see a part of it`
+  return [
+    changes.length === 0 ? 'There is nothing to undo.' : `The undo changes ${keysText(changes.length)} ${how}.`,
+    leftOut.length === 0 ? '' : `It leaves out ${keysText(leftOut.length)}.`,
+    unchanged.length === 0 ? '' : `It finds ${keysText(unchanged.length)} as before already.`,
+  ].join(' ')
+}
+
+const keysText = (count: number): string => `${countText(count)} ${count === 1 ? 'key' : 'keys'}`
