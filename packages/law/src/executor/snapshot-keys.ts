@@ -1,6 +1,6 @@
 import { decodeUtf8, joined } from '../encoding.js'
 import type { SavedKey } from '../key-value/changed-keys.js'
-import { isBefore } from '../key-value/entries.js'
+import { isBefore } from '../key-value/key-order.js'
 import { lifeOf } from '../key-value/lifetimes.js'
 import { LINE_END, notASnapshot, parseLine } from '../key-value/snapshot-lines.js'
 import { KEY_VALUE } from '../law.js'

@@ -13,7 +13,8 @@ import {
 } from '../operations/lease-operations.js'
 import type { LockEntry, LockRange } from '../operations/lock-list.js'
 import type { LockQuestion } from '../operations/questions.js'
-import { compare, keyOf, memoryOf, sortKeyOf } from './entries.js'
+import { compare, memoryOf } from './entries.js'
+import { keyOf, sortKeyOf } from './key-order.js'
 import {
   appended,
   type LockHolder,

@@ -5,7 +5,8 @@ import type { RenewedLease } from '../operations/lease-operations.js'
 import type { LockEntry } from '../operations/lock-list.js'
 import type { ListEntry, ListRange } from '../operations/questions.js'
 import { encodeJson } from '../plain-json.js'
-import { type Entries, isBefore } from './entries.js'
+import type { Entries } from './entries.js'
+import { isBefore } from './key-order.js'
 
 /** The answers that may be too long for one message, and then end early. */
 

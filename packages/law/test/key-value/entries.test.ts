@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { textOf } from '../../../../testing/law/helpers.js'
 import { deleteBody, KeyValueLaw, limitBody, putBody } from '../../src/index.js'
-import { Entries, isBefore } from '../../src/key-value/entries.js'
+import { Entries } from '../../src/key-value/entries.js'
+import { isBefore } from '../../src/key-value/key-order.js'
 import { Tree } from '../../src/key-value/tree.js'
 
 const anyText = fc.string({ minLength: 1, maxLength: 4, unit: 'binary' })

@@ -110,6 +110,17 @@ test.each([1, 2, 3])('seed %d: each state from a priest is the one in its folder
   expect(Math.min(...Object.values(others))).toBeGreaterThan(Math.max(20, 5 * unknown))
 })
 
+test('thousands of keys that were changed in another order come in that of a list', async () => {
+  const { citizen, soon, past } = await setUp({})
+  const keys = Array.from({ length: 9_000 }, (_, i) => `k/${(i * 7_919) % 9_001}`)
+  for (let at = 0; at < keys.length; at += 120)
+    await soon(citizen.transact({ then: keys.slice(at, at + 120).map((put) => ({ put, value: '' })) }))
+  const { decree } = await soon(citizen.deletePrefix('k/1'))
+  expect(((await past({ prefix: 'k/' }, decree + 1)) as PastEntry[]).map(({ key }) => key)).toEqual(
+    keys.filter((key) => !key.startsWith('k/1')).sort(),
+  )
+})
+
 test('a lifetime is unknown only where both branches may have written the value, until the key is written again', async () => {
   const { citizen, soon, past } = await setUp()
   const lifetimeAfter = async (write: Promise<{ decree: number }>) =>
