@@ -11,7 +11,7 @@ export const drawsPrograms = (seed: number): boolean => new Chance(`${seed}`).sp
 /** The machines and faults of a plan, with the built-in store of this release and programs as its only clients. */
 export function planOfPrograms(plan: Plan): Plan {
   const chance = new Chance(`${plan.seed}`).split('plan of programs')
-  const rarer = chance.logBetween(2, 30)
+  const rarer = chance.logBetween(1, 15)
   const programs = drawPrograms(plan, chance)
   const { afterMs = 0, forMs = 0 } = programs.outage ?? {}
   return {
@@ -63,6 +63,7 @@ function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance): Prog
       clockRate: of.between(...CLOCK_RATES),
       freezeEveryMs: of.happens(0.4) ? of.logBetween(1_000, 10_000) : null,
       freezeMs: [ttlMs / 4, 2 * ttlMs],
+      cutEveryMs: of.happens(0.4) ? of.logBetween(300, 5_000) : null,
       jobs: jobs.filter((job) => (i === 0 && job === 'write') || of.happens(0.7)),
       flaws: {
         'is slow': share() / 2,

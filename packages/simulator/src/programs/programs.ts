@@ -7,7 +7,7 @@ import { type ProgramPlan, SimulatedProgram } from '../world/programs.js'
 import { Consumers } from './consuming.js'
 import { lead, locks, NODES, OFFICE, register, runOnce, type Terms } from './locking.js'
 import { ENDS, type Goal, Program, Scene } from './program.js'
-import { history, mirror } from './reading.js'
+import { history, mirror, past } from './reading.js'
 import { Replay } from './replay.js'
 import type { Job, ProgramsPlan, ServicePlan } from './services.js'
 import { CELLS, ORDERS, write } from './writing.js'
@@ -29,6 +29,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
   /** By service, the program that has not been told to end, with its goals. */
   private readonly running = new Map<ServicePlan, { readonly program: Program; readonly goals: readonly Goal[] }>()
   private readonly consumers = new Consumers()
+  private readonly repairs: (() => void)[] = []
   private readonly terms: Terms = new Map()
 
   constructor(world: World, { services, ttlMs }: ProgramsPlan, hosts: readonly PriestHost[], chance: Chance) {
@@ -44,9 +45,10 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     for (const service of this.services) this.start(service)
   }
 
-  /** No program is frozen or ends from now on, and each service runs. */
+  /** No program is frozen, is cut off or ends from now on, and each service runs. */
   override finish(): void {
     this.scene.isCalm = true
+    for (const repair of this.repairs) repair()
     for (const service of this.services) this.start(service)
     for (const program of this.started) program.finish()
   }
@@ -60,6 +62,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     const program = new Program(scene, { ...service, name }, urls, chance)
     program.note(`starts to ${service.jobs.join(', ')}`)
     program.begin()
+    this.cutNowAndThen(program, chance.split('cuts'))
     const goals = service.jobs.flatMap((job) => this.startJob(job, program, chance.split(job), service) ?? [])
     this.started.push(program)
     this.running.set(service, { program, goals })
@@ -71,12 +74,33 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     })
   }
 
+  /** Stalls the connections of a program. If only the answers stall, its writes pass without its knowing. */
+  private cutNowAndThen(program: Program, chance: Chance): void {
+    const { scheduler, links, trace } = this.world
+    const { name, cutEveryMs } = program.plan
+    if (cutEveryMs === null) return
+    scheduler.after(chance.waitMs(cutEveryMs), () => {
+      if (this.scene.isCalm || program.isGone) return
+      const isBothWays = chance.happens(0.5)
+      trace.log(scheduler.now, '*', `${name} is ${isBothWays ? 'isolated' : 'unable to receive'}`)
+      const repair = links.isolate(name, isBothWays)
+      this.repairs.push(repair)
+      scheduler.after(chance.logBetween(10, 2 * this.scene.ttlMs), () => {
+        if (this.scene.isCalm) return
+        // What has stalled is lost with its connection, or arrives late.
+        if (chance.happens(0.5)) for (const host of this.hosts) links.hub.reset(name, host.hostname)
+        repair()
+        this.cutNowAndThen(program, chance)
+      })
+    })
+  }
+
   private startJob(job: Job, program: Program, chance: Chance, service: ServicePlan): Goal | undefined {
     if (job === 'mirror') return mirror(program, chance)
     if (job === 'consume') return this.consumers.consume(program, chance)
     if (job === 'register') return register(program, chance, service.name)
     if (job === 'lead') lead(program, chance, this.terms)
-    else ({ write, history, locks, runOnce })[job](program, chance)
+    else ({ write, history, past, locks, runOnce })[job](program, chance)
     return undefined
   }
 

@@ -72,6 +72,35 @@ export function history(program: Program, chance: Chance): void {
   void program.repeat(chance, async () => checkGone(program, await program.call('history', read)))
 }
 
+/** The job that reads earlier states. It gets the whole state, or the first keys of it and an error. */
+export function past(program: Program, chance: Chance): void {
+  const read = async (call: Call<number>) => {
+    const keys: Keys = chance.pick([{ prefix: '' }, { prefix: CELLS }, { prefix: ORDERS }, { key: drawCell(chance) }])
+    const before = 1 + chance.integer(Math.floor(chance.pick([0, 0.7, 1]) * call.after), call.after)
+    const stumblesAt = chance.integer(1, 10)
+    const { signal } = program.limits(chance)
+    const got: string[] = []
+    program.check(call, (replay) => {
+      // No transaction of a program has two branches, so each lifetime is known.
+      const all = [...replay.stateAfter(before - 1, keys).values()]
+        .sort((a, b) => (a.key < b.key ? -1 : 1))
+        .map((write) => `${write.key} ${write.value} ${write.version} ${replay.lifetimeOf(write)}`)
+      const expected = call.outcome === 'done' ? all : all.slice(0, got.length)
+      return expected.join() === got.join() ? null : `before decree ${before} it gave [${got}] instead of [${expected}]`
+    })
+    for await (const { key, value, version, lifetime } of program.citizen.past(keys, { before, signal })) {
+      got.push(`${key} ${value} ${version} ${lifetime}`)
+      if (got.length === stumblesAt) await program.stumble(chance, signal)
+    }
+    return got.length
+  }
+  void program.repeat(chance, async () => {
+    const call = await program.call('past', read)
+    // A state is read from a snapshot.
+    if (program.scene.world.plan.faults['snapshot damage'] === undefined) checkGone(program, call)
+  })
+}
+
 /** Changes may only be called gone if some priest has let them go. */
 export function checkGone(program: Program, call: Call): void {
   const isGone = call.error instanceof ParliamentError && call.error.code === 'STATE_GONE'

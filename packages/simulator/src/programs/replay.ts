@@ -1,5 +1,7 @@
-import { type KeyChange, KeyValueLaw, LawExecutor } from '@paxon/law'
+import type { PastEntry } from '@paxon/citizen'
+import { getQuestion, type KeyChange, KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
+import { readJson } from '../world/law.js'
 
 /** One key, or all keys with a prefix. */
 export type Keys = { readonly key: string } | { readonly prefix: string }
@@ -13,6 +15,7 @@ export class Replay {
   private readonly changes: KeyChange[] = []
   private readonly byKey = new Map<string, KeyChange[]>()
   private readonly byKeys = new Map<string, readonly KeyChange[]>()
+  private readonly lifetimes = new Map<KeyChange, PastEntry['lifetime']>()
   private readonly holders = new Map<string, { readonly version: number; readonly tokens: readonly number[] }[]>()
 
   /** @param level the feature level of the founding */
@@ -27,7 +30,14 @@ export class Replay {
         } else append(this.holders, change.lock, { version, tokens: change.holders.map(({ token }) => token) })
       }
     }
-    for (const [index, decree] of decrees.entries()) executor.apply(index + 1, decree)
+    for (const [index, decree] of decrees.entries()) {
+      const before = this.changes.length
+      executor.apply(index + 1, decree)
+      for (const change of this.changes.slice(before)) {
+        const { lease, ttlMs } = readJson<{ lease?: number; ttlMs?: number }>(law.query(getQuestion(change.key)))
+        this.lifetimes.set(change, lease !== undefined ? 'lease' : ttlMs !== undefined ? 'ttl' : 'permanent')
+      }
+    }
     this.last = decrees.length
   }
 
@@ -48,20 +58,25 @@ export class Replay {
     return this.changesOf({ key }).findLast(({ version }) => version <= decree)?.value ?? null
   }
 
-  stateAfter(decree: number, keys: Keys): Map<string, string> {
-    const state = new Map<string, string>()
-    for (const { key, value, version } of this.changesOf(keys)) {
-      if (version > decree) break
-      if (value === null) state.delete(key)
-      else state.set(key, value)
+  /** By key, the write that it had after a decree. */
+  stateAfter(decree: number, keys: Keys): Map<string, KeyChange> {
+    const state = new Map<string, KeyChange>()
+    for (const change of this.changesOf(keys)) {
+      if (change.version > decree) break
+      if (change.value === null) state.delete(change.key)
+      else state.set(change.key, change)
     }
     return state
+  }
+
+  lifetimeOf(write: KeyChange): PastEntry['lifetime'] | undefined {
+    return this.lifetimes.get(write)
   }
 
   /** Whether exactly these entries were there after a decree. */
   hadState(decree: number, keys: Keys, entries: ReadonlyMap<string, string>): boolean {
     const state = this.stateAfter(decree, keys)
-    return state.size === entries.size && [...state].every(([key, value]) => entries.get(key) === value)
+    return state.size === entries.size && [...state].every(([key, { value }]) => entries.get(key) === value)
   }
 
   wasHeldAfter(decree: number, lock: string, token: number): boolean {

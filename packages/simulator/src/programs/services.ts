@@ -21,6 +21,8 @@ export interface ServicePlan {
   /** The mean time between two freezes of its process, null for never, and how long one takes. */
   readonly freezeEveryMs: number | null
   readonly freezeMs: readonly [low: number, high: number]
+  /** The mean time between two faults of its own connections; null for never. */
+  readonly cutEveryMs: number | null
   /** What it does, all at the same time and with one citizen. */
   readonly jobs: readonly Job[]
   /** How likely each of its functions has a flaw. */
@@ -33,7 +35,7 @@ export interface ServicePlan {
   readonly awayMs: number
 }
 
-export const JOBS = ['write', 'mirror', 'history', 'consume', 'lead', 'register', 'locks', 'runOnce'] as const
+export const JOBS = ['write', 'mirror', 'history', 'past', 'consume', 'lead', 'register', 'locks', 'runOnce'] as const
 export type Job = (typeof JOBS)[number]
 
 export type Flaw = 'is slow' | 'throws' | 'catches everything' | 'writes too much' | 'ignores its signal'

@@ -29,7 +29,7 @@ const only =
       ...programs,
       services: plan.programs.services
         .slice(0, 2)
-        .map((each) => ({ ...each, flaws: CAREFUL, thinkMs: 200, ...service })),
+        .map((each) => ({ ...each, flaws: CAREFUL, cutEveryMs: null, thinkMs: 200, ...service })),
     },
   })
 
@@ -43,9 +43,9 @@ async function firstComplaint(changePlan: (plan: Plan) => Plan): Promise<string>
 }
 
 test('programs with all jobs are clean, and get an answer to each kind of call', async () => {
-  const calls = 'put cas transact update atomically putAll deletePrefix history lock runOnce set ready'.split(' ')
+  const calls = 'put cas transact update atomically putAll deletePrefix history past lock runOnce set ready'.split(' ')
   const unseen = new Set([
-    ...calls.map((call) => new RegExp(`-\\d+ ${call} [^→]*→ ([{"]|done)`)),
+    ...calls.map((call) => new RegExp(`-\\d+ ${call} [^→]*→ ([{"\\d]|done)`)),
     ...[/handles \d+ changes/, /shows \d+ keys/, /holds office/],
   ])
   const onLine = (line: string) => {
@@ -137,6 +137,14 @@ describe('a planted bug is found:', () => {
   test('a mirror names a decree whose state it does not have yet', async () => {
     jest.spyOn(KeyMirror.prototype, 'decree', 'get').mockReturnValue(Number.MAX_SAFE_INTEGER)
     expect(await firstComplaint(only({ jobs: ['write', 'mirror'] }))).toMatch(/it showed a state that decree/)
+  })
+
+  test('past gives the state after its decree', async () => {
+    const { past } = Citizen.prototype
+    jest.spyOn(Citizen.prototype, 'past').mockImplementation(function (this: Citizen, what, options) {
+      return past.call(this, what, { ...options, before: options.before + 1 })
+    })
+    expect(await firstComplaint(only({ jobs: ['write', 'past'] }))).toMatch(/before decree \d+ it gave/)
   })
 
   test('register goes on renewing its lease after its end', async () => {
