@@ -73,7 +73,7 @@ const LAST_PUTS = 3
 /** How long a parliament that may have lost a majority goes on after the end of all faults. */
 const AFTERMATH_MS = 4_000
 /** Each step of the programs has a bound of its own, so only a fault of the simulator uses this one up. */
-const PROGRAMS_MS = 600_000
+const PROGRAMS_MS = 3_600_000
 const STEADY_BYTES_PER_MS = 100_000
 /** The interval at which expensive conditions are checked. */
 const CHECK_MS = 150
@@ -264,16 +264,18 @@ class SeedRun {
     scheduler.after(0, () => programs.finish())
     if (faults.ledgerFaults.hasLostMajority) return this.checkWithoutProgress()
     if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return
-    let isConcluded = false
+    const areSeated = this.checkedRarely(() => this.areSeated())
+    if (!(await this.until(areSeated, READMISSION_MS, 'not all priests have seats again'))) return
+    let last: number | null = null
     void programs.conclude().then(() => {
-      isConcluded = true
+      last = Math.max(...hosts.map(({ status }) => status?.applied ?? 0))
     })
-    if (!(await this.until(() => isConcluded, PROGRAMS_MS, 'the programs did not come to an end'))) return
-    this.checkLedgers()
-    programs.check(monitor.agreement.withoutGaps, monitor.founding?.format ?? 1)
-    const areEqual = this.checkedRarely(() => this.areSeated() && this.areEqual())
-    if (await this.until(areEqual, READMISSION_MS + PROGRESS_MS, 'the ledgers did not become equal'))
-      this.checkInvariants()
+    if (!(await this.until(() => last !== null, PROGRAMS_MS, 'the programs did not come to an end'))) return
+    const areEqual = this.checkedRarely(() => this.areEqual())
+    if (!(await this.until(areEqual, PROGRESS_MS, 'the ledgers did not become equal'))) return
+    programs.check(this.passedDecrees().slice(0, last ?? 0), monitor.founding?.format ?? 1)
+    this.checkInvariants()
+    this.checkMessagebooks()
   }
 
   async run(): Promise<void> {

@@ -31,8 +31,9 @@ export class Consumers {
     void program.repeat(chance, () => this.callOnce(program, chance), { lasts: true })
     return async ({ citizen, decree }) => {
       this.upTo = decree
-      const [cursor = ''] = (await citizen.get(NAME)).value?.split('+') ?? []
-      return (placeOf(cursor)?.decree ?? 0) >= decree ? null : `the consumer stands at ${cursor || 'no cursor'}`
+      const { value } = await citizen.get(NAME)
+      const [cursor = ''] = value?.split('+') ?? []
+      return (placeOf(cursor)?.decree ?? 0) >= decree ? null : `the consumer stands at ${value ?? 'no cursor'}`
     }
   }
 
@@ -67,7 +68,7 @@ export class Consumers {
 
   private async onGap(program: Program, chance: Chance, call: Call, ...[{ decree, entries }, lock]: Parameters<OnGap>) {
     program.note(`${call.tag} has a gap up to decree ${decree}`)
-    if (program.scene.world.histories.look() === 0) program.wrong(call, 'it has a gap, and no history has one')
+    if (program.scene.hasWholeHistory) program.wrong(call, 'it has a gap, and no history has one')
     const state = new Map(entries.map(({ key, value }) => [key, value]))
     program.check(call, (replay) => (replay.hadState(decree, KEYS, state) ? null : 'onGap got a wrong state'))
     await program.stumble(chance, lock.signal).catch(() => Promise.reject(new GapError('a planned failure')))

@@ -24,6 +24,12 @@ export class Scene {
     this.world = world
     this.ttlMs = ttlMs
   }
+
+  /** Whether every priest can still tell every change. Damage may show only when somebody reads the file. */
+  get hasWholeHistory(): boolean {
+    const { plan, histories } = this.world
+    return (plan.faults.damage ?? plan.faults['snapshot damage']) === undefined && histories.look() === 0
+  }
 }
 
 /** The last write of a run, which gives `tag` to the key `last` among the cells and the orders. */

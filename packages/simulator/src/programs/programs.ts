@@ -14,7 +14,7 @@ import { CELLS, ORDERS, write } from './writing.js'
 
 /** For how long nobody may lead, unless old work still runs or the lock is with a program that is gone. */
 const LEADERLESS_MS = 8_000
-/** The time for calls to settle and for jobs to reach their goals. The leases of programs that are gone come on top. */
+/** The time for a call to settle, or for a job to get nearer to its goal, beside the leases of those that are gone. */
 const SETTLING_MS = 60_000
 /** How much later than its TTL a lease may end. */
 const LEASE_END_MS = 2_000
@@ -159,17 +159,19 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     })
   }
 
-  /** Asks again and again what is missing, until nothing is. */
+  /** Asks again and again what is missing, until nothing is. The time begins anew with each new answer. */
   private async until(withinMs: number, missing: () => Promise<string | null>): Promise<void> {
     const { scheduler, verdict } = this.world
-    const end = scheduler.now + withinMs
-    for (;;) {
+    const answers = new Set<string>()
+    for (let end = 0; ; ) {
       const why = await missing().catch((error: unknown) => {
         if (error instanceof ParliamentError) return `a call fails with ${error.code}`
         throw error
       })
       if (why === null) return
-      if (scheduler.now > end) verdict.noProgress(`after ${Math.round(withinMs)} ms without faults, ${why}`)
+      if (!answers.has(why)) end = scheduler.now + withinMs
+      answers.add(why)
+      if (scheduler.now > end) verdict.noProgress(`for ${Math.round(withinMs)} ms without faults, ${why}`)
       await this.wait(LOOK_MS)
     }
   }

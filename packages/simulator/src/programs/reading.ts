@@ -94,15 +94,11 @@ export function past(program: Program, chance: Chance): void {
     }
     return got.length
   }
-  void program.repeat(chance, async () => {
-    const call = await program.call('past', read)
-    // A state is read from a snapshot.
-    if (program.scene.world.plan.faults['snapshot damage'] === undefined) checkGone(program, call)
-  })
+  void program.repeat(chance, async () => checkGone(program, await program.call('past', read)))
 }
 
 /** Changes may only be called gone if some priest has let them go. */
 export function checkGone(program: Program, call: Call): void {
   const isGone = call.error instanceof ParliamentError && call.error.code === 'STATE_GONE'
-  if (isGone && program.scene.world.histories.look() === 0) program.wrong(call, 'each history has all changes')
+  if (isGone && program.scene.hasWholeHistory) program.wrong(call, 'each history has all changes')
 }
