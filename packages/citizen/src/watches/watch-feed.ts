@@ -158,6 +158,8 @@ export class WatchFeed implements Watching {
     if (reply.type === 'seen') this.#seen(connection, reply.decree, new Set(reply.behind))
     const followed = 'id' in reply ? this.#followed.get(reply.id) : undefined
     if (followed === undefined) return false
+    // The first reply names the parliament, on which it depends whether the subscriber's cursor counts.
+    if ('decree' in reply) this.#calls.link.answered(connection, reply.decree)
     const news = newsIn(reply, askedBy(followed.subscriber, followed.reached !== 'asked'), connection)
     if (news instanceof ParliamentError) this.#refused(connection, followed, news)
     else if (news !== null) this.#served(connection, followed, news)
@@ -175,7 +177,6 @@ export class WatchFeed implements Watching {
 
   #served(connection: PriestConnection, followed: Followed, news: Served): void {
     const isState = news.is === 'state' || news.is === 'gap'
-    this.#calls.link.answered(connection, news.decree)
     if (isState) connection.gotOwnPage(news.body, true)
     if (followed.subscriber.kind.confirms === 'regularly' && (followed.reached === 'asked' || isState)) {
       followed.checked = null
