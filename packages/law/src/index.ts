@@ -79,6 +79,7 @@ export type { AmendEnvelope } from './executor/terms.js'
 export {
   ATTACHED_LEVEL,
   DATES_LEVEL,
+  EXPIRY_LEVEL,
   FIRST_LEVEL,
   HISTORY_LEVEL,
   LATEST_LEVEL,

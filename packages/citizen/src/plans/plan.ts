@@ -1,3 +1,5 @@
+import { EXPIRY_LEVEL, FIRST_LEVEL } from '@paxon/law'
+import { badRequest } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
 import type { Got } from '../keys/results.js'
 
@@ -52,12 +54,18 @@ const GROUP_CHARS = 2 * 1024 * 1024
 /**
  * Reads each key by itself, since only `get` tells of a lease or a TTL.
  * @param lengths the keys, and about how long their values are
+ * @throws ParliamentError BAD_REQUEST where it does not, since a key with a lease would pass for a permanent one
  */
 export async function* readEach(
-  citizen: Pick<Citizen, 'get'>,
+  citizen: Pick<Citizen, 'get' | 'status'>,
   lengths: Iterable<readonly [key: string, length: number]>,
   { signal }: PlanOptions,
 ): AsyncGenerator<readonly [key: string, got: Got], undefined> {
+  const { level = FIRST_LEVEL } = await citizen.status({ signal })
+  if (level < EXPIRY_LEVEL)
+    throw badRequest(
+      `This needs feature level ${EXPIRY_LEVEL} to tell which keys have a lease, and the parliament has ${level}: upgrade all priests.`,
+    )
   const group: string[] = []
   const readGroup = () =>
     Promise.all(group.splice(0).map(async (key) => [key, await citizen.get(key, { signal })] as const))

@@ -12,7 +12,7 @@ export const EQUAL_KEYS_READ_MAX = 10_000
  * @param wanted all of its keys begin with the prefix
  */
 export async function planSync(
-  citizen: Pick<Citizen, 'get' | 'page'>,
+  citizen: Pick<Citizen, 'get' | 'page' | 'status'>,
   prefix: string,
   wanted: ReadonlyMap<string, string>,
   { signal }: PlanOptions = {},

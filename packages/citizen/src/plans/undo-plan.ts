@@ -1,4 +1,4 @@
-import { badRequest } from '@paxon/wire'
+import { badRequest, ParliamentError } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
 import type { PastEntry } from '../watches/past.js'
 import type { Watched } from '../watches/watch.js'
@@ -28,12 +28,16 @@ interface Touched {
  * @throws ParliamentError STATE_GONE if the history does not reach so far back; BAD_REQUEST if a decree has not passed
  */
 export async function planUndo(
-  citizen: Pick<Citizen, 'get' | 'history' | 'past'>,
+  citizen: Pick<Citizen, 'get' | 'history' | 'past' | 'status'>,
   what: Watched,
   span: Span,
   { signal }: PlanOptions = {},
 ): Promise<Plan> {
-  const touched = await touchedBy(citizen, what, span, signal)
+  const touched = await touchedBy(citizen, what, span, signal).catch((cause: unknown) => {
+    if (!(cause instanceof ParliamentError && cause.code === 'STATE_GONE')) throw cause
+    const message = `Decree ${span.from} is older than the history, so it cannot be undone: take the keys from a backup.`
+    throw new ParliamentError('STATE_GONE', message, 'none', { cause })
+  })
   for await (const entry of citizen.past(what, { before: span.from, signal })) {
     const own = touched.get(entry.key)
     if (own !== undefined) own.earlier = entry

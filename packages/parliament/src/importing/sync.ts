@@ -33,8 +33,14 @@ export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, on
   if (doubt !== null)
     throw new ParliamentError('USAGE', `nothing was written, since ${doubt}: check it with --dry-run, and add --yes`)
   // No transaction can check that a prefix has no further keys.
-  const findConflict = async () => (await makePlan()).changes[0]?.key ?? null
+  const findConflict = async () => firstDiffering(job.plan, await makePlan(), entries)
   return await carryOut(citizen, job, signal, { findConflict })
+}
+
+/** A key of the input that has got a lease or a TTL since the first plan is a conflict too. */
+function firstDiffering(first: Plan, second: Plan, entries: Sync['entries']): string | null {
+  const told = new Set(first.leftOut.map(({ key }) => key))
+  return (second.changes[0] ?? second.leftOut.find(({ key }) => entries.has(key) && !told.has(key)))?.key ?? null
 }
 
 function doubtAbout({ changes, unchanged }: Plan, { prefix, isPiped }: Sync): string | null {

@@ -1,6 +1,9 @@
 import { type Citizen, partsOf, planSync, planUndo, type Span, writePlan } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import fc from 'fast-check'
+import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { TestGod } from '../../../../testing/priest/test-god.js'
 import { sync } from '../../src/importing/sync.js'
 
 /** The plans of `import --sync` and `undo`, against a real priest. */
@@ -75,25 +78,39 @@ test.each(['changed', 'deleted', 'added', 'unchanged'])(
 )
 
 test.each([
-  ['a', 1],
-  ['further', 3],
-])('if somebody writes the key %s during a sync, that is no success, and ends with %d', async (name, exit) => {
-  const prefix = newFolder()
-  const transact = citizen.transact.bind(citizen)
-  jest.spyOn(citizen, 'transact').mockImplementationOnce(async (...given) => {
-    await citizen.put(prefix + name, 'other')
-    return await transact(...given)
-  })
-  const [stdout, stderr] = [process.stdout, process.stderr].map((each) =>
-    jest.spyOn(each, 'write').mockReturnValue(true),
-  )
-  const call = { values: {}, origins: {}, json: true } as Parameters<typeof sync>[1]['call']
-  const wish = { prefix, entries: under(prefix, { a: '1' }), isPiped: false, isDryRun: false, isConfirmed: false, call }
-  expect(await sync(citizen, wish, new AbortController().signal, () => {})).toBe(exit)
-  process.exitCode = undefined
-  expect(stdout).toHaveBeenCalledWith(expect.stringContaining('"ok":false'))
-  expect(stderr).toHaveBeenCalledWith(expect.stringContaining(prefix + name))
-})
+  ['a', 'before', 1, {}],
+  ['further', 'before', 3, {}],
+  ['a', 'after', 3, {}],
+  ['a', 'after', 3, { ttlMs: 600_000 }],
+])(
+  'if somebody writes the key %s just %s the decree of a sync, that ends with %d: %j',
+  async (name, when, exit, ttl) => {
+    const prefix = newFolder()
+    const transact = citizen.transact.bind(citizen)
+    jest.spyOn(citizen, 'transact').mockImplementationOnce(async (...given) => {
+      if (when === 'before') await citizen.put(prefix + name, 'other', ttl)
+      const passed = await transact(...given)
+      if (when === 'after') await citizen.put(prefix + name, 'other', ttl)
+      return passed
+    })
+    const [stdout, stderr] = [process.stdout, process.stderr].map((each) =>
+      jest.spyOn(each, 'write').mockReturnValue(true),
+    )
+    const call = { values: {}, origins: {}, json: true } as Parameters<typeof sync>[1]['call']
+    const wish = {
+      prefix,
+      entries: under(prefix, { a: '1' }),
+      isPiped: false,
+      isDryRun: false,
+      isConfirmed: false,
+      call,
+    }
+    expect(await sync(citizen, wish, new AbortController().signal, () => {})).toBe(exit)
+    process.exitCode = undefined
+    expect(stdout).toHaveBeenCalledWith(expect.stringContaining('"ok":false'))
+    expect(stderr).toHaveBeenCalledWith(expect.stringContaining(prefix + name))
+  },
+)
 
 test('undo names the keys that were changed later, or that have or had a lease or a TTL, and leaves them', async () => {
   const prefix = newFolder()
@@ -124,7 +141,29 @@ test('undo leaves a key that is written while the past is read, and refuses decr
   const past = citizen.past.bind(citizen)
   jest.spyOn(citizen, 'past').mockImplementationOnce(async function* (...given) {
     await citizen.put(key, '2')
-    yield* past(...given)
+    return yield* past(...given)
   })
   expect(await undo(key, { from: decree, to: decree })).toEqual([' changedLater'])
+})
+
+test('a parliament that has leases but does not tell of them gets no plan', async () => {
+  const island = await Island.foundedWith({ latestLevel: 3 }, 'alpha')
+  const old = citizenOf(island, ['alpha'])
+  const lease = await settled(island, old.lease({ ttlMs: 600_000 }))
+  await settled(island, old.put('old/leased', '1', { lease }))
+  expect(await failure(island, planSync(old, 'old/', new Map()))).toEqual(said('BAD_REQUEST', 'none', /level 4/))
+})
+
+test('undo brings back a value that is older than the history, but cannot undo the write of it', async () => {
+  const options = { snapshotIntervals: { decrees: 20 }, history: 0, pageBytes: 8 * 1024 }
+  const island = new Island('alpha')
+  new TestGod(island, island.names, null, 16)
+  void island.host('alpha').start(options)
+  const aged = citizenOf(island, ['alpha'])
+  const planFor = ({ decree }: { decree: number }) => planUndo(aged, { key: 'a' }, { from: decree, to: decree })
+  const first = await settled(island, aged.put('a', 'old'))
+  while (island.host('alpha').status.keptFrom === 1) await settled(island, aged.put('b', 'x'.repeat(500)))
+  const mistake = await settled(island, aged.put('a', 'bad'))
+  expect((await settled(island, planFor(mistake))).changes).toMatchObject([{ before: 'bad', after: 'old' }])
+  expect(await failure(island, planFor(first))).toEqual(said('STATE_GONE', 'none', /backup/))
 })

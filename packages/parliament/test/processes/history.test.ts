@@ -27,7 +27,7 @@ test('the blocks of the manual print what it shows', async () => {
     terminal.run([], { shell: `set -e; exec 2>&1; cli=$1; parliament() { "$0" "$cli" "$@"; }\n${lines}` })
   const undated = (text: string) => text.replace(/\d{4}-[\d-]+T[\d:.]+Z/g, 'DATE')
   const blocks = [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)]
-  expect(blocks).toHaveLength(6)
+  expect(blocks).toHaveLength(5)
   for (const [, kind, block = ''] of blocks) {
     await recorded()
     const { code, stdout } = await shell(kind === 'sh' ? block : (block.match(/(?<=^\$ ).*/gm) ?? []).join('\n'))
