@@ -1,7 +1,7 @@
 import type { Citizen } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import fc from 'fast-check'
-import { readDeleted, readFolderPast, readKeyPast, valueBefore } from '../src/live/key-history.js'
+import { burstAround, readDeleted, readFolderPast, readKeyPast, valueBefore } from '../src/live/key-history.js'
 import { excerptOf, lineDifference } from '../src/live/line-difference.js'
 import { readWrites, writeText } from '../src/live/recent-writes.js'
 
@@ -76,8 +76,8 @@ test('the history of a folder has a line for each decree, and no values', async 
   await citizen.transact({ then: ['g/a', 'g/b', 'h'].map((put) => ({ put, value: 'hidden' })) })
   await citizen.deletePrefix('g/')
   expect((await readFolderPast(citizen, 'g/', signal)).changes).toMatchObject([
-    { key: 'g/a', value: null, more: 1 },
-    { key: 'g/a', value: '', more: 1 },
+    { key: 'g/a', value: null, written: 0, deleted: 2 },
+    { key: 'g/a', value: '', written: 2, deleted: 0 },
   ])
 })
 
@@ -92,4 +92,21 @@ test('of a history that is too large for a page, the latest changes are kept', a
   const past = await readKeyPast(citizen, 'large', signal)
   expect(past.changes.length).toBeLessThan(64)
   expect([past.changes[0]?.decree, valueBefore(past, past.changes.length - 1)]).toEqual([1_000, undefined])
+})
+
+test('a burst ends at a pause, and at another author', () => {
+  const rows: [second: number, who: string | null][] = [
+    [60, 'ci'],
+    [10, 'ci'],
+    [9, 'ci'],
+    [8, 'ci'],
+    [8, null],
+  ]
+  const changes = rows.map(([second, who], at) => {
+    return { decree: 5 - at, time: new Date(1_000 * second).toISOString(), who, operation: 'put', key: 'k', value: '' }
+  })
+  const past = { changes, reach: { from: 1, to: 5, since: null }, isCut: false }
+  expect(changes.map((_, place) => Object.values(burstAround(past, place)).join('-')).join()).toBe(
+    '5-5,2-4,2-4,2-4,1-1',
+  )
 })

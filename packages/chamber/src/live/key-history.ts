@@ -1,4 +1,11 @@
-import { type Citizen, type Got, type HistoryChange, type HistoryReach, ParliamentError } from '@paxon/citizen'
+import {
+  type Citizen,
+  type Got,
+  type HistoryChange,
+  type HistoryReach,
+  ParliamentError,
+  type Span,
+} from '@paxon/citizen'
 import { HOUSEKEEPING } from './recent-writes.js'
 
 /** The page keeps about so many characters of a history, and drops the oldest changes beyond that. */
@@ -43,8 +50,8 @@ async function readValueBefore(citizen: Citizen, { key, decree }: HistoryChange,
   }
 }
 
-/** The first change of a decree without its value, and how many further keys that has changed. */
-export type FolderChange = HistoryChange & { readonly more: number }
+/** The first change of a decree without its value, and how many keys that has written and deleted. */
+export type FolderChange = HistoryChange & { written: number; deleted: number }
 
 /** The decrees by which somebody has changed keys with a prefix. */
 export async function readFolderPast(
@@ -54,16 +61,31 @@ export async function readFolderPast(
 ): Promise<Past<FolderChange>> {
   const history = citizen.history({ prefix }, { signal })
   const kept = new LatestChanges<number, FolderChange>()
-  let last: (HistoryChange & { more: number }) | undefined
+  let last: FolderChange | undefined
   for await (const change of history) {
     if (HOUSEKEEPING.includes(change.operation)) continue
-    if (last?.decree === change.decree) last.more += 1
-    else {
-      last = { ...change, value: change.value === null ? null : '', more: 0 }
+    if (last?.decree !== change.decree) {
+      last = { ...change, value: change.value === null ? null : '', written: 0, deleted: 0 }
       kept.add(change.decree, last)
     }
+    last[change.value === null ? 'deleted' : 'written'] += 1
   }
   return { ...kept.result, reach: await history.reach() }
+}
+
+/** Changes of one author with less time between them may be parts of one import or deletion. */
+const BURST_MS = 2_000
+
+/** The decrees that have come in quick succession with the change at this place. */
+export function burstAround({ changes }: Past, place: number): Span {
+  const isClose = (at: number) => {
+    const [later, earlier] = [changes[at], changes[at + 1]]
+    return later?.who === earlier?.who && Date.parse(later?.time ?? '') - Date.parse(earlier?.time ?? '') < BURST_MS
+  }
+  let [latest, oldest] = [place, place]
+  while (isClose(latest - 1)) latest--
+  while (isClose(oldest)) oldest++
+  return { from: changes[oldest]?.decree ?? 0, to: changes[latest]?.decree ?? 0 }
 }
 
 /** The deletions of the keys with a prefix that have not been written since. */

@@ -52,5 +52,5 @@ async function writesIn(citizen: Citizen, after: number, to: number): Promise<Wr
   return writes
 }
 
-export const writeText = ({ key, isDeletion, more }: Pick<Write, 'key' | 'isDeletion' | 'more'>): string =>
+export const writeText = ({ key, isDeletion, more }: Write): string =>
   `${isDeletion ? 'delete' : 'put'} ${key}${more === 0 ? '' : ` and ${more} more`}`

@@ -135,6 +135,7 @@ inBrowser(
       await shows('.past', 'changes 1 key in one decree')
       await press('Undo')
       await shows('.past li:first-child ins', '"port":1')
+      await shows('.past [role=status]', 'changed 1 key')
       await press('Close')
 
       await citizen.put('old/flags/brief', '', { ttlMs: 600_000 })
@@ -142,6 +143,7 @@ inBrowser(
       await page.getByRole('searchbox').first().fill('old/')
       await page.setViewportSize(PHONE)
       await press('Folder history')
+      await shows('.past li:first-child', '121 deleted')
       await press('Undo…')
       await shows('.past', 'changes 120 keys in 2 decrees')
       await shows('.past li', 'old/flags/brief had a lease or a TTL')
@@ -160,6 +162,7 @@ inBrowser(
       await press('Close')
       await press('Folder history')
       await page.locator('.past li:nth-child(2)').getByRole('button', { name: 'Undo…' }).press('Enter')
+      await shows('.span', 'quick succession')
       await press('Up to the latest')
       await shows('.past li', 'old/new is deleted')
       expect(await page.getByLabel('To decree').inputValue()).toBe(`${decree}`)

@@ -36,14 +36,18 @@ export class PagedDialog {
     this.element.addEventListener('close', () => this.reading.abort())
   }
 
-  /** Runs one reading at a time, and shows its error or what it resolves with. Closing the dialog ends it. */
-  async attempt(read: (signal: AbortSignal) => Promise<string>): Promise<void> {
+  /**
+   * Runs one reading at a time, and shows its error or the trouble that it resolves with. Closing the dialog ends it.
+   * @param news stands before that
+   */
+  async attempt(read: (signal: AbortSignal) => Promise<string>, news = ''): Promise<void> {
     this.reading.abort()
     this.reading = new AbortController()
     const { signal } = this.reading
-    Object.assign(this.answer, { className: '', textContent: 'The history is being read…' })
+    Object.assign(this.answer, { className: '', textContent: `${news} The history is being read…` })
     const text = await read(signal).catch((error) => `The history was not read: ${textOf(error)}`)
-    if (!signal.aborted) Object.assign(this.answer, { className: 'bad', textContent: oneLine(text) })
+    if (!signal.aborted)
+      Object.assign(this.answer, { className: text && 'bad', textContent: oneLine(`${news} ${text}`.trim()) })
   }
 
   /** @param summaryOf gets the places of the first and the last item of the page, counted from 1 */

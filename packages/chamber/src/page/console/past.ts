@@ -1,7 +1,13 @@
 import type { Citizen, Got, HistoryChange, Watched } from '@paxon/citizen'
-import { type Past, readDeleted, readFolderPast, readKeyPast, valueBefore } from '../../live/key-history.js'
+import {
+  burstAround,
+  type Past,
+  readDeleted,
+  readFolderPast,
+  readKeyPast,
+  valueBefore,
+} from '../../live/key-history.js'
 import { changeKey } from '../../live/keys.js'
-import { writeText } from '../../live/recent-writes.js'
 import { authorText, countText, dateText, oneLine } from '../../live/value-texts.js'
 import { button, type Child, html, remark } from '../elements.js'
 import { askFirst } from './dialog.js'
@@ -29,7 +35,7 @@ export function showKeyPast(citizen: Citizen, key: string): void {
           title: `the value of decree ${decree}`,
         })
       const action = value === null ? '' : value === past.now.value ? html('b', {}, 'current value') : putBack(value)
-      const undo = before === undefined ? '' : undoButton(citizen, { key }, change, past, reload)
+      const undo = before === undefined ? '' : undoButton(citizen, { key }, past, place, reload)
       return [
         html('div', { class: 'head' }, causeOf(change), html('span', {}, action, ' ', undo)),
         ...(value === null && before === undefined ? [] : [difference(before ?? null, value)]),
@@ -44,11 +50,15 @@ export function showFolderPast(citizen: Citizen, prefix: string): void {
     prefix === '' ? 'History of all keys' : `History of ${prefix}`,
     'changes',
     (signal) => readFolderPast(citizen, prefix, signal),
-    (change, _, past, { reload }) => {
-      const text = writeText({ ...change, isDeletion: change.value === null })
-      const name = button(oneLine(text), () => showKeyPast(citizen, change.key), { class: 'link' })
+    (change, place, past, { reload }) => {
+      const { key, written, deleted } = change
+      const text =
+        written + deleted === 1
+          ? `${deleted === 1 ? 'delete' : 'put'} ${key}`
+          : `${countText(written)} written and ${countText(deleted)} deleted, among them ${key}`
+      const name = button(oneLine(text), () => showKeyPast(citizen, key), { class: 'link' })
       return [
-        html('div', { class: 'head' }, name, undoButton(citizen, { prefix }, change, past, reload)),
+        html('div', { class: 'head' }, name, undoButton(citizen, { prefix }, past, place, reload)),
         causeOf(change),
       ]
     },
@@ -61,7 +71,7 @@ export function showDeleted(citizen: Citizen, prefix: string): void {
     title,
     'deleted keys',
     (signal) => readDeleted(citizen, prefix, signal),
-    (change, _, deleted, { reload, attempt }) => {
+    (change, place, deleted, { reload, attempt }) => {
       const { key } = change
       const bringBack = async (signal: AbortSignal) => {
         const past = await readKeyPast(citizen, key, signal)
@@ -82,7 +92,7 @@ export function showDeleted(citizen: Citizen, prefix: string): void {
             {},
             button('Bring back…', () => attempt(bringBack)),
             ' ',
-            undoButton(citizen, { prefix }, change, deleted, reload),
+            undoButton(citizen, { prefix }, deleted, place, reload),
           ),
         ),
         causeOf(change),
@@ -91,17 +101,13 @@ export function showDeleted(citizen: Citizen, prefix: string): void {
   )
 }
 
-function undoButton(
-  citizen: Citizen,
-  what: Watched,
-  { decree }: HistoryChange,
-  { changes }: Past,
-  onWritten: () => void,
-) {
-  const latest = changes[0]?.decree ?? decree
-  return button('Undo…', () => showUndo(citizen, { what, decree, latest, onWritten }), {
-    title: `all that decree ${decree} has changed here`,
-  })
+function undoButton(citizen: Citizen, what: Watched, past: Past, place: number, onWritten: PastDialog['reload']) {
+  const [latest = 0, decree = 0] = [past.changes[0]?.decree, past.changes[place]?.decree]
+  const open = () => {
+    const burst = what.key === undefined ? burstAround(past, place) : { from: decree, to: decree }
+    showUndo(citizen, { what, decree, latest, burst, onWritten })
+  }
+  return button('Undo…', open, { title: `all that decree ${decree} has changed here` })
 }
 
 function askPutBack(citizen: Citizen, key: string, now: Got, value: string, onEnd: () => void): void {
@@ -123,7 +129,8 @@ const causeOf = ({ time, who, operation, decree, value }: HistoryChange): HTMLEl
   )
 
 interface PastDialog {
-  readonly reload: () => void
+  /** @param news what the user has just achieved */
+  readonly reload: (news?: string) => void
   readonly attempt: PagedDialog['attempt']
 }
 
@@ -137,7 +144,7 @@ function openPast<P extends Past>(
   const attempt = dialog.attempt.bind(dialog)
   reload()
 
-  function reload(): void {
+  function reload(news = ''): void {
     void attempt(async (signal) => {
       const past = await read(signal)
       const { length } = past.changes
@@ -151,7 +158,7 @@ function openPast<P extends Past>(
       // The button that had the focus may be gone.
       dialog.list.focus()
       return ''
-    })
+    }, news)
   }
 }
 

@@ -6,6 +6,7 @@ import {
   type PlanPart,
   partsOf,
   planUndo,
+  type Span,
   type Watched,
   writePlan,
 } from '@paxon/citizen'
@@ -21,25 +22,37 @@ export interface UndoWish {
   readonly decree: number
   /** The last decree that has changed these keys. */
   readonly latest: number
-  /** Something may have been written. */
-  readonly onWritten: () => void
+  /** The decrees that may belong to one action with that one. */
+  readonly burst: Span
+  /** Something may have been written. @param news says so if all is done */
+  readonly onWritten: (news: string) => void
 }
 
 /** Shows the plan that undoes a span of decrees, and writes that very plan when the user confirms it. */
-export function showUndo(citizen: Citizen, { what, decree, latest, onWritten }: UndoWish): void {
+export function showUndo(citizen: Citizen, { what, decree, latest, burst, onWritten }: UndoWish): void {
   const field = () => html('input', { class: 'decree', type: 'number', min: 1, step: 1, value: decree })
   const [from, to] = [field(), field()]
-  const toLatest = button('Up to the latest', () => {
-    to.value = `${latest}`
-    plan()
-  })
-  toLatest.className = 'latest'
+  const widen = (label: string, first: number | null, last: number) => {
+    const act = () => {
+      from.value = `${first ?? from.value}`
+      to.value = `${last}`
+      plan()
+    }
+    return button(label, act, { class: 'widen' })
+  }
+  const hint = html(
+    'p',
+    { class: 'bad' },
+    `Decrees ${burst.from} to ${burst.to} came in quick succession, and may be one import or deletion. `,
+    widen('Choose all of them', burst.from, burst.to),
+  )
   const span = html(
     'fieldset',
     { class: 'span', 'aria-label': 'Decrees' },
     html('label', {}, 'From decree', from),
     html('label', {}, 'To decree', to),
-    latest > decree ? toLatest : '',
+    latest > decree ? widen('Up to the latest', null, latest) : '',
+    hint,
   )
   const confirm = button('Undo', () => void write(), { class: 'danger' })
   const dialog = new PagedDialog({
@@ -58,6 +71,7 @@ export function showUndo(citizen: Citizen, { what, decree, latest, onWritten }: 
   /** @param trouble why the plan is made again */
   function plan(trouble = ''): void {
     const decrees = { from: from.valueAsNumber, to: to.valueAsNumber }
+    hint.hidden = !(decrees.from > burst.from || decrees.to < burst.to)
     confirm.disabled = true
     dialog.show([], itemOf, () => '')
     void dialog.attempt(async (signal) => {
@@ -84,7 +98,9 @@ export function showUndo(citizen: Citizen, { what, decree, latest, onWritten }: 
         `Somebody has changed ${conflict.key ?? 'a key'} meanwhile, so ${changes.length === 0 ? 'nothing was undone' : `the undo has stopped after ${keysText(changes.length)}`}. This is the new plan.`,
       (error) => `The undo has failed: ${textOf(error)}`,
     )
-    onWritten()
+    onWritten(
+      trouble === null ? `The undo has changed ${keysText(parts.flatMap(({ changes }) => changes).length)}.` : '',
+    )
     span.disabled = false
     if (trouble === null) return dialog.element.close()
     // The user must hear of it even after closing the dialog.
