@@ -1,5 +1,6 @@
 import { cpSync, readFileSync, renameSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import type { Citizen } from '@paxon/citizen'
 import { LATEST_LEVEL } from '@paxon/law'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
@@ -213,6 +214,16 @@ describe.each([
       })
     expect((await reach('beta')).to).toBeGreaterThan(0)
   })
+
+  // Only 0.7.0 answers with a history, which must not pass for the past.
+  if (release === '0.7.0')
+    test('reads the past at an upgraded priest, and gets an error at an older one', async () => {
+      const { decree } = await island.citizen('beta').put('earlier', 'old')
+      await island.citizen('beta').put('earlier', 'new')
+      const first = (citizen: Citizen) => citizen.past({ key: 'earlier' }, { before: decree + 1 }).next()
+      expect((await first(island.citizen('beta'))).value).toMatchObject({ value: 'old' })
+      await expect(first(island.citizen('alpha'))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+    })
 
   test('has the latest level and every acknowledged write once all are upgraded', async () => {
     await restart('alpha', THIS_BUILD)
