@@ -157,7 +157,7 @@ class SeedRun {
       monitor: new Monitor(verdict, trace, plan),
       leases: new LeaseChecker(verdict),
       expiry: new ExpiryChecker(verdict),
-      histories: new HistoryChecker(verdict, plan.snapshots?.history),
+      histories: new HistoryChecker(verdict, plan.snapshots?.history, plan.programs?.shortOfRoom),
       verdict,
       trace,
       messagebooks: new Messagebooks(plan),

@@ -8,10 +8,13 @@ import type { Verdict } from '../outcome.js'
 export class HistoryChecker {
   private readonly verdict: Verdict
   private readonly keptBytes: number
+  private readonly shortOfRoom: string | null
   private readonly priests: (() => PriestStatus | null)[] = []
   private lost = 0
 
-  constructor(verdict: Verdict, keptBytes: number | 'all' = 'all') {
+  /** @param shortOfRoom a priest whose disk is so full that it keeps no history, and so need not copy any */
+  constructor(verdict: Verdict, keptBytes: number | 'all' = 'all', shortOfRoom: string | null = null) {
+    this.shortOfRoom = shortOfRoom
     this.verdict = verdict
     this.keptBytes = keptBytes === 'all' ? Number.POSITIVE_INFINITY : keptBytes
   }
@@ -30,7 +33,8 @@ export class HistoryChecker {
     if (event === 'in doubt' || event === 'snapshot received') this.look()
     if (event !== 'fetches snapshot' || typeof number !== 'number') return
     const lostTo = this.look()
-    if (typeof historyBytes === 'number' && historyBytes < this.keptBytes && number > lostTo)
+    const keptBytes = who === this.shortOfRoom ? 0 : this.keptBytes
+    if (typeof historyBytes === 'number' && historyBytes < keptBytes && number > lostTo)
       this.verdict.wrong(
         `${who} skips to the snapshot of decree ${number}, although each history has the changes after decree ${lostTo}`,
       )

@@ -20,7 +20,7 @@ const SETTLING_MS = 60_000
 const LEASE_END_MS = 2_000
 const LOOK_MS = 250
 
-/** Starts and ends the programs of a run, and judges them. Its own citizen only looks on, once the faults have ended. */
+/** Starts and ends the programs of a run, and judges them. Its own citizen is used once the faults have ended. */
 export class Programs extends SimulatedProgram<ProgramPlan> {
   private readonly scene: Scene
   private readonly services: readonly ServicePlan[]
