@@ -112,11 +112,13 @@ async function printWritten(job: Job, { changes, decrees, conflict }: PlanWritte
   return exit
 }
 
-function noteLeftOut({ leftOut }: Plan): void {
+function noteLeftOut({ leftOut, changes }: Plan): void {
   for (const { key, why } of leftOut.slice(0, LEFT_OUT_NAMED_MAX))
     printNote(`${withoutControls(key)} is left as it is, since it ${LEFT_OUT[why]}`)
   if (leftOut.length > LEFT_OUT_NAMED_MAX)
     printNote(`${leftOut.length} keys in all are left as they are: --json names all of them`)
+  if (changes.length > 0 && leftOut.some(({ why }) => why === 'changedLater'))
+    printNote('so old and new values are mixed: check keys that belong together, such as the items of a list')
 }
 
 /** It repeats the flags that name the parliament, but not `--url`, which has the secret. */

@@ -124,7 +124,7 @@ function summaryOf({ changes, unchanged, leftOut }: Plan, decrees: number): stri
   const how = decrees === 1 ? 'in one decree' : `in ${countText(decrees)} decrees, so others can see a part of it`
   return [
     changes.length === 0 ? 'There is nothing to undo.' : `The undo changes ${keysText(changes.length)} ${how}.`,
-    leftOut.length === 0 ? '' : `It leaves out ${keysText(leftOut.length)}.`,
+    leftOut.length === 0 ? '' : `It leaves out ${keysText(leftOut.length)}, so check those that belong together.`,
     unchanged.length === 0 ? '' : `It finds ${keysText(unchanged.length)} as before already.`,
   ].join(' ')
 }
