@@ -80,5 +80,9 @@ test('five instances lead, register and consume through kills, freezes and an ou
   for await (const { value } of citizen.history({ key: 'term' })) terms.push(Number(value))
   expect(terms).toEqual(terms.toSorted((a, b) => a - b))
   expect(new Set(terms).size).toBeGreaterThanOrEqual(5)
-  expect([...instances.values()].map(({ hasEnded, stderr }) => hasEnded || stderr)).toEqual(['', '', '', ''])
+  expect(instances.size).toBe(4)
+  for (const { hasEnded, stderr } of instances.values()) {
+    const others = stderr.split('\n').filter((line) => !/\[PAXON_RETRYING\]|--trace-warnings|^$/.test(line))
+    expect([hasEnded, others, stderr]).toEqual([false, [], expect.stringContaining('PAXON_RETRYING')])
+  }
 }, 300_000)
