@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import config from '../jest.config.js'
 
 const ROOT = join(__dirname, '..')
-const TOOLS = ['bash', 'cat', 'dirname', 'head', 'mktemp', 'rm', 'tail', 'tee']
+const TOOLS = ['bash', 'cat', 'dirname', 'head', 'mktemp', 'nice', 'rm', 'tail', 'tee']
 const PROGRAMS = [
   'cc',
   'chromium',
@@ -37,7 +37,8 @@ function runCi({ lacking = '', user = 0, failing = '', code = 1, hash = 'abcdef0
     for (const name of [...PROGRAMS, 'apt-get']) if (name !== lacking) standIn(`bin/${name}`, '')
     standIn('bin/id', `echo ${user}`)
     standIn('bin/git', `echo ${hash}`)
-    standIn('bin/node', `[ "$1" != .ci/count.js ] || echo $(($2 == 0)) $(($2 != 0))`)
+    const count = '[ "$1" != .ci/count.js ] || echo $(($2 == 0)) $(($2 != 0))'
+    standIn('bin/node', `${count}\n[ "$2" != "${failing || 'nothing'}" ] || { echo its reason; exit ${code}; }`)
     const paths = execFileSync('bash', ['-c', 'type -P "$@"', '', ...TOOLS], { encoding: 'utf8' }).split('\n')
     for (const [i, name] of TOOLS.entries()) symlinkSync(paths[i] ?? '', join(folder, 'bin', name))
     const env = { PATH: join(folder, 'bin'), CI: 'true' }
@@ -62,6 +63,11 @@ test.each([[[]], [['--all']]])('with the flags %j it runs each suite and each sc
 test('a part that fails makes the run fail, and the later parts still run', () => {
   const { status, stdout } = runCi({ failing: 'test-suite packed' })
   expect([status, stdout]).toEqual([1, expect.stringMatching(/containers.* 1 failed\n$/s)])
+})
+
+test('seeds that fail beside the suites make the run fail, and say why', () => {
+  const { status, stdout } = runCi({ failing: 'simulate' })
+  expect([status, stdout]).toEqual([1, expect.stringMatching(/--seeds 300.*\nits reason\n.* 1 failed\n$/s)])
 })
 
 test('a script that cannot run here is named as skipped', () => {
