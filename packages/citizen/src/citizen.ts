@@ -1,8 +1,8 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { DefinedLaw, KeyChange } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
-import type { ParliamentError, PriestStatus } from '@paxon/wire'
-import { Caller, type Glance } from './calls/caller.js'
+import type { ClientsQuestion, ParliamentError, PriestStatus } from '@paxon/wire'
+import { Caller } from './calls/caller.js'
 import type { LawClient } from './calls/law-client.js'
 import { closedError } from './errors.js'
 import type { StandardSchema } from './json/json-codec.js'
@@ -669,11 +669,11 @@ export class Citizen {
   }
 
   /**
-   * Tells the chamber page the status and the last decrees of a priest.
+   * Tells the chamber page the status and the last decrees of a priest, or its clients.
    * @internal
    */
-  static glance(citizen: Citizen, options: CallOptions): Promise<Glance> {
-    return citizen.#calls.glance(options)
+  static glance(citizen: Citizen, options: CallOptions, clients?: ClientsQuestion) {
+    return citizen.#calls.glance(options, clients)
   }
 
   /**

@@ -1,5 +1,6 @@
 export type { KeyChange } from '@paxon/law'
 export { type ErrorCode, type Level, type Outcome, ParliamentError, type PriestStatus } from '@paxon/wire'
+export { askClients } from './ask-clients.js'
 export type { CallEvent } from './calls/call-events.js'
 export type { Stored } from './calls/law-calls.js'
 export type { LawClient, RemoteFunctions } from './calls/law-client.js'

@@ -76,6 +76,13 @@ export interface CitizenOptions {
    * If all addresses in `at` are `wss://`, the citizen makes no plain connection, whatever priests advertise.
    */
   readonly tls?: TlsTrust | undefined
+  /**
+   * What `parliament clients`, the list of locks and the logs of priests call this program, beside its host, process id
+   * and release. It is cut to 80 characters. Default: the names of its package and script, such as `billing/worker.js`,
+   * and in a browser the site. With `false` the citizen says none of the four. With a `clock` it says only
+   * a name that is given.
+   */
+  readonly name?: string | false | undefined
   /** How connections are made. Default: WebSocket. Another network is for tests. */
   readonly network?: Network | undefined
   /** The clock for deadlines and pauses. Default: the system's. Another clock is for tests. */
@@ -134,6 +141,7 @@ export const OF_CITIZEN: OptionNames<CitizenOptions> = {
   followRestore: true,
   secret: true,
   tls: 'rare',
+  name: true,
   network: 'rare',
   clock: 'rare',
   chance: 'rare',
@@ -144,6 +152,10 @@ export const OF_CITIZEN: OptionNames<CitizenOptions> = {
 export function checkCitizenOptions(options: CitizenOptions): void {
   checkOptionsOf('a Citizen', options, OF_CITIZEN)
   checkFailFast(options)
+  if (typeof options.name !== 'string' && options.name)
+    throw badRequest(
+      `name is ${nameValue(options.name)}: give a text, or false to tell priests nothing of this program.`,
+    )
   // The text "false", as from an environment variable, would count as true.
   for (const name of ['learn', 'spread', 'followRestore'] as const) {
     const given: unknown = options[name]

@@ -6,14 +6,16 @@ import {
   missingMacReason,
   platformMac,
   systemClock,
+  thisProgram,
   trusting,
   WebSocketNetwork,
 } from '@paxon/messenger'
-import { ParliamentError, roundTripFrom } from '@paxon/wire'
+import { type ClientWords, clientWord, LEASES_NAMED_MAX, ParliamentError, RELEASE, roundTripFrom } from '@paxon/wire'
 import { Caller } from './calls/caller.js'
 import { NamedCalls } from './calls/law-client.js'
 import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
+import type { Introduction } from './connection/priest-connection.js'
 import type { SearchOptions } from './connection/priest-search.js'
 import { Turns } from './keys/turns.js'
 import { HandedLeases } from './locks/handed-leases.js'
@@ -59,7 +61,12 @@ export function partsFor(given: CitizenOptions): Parts {
   if (lack !== null) throw new ParliamentError('USAGE', lack)
   const tls = trusting(options.network ?? new WebSocketNetwork(), options.tls, clock)
   const network = new AuthenticatedNetwork(tls, { secret, clock, randomHex, mac: platformMac })
-  const search = { network, clock, times, chance, first: spread ? chance() : 0, learn, followRestore, book, lastSeen }
+  const introduce = (): Introduction => {
+    const kept = leases.ids.slice(0, LEASES_NAMED_MAX)
+    return { client: wordsFor(options), leases: kept.length > 0 ? kept : undefined }
+  }
+  const first = spread ? chance() : 0
+  const search = { network, clock, times, chance, first, learn, followRestore, book, lastSeen, introduce }
   const calls = new Caller(search, defaultMs, options.failFast)
   const { deadlineMs, inquiry, list } = calls
   const feed = new WatchFeed(search, calls.pending, () => latestDecree(inquiry))
@@ -69,6 +76,13 @@ export function partsFor(given: CitizenOptions): Parts {
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
   return { calls, end, named, search, clock, tls, leases, locks, turns: new Turns(), chance, watches, randomHex }
+}
+
+/** A run in virtual time must be the same on each machine, so a citizen with its own clock says only a given name. */
+function wordsFor({ name, clock }: CitizenOptions): ClientWords | undefined {
+  if (name === false || (clock !== undefined && !name)) return undefined
+  const program = clock === undefined ? thisProgram() : {}
+  return { ...program, name: clientWord(name || program.name) ?? undefined, release: RELEASE }
 }
 
 export const webLocksOf = (

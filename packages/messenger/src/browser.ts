@@ -2,7 +2,7 @@
  * The package in browsers, which the condition `browser` of package.json names. Nothing here may import anything of
  * Node's.
  */
-import { optionChecks } from '@paxon/wire'
+import { type ClientWords, optionChecks } from '@paxon/wire'
 import type { Clock } from './clocks.js'
 import type { Network } from './network.js'
 import type { TlsTrust } from './tls/option-types.js'
@@ -45,6 +45,14 @@ export const trusting: Trusting = (inner) => ({
   dial: (options, done) => inner.dial(options, done),
   listen: (options, done) => inner.listen(options, done),
   set() {},
+})
+
+/**
+ * A page is named after its site. The rest of its address may hold secrets.
+ * @internal
+ */
+export const thisProgram = (): ClientWords => ({
+  name: (globalThis as { location?: { host?: string } }).location?.host,
 })
 
 /** What is used of a channel of `node:diagnostics_channel`. */

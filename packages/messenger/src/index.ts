@@ -5,6 +5,7 @@
 export type { DiagnosticsChannel, Trusting } from './browser.js'
 export * from './common.js'
 export * from './node-platform.js'
+export { thisProgram } from './this-program.js'
 export { KEY_DOES_NOT_FIT } from './tls/certificate-checks.js'
 export { cleanCertificates, cleanPrivateKey } from './tls/clean-pem.js'
 export { TlsNetwork } from './tls/network.js'

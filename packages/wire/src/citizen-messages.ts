@@ -12,7 +12,7 @@ import {
   INQUIRIES_VERSION,
 } from './frame.js'
 import { HeadCodec } from './head-codec.js'
-import { MESSAGES_MAX } from './limits.js'
+import { LEASES_NAMED_MAX, MESSAGES_MAX } from './limits.js'
 import { makeRollStateSchema, wantedSchema } from './roll-state.js'
 import {
   columnSchema,
@@ -85,6 +85,12 @@ const inquiriesSchema = withoutEval(() =>
   }).refine(({ ids, bytes }) => haveOneLength(ids, bytes), LENGTHS_DIFFER),
 )
 
+const leasesSchema = () => columnSchema(Number.MAX_SAFE_INTEGER, LEASES_NAMED_MAX)
+
+/** Asks for the `most` busiest clients, or for all. With `leases` it asks only for those that keep one of them. */
+const clientsQuestionSchema = () => object({ most: numberSchema.optional(), leases: leasesSchema().optional() })
+export type ClientsQuestion = z.infer<ReturnType<typeof clientsQuestionSchema>>
+
 const requestSchema = () =>
   z.discriminatedUnion('type', [
     /**
@@ -96,6 +102,15 @@ const requestSchema = () =>
       versions: versionsSchema,
       parliament: parliamentSchema.nullable(),
       seen: numberSchema,
+      /** From 0.8 on: who the citizen says that it is. */
+      client: object({
+        name: z.string().optional(),
+        host: z.string().optional(),
+        pid: numberSchema.optional(),
+        release: z.string().optional(),
+      }).optional(),
+      /** From 0.8 on: the leases that it keeps. Their next renewal, which would show that too, may be hours away. */
+      leases: leasesSchema().optional(),
     }),
     /**
      * Opens a session. The number of the decree that opens it is the session's number. With `ownId` the body of the
@@ -125,8 +140,14 @@ const requestSchema = () =>
       bytes: bytesSchema,
     }),
     inquiriesSchema,
-    /** With `decrees` the answer has the last decrees as texts, unless rights are limited or the priest is older. */
-    object({ type: z.literal('status'), id: numberSchema, decrees: z.literal(true).optional() }),
+    object({
+      type: z.literal('status'),
+      id: numberSchema,
+      /** The answer has the last decrees as texts, unless rights are limited or the priest is older. */
+      decrees: z.literal(true).optional(),
+      /** The answer has a body with the priest's clients. It needs all rights. A priest before 0.8 ignores it. */
+      clients: clientsQuestionSchema().optional(),
+    }),
     /**
      * From version 2 on. Follows what changes after the decree `after`. If that is null, or if the priest does not keep
      * the changes since then any more, it first sends the state. It begins once its law has the decrees `after` and
@@ -394,6 +415,8 @@ const replySchema = () =>
       id: numberSchema,
       status: rareSchema(makeStatusSchema),
       decrees: z.array(z.tuple([numberSchema, z.string()])).optional(),
+      /** Of a body with its clients, which could be longer than a head may be. */
+      bytes: bytesSchema.optional(),
     }),
     /** A watch begins after this decree, as its citizen has asked. One that is behind is also told its progress so. */
     object({
@@ -465,12 +488,20 @@ export interface WatchEvent {
 
 type StateHead = Extract<ReplyHead, { type: 'state' }>
 type State = Omit<StateHead, 'bytes'> & { readonly body: Uint8Array }
+type Status = Omit<Extract<ReplyHead, { type: 'status' }>, 'bytes'>
+type StatusWithClients = Status & { readonly body: Uint8Array }
 type InquiryHead = Extract<RequestHead, { type: 'inquiry' }>
 type Inquiry = Omit<InquiryHead, 'bytes'> & { readonly body: Uint8Array }
 /** What a citizen asks for, with its body. */
 export type CitizenRequest = Petition | Inquiry | Exclude<RequestHead, { type: 'petitions' | 'inquiry' | 'inquiries' }>
 /** What a citizen is answered, with its body. */
-export type CitizenReply = Answer | WatchEvent | State | Exclude<ReplyHead, { type: 'answers' | 'events' | 'state' }>
+export type CitizenReply =
+  | Answer
+  | WatchEvent
+  | State
+  | Status
+  | StatusWithClients
+  | Exclude<ReplyHead, { type: 'answers' | 'events' | 'state' | 'status' }>
 
 const requestHeads = new HeadCodec(requestSchema, [petitionsSchema, inquiriesSchema], 'request of a citizen')
 const replyHeads = new HeadCodec(replySchema, [answersSchema, eventsSchema], 'reply of a priest')
@@ -491,7 +522,8 @@ export function encodeReplies(replies: readonly CitizenReply[]): FrameParts {
   for (const reply of replies) {
     if (reply.type === 'answer') addAnswer(heads, reply)
     else if (reply.type === 'event') addEvent(heads, reply)
-    else heads.push(reply.type === 'state' ? headOf(reply) : reply)
+    else if (reply.type === 'state') heads.push(headOf(reply))
+    else heads.push('body' in reply ? headOf(reply) : reply)
   }
   return encodeFrameOf(replyHeads.write(heads), bodiesOf(replies))
 }
@@ -541,7 +573,10 @@ function addEvent(heads: ReplyHead[], { id, decree, body }: WatchEvent): void {
   } else heads.push({ type: 'events', ids: [id], decrees: [decree], bytes: [body.length] })
 }
 
-const headOf = <M extends Inquiry | State>({ body, ...head }: M) => ({ ...head, bytes: body.length })
+const headOf = <M extends Inquiry | State | StatusWithClients>({ body, ...head }: M) => ({
+  ...head,
+  bytes: body.length,
+})
 
 function bodiesOf(messages: readonly (CitizenRequest | CitizenReply)[]): Uint8Array[] {
   const bodies: Uint8Array[] = []
@@ -612,6 +647,11 @@ export function decodeReplies(frame: Uint8Array): CitizenReply[] {
     if (head.type === 'state') {
       const { bytes: length, ...rest } = head
       replies.push({ ...rest, body: reader.take(length) })
+      continue
+    }
+    if (head.type === 'status') {
+      const { bytes: length, ...rest } = head
+      replies.push(length === undefined ? rest : { ...rest, body: reader.take(length) })
       continue
     }
     if (head.type !== 'answers' && head.type !== 'events') {

@@ -1,5 +1,7 @@
 export * from './bytes.js'
 export * from './citizen-messages.js'
+export * from './client-list.js'
+export * from './clients.js'
 export * from './cursor.js'
 export * from './error-codes.js'
 export * from './founding-schemas.js'

@@ -20,6 +20,10 @@ export const DECREE_BYTES_MAX = 1_200_000
 export const EVENT_ROOM_BYTES = 100
 /** A priest keeps a state for 60 s after its last page. A slow reader asks for one key after this time, ms. */
 export const KEEP_STATE_MS = 20_000
+/** The name, the host and the release of a client are each cut to so many characters. */
+export const CLIENT_WORD_CHARS_MAX = 80
+/** The leases that a hello names, and those that a question for clients asks about. */
+export const LEASES_NAMED_MAX = 10_000
 /** The id by which `more` gives room to all watches of a connection together, and the least such room. */
 export const ALL_WATCHES = 0
 export const WINDOW_BYTES = 128 * 1024

@@ -1,11 +1,14 @@
 import { type AmendEnvelope, UNACKED_ANSWERS_MAX } from '@paxon/law'
 import {
   type CitizenRequest,
+  type ClientsQuestion,
+  definedOf,
   ERROR_CODES,
   type ErrorCode,
   type Level,
   type Outcome,
   ParliamentError,
+  type PriestClients,
   type PriestStatus,
 } from '@paxon/wire'
 import type { PriestConnection } from '../connection/priest-connection.js'
@@ -65,10 +68,18 @@ export type Operation =
   | {
       readonly kind: 'status'
       readonly decrees?: true
+      readonly clients?: ClientsQuestion
       /** The priest gets a moment to apply this decree. */
       readonly seen?: number
-      readonly done: (status: PriestStatus, decrees?: [number: number, text: string][]) => void
+      readonly done: (glance: Glance) => void
     }
+
+/** The status of a priest, with what else it was asked for and can tell. */
+export interface Glance {
+  status: PriestStatus
+  decrees: [number: number, text: string][] | undefined
+  clients: PriestClients | undefined
+}
 
 /** Where a call is. Times are ms of the clock. */
 type State =
@@ -256,7 +267,7 @@ export class Call {
       case 'roll':
         return { ...operation.request, id, left }
       case 'status':
-        return { type: 'status', id, ...(operation.decrees && { decrees: true }) }
+        return { type: 'status', id, ...definedOf({ decrees: operation.decrees, clients: operation.clients }) }
     }
   }
 }

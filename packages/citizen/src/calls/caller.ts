@@ -1,5 +1,5 @@
 import type { Clock } from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
+import { badRequest, type ClientsQuestion, nameValue, ParliamentError, type PriestStatus } from '@paxon/wire'
 import { type BackupCalls, readBackup } from '../backup.js'
 import type { Touch } from '../connection/touch.js'
 import { isVital, spareMsOf, wholeMsOf } from '../deadline.js'
@@ -13,17 +13,11 @@ import { RollCall } from '../roll-requests.js'
 import type { Times } from '../scaled-timeouts.js'
 import { newCall } from '../yielding.js'
 import { asGiven } from './body-forms.js'
-import type { Answer, Operation, RollReply, RollRequest } from './call.js'
+import type { Answer, Glance, Operation, RollReply, RollRequest } from './call.js'
 import type { LawCalls } from './law-calls.js'
 import { type CallLimits, PendingCalls } from './sending-and-retries.js'
 
 type Environment = ConstructorParameters<typeof PendingCalls>[0]
-
-/** The status and the last decrees of a priest. */
-export interface Glance {
-  status: PriestStatus
-  decrees: [number: number, text: string][] | undefined
-}
 
 /**
  * Turns each kind of request into a pending call with its deadline, and gives a promise of the answer. What `LawCalls`
@@ -120,18 +114,15 @@ export class Caller implements LawCalls {
 
   status(options?: CallOptions): Promise<PriestStatus> {
     const seen = this.#environment.lastSeen.decree
-    return newCall(this.clock, (done, fail) =>
-      this.pending.add({ kind: 'status', seen, done }, this.#limits(options), fail),
+    return newCall(this.clock, (resolve, fail) =>
+      this.pending.add({ kind: 'status', seen, done: ({ status }) => resolve(status) }, this.#limits(options), fail),
     )
   }
 
-  glance(options: CallOptions): Promise<Glance> {
-    return newCall(this.clock, (resolve, fail) =>
-      this.pending.add(
-        { kind: 'status', decrees: true, done: (status, decrees) => resolve({ status, decrees }) },
-        this.#limits(options),
-        fail,
-      ),
+  glance(options: CallOptions, clients?: ClientsQuestion): Promise<Glance> {
+    const wanted = clients === undefined ? ({ decrees: true } as const) : { clients }
+    return newCall(this.clock, (done, fail) =>
+      this.pending.add({ kind: 'status', ...wanted, done }, this.#limits(options), fail),
     )
   }
 

@@ -1,7 +1,16 @@
 import { EMPTY_QUESTION } from '@paxon/law'
 import { inBackground, realTime, SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
-import { type CitizenReply, decodeMirrorPace, decodeSessionId, type Level, ParliamentError } from '@paxon/wire'
+import {
+  BadFrame,
+  type CitizenReply,
+  decodeClients,
+  decodeMirrorPace,
+  decodeSessionId,
+  type Level,
+  ParliamentError,
+  tryDecode,
+} from '@paxon/wire'
 import { Link, type LinkOwner } from '../connection/link.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
@@ -248,7 +257,7 @@ export class PendingCalls implements LinkOwner {
         return
       }
       if (reply.type === 'answer') this.#answered(connection, reply)
-      else if (reply.type === 'status') this.#gotStatus(reply)
+      else if (reply.type === 'status') this.#gotStatus(connection, reply)
       else if (!this.watching?.received(connection, reply) && reply.type === 'error') this.#refused(connection, reply)
     }
   }
@@ -354,14 +363,19 @@ export class PendingCalls implements LinkOwner {
     callEnded(call, answer, error)
   }
 
-  #gotStatus({ id, status, decrees }: Reply<'status'>): void {
+  #gotStatus(connection: PriestConnection, reply: Reply<'status'>): void {
+    const { id, status, decrees } = reply
     const call = this.#byId.get(id)
     if (call?.operation.kind !== 'status') return
     const { done, seen = 0 } = call.operation
     if (status.applied < seen && this.#isNew(call))
       return this.#retryLater(call, behindError(status.name, status.applied, seen))
+    const isTold = connection.can('tell its clients', reply) && 'body' in reply
+    const clients = isTold ? tryDecode(decodeClients, reply.body) : undefined
+    if (clients instanceof BadFrame)
+      return this.#fail(call, new ParliamentError('UNREACHABLE', `${status.name}: ${clients.message}`))
     this.#settle(call)
-    done(status, decrees)
+    done({ status, decrees, clients })
     callEnded(call, { by: status.name })
   }
 

@@ -12,6 +12,7 @@ export type Ability =
   | 'take attached texts'
   | 'tell a history'
   | 'tell the past'
+  | 'tell its clients'
 
 /** @param firstReply to a request that needs the ability, where an older priest ignores a field instead of refusing */
 type Sign = (welcome: Pick<Welcome, 'version' | 'attached'>, firstReply?: CitizenReply) => boolean
@@ -29,6 +30,8 @@ export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   'tell a history': (_, firstReply) => firstReply?.type === 'watching' && firstReply.reach !== undefined,
   /** From 0.8 on. An older priest serves a history or a watch instead. */
   'tell the past': (_, firstReply) => firstReply?.type === 'watching' && firstReply.past !== undefined,
+  /** From 0.8 on. An older priest tells only its status. */
+  'tell its clients': (_, firstReply) => firstReply?.type === 'status' && 'body' in firstReply,
 }
 
 /**

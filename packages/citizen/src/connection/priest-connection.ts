@@ -45,10 +45,14 @@ export interface PriestConnectionOwner {
 /** The id of the requests of a {@link Probe}. No call or watch gets as far. */
 const PROBE_ID = Number.MAX_SAFE_INTEGER
 
+export type Introduction = Pick<Extract<CitizenRequest, { type: 'hello' }>, 'client' | 'leases'>
+
 export interface Environment {
   readonly network: Network
   readonly clock: Clock
   readonly lastSeen: LastSeen
+  /** What each hello says of this client. */
+  readonly introduce?: () => Introduction
 }
 
 /**
@@ -109,7 +113,7 @@ export class PriestConnection implements Probed {
     url: string,
     parliament: string | null,
     { connectMs, welcomeMs, record }: Readonly<Record<'connectMs' | 'welcomeMs' | 'record', number>>,
-    { network, clock, lastSeen }: Environment,
+    { network, clock, lastSeen, introduce }: Environment,
     owner: PriestConnectionOwner,
   ) {
     this.url = url
@@ -122,7 +126,7 @@ export class PriestConnection implements Probed {
     this.#stopConnecting = network.dial(
       { url, record, door: 'citizen', timeoutMs: connectMs, maxFrameBytes: PEER_FRAME_BYTES_MAX },
       (connection, failure) => {
-        if (connection !== null) this.#greet(connection, welcomeMs)
+        if (connection !== null) this.#greet(connection, welcomeMs, introduce?.())
         else this.#end(codeOf(failure), textOf(failure) ?? `${url}: could not be reached`, failure)
       },
     )
@@ -308,7 +312,7 @@ export class PriestConnection implements Probed {
     this.#probe?.stop()
   }
 
-  #greet(connection: Connection, welcomeMs: number): void {
+  #greet(connection: Connection, welcomeMs: number, introduction?: Introduction): void {
     this.#connection = connection
     connection.onFrame = (frame) => this.#read(frame)
     connection.onDrain = () => this.#drained()
@@ -318,7 +322,7 @@ export class PriestConnection implements Probed {
     )
     const { parliament, decree: seen } = this.#lastSeen
     this.#parliament = parliament ?? this.#parliament
-    this.send([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament: this.#parliament, seen }])
+    this.send([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament: this.#parliament, seen, ...introduction }])
   }
 
   #read(frame: Uint8Array): void {

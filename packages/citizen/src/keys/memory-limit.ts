@@ -87,6 +87,6 @@ export async function limitMemory(
 function statusAt(url: string, search: SearchOptions, limits: CallLimits): Promise<PriestStatus | null> {
   const calls = new PendingCalls({ ...search, book: new AddressBook([url]), learn: false, followRestore: false })
   return new Promise<PriestStatus | null>((done) =>
-    calls.add({ kind: 'status', done }, limits, () => done(null)),
+    calls.add({ kind: 'status', done: ({ status }) => done(status) }, limits, () => done(null)),
   ).finally(() => calls.close())
 }

@@ -111,6 +111,11 @@ export class LeaseRenewer {
     this.#onUnclaimed = onUnclaimed
   }
 
+  /** Of the leases that are kept alive. */
+  get ids(): number[] {
+    return [...this.#kept].map(({ id }) => id)
+  }
+
   /** Begins a lease and keeps it alive. */
   async begin(ttlMs: number, limits: CallOptions): Promise<KeptLease> {
     const deadlineMs = this.#calls.deadlineMs(limits.deadlineMs)

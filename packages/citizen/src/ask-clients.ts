@@ -1,0 +1,31 @@
+import {
+  type ClientList,
+  type ClientsAnswer,
+  type ClientsQuestion,
+  clientListOf,
+  ParliamentError,
+  untoldClients,
+} from '@paxon/wire'
+import { Citizen } from './citizen.js'
+import type { CallOptions } from './options.js'
+
+/**
+ * Asks priests for their clients. It needs no majority, and names the priests that tell nothing.
+ * @param priests by their names, each with a citizen that reaches no other
+ * @throws ParliamentError ABORTED
+ */
+export async function askClients(
+  priests: ReadonlyMap<string, Citizen>,
+  { most, leases, ...limits }: ClientsQuestion & CallOptions = {},
+): Promise<ClientList> {
+  const ask = async ([priest, citizen]: readonly [string, Citizen]): Promise<ClientsAnswer> => {
+    try {
+      const { clients } = await Citizen.glance(citizen, limits, { most, leases })
+      return clients === undefined ? untoldClients(priest, 'too old') : { priest, ...clients }
+    } catch (error) {
+      if (!(error instanceof ParliamentError) || error.code === 'ABORTED') throw error
+      return untoldClients(priest, error.code === 'FORBIDDEN' ? 'forbidden' : 'no answer')
+    }
+  }
+  return clientListOf(await Promise.all([...priests].map(ask)), most)
+}

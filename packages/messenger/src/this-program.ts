@@ -1,0 +1,37 @@
+import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { basename, dirname, isAbsolute, join } from 'node:path'
+import { type ClientWords, fileJson, onFirstUse } from '@paxon/wire'
+
+/**
+ * What this process says of itself to priests, such as `billing/worker.js`: the names of its package and its script.
+ * Arguments may hold secrets, so they are never a part of it.
+ * @internal
+ */
+export const thisProgram: () => ClientWords = onFirstUse(() => {
+  const script = scriptOf(process)
+  const name = script === null ? 'node' : [packageAround(script), basename(script)].filter(Boolean).join('/')
+  return { name, host: unlessDenied(hostname), pid: process.pid }
+})
+
+/** Where the code is given on the command line or on stdin, the place of the script has the first argument. */
+function scriptOf({ argv: [, first = ''], execArgv }: NodeJS.Process): string | null {
+  const isEvaluated = execArgv.some((option) => /^(?:-e|-p|-pe|--eval|--print)(?:=|$)/.test(option))
+  return isAbsolute(first) && !isEvaluated ? first : null
+}
+
+function packageAround(path: string): string | undefined {
+  const folder = dirname(path)
+  if (folder === path) return undefined
+  const name: unknown = unlessDenied(() => Object(fileJson(readFileSync(join(folder, 'package.json')))).name)
+  return typeof name === 'string' ? name : packageAround(folder)
+}
+
+/** A file may be missing, and Node's permissions may forbid to ask. */
+function unlessDenied<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,178 @@
+import { withoutControls } from '@paxon/law'
+import type { ClientCounts, ClientIdentity, ClientRow, PriestClients } from './clients.js'
+import { LEASES_NAMED_MAX } from './limits.js'
+
+/** Makes one list of what priests tell of their clients, and joins it with locks. Commands and the console share it. */
+
+export interface ListedClient extends ClientRow {
+  /** Those that it is connected to, or was. */
+  readonly priests: readonly string[]
+}
+
+/** A priest whose clients are missing. */
+export interface UntoldClients {
+  readonly priest: string
+  readonly why: 'no answer' | 'too old' | 'forbidden'
+  /** A sentence that names the priest. */
+  readonly message: string
+}
+
+export interface ClientList {
+  /** The busiest first. */
+  readonly clients: readonly ListedClient[]
+  /** The longest time that recent counts are of. */
+  readonly recentMs: number
+  /** At least so many more were left out, which are less busy. */
+  readonly leftOut: number
+  readonly untold: readonly UntoldClients[]
+}
+
+export type ClientsAnswer = (PriestClients & { readonly priest: string }) | UntoldClients
+
+const UNTOLD_TEXTS: Readonly<Record<UntoldClients['why'], string>> = {
+  'no answer': 'did not answer',
+  'too old': 'is too old to say who its clients are',
+  forbidden: 'tells its clients only to the secret of the parliament itself',
+}
+
+export const untoldClients = (priest: string, why: UntoldClients['why']): UntoldClients => ({
+  priest,
+  why,
+  message: `${priest} ${UNTOLD_TEXTS[why]}`,
+})
+
+/** @param most how many of the busiest are wanted */
+export function clientListOf(answers: readonly ClientsAnswer[], most = Number.POSITIVE_INFINITY): ClientList {
+  const told = answers.flatMap((answer) => ('why' in answer ? [] : [answer]))
+  const rows = told.flatMap(({ priest, clients }) => clients.map((row) => ({ ...row, priests: [priest] })))
+  const all = byProgram(rows).map((same) => {
+    const priests = [...new Set(same.flatMap(({ priests }) => priests))].sort()
+    return { ...mergedRow(same), priests }
+  })
+  const clients = all.sort(busiestFirst).slice(0, most)
+  return {
+    clients,
+    recentMs: Math.max(0, ...told.map(({ recentMs }) => recentMs)),
+    leftOut: all.length - clients.length + Math.max(0, ...told.map(({ leftOut }) => leftOut)),
+    untold: answers.filter((answer) => 'why' in answer),
+  }
+}
+
+/** So many bytes count as much as a request. */
+const BYTES_OF_REQUEST = 1_024
+
+/** How busy a client is. */
+export const loadOf = ({ reads, writes, connects, writtenBytes, sentBytes }: ClientCounts): number =>
+  reads + writes + connects + (writtenBytes + sentBytes) / BYTES_OF_REQUEST
+
+type Counted = Pick<ClientRow, 'recent' | 'total'>
+
+export const busiestFirst = (a: Counted, b: Counted): number =>
+  loadOf(b.recent) - loadOf(a.recent) || loadOf(b.total) - loadOf(a.total)
+
+export const sumOfCounts = (a: ClientCounts, b: ClientCounts): ClientCounts => ({
+  reads: a.reads + b.reads,
+  writes: a.writes + b.writes,
+  refusals: a.refusals + b.refusals,
+  connects: a.connects + b.connects,
+  writtenBytes: a.writtenBytes + b.writtenBytes,
+  sentBytes: a.sentBytes + b.sentBytes,
+})
+
+export const withoutPort = (address: string): string => address.replace(/:\d+$/, '')
+
+/**
+ * Groups the connections of each program. Without a process id only the port tells two programs on a machine apart.
+ * That does not hold over HTTP, where one program has many connections.
+ */
+export function byProgram<T extends ClientIdentity>(items: Iterable<T>): [T, ...T[]][] {
+  const groups = new Map<string, [T, ...T[]]>()
+  for (const item of items) {
+    const { via, name, host, pid, address, entry, connections } = item
+    const where = via === 'socket' && pid === null && connections > 0 ? address : withoutPort(address)
+    const key = `${via}\n${where}\n${entry}\n${pid}\n${host}\n${name}`
+    const group = groups.get(key)
+    if (group === undefined) groups.set(key, [item])
+    else group.push(item)
+  }
+  return [...groups.values()]
+}
+
+/** Of the names of a client's locks, and of its leases, a row has so many. */
+export const CLIENT_SAMPLES_MAX = 8
+
+/** One row for the connections of one program. It has all leases that they name. */
+export function mergedRow(rows: readonly [ClientRow, ...ClientRow[]]): ClientRow {
+  if (rows.length === 1) return rows[0]
+  const [first = rows[0], ...others] = [...rows].sort(
+    (a, b) => Math.sign(b.connections) - Math.sign(a.connections) || busiestFirst(a, b),
+  )
+  const sum = (of: (row: ClientRow) => number) => rows.reduce((all, row) => all + of(row), 0)
+  const latest = others.reduce(
+    (best, row) => (best.lastKey === null || (row.lastKey !== null && row.idleMs < best.idleMs) ? row : best),
+    first,
+  )
+  // After a move two priests name the same leases and locks.
+  const leases = [...new Set(rows.flatMap((row) => row.leases))]
+  const locks = [...new Set(rows.flatMap((row) => row.locks))]
+  return {
+    ...first,
+    connections: sum((row) => row.connections),
+    ageMs: others.reduce((most, row) => Math.max(most, row.ageMs), first.ageMs),
+    idleMs: others.reduce((least, row) => Math.min(least, row.idleMs), first.idleMs),
+    recent: others.reduce((counts, row) => sumOfCounts(counts, row.recent), first.recent),
+    total: others.reduce((counts, row) => sumOfCounts(counts, row.total), first.total),
+    lastKey: latest.lastKey,
+    watches: sum((row) => row.watches),
+    leaseCount: rows.reduce((most, row) => Math.max(most, row.leaseCount), leases.length),
+    leases,
+    lockCount: rows.reduce((most, row) => Math.max(most, row.lockCount), locks.length),
+    locks: locks.slice(0, CLIENT_SAMPLES_MAX),
+  }
+}
+
+/** @example clientLabel(client) // → 'billing/worker.js (pid 412 on web-1, 10.0.0.7:51234)' */
+export function clientLabel(client: ClientIdentity | null): string {
+  if (client === null) return 'not known'
+  const { via, name, host, pid, address, entry, connections } = client
+  const where = [pid === null ? '' : `pid ${pid}`, host === null ? '' : `on ${host}`].join(' ').trim()
+  const parts = [via === 'http' ? 'HTTP' : where, address, entry === null ? '' : `entry ${entry}`]
+  const told = [...parts, connections === 0 ? 'has left' : ''].filter((part) => part !== '')
+  return withoutControls(`${name ?? 'no name'} (${told.join(', ')})`)
+}
+
+interface Place {
+  readonly lease: number
+}
+
+interface Lock {
+  readonly holders: readonly Place[]
+  readonly waiting: readonly Place[]
+}
+
+/** A holder or a waiter, with the client that keeps its lease. Null: not known. */
+export type WithClient<P> = P & { readonly client: ClientIdentity | null }
+
+export type WithClients<L extends Lock> = Omit<L, keyof Lock> & {
+  readonly holders: readonly WithClient<L['holders'][number]>[]
+  readonly waiting: readonly WithClient<L['waiting'][number]>[]
+}
+
+/** The leases to ask priests about, as many as one request may name. Those of holders come first. */
+export function leasesOf(locks: readonly Lock[]): number[] {
+  const places = [...locks.flatMap(({ holders }) => holders), ...locks.flatMap(({ waiting }) => waiting)]
+  return [...new Set(places.map(({ lease }) => lease))].slice(0, LEASES_NAMED_MAX)
+}
+
+/** @param list the answer to a question for the {@link leasesOf} these locks */
+export function withClients<L extends Lock>(locks: readonly L[], list: Pick<ClientList, 'clients'>): WithClients<L>[] {
+  // A priest remembers a client that has moved on, so the one that was heard last keeps the lease.
+  const lastHeardLast = [...list.clients].sort(
+    (a, b) => Math.sign(a.connections) - Math.sign(b.connections) || b.idleMs - a.idleMs,
+  )
+  const keepers = new Map<number, ClientIdentity>()
+  for (const { via, name, host, pid, release, address, entry, connections, leases } of lastHeardLast)
+    for (const lease of leases) keepers.set(lease, { via, name, host, pid, release, address, entry, connections })
+  const named = <P extends Place>(place: P) => ({ ...place, client: keepers.get(place.lease) ?? null })
+  return locks.map((lock) => ({ ...lock, holders: lock.holders.map(named), waiting: lock.waiting.map(named) }))
+}

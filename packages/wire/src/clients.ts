@@ -1,0 +1,141 @@
+import { withoutControls } from '@paxon/law'
+import * as z from 'zod'
+import { textOf, utf8 } from './bytes.js'
+import { BadFrame } from './frame.js'
+import { CLIENT_WORD_CHARS_MAX } from './limits.js'
+import { numberSchema, onFirstUse, parseHeadAs } from './schemas.js'
+
+/** What a priest tells of its clients, in the body of a status. `client-list.ts` makes one list of several. */
+
+/** What a client says of itself in its hello. Nothing proves it, so no right may depend on it. */
+export interface ClientWords {
+  readonly name?: string | undefined
+  readonly host?: string | undefined
+  readonly pid?: number | undefined
+  readonly release?: string | undefined
+}
+
+/** Who a client is. Null: it has not said so. */
+export interface ClientIdentity {
+  readonly via: 'socket' | 'http'
+  /** For a caller over HTTP, its user agent. */
+  readonly name: string | null
+  readonly host: string | null
+  readonly pid: number | null
+  readonly release: string | null
+  /** As the priest sees it. Of several connections it is that of the busiest. */
+  readonly address: string
+  /** Its entry of the rights; null for the secret of the parliament itself. */
+  readonly entry: string | null
+  /** How many it has open. A client that has left has none. */
+  readonly connections: number
+}
+
+export interface ClientCounts {
+  /** With renewals of leases, and with each watch that was begun. */
+  readonly reads: number
+  /** Also those that were refused, or whose condition failed. */
+  readonly writes: number
+  /** The errors that it was sent. */
+  readonly refusals: number
+  readonly connects: number
+  /** The bytes of its writes. */
+  readonly writtenBytes: number
+  /** The bytes of the answers and events that it was sent. */
+  readonly sentBytes: number
+}
+
+/** A client, as one priest knows it. */
+export interface ClientRow extends ClientIdentity {
+  /** It has been a client for at least so long. */
+  readonly ageMs: number
+  /** Since its last request. */
+  readonly idleMs: number
+  readonly recent: ClientCounts
+  /** Over all of `ageMs`. */
+  readonly total: ClientCounts
+  /** The key, prefix or lock of its last request. A long one ends in `…`. */
+  readonly lastKey: string | null
+  readonly watches: number
+  readonly leaseCount: number
+  /** The first few, or those that were asked for. */
+  readonly leases: readonly number[]
+  /** How many locks it holds, and the names of the first few. */
+  readonly lockCount: number
+  readonly locks: readonly string[]
+}
+
+export interface PriestClients {
+  /** The busiest first. */
+  readonly clients: readonly ClientRow[]
+  /** The time that the recent counts are of. */
+  readonly recentMs: number
+  /** How many more the priest knows. */
+  readonly leftOut: number
+}
+
+const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
+  const [text, count] = [z.string().nullable(), numberSchema]
+  const counts = z.object({
+    reads: count,
+    writes: count,
+    refusals: count,
+    connects: count,
+    writtenBytes: count,
+    sentBytes: count,
+  })
+  const row = z.object({
+    via: z.enum(['socket', 'http']),
+    name: text,
+    host: text,
+    pid: count.nullable(),
+    release: text,
+    address: z.string(),
+    entry: text,
+    connections: count,
+    ageMs: count,
+    idleMs: count,
+    recent: counts,
+    total: counts,
+    lastKey: text,
+    watches: count,
+    leaseCount: count,
+    leases: z.array(count),
+    lockCount: count,
+    locks: z.array(z.string()),
+  })
+  return z.object({ clients: z.array(row), recentMs: count, leftOut: count })
+})
+
+/** Leaves out the last clients where they would take more than `bytesMax`. */
+export function encodeClients({ clients, recentMs, leftOut }: PriestClients, bytesMax: number): Uint8Array {
+  const rows: string[] = []
+  let bytes = 0
+  for (const client of clients) {
+    const row = JSON.stringify(client)
+    bytes += (/[^ -~]/.test(row) ? utf8(row).length : row.length) + 1
+    if (bytes > bytesMax) break
+    rows.push(row)
+  }
+  const more = leftOut + clients.length - rows.length
+  return utf8(`{"recentMs":${recentMs},"leftOut":${more},"clients":[${rows.join()}]}`)
+}
+
+/** @throws BadFrame */
+export function decodeClients(body: Uint8Array): PriestClients {
+  let json: unknown
+  try {
+    json = JSON.parse(textOf(body))
+  } catch {
+    throw new BadFrame('the list of clients is not JSON')
+  }
+  return parseHeadAs(priestClientsSchema(), json, 'list of clients')
+}
+
+/** A word of a client as it may be kept and shown: short, and without control characters. Null for an empty one. */
+export function clientWord(given: string | undefined): string | null {
+  const word = withoutControls(given?.slice(0, CLIENT_WORD_CHARS_MAX + 1) ?? '')
+  const shown = word.length > CLIENT_WORD_CHARS_MAX ? `${word.slice(0, CLIENT_WORD_CHARS_MAX - 1)}…` : word
+  // The copy keeps no longer text in memory, as a slice would.
+  return [...shown].join('') || null
+}
