@@ -50,7 +50,8 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
     for await (const event of events) {
       this.events.push(event)
       if (event.kind === 'state') this.lostTo.set(event, this.world.histories.look())
-      if (!this.chance.happens(RESTART_SHARE)) continue
+      // A restart has the backlog sent again, so on a narrow link restarts alone could use up the time for catching up.
+      if (!this.chance.happens(RESTART_SHARE) || this.isFinished) continue
       await events.return?.()
       await new Promise<void>((done) => this.process.clock.after(this.chance.logBetween(1, RESTART_MS_MAX), done))
       return true
@@ -61,6 +62,6 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
 
 /** A parliament may have no priest that serves a watch for as long as there are faults. */
 const WATCH_MS = 3_600_000
-const RESTART_SHARE = 0.01
+export const RESTART_SHARE = 0.01
 const RESTART_MS_MAX = 1_000
 const REFUSED_MS = 500

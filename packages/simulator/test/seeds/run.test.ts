@@ -1,6 +1,9 @@
+import { Citizen } from '@paxon/citizen'
 import { type Effects, LegislatorCore } from '@paxon/synod'
 import { drawPlan, EXIT, FAULTS, failureText, type Outcome, type Plan, simulate } from '../../src/index.js'
+import { Chance } from '../../src/world/chance.js'
 import { Trace } from '../../src/world/trace.js'
+import { RESTART_SHARE } from '../../src/world/watchers.js'
 
 /** Appended to the text of each error. */
 let mockErrorSuffix = ''
@@ -42,6 +45,29 @@ describe('a parliament from one seed', () => {
   it('behaves the same in each run, and differently with another seed', async () => {
     expect(await simulate(SHORT)).toEqual(short)
     expect((await simulate({ ...SHORT, seed: 6 })).trace).not.toBe(short.trace)
+  })
+
+  it('restarts no watcher after the end of the faults', async () => {
+    let isOver = false
+    let asked = 0
+    const { happens } = Chance.prototype
+    jest.spyOn(Chance.prototype, 'happens').mockImplementation(function (this: Chance, share) {
+      if (!isOver || share !== RESTART_SHARE) return happens.call(this, share)
+      asked += 1
+      return true
+    })
+    const watched = jest.spyOn(Citizen.prototype, 'watch')
+    const onLine = (line: string) => {
+      if (!line.endsWith('all faults end')) return
+      isOver = true
+      watched.mockClear()
+    }
+    const seed = Array.from({ length: 100 }, (_, i) => i + 1).find((each) => drawPlan(each).leases?.holders.length)
+    const withWatchers = (plan: Plan): Plan => ({ ...SHORT.changePlan(plan), faults: {}, olderReleaseShare: 0 })
+    expect((await simulate({ seed: seed ?? 0, onLine, changePlan: withWatchers })).ending).toBe('clean')
+    expect(asked).toBeGreaterThan(0)
+    // Each of the two watchers may have been in the middle of a restart.
+    expect(watched.mock.calls.filter(([topic]) => 'prefix' in topic).length).toBeLessThanOrEqual(2)
   })
 
   it('passes its log to the caller, and explains a failure with the command that repeats it', async () => {
