@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from 'node:child_process'
+import { getPriority } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { drawPlan } from './faults/plan.js'
 import type { Outcome } from './outcome.js'
@@ -21,6 +22,8 @@ export interface ManyOptions {
  * killed.
  */
 const SILENT_MS = 120_000
+/** Under `nice`, a worker may get a hundredth of a processor, and its checkers compute for seconds in silence. */
+const SILENT_UNDER_NICE_MS = 1_800_000
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url))
 
 /**
@@ -56,12 +59,13 @@ async function work(take: () => number | null, { onOutcome, programs }: ManyOpti
 
 /** @returns the outcome, or how the worker ended without one */
 function runIn(worker: ChildProcess, seed: number): Promise<Outcome | string> {
+  const silentMs = getPriority() > 0 ? SILENT_UNDER_NICE_MS : SILENT_MS
   return new Promise((resolve) => {
     const giveUp = () => {
-      settle(`the run stood still for ${SILENT_MS / 1_000} s, so its worker process was killed`)
+      settle(`the run stood still for ${silentMs / 1_000} s, so its worker process was killed`)
       worker.kill('SIGKILL')
     }
-    const timer = setTimeout(giveUp, SILENT_MS)
+    const timer = setTimeout(giveUp, silentMs)
     const settle = (result: Outcome | string) => {
       clearTimeout(timer)
       worker.removeAllListeners()

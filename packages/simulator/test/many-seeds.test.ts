@@ -1,22 +1,28 @@
 import { fork } from 'node:child_process'
 import { EventEmitter } from 'node:events'
+import { getPriority } from 'node:os'
 import { type Outcome, simulateMany } from '../src/index.js'
 
 jest.mock('node:child_process', () => ({ fork: jest.fn() }))
+jest.mock('node:os', () => ({ ...jest.requireActual('node:os'), getPriority: jest.fn() }))
 beforeEach(() => jest.useFakeTimers())
 afterEach(() => jest.useRealTimers())
 
-test('a slow seed runs as long as it makes progress, and one that stands still is a crash', async () => {
+test.each([
+  { priority: 0, silentMs: 120_000 },
+  { priority: 19, silentMs: 1_800_000 },
+])('with nice $priority, a seed runs while it makes progress, or else is a crash', async ({ priority, silentMs }) => {
+  ;(getPriority as jest.Mock).mockReturnValue(priority)
   const worker = Object.assign(new EventEmitter(), { send: jest.fn(), kill: jest.fn() })
   ;(fork as jest.Mock).mockReturnValue(worker)
   const outcomes: Outcome[] = []
   const all = simulateMany({ seed: 1, seeds: 1, jobs: 1, onOutcome: (outcome) => outcomes.push(outcome) })
-  for (let minute = 0; minute < 10; minute++) {
-    await jest.advanceTimersByTimeAsync(60_000)
+  for (let sign = 0; sign < 10; sign++) {
+    await jest.advanceTimersByTimeAsync(silentMs / 2)
     worker.emit('message', 'progress')
   }
   expect([outcomes, worker.kill.mock.calls]).toEqual([[], []])
-  await jest.advanceTimersByTimeAsync(120_000)
+  await jest.advanceTimersByTimeAsync(silentMs)
   await all
   expect(outcomes).toMatchObject([{ ending: 'crash', why: expect.stringContaining('stood still') }])
   expect(worker.kill).toHaveBeenCalledWith('SIGKILL')
