@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import config from '../jest.config.js'
 
 const ROOT = join(__dirname, '..')
-const TOOLS = ['bash', 'cat', 'dirname', 'head', 'mktemp', 'nice', 'rm', 'tail', 'tee']
+const TOOLS = ['bash', 'cat', 'dirname', 'grep', 'head', 'mktemp', 'nice', 'rm', 'tail', 'tee']
 const PROGRAMS = [
   'cc',
   'chromium',
@@ -58,6 +58,16 @@ test.each([[[]], [['--all']]])('with the flags %j it runs each suite and each sc
   for (const command of listed) if (!command.includes('test-suite')) expect(stdout).toContain(`$ ${command} `)
   expect([status, stdout]).toEqual([0, expect.stringMatching(/\n\d+ passed, 0 failed\n$/)])
   expect(stdout).not.toContain('skipped')
+})
+
+test('with names of parts it runs only those, and refuses an unknown name', () => {
+  const commandsOf = (...flags: string[]) => runCi({ flags }).stdout.match(/(?<=^\$ ).*?(?= +#)/gm)
+  expect(commandsOf('load', 'quick')).toEqual(['./scripts/test', './scripts/test-suite load'])
+  expect(commandsOf('containers', 'simulate')).toEqual([
+    expect.stringContaining('simulate --seed'),
+    './scripts/test-system containers',
+  ])
+  expect(runCi({ flags: ['quick', 'lod'] })).toMatchObject({ status: 2, stdout: '' })
 })
 
 test('a part that fails makes the run fail, and the later parts still run', () => {
