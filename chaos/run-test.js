@@ -60,3 +60,22 @@ export async function runTest({ test, seed, priests, isCut, mode = 'serve', last
   }
   process.exit(failure === null ? 0 : 1)
 }
+
+/**
+ * Runs a test that has no history to check, and ends its parliament. A failed test leaves its logs.
+ * @param {Cluster} parliament
+ * @param {() => Promise<void>} run throws if the test fails
+ */
+export async function runPlainTest(parliament, run) {
+  const abort = () => void parliament.remove().finally(() => process.exit(130))
+  process.once('SIGINT', abort).once('SIGTERM', abort)
+  try {
+    await run()
+    await parliament.remove()
+  } catch (failure) {
+    console.error(failure instanceof Error ? failure.message : failure)
+    console.error(`The logs are in ${parliament.dir}.`)
+    await parliament.stop()
+    process.exitCode = 1
+  }
+}

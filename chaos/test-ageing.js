@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util'
 import { liveAWhile } from '../testing/processes/ageing.js'
 import { Cluster } from '../testing/processes/cluster.js'
 import { programOf } from '../testing/processes/releases.js'
+import { runPlainTest } from './run-test.js'
 
 /**
  * Lets three priests with the default settings live through many cuts of their ledgers, and compares the first half of
@@ -76,15 +77,7 @@ function judge(samples) {
 }
 
 const parliament = new Cluster({ command: [process.execPath, ...COLLECTING, programOf(values.release)] })
-const abort = () => void parliament.remove().finally(() => process.exit(130))
-process.once('SIGINT', abort).once('SIGTERM', abort)
-try {
+await runPlainTest(parliament, async () => {
   await parliament.start()
   judge(await live(parliament))
-  await parliament.remove()
-} catch (failure) {
-  console.error(failure instanceof Error ? failure.message : failure)
-  console.error(`The logs are in ${parliament.dir}.`)
-  await parliament.stop()
-  process.exitCode = 1
-}
+})

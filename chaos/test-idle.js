@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Cluster } from '../testing/processes/cluster.js'
 import { cpuMs, residentBytes } from '../testing/processes/machine.js'
+import { runPlainTest } from './run-test.js'
 
 /**
  * Measures the CPU time and memory of three priests without any clients. What a process pays for waking up differs from
@@ -57,14 +58,4 @@ async function measure(parliament) {
 }
 
 const parliament = new Cluster({ mode: 'up' })
-const abort = () => void parliament.stop().finally(() => process.exit(130))
-process.once('SIGINT', abort).once('SIGTERM', abort)
-try {
-  await measure(parliament)
-  await parliament.remove()
-} catch (failure) {
-  console.error(failure instanceof Error ? failure.message : failure)
-  console.error(`The logs are in ${parliament.dir}.`)
-  await parliament.stop()
-  process.exitCode = 1
-}
+await runPlainTest(parliament, () => measure(parliament))

@@ -1,5 +1,5 @@
-// Builds this clone, and writes VERSION-packages.tar.gz with its programs, VERSION-types.tar.gz with their declarations,
-// and VERSION-data.tar.gz with what they store:
+// Builds this clone, and writes VERSION-packages.tar.gz with its programs, VERSION-types.tar.gz with their
+// declarations, and VERSION-data.tar.gz with what they store:
 //   node chaos/released/record.js [--clone BUILT_CLONE] [--name NAME] [--port FIRST_OF_FOUR]
 // What is expected comes from what was written and acknowledged, not from reading it back.
 import assert from 'node:assert/strict'

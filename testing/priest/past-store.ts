@@ -2,7 +2,7 @@ import { relative } from 'node:path'
 import { PastStore } from '@paxon/archive'
 import type { Host } from './host.js'
 
-/** What `history` and `export` read from the folder of a host. Its simulated disk knows its paths only as relative ones. */
+/** What `history` and `export` read from the folder of a host. Its simulated disk knows only relative paths. */
 export function storeOf({ disk, name }: Host, beforeAccess: (path: string) => void = () => {}): PastStore {
   const view = Object.create(disk)
   for (const call of ['list', 'size', 'read'] as const)

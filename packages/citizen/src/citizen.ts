@@ -561,7 +561,7 @@ export class Citizen {
 
   /**
    * Yields a key, or all keys with a prefix, as they were just before a decree of the history, in the order of
-   * {@link list}. Their values may be older than the history. The state is whole only if the loop ends without an error.
+   * {@link list}. Their values may be older than the history. The state is whole only if the loop does not throw.
    * @throws ParliamentError in the loop: `STATE_GONE` if no priest that can be reached goes back so far
    * @example for await (const { value } of citizen.past({ key: 'colour' }, { before: 1 })) console.log(value)
    */

@@ -33,7 +33,10 @@ export interface CountedPlace extends Place {
 /** A consumer stores `CURSOR+COUNT`. In the query of a URL, that plus becomes a space unless it is escaped. */
 const COUNT = /[+ ](\d{1,9})(?="?$)/
 
-/** Reads the option `after` of a history. @returns null for anything else, also for the cursor of an unfinished state */
+/**
+ * Reads the option `after` of a history.
+ * @returns null for anything else, also for the cursor of an unfinished state
+ */
 export function countedPlaceOf(after: unknown): CountedPlace | null {
   const [cursor, count = 0] = typeof after === 'string' ? after.trim().split(COUNT) : [after]
   const place = placeOf(cursor)

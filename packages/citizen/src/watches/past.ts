@@ -103,7 +103,7 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
     this.wake(this.#advances(news))
   }
 
-  /** A priest that fails at the same point again and again sends the same replies, which must not put off the deadline. */
+  /** A priest that keeps failing at the same point sends the same replies, which must not put off the deadline. */
   #advances(news: Extract<Served, { is: 'progress' | 'change' }>): boolean {
     if (news.is === 'progress' && news.past !== undefined) this.#attempt = { by: news.by, replies: 0, decree: -1 }
     const attempt = this.#attempt

@@ -4,7 +4,7 @@ import { type Effect, inTurn, type Life, lifeAfter } from './lifetimes.js'
 /** A key in a snapshot, or in a state that was worked out from one. */
 export type SavedKey = readonly [key: string, value: string, version: number, life: Life]
 
-/** New keys are sorted in once there are so many, or an eighth of all, so that no single sort holds up the event loop. */
+/** New keys are sorted in once there are so many, or an eighth of all, so that no sort holds up the event loop. */
 const UNSORTED_MIN = 4_096
 
 interface Changed {

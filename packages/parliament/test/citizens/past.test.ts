@@ -36,7 +36,10 @@ async function setUp(options: HostOptions = SHORT, names = ['alpha']) {
     }
     await island.pass(1_000)
   }
-  /** 1.5 MB in 15 keys, more than a reader has room for, which a snapshot has. @returns the decree that overwrites the last one */
+  /**
+   * Puts 1.5 MB in 15 keys into a snapshot, which is more than a reader has room for.
+   * @returns the decree that overwrites the last key
+   */
   async function oldKeys() {
     for (let i = 10; i < 25; i++) await soon(citizen.put(`old/${i}`, `${i}`.repeat(50_000)))
     await snapshots(1)
