@@ -3,6 +3,7 @@ import {
   type ClientsAnswer,
   type ClientsQuestion,
   clientListOf,
+  clientsAnswerOf,
   ParliamentError,
   untoldClients,
 } from '@paxon/wire'
@@ -20,11 +21,11 @@ export async function askClients(
 ): Promise<ClientList> {
   const ask = async ([priest, citizen]: readonly [string, Citizen]): Promise<ClientsAnswer> => {
     try {
-      const { clients } = await Citizen.glance(citizen, limits, { most, leases })
-      return clients === undefined ? untoldClients(priest, 'too old') : { priest, ...clients }
+      const { status, clients } = await Citizen.glance(citizen, limits, { most, leases })
+      return clientsAnswerOf(priest, status, clients)
     } catch (error) {
       if (!(error instanceof ParliamentError) || error.code === 'ABORTED') throw error
-      return untoldClients(priest, error.code === 'FORBIDDEN' ? 'forbidden' : 'no answer')
+      return untoldClients(priest, 'no answer')
     }
   }
   return clientListOf(await Promise.all([...priests].map(ask)), most)

@@ -9,13 +9,14 @@ import {
 } from '@paxon/messenger'
 import {
   BadFrame,
-  CITIZEN_FRAME_BYTES_MAX,
   CITIZEN_VERSIONS,
   type CitizenReply,
   type CitizenRequest,
   CLOSE,
+  type ClientWords,
   decodeReplies,
   encodeRequests,
+  PEER_FRAME_BYTES_MAX,
 } from '@paxon/wire'
 import { pause } from './wait.js'
 
@@ -26,6 +27,9 @@ export interface Access {
   readonly randomHex: (bytes: number) => string
   readonly secret?: Secret | undefined
 }
+
+/** `client` says who asks, for the priest's list of clients. */
+type NamedAccess = Access & { readonly client?: ClientWords }
 
 export interface PriestQuestion {
   /** How long the priest may take, ms. It is called for the connection, and again for the answer. */
@@ -57,14 +61,14 @@ const NO_ANSWER: PriestAnswer = { welcome: null, reply: null, isAbsent: false, s
  * Connects to one priest as a citizen does, once, and asks at most one thing.
  * @internal
  */
-export function askPriest(url: string, access: Access, question: PriestQuestion): Promise<PriestAnswer> {
+export function askPriest(url: string, access: NamedAccess, question: PriestQuestion): Promise<PriestAnswer> {
   const { clock, randomHex, secret = null } = access
   const network = new AuthenticatedNetwork(access.network, { secret, clock, randomHex, mac: nodeMac })
-  const dial = { url, door: 'citizen', timeoutMs: question.leftMs(), maxFrameBytes: CITIZEN_FRAME_BYTES_MAX } as const
+  const dial = { url, door: 'citizen', timeoutMs: question.leftMs(), maxFrameBytes: PEER_FRAME_BYTES_MAX } as const
   return new Promise((resolve) => {
     const giveUp = network.dial(dial, (connection, failure) => {
       cancelTimeout()
-      if (connection !== null) askAt(connection, url, clock, question, resolve)
+      if (connection !== null) askAt(connection, url, access, question, resolve)
       else if (failure?.kind === 'tls') resolve({ ...NO_ANSWER, tlsError: failure.message })
       else
         resolve(
@@ -117,7 +121,7 @@ function isClear({ welcome, reply, isAbsent, secretError, tlsError, failure }: P
 function askAt(
   connection: Connection,
   url: string,
-  clock: Clock,
+  { clock, client }: NamedAccess,
   { leftMs, request, parliament = null }: PriestQuestion,
   done: (answer: PriestAnswer) => void,
 ): void {
@@ -138,7 +142,7 @@ function askAt(
     const secretError = code === CLOSE.UNPROVED ? `${url}: ${reason}` : null
     done({ ...answer, isAbsent: code === CLOSE.ABSENT, secretError })
   }
-  connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0 }]))
+  connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0, client }]))
   if (request !== undefined) connection.send(encodeRequests([request]))
 }
 

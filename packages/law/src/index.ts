@@ -120,7 +120,7 @@ export {
 } from './limits.js'
 export * from './operations/answers.js'
 export * from './operations/bodies.js'
-export { asPlainJson, type Reason, startsWith } from './operations/fields.js'
+export { asPlainJson, BAD_KEY, type Reason, startsWith } from './operations/fields.js'
 export {
   type EndAnswer,
   type EndLease,

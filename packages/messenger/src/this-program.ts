@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { basename, dirname, isAbsolute, join } from 'node:path'
 import { type ClientWords, fileJson, onFirstUse } from '@paxon/wire'
@@ -23,7 +22,9 @@ function scriptOf({ argv: [, first = ''], execArgv }: NodeJS.Process): string | 
 function packageAround(path: string): string | undefined {
   const folder = dirname(path)
   if (folder === path) return undefined
-  const name: unknown = unlessDenied(() => Object(fileJson(readFileSync(join(folder, 'package.json')))).name)
+  // A bundler that saw this read would take each package.json of the project for a part of the program.
+  const read = () => process.getBuiltinModule('node:fs').readFileSync(join(folder, 'package.json'))
+  const name: unknown = unlessDenied(() => Object(fileJson(read())).name)
   return typeof name === 'string' ? name : packageAround(folder)
 }
 

@@ -168,6 +168,11 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/health.js')).health,
   },
   {
+    usage: 'clients',
+    describe: 'show which programs use the priests, the busiest first',
+    load: async () => (await import('./commands/clients.js')).clients,
+  },
+  {
     usage: 'roll',
     describe: 'show, add, remove or replace the voting priests',
     byDefault: 'show',
@@ -272,7 +277,7 @@ export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
   'Connect a program or a browser': ['url', 'token', 'console', 'chamber'],
   'Run on several machines': ['init', 'serve', 'found', 'roll', 'preside', 'authority'],
   'Back up and recover': ['undo', 'backup', 'restore', 'refound', 'adopt', 'export', 'import'],
-  'Find out what happened': ['logs', 'history', 'ledger', 'messagebook', 'audit'],
+  'Find out what happened': ['clients', 'logs', 'history', 'ledger', 'messagebook', 'audit'],
   'Use your own state machine (law)': ['call', 'ask', 'law'],
   'Try out Paxos and failures': ['synod', 'simulate', 'citizen', 'absent', 'present'],
   'Run without a charter': ['god', 'priest'],
@@ -319,6 +324,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   down: ['stop', 'shutdown', 'kill', 'quit', 'exit'],
   health: ['ping', 'ready', 'healthcheck'],
   status: ['info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],
+  clients: ['who', 'top', 'connections', 'sessions', 'citizens'],
   logs: ['tail', 'journal'],
   audit: ['check', 'verify', 'fsck'],
   '--version': ['version'],

@@ -2,6 +2,7 @@ import { COMMANDS, commandName } from './command-list.js'
 import { type Command, mostArguments, splitProgram } from './define-command.js'
 import { handleOutputErrors, printFailure } from './output/print-and-exit-codes.js'
 import { runCommand } from './run-command.js'
+import { runningCommand } from './running-command.js'
 import { readPlainly } from './settings/settings.js'
 
 export { endProcess } from './output/print-and-exit-codes.js'
@@ -13,6 +14,9 @@ export { endProcess } from './output/print-and-exit-codes.js'
  */
 export async function run(argv: readonly string[]): Promise<number> {
   handleOutputErrors()
+  // Arguments may be secrets, so only the name of a command is taken.
+  const names = COMMANDS.map(commandName)
+  runningCommand.name = ['parliament', ...argv.filter((word) => names.includes(word)).slice(0, 1)].join(' ')
   try {
     const plain = await plainCall(argv)
     if (plain !== null) return await runCommand(plain.command, plain.flags, plain.args, plain.program)

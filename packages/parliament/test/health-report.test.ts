@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { ENTRY_BYTES } from '@paxon/law'
 import { DISK_RESERVE_BYTES } from '@paxon/ledger'
 import { LAW_IS_BEHIND, nameOf } from '@paxon/synod'
 import {
@@ -231,6 +232,15 @@ test.each<[string, StatusLine[], Evidence, code: string | null, problems: string
 ])('the verdict if %s', (_, lines, evidence, ...expected) => {
   const report = judgeHealth(lines, evidence)
   expect([report.code, report.problems.map(({ problem }) => problem), isAtWork(report)]).toEqual(expected)
+})
+
+test.each([
+  [153, 'unavailable: writes are being refused'],
+  [ENTRY_BYTES, 'unavailable: writes are being refused'],
+  [ENTRY_BYTES + 1, 'degraded: writes pass'],
+])('with %i bytes left in the store, the line begins with "%s"', (left, begins) => {
+  const lines = all({ store: { keys: 9, usedBytes: 2 ** 20 - left, limitBytes: 2 ** 20, usedPercent: 99 } })
+  expect(judgeHealth(lines, { trial: PASSED }).text).toMatch(new RegExp(`^${begins}`))
 })
 
 test('the line names the room that is left, the cure, and a founder that neither runs nor has a seat', () => {

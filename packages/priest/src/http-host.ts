@@ -1,4 +1,5 @@
 import type { Clock, HttpService, Network } from '@paxon/messenger'
+import type { ClientRecord } from './requests/client-record.js'
 import type { Here } from './requests/in-process.js'
 
 /**
@@ -26,6 +27,8 @@ export interface HttpHost {
   hasOtherLineEnds?(token: string): boolean
   /** How a citizen with the rights of that entry reaches the priest. */
   hereAs(entry: string | null): Here
+  /** Puts a caller into the priest's list of clients, until its record is told that it has left. */
+  recordOf(address: string, userAgent: string | undefined, entry: string | null): CallerRecord
   /**
    * How a citizen with all rights reaches the connected priests, if the history of this one lacks changes after that
    * decree. Null if it has them, or if nobody is connected.
@@ -40,6 +43,12 @@ export interface HttpHost {
   /** A request has caused an exception, which is a bug. */
   onBroken(error: unknown): void
 }
+
+/** Where the requests of a caller are counted. */
+export type CallerRecord = Pick<
+  ClientRecord,
+  'asked' | 'touched' | 'keepHead' | 'sent' | 'refused' | 'keeps' | 'watches' | 'leave'
+>
 
 /** Those who show the token of one secret. */
 export interface Bearer {

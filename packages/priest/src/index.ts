@@ -1,7 +1,7 @@
 export { FORWARDED_REPLIES } from './carrier.js'
 export { type Environment, nodeEnvironment } from './environment.js'
 export * from './god/god-link.js'
-export type { Bearer, HttpCounts, HttpDoor, HttpHost } from './http-host.js'
+export type { Bearer, CallerRecord, HttpCounts, HttpDoor, HttpHost } from './http-host.js'
 export { type Leftover, Leftovers } from './law/leftovers.js'
 export * from './logging/log.js'
 export * from './loop.js'

@@ -31,6 +31,7 @@ import type { HttpDoor, HttpHost } from './http-host.js'
 import { ownLawHello } from './law/own-law.js'
 import { NoSnapshotError } from './law/restore-law.js'
 import { PriestListener } from './listener.js'
+import { logBusiestClients } from './logging/clients-log.js'
 import { FaultLog } from './logging/fault-log.js'
 import { httpLog } from './logging/http-log.js'
 import { type Log, silentLog } from './logging/log.js'
@@ -134,7 +135,7 @@ export class Priest {
   private historyCopy: HistoryCopy | null = null
   private cancelLeaveTimeout: () => void = () => {}
   /** By the entry of the rights; null for all rights. */
-  private readonly reachable = new Map<string | null, ReturnType<typeof reachableHere>>()
+  private readonly reachable = new Map<string | null | undefined, ReturnType<typeof reachableHere>>()
   private readonly isOpening = (): boolean => this.state === 'opening'
   /** What this priest still does before it can take part. Null once it takes part, and if it has no parliament. */
   private readonly openingText = (): string | null => {
@@ -184,6 +185,7 @@ export class Priest {
       counts: this.counts,
       access: this.access,
       onForbidden: (refusal) => this.faultLog.forbidden(refusal),
+      onLoad: (how, busiest) => logBusiestClients(this.log, how, busiest),
       onReply: () => this.scheduleFlush(),
       onFault: (remote, reason) => this.faultLog.add({ peer: null, remote, by: 'us', ...reason }),
     })
@@ -217,13 +219,15 @@ export class Priest {
    * from `enter` until the priest leaves.
    */
   get here(): Here {
-    return this.hereAs(null)
+    return this.hereAs(undefined)
   }
 
   /** @param entry the citizens there have the rights of this entry, for as long as there is one; null for all rights */
-  private hereAs(entry: string | null): Here {
+  /** @param entry of a citizen of the door for HTTP; undefined for the program's own citizens */
+  private hereAs(entry: string | null | undefined): Here {
     const { clock, endOfTurn } = this.environment
-    const here = this.reachable.get(entry) ?? reachableHere(clock, endOfTurn, this.door.forEntry(entry))
+    const door = entry === undefined ? this.door : this.door.forHttp(entry)
+    const here = this.reachable.get(entry) ?? reachableHere(clock, endOfTurn, door)
     this.reachable.set(entry, here)
     return here
   }
@@ -432,6 +436,7 @@ export class Priest {
       bearerOf: (token) => tokens.bearerOf(token),
       hasOtherLineEnds: (token) => tokens.hasOtherLineEnds(token),
       hereAs: (entry) => this.hereAs(entry),
+      recordOf: (address, agent, entry) => this.door.clients.callerArrived(address, agent, entry),
       urls: () => Object.values(this.address),
       isInTouch: () =>
         this.present && this.member?.lawKeeper.verdict.mayRead === true && this.member.core.presidentName !== null,

@@ -145,7 +145,7 @@ const requestSchema = () =>
       id: numberSchema,
       /** The answer has the last decrees as texts, unless rights are limited or the priest is older. */
       decrees: z.literal(true).optional(),
-      /** The answer has a body with the priest's clients. It needs all rights. A priest before 0.8 ignores it. */
+      /** The answer has a body with the priest's clients. That is not so if rights are limited, or before 0.8. */
       clients: clientsQuestionSchema().optional(),
     }),
     /**

@@ -1,4 +1,5 @@
 import { withoutControls } from '@paxon/law'
+import type { PriestStatus } from './citizen-messages.js'
 import type { ClientCounts, ClientIdentity, ClientRow, PriestClients } from './clients.js'
 import { LEASES_NAMED_MAX } from './limits.js'
 
@@ -41,6 +42,11 @@ export const untoldClients = (priest: string, why: UntoldClients['why']): Untold
   message: `${priest} ${UNTOLD_TEXTS[why]}`,
 })
 
+/** @param told what the body of its status says; undefined without one */
+export function clientsAnswerOf(priest: string, { entry }: PriestStatus, told?: PriestClients): ClientsAnswer {
+  return told ? { priest, ...told } : untoldClients(priest, entry === undefined ? 'too old' : 'forbidden')
+}
+
 /** @param most how many of the busiest are wanted */
 export function clientListOf(answers: readonly ClientsAnswer[], most = Number.POSITIVE_INFINITY): ClientList {
   const told = answers.flatMap((answer) => ('why' in answer ? [] : [answer]))
@@ -70,13 +76,14 @@ type Counted = Pick<ClientRow, 'recent' | 'total'>
 export const busiestFirst = (a: Counted, b: Counted): number =>
   loadOf(b.recent) - loadOf(a.recent) || loadOf(b.total) - loadOf(a.total)
 
-export const sumOfCounts = (a: ClientCounts, b: ClientCounts): ClientCounts => ({
-  reads: a.reads + b.reads,
-  writes: a.writes + b.writes,
-  refusals: a.refusals + b.refusals,
-  connects: a.connects + b.connects,
-  writtenBytes: a.writtenBytes + b.writtenBytes,
-  sentBytes: a.sentBytes + b.sentBytes,
+/** @param sign -1 gives the difference */
+export const sumOfCounts = (a: ClientCounts, b: ClientCounts, sign: 1 | -1 = 1): ClientCounts => ({
+  reads: a.reads + sign * b.reads,
+  writes: a.writes + sign * b.writes,
+  refusals: a.refusals + sign * b.refusals,
+  connects: a.connects + sign * b.connects,
+  writtenBytes: a.writtenBytes + sign * b.writtenBytes,
+  sentBytes: a.sentBytes + sign * b.sentBytes,
 })
 
 export const withoutPort = (address: string): string => address.replace(/:\d+$/, '')
@@ -145,7 +152,8 @@ interface Place {
   readonly lease: number
 }
 
-interface Lock {
+/** A lock, as far as it is needed here. */
+export interface HeldAndAwaited {
   readonly holders: readonly Place[]
   readonly waiting: readonly Place[]
 }
@@ -153,19 +161,22 @@ interface Lock {
 /** A holder or a waiter, with the client that keeps its lease. Null: not known. */
 export type WithClient<P> = P & { readonly client: ClientIdentity | null }
 
-export type WithClients<L extends Lock> = Omit<L, keyof Lock> & {
+export type WithClients<L extends HeldAndAwaited> = Omit<L, keyof HeldAndAwaited> & {
   readonly holders: readonly WithClient<L['holders'][number]>[]
   readonly waiting: readonly WithClient<L['waiting'][number]>[]
 }
 
 /** The leases to ask priests about, as many as one request may name. Those of holders come first. */
-export function leasesOf(locks: readonly Lock[]): number[] {
+export function leasesOf(locks: readonly HeldAndAwaited[]): number[] {
   const places = [...locks.flatMap(({ holders }) => holders), ...locks.flatMap(({ waiting }) => waiting)]
   return [...new Set(places.map(({ lease }) => lease))].slice(0, LEASES_NAMED_MAX)
 }
 
 /** @param list the answer to a question for the {@link leasesOf} these locks */
-export function withClients<L extends Lock>(locks: readonly L[], list: Pick<ClientList, 'clients'>): WithClients<L>[] {
+export function withClients<L extends HeldAndAwaited>(
+  locks: readonly L[],
+  list: Pick<ClientList, 'clients'>,
+): WithClients<L>[] {
   // A priest remembers a client that has moved on, so the one that was heard last keeps the lease.
   const lastHeardLast = [...list.clients].sort(
     (a, b) => Math.sign(a.connections) - Math.sign(b.connections) || b.idleMs - a.idleMs,

@@ -36,7 +36,7 @@ export interface ClientCounts {
   readonly reads: number
   /** Also those that were refused, or whose condition failed. */
   readonly writes: number
-  /** The errors that it was sent. */
+  /** The errors that it was sent, and what the law has refused. */
   readonly refusals: number
   readonly connects: number
   /** The bytes of its writes. */

@@ -511,6 +511,11 @@ export class KeyValueLaw implements Law {
     return asker === null ? this.leases.has(lease) : this.leases.ownerOf(lease) === asker
   }
 
+  /** @internal The names of the locks that a lease holds. */
+  locksHeldBy(lease: number): string[] {
+    return this.leases.renewed(lease, true)?.locks.map(({ lock }) => lock) ?? []
+  }
+
   /** Whether all keys and locks of a lease begin with one of the prefixes. */
   isLeaseWithin(lease: number, prefixes: readonly string[]): boolean {
     return this.leases.isWithin(lease, prefixes)

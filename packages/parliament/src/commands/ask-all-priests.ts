@@ -1,7 +1,8 @@
 import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
-import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
-import { ParliamentError, type ParliamentUrl, type PriestStatus } from '@paxon/wire'
+import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions, thisProgram } from '@paxon/messenger'
+import { type ClientWords, ParliamentError, type ParliamentUrl, type PriestStatus, RELEASE } from '@paxon/wire'
 import { warningsOnStderr } from '../reloading/certificates.js'
+import { runningCommand } from '../running-command.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
 import { secretFrom } from '../settings/shared-flags.js'
@@ -148,10 +149,11 @@ export function accessWith(
   secretFile: string | null,
   tls: TlsOptions,
   url?: ParliamentUrl | null,
-): Access & { readonly network: TlsNetwork; readonly secret?: string } {
+): Access & { readonly network: TlsNetwork; readonly secret?: string; readonly client: ClientWords } {
   const environment = godEnvironment()
   const network = new TlsNetwork(environment.network, tls, { clock: systemClock, warn: warningsOnStderr.warn })
-  return { ...environment, network, ...secretFrom(secretFile, url) }
+  const client = { ...thisProgram(), name: runningCommand.name, release: RELEASE }
+  return { ...environment, network, client, ...secretFrom(secretFile, url) }
 }
 
 /** @param parliament priests of any other parliament refuse to answer; null: any may answer */

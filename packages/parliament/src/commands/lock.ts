@@ -1,9 +1,9 @@
 import { constants, hostname } from 'node:os'
-import type { Citizen, HeldLock, LockStatus } from '@paxon/citizen'
+import type { Citizen, HeldLock } from '@paxon/citizen'
 import { PERMITS_MAX, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
-import { EXIT, isOutage, print, printFailure, shown } from '../output/print-and-exit-codes.js'
+import { EXIT, isOutage, print, printFailure } from '../output/print-and-exit-codes.js'
 import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
@@ -46,7 +46,7 @@ export const lock = command({
   ],
   run: async (call) => {
     const name = utf8Argument('the name of the lock', call.args.name ?? '', 'choose another one')
-    if (call.values.show) return await show(name, call)
+    if (call.values.show) return await (await import('./show-lock.js')).showLock(name, call)
     if (call.program.length === 0)
       throw new ParliamentError('USAGE', 'a command is missing: write it behind --, as in lock NAME -- node job.js')
     if (call.values.shared && call.values.permits !== 1)
@@ -54,25 +54,6 @@ export const lock = command({
     return await runLocked(name, call)
   },
 })
-
-async function show(name: string, { values, json }: Call<typeof settings>): Promise<number> {
-  const status = await asCitizen(values, (citizen, signal) => citizen.lockStatus(name, { signal }))
-  print(json, status, statusText(name, status))
-  return EXIT.DONE
-}
-
-function statusText(name: string, { holders, waiting, waitingCount, moreMayWait }: LockStatus): string {
-  const more = waitingCount === null ? 'more may wait' : `${waitingCount - waiting.length} more wait`
-  if (holders.length === 0) return `${shown(name)} is free`
-  return [
-    ...holders.map(
-      ({ value: who, token, heldMs, mode }) =>
-        `${shown(name)} is ${mode === 'shared' ? 'shared' : 'held'} by ${shown(who) || 'somebody'} for ${Math.round(heldMs / 1_000)} s, token ${token}`,
-    ),
-    ...waiting.map((who) => `${shown(who) || 'somebody'} waits`),
-    ...(moreMayWait ? [`${more}: only the first ${waiting.length} are shown`] : []),
-  ].join('\n')
-}
 
 /**
  * The signal of a lock aborts a fifth of its time before somebody else can get it. The command has this part of the

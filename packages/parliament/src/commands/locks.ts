@@ -1,11 +1,12 @@
-import type { ListedLock } from '@paxon/citizen'
+import type { ListedLock, LockWaiter } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
+import { type ClientIdentity, clientLabel, LEASES_NAMED_MAX, ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
 import { utf8Argument, wholeNumber } from '../settings/value-parsers.js'
+import { nameClients } from './ask-for-clients.js'
 
 // For whoever finds a lock stuck: `locks` shows its holder, and `unlock` takes it away.
 
@@ -15,27 +16,55 @@ export const locks = command({
   settings: citizenSettings,
   args: { prefix: 'only locks whose names begin with this text, UTF-8' },
   examples: [
-    ['locks', 'a line for each holder and each waiter'],
+    ['locks', 'a line for each holder and each waiter, with its program'],
     ['locks jobs/ --json', 'a line for each lock'],
   ],
   run: async ({ values, args, json }) => {
     const prefix = utf8Argument('the prefix', args.prefix ?? '', 'leave its last character out')
     await asCitizen(values, async (citizen, signal) => {
-      for await (const lock of citizen.listLocks({ prefix }, { signal }))
-        await printLines(json ? [jsonLine(lock)] : linesOf(lock))
+      for await (const batch of inBatches(citizen.listLocks({ prefix }, { signal })))
+        for (const lock of (await nameClients(values, batch)) ?? batch)
+          await printLines(json ? [jsonLine(lock)] : linesOf(lock))
     })
     return EXIT.DONE
   },
 })
 
+/** Each batch has as many holders and waiters as priests can be asked about at once, unless one lock has more. */
+async function* inBatches(all: AsyncIterable<ListedLock>): AsyncGenerator<readonly ListedLock[]> {
+  let batch: ListedLock[] = []
+  let places = 0
+  for await (const lock of all) {
+    const more = lock.holders.length + lock.waiting.length
+    if (places + more > LEASES_NAMED_MAX) {
+      yield batch
+      batch = []
+      places = 0
+    }
+    batch.push(lock)
+    places += more
+  }
+  yield batch
+}
+
 /** Any client chooses names and values, so tabs and line ends in them are escaped. */
 function linesOf({ name, holders, waiting }: ListedLock): string[] {
   const line = (...parts: readonly string[]) => [name, ...parts].map((part) => withoutControls(part)).join('\t')
+  const who = ({ lease, value, client }: LockWaiter & { readonly client?: ClientIdentity | null }) => [
+    `lease ${lease}`,
+    value,
+    ...(client === undefined ? [] : [clientLabel(client)]),
+  ]
   return [
-    ...holders.map(({ mode, token, lease, heldMs, value: who }) =>
-      line(`held for ${Math.round(heldMs / 1_000)} s`, mode, `token ${token}`, `lease ${lease}`, who),
+    ...holders.map((holder) =>
+      line(
+        `held for at least ${Math.floor(holder.heldMs / 1_000)} s`,
+        holder.mode,
+        `token ${holder.token}`,
+        ...who(holder),
+      ),
     ),
-    ...waiting.map(({ mode, lease, value: who }) => line('waited for', mode, 'no token', `lease ${lease}`, who)),
+    ...waiting.map((waiter) => line('waited for', waiter.mode, 'no token', ...who(waiter))),
   ]
 }
 

@@ -121,7 +121,7 @@ export interface Serving {
 export async function serve(options: ServeOptions): Promise<Serving> {
   const { priest, enter, done, failure } = await prepareServing(options)
   await enter()
-  const citizen = new Citizen({ at: priest })
+  const citizen = new Citizen({ at: priest, name: 'parliament serve' })
   const close = () => citizen.close()
   done.then(close, close)
   return {

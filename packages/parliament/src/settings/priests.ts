@@ -7,6 +7,7 @@ import type { Name } from '@paxon/synod'
 import { ParliamentError, shellWord } from '@paxon/wire'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { followSecret } from '../reloading/client-secret.js'
+import { runningCommand } from '../running-command.js'
 import { type Times, timesOf } from '../scaled-timeouts.js'
 import { onSignals } from '../signals.js'
 import { charter } from './charter.js'
@@ -174,6 +175,7 @@ export async function asCitizen<T>(
   })
   const options = {
     network,
+    name: runningCommand.name,
     ...(parliament === null ? {} : { parliament }),
     tls: tlsFiles.tls,
     at: urls,

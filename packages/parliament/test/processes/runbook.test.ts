@@ -1,5 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { eventually } from '../../../../testing/eventually.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
@@ -54,12 +55,27 @@ async function failGammasDisk(): Promise<void> {
   expect(existsSync(terminal.path('data/gamma/STOPPED.json'))).toBe(true)
 }
 
+/** Starts a script of a package, which does this work and then stays connected. */
+async function service(path: string, work: string): Promise<Process> {
+  const name = dirname(path)
+  mkdirSync(terminal.path(name))
+  writeFileSync(terminal.path(`${name}/package.json`), JSON.stringify({ name, type: 'module' }))
+  const { stdout: url } = await terminal.run(['url', '--charter', 'charter'])
+  const client = pathToFileURL(join(__dirname, '../../../../dist/entries/client.js'))
+  const lines = [`import { Citizen } from '${client}'`, `const citizen = new Citizen('${url.trim()}')`, work]
+  writeFileSync(terminal.path(path), [...lines, "console.log('done')"].join('\n'))
+  const started = terminal.start([], { shell: `exec "$0" ${path}` })
+  await started.line('done')
+  return started
+}
+
 const withOurHosts = (text: string) =>
   text.replace(/([abc])\.example\.org:4701/g, (_, letter) => `${hosts['abc'.indexOf(letter)]}`)
 
-/** The president and numbers of several digits differ from run to run, and `…` stands for any text. */
+/** Priests, machines and numbers of several digits differ from run to run, and `…` stands for any text. */
 function patternOf(shown: string): RegExp {
   const pattern = withOurHosts(shown.trim())
+    .replace(/(?<=on )web-\d, [^)]*|(?<=at )\w+(?= for at least)/g, '…')
     .replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
     .replace(/\d{2,}/g, '\\d+')
     .replace(', alpha presides', ', \\w+ presides')
@@ -109,9 +125,11 @@ const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
   async 'A full store'(next) {
     const put = (key: string) => terminal.run(['put', key, '-', '--charter', 'charter'], { input: 'x'.repeat(1e6) })
     await parliament('decree', 'limit', '1MiB')
-    expect([await put('cache/a'), await put('cache/b')]).toMatchObject([{ code: 0 }, { code: 1 }])
+    const warmer = await service('shop/warmer.js', "await citizen.put('cache/a', 'x'.repeat(1e6))")
+    expect(await terminal.run(['put', 'cache/b', 'x'.repeat(1e5), '--charter', 'charter'])).toMatchObject({ code: 1 })
     await next({ code: 7 })
-    await next()
+    expect(await next()).toContain(`pid ${warmer.child.pid} `)
+    warmer.kill('SIGKILL')
     await next()
     expect(await put('cache/b')).toMatchObject({ code: 0 })
     await next()
@@ -120,9 +138,8 @@ const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
   },
   async 'A stuck lock'(next) {
     const lock = ['lock', 'jobs/nightly', '--charter', 'charter']
-    const job = ['sh', '-c', 'echo working; exec sleep 100']
-    const holder = terminal.start([...lock, '--ttl', '1h', '--value', 'worker-3', '--', ...job])
-    await holder.line('working')
+    const take = "await citizen.acquire('jobs/nightly', { ttlMs: 3_600_000, value: 'worker-3' })"
+    const holder = await service('billing/worker.js', take)
     holder.kill('SIGKILL')
     const [, token = ''] = /token (\d+)/.exec(await next()) ?? []
     await next({ token })
@@ -139,7 +156,12 @@ const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
     await parliament('preside', 'gamma')
     await next()
   },
-  'Too much load': (next) => next(),
+  async 'Too much load'(next) {
+    const lists = "await Promise.all(Array.from({ length: 5_000 }, () => citizen.page({ prefix: 'products/' })))"
+    const indexer = await service('search/indexer.js', lists)
+    expect(await next()).toContain(`pid ${indexer.child.pid} `)
+    indexer.kill('SIGKILL')
+  },
   async 'A change of the roll waits'(next) {
     const adding = terminal.start(['roll', 'add', 'delta', '--charter', 'charter'], { shell: 'exec "$0" "$@" 2>&1' })
     await adding.line('has not come')

@@ -13,6 +13,7 @@ import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../req
 import type { Requester } from '../requester.js'
 import type { Rights } from '../rights/rights.js'
 import type { Watcher } from '../store/watch-kinds.js'
+import type { ClientRecord } from './client-record.js'
 import { splitIntoFrames } from './request.js'
 
 export interface CitizenHandlers {
@@ -33,6 +34,7 @@ export class CitizenConnection implements Requester, Watcher {
   readonly isPriest = false
   /** What its secret allows; null for all rights. */
   readonly rights: Rights | null
+  readonly record: ClientRecord
   gone = false
   /** How many of its requests have no reply yet. */
   openRequests = 0
@@ -49,8 +51,9 @@ export class CitizenConnection implements Requester, Watcher {
   private replies: CitizenReply[] = []
   private bytes = 0
 
-  constructor(connection: Connection, rights: Rights | null, handlers: CitizenHandlers) {
+  constructor(connection: Connection, rights: Rights | null, record: ClientRecord, handlers: CitizenHandlers) {
     this.rights = rights
+    this.record = record
     this.connection = connection
     this.handlers = handlers
     connection.onFrame = (frame) => this.receive(frame)
@@ -86,6 +89,7 @@ export class CitizenConnection implements Requester, Watcher {
     this.replies.push(reply)
     const bytes = replyBytes(reply)
     this.bytes += bytes
+    this.record.replied(reply, bytes)
     this.handlers.onReply(this, this.replies.length === 1, bytes)
   }
 
@@ -114,6 +118,7 @@ export class CitizenConnection implements Requester, Watcher {
 
   close(code: number, reason: string): void {
     if (this.gone) return
+    if (code === CLOSE.OVERLOADED) this.record.refused('OVERLOADED')
     this.flush()
     this.ended()
     this.connection.close(code, reason)
@@ -130,6 +135,7 @@ export class CitizenConnection implements Requester, Watcher {
     if (this.gone) return
     this.gone = true
     this.cancelHelloTimeout()
+    this.record.leave()
     this.handlers.onEnded(this)
   }
 

@@ -7,6 +7,7 @@ import {
   type CitizenRequest,
   CLOSE,
   commonVersion,
+  encodeClients,
   ParliamentError,
   type PriestStatus,
   ROLL_VERSION,
@@ -22,6 +23,7 @@ import {
   TURN_BYTES_MAX,
   TURN_MS_MAX,
   tooManyOpen,
+  tooManyWaiting,
 } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
@@ -31,6 +33,7 @@ import type { Times } from '../scaled-timeouts.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Store } from '../store/store.js'
 import { CitizenConnection } from './citizen-connection.js'
+import { Clients, type ClientsOptions, type StoreFacts } from './clients.js'
 import { decodeForwarded, ForwardingPriest, type Life } from './forwarding.js'
 import { pendingRequest, type RequestMessage } from './request.js'
 import type { RequestTable } from './request-table.js'
@@ -41,10 +44,16 @@ import type { RequestTable } from './request-table.js'
 const PRIESTS_MAX = 64
 /** At so many connections in each ms, on average, the door looks for unread bytes that no reply has caused. */
 const LOOKS_PER_MS = 10
+/** The most bytes of a list of clients, and the most lists that wait to be made. */
+export const CLIENT_LIST_BYTES_MAX = 3 * 1024 * 1024
+export const CLIENT_LISTS_MAX = 64
+
+type StatusRequest = Extract<Request, { type: 'status' }>
 
 /** The parts of a member that serve citizens. */
 export interface Served {
   readonly core: { readonly presidentName: Name | null }
+  readonly lawKeeper: { readonly number: number }
   readonly lastDecrees: Pick<LastDecrees, 'lines'>
   readonly requestTable: RequestTable
   readonly backups: BackupSender
@@ -72,6 +81,7 @@ export interface DoorOptions {
   readonly counts: Pick<Counts, 'requested' | 'refused'>
   readonly access: Pick<Access, 'rightsOf' | 'onChange' | 'bodyRule'>
   readonly onForbidden: (refusal: Refusal) => void
+  readonly onLoad: ClientsOptions['onLoad']
   /** Replies wait to be flushed, so a turn has to end. */
   readonly onReply: () => void
   /** The connection of a citizen was closed because of what it sent. */
@@ -92,6 +102,7 @@ export const carrierOver = (messenger: () => RequestCarrier | null): RequestCarr
 export class CitizensDoor implements Door {
   readonly maxFrameBytes = CITIZEN_FRAME_BYTES_MAX
   readonly maxConnections: number
+  readonly clients: Clients
   private readonly options: DoorOptions
   private readonly citizens = new Set<CitizenConnection>()
   /** Those with replies to send, in the order in which they got their first. */
@@ -105,28 +116,38 @@ export class CitizensDoor implements Door {
   private unreadBytes = 0
   /** The status as it was first asked for in this turn. Everybody who asks in the same turn gets this one. */
   private status: PriestStatus | null = null
+  /** A list of thousands of clients takes some ms, so a turn makes only one. */
+  private readonly wantedLists: (readonly [CitizenConnection, StatusRequest])[] = []
 
   constructor(options: DoorOptions) {
     this.options = options
     this.maxConnections = options.maxConnections
+    this.clients = new Clients({ clock: options.clock, onLoad: options.onLoad, store: () => this.storeFacts() })
     options.access.onChange(() => this.closeChanged())
   }
 
   onConnection(connection: Connection): void {
-    this.admit(connection, null)
+    this.admit(connection, null, true)
   }
 
   onNamedConnection(connection: Connection, name: string): void {
-    const rights = this.options.access.rightsOf(name)
-    if (rights === undefined) connection.close(CLOSE.UNPROVED, `the rights have no entry ${name} any more`)
-    else this.admit(connection, rights)
+    this.admitAs(connection, name, true)
   }
 
-  /** The same door for citizens that prove no secret, and count as those of this entry; null for all rights. */
-  forEntry(name: string | null): Door {
-    if (name === null) return this
+  private admitAs(connection: Connection, name: string | null, isListed: boolean): void {
+    const rights = name === null ? null : this.options.access.rightsOf(name)
+    if (rights === undefined) connection.close(CLOSE.UNPROVED, `the rights have no entry ${name} any more`)
+    else this.admit(connection, rights, isListed)
+  }
+
+  /**
+   * The same door for the citizens of the door for HTTP, which prove no secret. They are in no list of clients, since
+   * their callers are.
+   * @param name of the entry whose rights they have; null for all rights
+   */
+  forHttp(name: string | null): Door {
     const { maxFrameBytes, maxConnections } = this
-    return { maxFrameBytes, maxConnections, onConnection: (connection) => this.onNamedConnection(connection, name) }
+    return { maxFrameBytes, maxConnections, onConnection: (connection) => this.admitAs(connection, name, false) }
   }
 
   /** A watch is checked only when it begins, so it must not outlast the rights that allowed it. */
@@ -138,9 +159,10 @@ export class CitizensDoor implements Door {
     }
   }
 
-  private admit(connection: Connection, rights: Rights | null): void {
+  private admit(connection: Connection, rights: Rights | null, isListed: boolean): void {
     if (!this.present) return connection.close(CLOSE.ABSENT, `${this.options.me} is absent`)
-    const citizen = new CitizenConnection(connection, rights, {
+    const record = this.clients.recordFor({ via: 'socket', address: connection.remote, entry: rights?.name ?? null })
+    const citizen = new CitizenConnection(connection, rights, record, {
       onHello: (from, hello) => this.receiveHello(from, hello),
       onRequest: (from, request) => this.receiveRequest(from, request),
       onEnded: (ended) => {
@@ -158,6 +180,7 @@ export class CitizensDoor implements Door {
       },
     })
     this.citizens.add(citizen)
+    if (isListed) this.clients.enter(record, citizen)
     const { helloMs } = this.options.times
     citizen.cancelHelloTimeout = this.options.clock.after(helloMs, () =>
       citizen.close(CLOSE.LATE, `no hello in ${helloMs} ms`),
@@ -221,6 +244,7 @@ export class CitizensDoor implements Door {
 
   /** Called regularly. The more citizens there are, the more rarely all of them are looked at. */
   tick(now: number): void {
+    this.clients.tick(now)
     if (now - this.lookedAt < this.citizens.size / LOOKS_PER_MS) return
     this.lookedAt = now
     this.disconnectSlowest()
@@ -253,6 +277,7 @@ export class CitizensDoor implements Door {
    * time of this one is over. That is not done where the replies take much memory.
    */
   flush(): void {
+    if (this.wantedLists.length > 0) this.tellClients()
     this.status = null
     const { answered } = this
     if (answered.length === 0) return
@@ -286,11 +311,13 @@ export class CitizensDoor implements Door {
   }
 
   private receiveHello(citizen: CitizenConnection, hello: Extract<CitizenRequest, { type: 'hello' }>) {
+    citizen.record.introduce(hello.client ?? {})
     const version = commonVersion(hello.versions, CITIZEN_VERSIONS)
     if (version === null) return { code: CLOSE.VERSION, reason: `speaks versions ${hello.versions.join('-')}` }
     const wrong = this.wrongParliament(citizen)
     if (wrong !== null) return wrong
     citizen.version = version
+    for (const lease of hello.leases ?? []) citizen.record.keeps(lease)
     this.welcome(citizen)
     return null
   }
@@ -323,8 +350,15 @@ export class CitizensDoor implements Door {
   private receiveRequest(citizen: CitizenConnection, asked: Request): void {
     const { me, clock, status, counts } = this.options
     const member = this.options.member()
+    const now = clock.now()
     counts.requested(asked.type)
+    citizen.record.requested(asked, now, Boolean(member?.store))
     const { rights } = citizen
+    if (asked.type === 'status' && asked.clients && rights === null) {
+      if (this.wantedLists.length >= CLIENT_LISTS_MAX) return citizen.reply(errorReply(asked.id, tooManyWaiting(me)))
+      this.wantedLists.push([citizen, asked])
+      return this.options.onReply()
+    }
     if (asked.type === 'status') {
       this.status ??= status()
       // Prefixes can make a status long, so those of one turn could fill the memory.
@@ -351,7 +385,24 @@ export class CitizensDoor implements Door {
     }
     if (citizen.openRequests > OPEN_REQUESTS_MAX) return citizen.reply(errorReply(asked.id, tooManyOpen(me)))
     if (asked.type === 'saved') return member.backups.send(citizen, asked)
-    table.submit(pendingRequest(citizen, this.allowed(citizen, asked, store), clock.now() + asked.left, rights?.name))
+    table.submit(pendingRequest(citizen, this.allowed(citizen, asked, store), now + asked.left, rights?.name))
+  }
+
+  private tellClients(): void {
+    const { me, status, onReply } = this.options
+    const [citizen, asked] = this.wantedLists.shift() ?? []
+    if (this.wantedLists.length > 0) onReply()
+    if (citizen === undefined || asked === undefined) return
+    if (citizen.isCongested) return citizen.reply(errorReply(asked.id, repliesUnread(me)))
+    const body = encodeClients(this.clients.list(asked.clients ?? {}), CLIENT_LIST_BYTES_MAX)
+    citizen.reply({ type: 'status', id: asked.id, status: status(), body })
+  }
+
+  private storeFacts(): StoreFacts | null {
+    const member = this.options.member()
+    if (!member?.store) return null
+    const { law, watches } = member.store
+    return { law, applied: member.lawKeeper.number, watchesOf: (connection) => watches.countOf(connection) }
   }
 
   /** The request without the leases that its citizen may not renew any more. */

@@ -137,6 +137,11 @@ export class Watches {
     return this.byWatcher.size
   }
 
+  countOf(citizen: object): number {
+    const byCitizen: ReadonlyMap<object, ReadonlyMap<number, Watch>> = this.byWatcher
+    return byCitizen.get(citizen)?.size ?? 0
+  }
+
   /** `owed`: a watch of this citizen that may be a mirror lacks changes that the law has applied. */
   standingOf(citizen: object): 'no watcher' | 'served' | 'owed' {
     const byCitizen: ReadonlyMap<object, ReadonlyMap<number, Watch>> = this.byWatcher

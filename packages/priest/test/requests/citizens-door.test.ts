@@ -80,6 +80,7 @@ function openDoor(status?: () => PriestStatus, clock = new ManualClock()) {
     counts: new Counts(),
     access: new Access(null),
     onForbidden: () => {},
+    onLoad: () => {},
     onReply: () => {},
     onFault: () => {},
   })

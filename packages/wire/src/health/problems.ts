@@ -1,3 +1,4 @@
+import { ENTRY_BYTES } from '@paxon/law'
 import { LAW_IS_BEHIND, NAME_HAS_NO_SEAT } from '@paxon/synod'
 import { type PriestStatus, STORE_WARN_PERCENT } from '../citizen-messages.js'
 import { rollOf, standingOf } from './roll-standing.js'
@@ -148,6 +149,10 @@ export function lawProblems(priest: Told): Problem[] {
   return counts ? [problem('law', priest.name, `the law of ${priest.name} is ${trouble}${why}`)] : []
 }
 
+/** Whether no new key fits. That begins below 100%, since even the shortest key takes some memory. */
+export const isFull = ({ usedPercent, usedBytes, limitBytes }: NonNullable<PriestStatus['store']>): boolean =>
+  usedPercent >= 100 || (limitBytes !== null && limitBytes - usedBytes <= ENTRY_BYTES)
+
 /** A store at 99% already refuses a large value, so this says how much still fits. */
 export function storeProblems(store: PriestStatus['store']): Problem[] {
   if (store === undefined || store.usedPercent < STORE_WARN_PERCENT) return []
@@ -158,7 +163,7 @@ export function storeProblems(store: PriestStatus['store']): Problem[] {
 }
 
 /** It rounds down, so that it promises no room that is not there. */
-function sizeText(bytes: number): string {
+export function sizeText(bytes: number): string {
   if (bytes >= 2 * MIB) return `${Math.floor(bytes / MIB)} MiB`
   return bytes >= 2_048 ? `${Math.floor(bytes / 1_024)} KiB` : `${bytes} bytes`
 }

@@ -3,6 +3,7 @@ import { DISK_RESERVE_BYTES } from '../limits.js'
 import {
   absenceOf,
   founderProblems,
+  isFull,
   lagProblems,
   lawProblems,
   lostForGood,
@@ -94,7 +95,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
   ]
 
   const lawCode = isPaused || obstacle ? 'OVERLOADED' : isDisputed ? 'NO_MAJORITY' : null
-  const code = failure?.code ?? ((store?.usedPercent ?? 0) >= 100 ? 'REFUSED_BY_LAW' : lawCode)
+  const code = failure?.code ?? (store !== undefined && isFull(store) ? 'REFUSED_BY_LAW' : lawCode)
   const health = code !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy'
   const cause = failure === null ? (lawCode ? 'law' : 'store') : (CAUSES[failure.code] ?? 'lost')
   const count = `${voters.length} of ${seats.length} seats`
@@ -102,7 +103,8 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
   let summary: string
   if (failure === null) {
     const works = trial === undefined ? 'a majority works' : 'writes pass'
-    const what = code === null ? works : lawCode ? 'no command passes' : 'no new key fits'
+    const what =
+      code === null ? works : lawCode ? 'no command passes' : 'writes are being refused, since no new key fits'
     // There is a majority and a president, also where the observer cannot reach them.
     const seen = `${trial === undefined ? '' : 'so a majority works, '}but only ${count} are seen from here`
     const presiding = told.some(({ name }) => name === president) ? `, ${president} presides` : ''

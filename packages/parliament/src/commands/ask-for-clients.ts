@@ -1,0 +1,71 @@
+import { askPriest } from '@paxon/god'
+import {
+  type ClientList,
+  type ClientsAnswer,
+  type ClientsQuestion,
+  clientListOf,
+  clientsAnswerOf,
+  decodeClients,
+  type HeldAndAwaited,
+  leasesOf,
+  ParliamentError,
+  untoldClients,
+  type WithClients,
+  withClients,
+} from '@paxon/wire'
+import { printNote } from '../output/print-and-exit-codes.js'
+import { tlsFilesFrom } from '../reloading/certificates.js'
+import { timesOf } from '../scaled-timeouts.js'
+import { type citizenSettings, priestAddresses } from '../settings/priests.js'
+import type { Values } from '../settings/settings.js'
+import { countdown } from '../settings/shared-flags.js'
+import { accessWith, persist, surveyPriests } from './ask-all-priests.js'
+
+type Where = Values<typeof citizenSettings>
+
+/** Finds all priests, and asks each for its clients. @throws ParliamentError as {@link surveyPriests} */
+export async function askForClients(values: Where, question: ClientsQuestion, ms: number): Promise<ClientList> {
+  const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls, values.url)
+  const request = { type: 'status', id: 1, clients: question } as const
+  const leftMs = countdown(ms)
+  // By the address that a priest reports, since it may answer at several.
+  const answers = new Map<string, ClientsAnswer>()
+  const lines = await surveyPriests(await priestAddresses(values), async (url, parliament) => {
+    const answer = await persist(leftMs, () => askPriest(url, access, { request, parliament, leftMs }))
+    const { reply } = answer
+    if (reply?.type === 'status') {
+      const told = 'body' in reply ? decodeClients(reply.body) : undefined
+      answers.set(`${reply.status.name} ${reply.status.url}`, clientsAnswerOf(reply.status.name, reply.status, told))
+    }
+    return answer
+  })
+  return clientListOf(
+    lines.map(({ name, url }) => answers.get(`${name} ${url}`) ?? untoldClients(name ?? url, 'no answer')),
+  )
+}
+
+/** A priest that hangs holds up the list of locks for so many times as long as one of `status --watch`. */
+const PATIENCE = 3
+
+/**
+ * Adds to each holder and waiter the client that keeps its lease.
+ * @returns null for an entry of the rights, which may not know clients
+ */
+export async function nameClients<L extends HeldAndAwaited>(
+  values: Where,
+  locks: readonly L[],
+): Promise<WithClients<L>[] | null> {
+  const leases = leasesOf(locks)
+  if (leases.length === 0) return withClients(locks, { clients: [] })
+  const ms = Math.min(values.deadline, PATIENCE * timesOf(values).watchedStatusMs)
+  const list = await askForClients(values, { leases }, ms).catch((error) => {
+    // The locks were read, and are worth printing without their clients.
+    if (error instanceof ParliamentError) return clientListOf([])
+    throw error
+  })
+  if (list.untold.some(({ why }) => why === 'forbidden')) return null
+  const named = withClients(locks, list)
+  if (named.some(({ holders, waiting }) => [...holders, ...waiting].some(({ client }) => client === null)))
+    for (const { message } of list.untold) printNote(message)
+  return named
+}

@@ -1,0 +1,96 @@
+import { withoutControls } from '@paxon/law'
+import { type ClientList, clientLabel, type ListedClient, ParliamentError, sizeText } from '@paxon/wire'
+import { command } from '../define-command.js'
+import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
+import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
+import { citizenSettings, priestAddresses, sayGuessed } from '../settings/priests.js'
+import { flag, type Settings, value } from '../settings/settings.js'
+import { networkDefault } from '../settings/shared-flags.js'
+import { duration, oneOf } from '../settings/value-parsers.js'
+import { askForClients } from './ask-for-clients.js'
+
+const SHOWN_MAX = 20
+
+const settings = {
+  ...citizenSettings,
+  deadline: value('how long to wait for answers', duration, networkDefault(5_000, STATUS_ROUND_TRIPS)),
+  by: value(
+    'the order: by the recent load, or by all bytes that each has written',
+    oneOf(['load', 'written'] as const),
+    {
+      default: 'load',
+      defaultText: 'load',
+    },
+  ),
+  all: flag(`show all clients, and not only the first ${SHOWN_MAX}; --json always does`),
+} satisfies Settings
+
+export const clients = command({
+  usage: 'clients',
+  describe:
+    'show the clients of all priests, the busiest first; needs no majority. The exit code is 1 if no priest tells them',
+  settings,
+  examples: [
+    ['clients', 'which program floods the priests'],
+    ['clients --by written', 'which program has filled the store'],
+    ['clients --json', 'one object with all clients, and with the priests that told none'],
+  ],
+  run: async ({ values, json }) => {
+    const asked = await askForClients(values, {}, values.deadline)
+    if ((await priestAddresses(values)).guessed) sayGuessed()
+    const forbidden = asked.untold.find(({ why }) => why === 'forbidden')
+    if (forbidden !== undefined) throw new ParliamentError('FORBIDDEN', forbidden.message)
+    const list = values.by === 'load' ? asked : { ...asked, clients: [...asked.clients].sort(mostWrittenFirst) }
+    // Each priest that tells its clients names this command among them.
+    const exit = list.clients.length > 0 ? EXIT.DONE : EXIT.NOT_DONE
+    if (json) print(true, list, '')
+    else if (exit === EXIT.DONE) await printLines(tableOf(list, values.all ? list.clients.length : SHOWN_MAX))
+    if (!json) for (const { message } of list.untold) printNote(message)
+    return exit
+  },
+})
+
+const mostWrittenFirst = (a: ListedClient, b: ListedClient): number => b.total.writtenBytes - a.total.writtenBytes
+
+const HEADS = ['reads', 'writes', 'refused', 'written', 'sent']
+
+/** Two lines for each client. Any client chooses its name and its keys, so they are escaped also in a pipe. */
+function tableOf({ clients, recentMs, leftOut }: ClientList, most: number): string[] {
+  const shown = clients.slice(0, most)
+  const rows = shown.map(({ recent: { reads, writes, refusals, writtenBytes, sentBytes } }) => [
+    ...[reads, writes, refusals].map(String),
+    ...[writtenBytes, sentBytes].map(sizeText),
+  ])
+  const widths = HEADS.map((head, at) => rows.reduce((most, row) => Math.max(most, row[at]?.length ?? 0), head.length))
+  const line = (cells: readonly string[], text: string) =>
+    withoutControls([...widths.map((width, at) => (cells[at] ?? '').padStart(width)), text].join('  '))
+  const more = clients.length - shown.length
+  return [
+    line(HEADS, `in the last ${Math.ceil(recentMs / 1_000)} s`),
+    ...shown.flatMap((client, at) => [line(rows[at] ?? [], clientLabel(client)), line([], `  ${detailsOf(client)}`)]),
+    ...(more > 0 ? [`${more} more are shown with --all`] : []),
+    ...(leftOut > 0 ? [`at least ${leftOut} more, which are less busy, did not fit into the answers`] : []),
+  ]
+}
+
+function detailsOf(client: ListedClient): string {
+  const { priests, ageMs, total, lastKey, watches, leaseCount, lockCount, locks } = client
+  const otherLocks = lockCount > locks.length ? ` and ${lockCount - locks.length} more` : ''
+  return [
+    `at ${priests.join(', ')} for at least ${timeText(ageMs)}`,
+    total.connects > 1 && counted(total.connects, 'connect'),
+    total.writtenBytes > 0 && `${sizeText(total.writtenBytes)} written in all`,
+    lastKey !== null && `last key "${lastKey}"`,
+    watches > 0 && `${watches} ${watches === 1 ? 'watch' : 'watches'}`,
+    leaseCount > 0 && counted(leaseCount, 'lease'),
+    lockCount > 0 && `holds ${locks.join(', ')}${otherLocks}`,
+  ]
+    .filter(Boolean)
+    .join('; ')
+}
+
+function timeText(ms: number): string {
+  const seconds = Math.floor(ms / 1_000)
+  if (seconds < 120) return `${seconds} s`
+  return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`
+}

@@ -1,0 +1,60 @@
+import type { Citizen, LockHolder, LockStatus, LockWaiter } from '@paxon/citizen'
+import { WAITING_SHOWN_MAX } from '@paxon/law'
+import { type ClientIdentity, clientLabel, ParliamentError } from '@paxon/wire'
+import type { Call } from '../define-command.js'
+import { EXIT, print, shown } from '../output/print-and-exit-codes.js'
+import { asCitizen, type citizenSettings } from '../settings/priests.js'
+import { nameClients } from './ask-for-clients.js'
+
+/** `client` is missing for an entry of the rights, and null where it is not known. */
+type Named<P> = P & { readonly client?: ClientIdentity | null }
+
+interface Shown extends LockStatus {
+  readonly holders: readonly Named<LockHolder>[]
+  /** Those who wait, as of a moment later than `waiting`, which has only their values. */
+  readonly waiters?: readonly Named<LockWaiter>[] | undefined
+}
+
+/** `lock --show`. @returns the exit code */
+export async function showLock(name: string, { values, json }: Pick<Call<typeof citizenSettings>, 'values' | 'json'>) {
+  const { status, waiters } = await asCitizen(values, async (citizen, signal) => {
+    const status = await citizen.lockStatus(name, { signal })
+    return { status, waiters: status.waiting.length === 0 ? [] : await waitersFor(name, citizen, signal) }
+  })
+  const [named] = (await nameClients(values, [{ holders: status.holders, waiting: waiters ?? [] }])) ?? []
+  const result: Shown = named ? { ...status, holders: named.holders, waiters: waiters && named.waiting } : status
+  print(json, result, textOf(name, result))
+  return EXIT.DONE
+}
+
+/** Only the list of locks has their leases. Undefined where the rights or the feature level allow no such list. */
+async function waitersFor(name: string, citizen: Citizen, signal: AbortSignal) {
+  try {
+    for await (const first of citizen.listLocks({ prefix: name }, { signal }))
+      return first.name === name ? first.waiting.slice(0, WAITING_SHOWN_MAX) : []
+    return []
+  } catch (error) {
+    if (error instanceof ParliamentError && error.code !== 'ABORTED') return undefined
+    throw error
+  }
+}
+
+function textOf(name: string, { holders, waiting, waiters, waitingCount, moreMayWait }: Shown): string {
+  const more = waitingCount === null ? 'more may wait' : `${waitingCount - waiting.length} more wait`
+  if (holders.length === 0) return `${shown(name)} is free`
+  return [
+    ...holders.map((holder) => {
+      const { mode, heldMs, token } = holder
+      const how = `${mode === 'shared' ? 'shared' : 'held'} by ${whoIs(holder)}`
+      return `${shown(name)} is ${how} for at least ${Math.floor(heldMs / 1_000)} s, token ${token}`
+    }),
+    ...(waiters ?? waiting.map((value) => ({ value }))).map((waiter) => `${whoIs(waiter)} waits`),
+    ...(moreMayWait ? [`${more}: only the first ${waiting.length} are shown`] : []),
+  ].join('\n')
+}
+
+function whoIs({ value, client }: Named<{ readonly value: string }>): string {
+  if (client === undefined) return shown(value) || 'somebody'
+  if (client === null) return `${shown(value) || 'somebody'} (its program is not known)`
+  return value === '' ? clientLabel(client) : `${shown(value)}, which is ${clientLabel(client)},`
+}

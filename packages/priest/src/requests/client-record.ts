@@ -1,0 +1,240 @@
+import { BAD_KEY, isRenewal, nameOfOperation, readLeaseAnswer, readQuestion, startsWith } from '@paxon/law'
+import {
+  type CitizenReply,
+  type ClientCounts,
+  type ClientIdentity,
+  type ClientRow,
+  type ClientWords,
+  clientWord,
+  type ErrorCode,
+  sumOfCounts,
+  utf8,
+} from '@paxon/wire'
+import { isEmptyQuestion, type Request } from '../rights/rules.js'
+
+/** What a record asks of the list of all clients. */
+export interface RecordKeeper {
+  claim(lease: number, by: ClientRecord): void
+  refusedForLoad(): void
+  left(record: ClientRecord): void
+}
+
+/** So much of a request is kept, to find its key when somebody asks. To parse each request would cost too much. */
+const HEAD_BYTES = 160
+const KEY_CHARS_MAX = 128
+/** Within a string of JSON a quotation mark is escaped, so this finds no part of a value. */
+const KEY_FIELD =
+  /"(?:key|prefix|from|lock|name|held|put|get|increment|delete|deletePrefix)"\s*:\s*"((?:[^"\\]|\\.)*)("?)/
+/** The bodies that begin and end a lease are shorter. */
+const LEASE_BODY_BYTES = 48
+const REFUSAL_START = utf8('{"refused":')
+/** The law answers the empty question with this refusal, by which clients only check that a majority answers. */
+const ANSWER_TO_CHECK = utf8(JSON.stringify({ refused: BAD_KEY }))
+
+const NO_COUNTS: ClientCounts = { reads: 0, writes: 0, refusals: 0, connects: 0, writtenBytes: 0, sentBytes: 0 }
+
+/**
+ * What a priest counts for one connection, or for several that have ended. Each request passes through here, so
+ * counting allocates nothing and parses only renewals.
+ */
+export class ClientRecord {
+  readonly via: ClientIdentity['via']
+  readonly entry: string | null
+  name: string | null = null
+  host: string | null = null
+  pid: number | null = null
+  release: string | null = null
+  address: string
+  isConnected = true
+  /** The open watches of a caller over HTTP. */
+  watches = 0
+  /** The list of all clients changes this. */
+  leases: Set<number> | null = null
+  lastAt: number
+  private since: number
+  private counts = { ...NO_COUNTS, connects: 1 }
+  /** The counts when the period before this one began, and when this one did. */
+  private beforeRecent = NO_COUNTS
+  private beforePeriod = NO_COUNTS
+  private head: Uint8Array | null = null
+  /** The key of the last request, or the length of its beginning in `head`. */
+  private last: string | number | null = null
+  /** The ids of its requests for a lease that have no reply yet. */
+  private leaseRequests: Set<number> | null = null
+  private readonly keeper: RecordKeeper
+
+  constructor(keeper: RecordKeeper, who: Pick<ClientIdentity, 'via' | 'address' | 'entry'>, now: number) {
+    this.keeper = keeper
+    this.via = who.via
+    this.address = who.address
+    this.entry = who.entry
+    this.since = this.lastAt = now
+  }
+
+  introduce({ name, host, pid, release }: ClientWords): void {
+    this.name = clientWord(name)
+    this.host = clientWord(host)
+    this.pid = pid ?? null
+    this.release = clientWord(release)
+  }
+
+  /**
+   * Counts a request of a citizen. A request for the status is left out, or an open console would be the busiest.
+   * @param hasKeys whether the law is the key-value law. The bodies for any other mean nothing to a priest.
+   */
+  requested(request: Request, now: number, hasKeys: boolean): void {
+    if (request.type === 'petition') {
+      const { body } = request
+      // A client says farewell with an empty one.
+      if (body.length === 0) return
+      this.asked(now, body.length)
+      if (!hasKeys) return
+      const operation = body.length < LEASE_BODY_BYTES ? nameOfOperation(body) : undefined
+      if (operation === 'lease') this.leaseRequests = (this.leaseRequests ?? new Set<number>()).add(request.id)
+      else if (operation !== 'end') this.keepHead(body)
+    } else if (request.type === 'inquiry') {
+      this.asked(now, null)
+      if (!hasKeys || isEmptyQuestion(request.body)) return
+      if (!isRenewal(request.body)) return this.keepHead(request.body)
+      const read = readQuestion(request.body)
+      if (typeof read === 'object' && 'renew' in read) for (const lease of read.renew) this.keeps(lease)
+    } else if (request.type === 'watch') {
+      const { topic } = request
+      this.asked(now, null)
+      this.touched('key' in topic ? topic.key : 'prefix' in topic ? topic.prefix : topic.lock)
+    }
+  }
+
+  replied(reply: CitizenReply, bytes: number): void {
+    if (reply.type === 'status') return
+    this.sent(bytes)
+    if (reply.type === 'error') this.refused(reply.code)
+    else if (reply.type !== 'answer') return
+    else if (startsWith(reply.body, REFUSAL_START) && !startsWith(reply.body, ANSWER_TO_CHECK))
+      this.refused('REFUSED_BY_LAW')
+    if (this.leaseRequests?.delete(reply.id) !== true) return
+    if (this.leaseRequests.size === 0) this.leaseRequests = null
+    const lease = reply.type === 'answer' ? leaseIn(reply.body) : null
+    if (lease !== null) this.keeps(lease)
+  }
+
+  /** @param writtenBytes null for a read */
+  asked(now: number, writtenBytes: number | null): void {
+    this.lastAt = now
+    if (writtenBytes === null) this.counts.reads += 1
+    else {
+      this.counts.writes += 1
+      this.counts.writtenBytes += writtenBytes
+    }
+  }
+
+  touched(key: string): void {
+    this.last = key.length > KEY_CHARS_MAX ? [...key.slice(0, KEY_CHARS_MAX), '…'].join('') : key
+  }
+
+  sent(bytes: number): void {
+    this.counts.sentBytes += bytes
+  }
+
+  refused(code: ErrorCode): void {
+    this.counts.refusals += 1
+    if (code === 'OVERLOADED') this.keeper.refusedForLoad()
+  }
+
+  keeps(lease: number): void {
+    this.keeper.claim(lease, this)
+  }
+
+  leave(): void {
+    if (!this.isConnected) return
+    this.isConnected = false
+    this.leaseRequests = null
+    this.keeper.left(this)
+  }
+
+  get total(): ClientCounts {
+    return this.counts
+  }
+
+  get recent(): ClientCounts {
+    return sumOfCounts(this.counts, this.beforeRecent, -1)
+  }
+
+  beginPeriod(): void {
+    this.beforeRecent = this.beforePeriod
+    this.beforePeriod = { ...this.counts }
+  }
+
+  /** Takes over the counts of another connection that has ended. */
+  add(other: ClientRecord): void {
+    this.counts = sumOfCounts(this.counts, other.counts)
+    this.beforeRecent = sumOfCounts(this.beforeRecent, other.beforeRecent)
+    this.beforePeriod = sumOfCounts(this.beforePeriod, other.beforePeriod)
+    this.since = Math.min(this.since, other.since)
+    if (this.pid !== other.pid) this.pid = null
+    if (other.lastAt < this.lastAt) return
+    this.lastAt = other.lastAt
+    this.address = other.address
+    this.release = other.release
+    if (other.last !== null) [this.head, this.last] = [other.head, other.last]
+  }
+
+  /** Its locks are left to the caller, who knows the law. */
+  row(now: number, watches: number, leases: readonly number[]): ClientRow {
+    const { via, name, host, pid, release, address, entry } = this
+    return {
+      via,
+      name,
+      host,
+      pid,
+      release,
+      address,
+      entry,
+      connections: Number(this.isConnected),
+      ageMs: Math.max(0, Math.floor(now - this.since)),
+      idleMs: Math.max(0, Math.floor(now - this.lastAt)),
+      recent: this.recent,
+      total: { ...this.counts },
+      lastKey: this.lastKey(),
+      watches: this.isConnected ? this.watches + watches : 0,
+      leaseCount: leases.length,
+      leases,
+      lockCount: 0,
+      locks: [],
+    }
+  }
+
+  /** Keeps the beginning of a request in JSON. It is copied, since a body is a view of its whole frame. */
+  keepHead(body: Uint8Array): void {
+    this.head ??= new Uint8Array(HEAD_BYTES)
+    this.head.set(body.length > HEAD_BYTES ? body.subarray(0, HEAD_BYTES) : body)
+    this.last = Math.min(body.length, HEAD_BYTES)
+  }
+
+  private lastKey(): string | null {
+    const { head, last } = this
+    if (typeof last !== 'number') return last
+    return head && keyIn(head.subarray(0, last))
+  }
+}
+
+/** The first key, prefix or lock in the beginning of JSON that a client has sent. */
+function keyIn(json: Uint8Array): string | null {
+  const head = Buffer.from(json).toString()
+  const [, escaped, end] = KEY_FIELD.exec(head) ?? []
+  if (escaped === undefined) return head.startsWith('{"list":') ? '' : null
+  try {
+    return JSON.parse(`"${escaped}"`) + (end ? '' : '…')
+  } catch {
+    return `${escaped}…`
+  }
+}
+
+function leaseIn(answer: Uint8Array): number | null {
+  try {
+    const read = readLeaseAnswer(answer)
+    return 'lease' in read ? read.lease : null
+  } catch {
+    return null
+  }
+}

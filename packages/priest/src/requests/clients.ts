@@ -1,0 +1,185 @@
+import type { KeyValueLaw } from '@paxon/law'
+import { type Clock, LogLimit } from '@paxon/messenger'
+import {
+  busiestFirst,
+  byProgram,
+  CLIENT_SAMPLES_MAX,
+  type ClientIdentity,
+  type ClientRow,
+  type ClientsQuestion,
+  loadOf,
+  mergedRow,
+  type PriestClients,
+  withoutPort,
+} from '@paxon/wire'
+import { ClientRecord, type RecordKeeper } from './client-record.js'
+
+/** Recent counts are of the period that runs and of the one before it. */
+const PERIOD_MS = 30_000
+/** Of clients that have left, so many records are kept, and for so long. */
+export const LEFT_CLIENTS_MAX = 1_000
+const LEFT_KEPT_MS = 24 * 3_600_000
+/** From this load on, a process that has left keeps a record of its own. */
+const OWN_RECORD_LOAD = 1_000
+/** The most leases whose client is known. */
+export const KNOWN_LEASES_MAX = 200_000
+/** How often the log may name the busiest clients, and how many it names. */
+const LOG_PAUSE_MS = 30_000
+const LOGGED_MAX = 3
+
+/** What the law and the watches of this priest know. It needs no majority, and so it may be a little old. */
+export interface StoreFacts {
+  readonly law: Pick<KeyValueLaw, 'hasLease' | 'locksHeldBy'>
+  /** The last decree that the law has carried out. */
+  readonly applied: number
+  watchesOf(connection: object): number
+}
+
+export interface ClientsOptions {
+  readonly clock: Clock
+  /** Null without the key-value law, and while the ledger is being opened. */
+  readonly store: () => StoreFacts | null
+  readonly onLoad: (how: 'refuses' | 'delays', busiest: PriestClients) => void
+}
+
+/** The clients of one priest: those that are connected, and a bounded number of those that have left. */
+export class Clients implements RecordKeeper {
+  private readonly options: ClientsOptions
+  /** Each with the connection by which the store knows its watches. */
+  private readonly connected = new Map<ClientRecord, object | null>()
+  /** See {@link remember} for the keys. */
+  private gone = new Map<string, ClientRecord>()
+  /** Who was last seen to keep each lease. */
+  private readonly keepers = new Map<number, ClientRecord>()
+  private readonly logLimit = new LogLimit({ pauseMs: LOG_PAUSE_MS })
+  private periodAt: number
+  private recentAt: number
+
+  constructor(options: ClientsOptions) {
+    this.options = options
+    this.recentAt = this.periodAt = options.clock.now()
+  }
+
+  /** It counts from now on, but is in no list before {@link enter}. */
+  recordFor(who: Pick<ClientIdentity, 'via' | 'address' | 'entry'>): ClientRecord {
+    return new ClientRecord(this, who, this.options.clock.now())
+  }
+
+  enter(record: ClientRecord, connection: object | null = null): void {
+    this.connected.set(record, connection)
+  }
+
+  /** A connection of the door for HTTP. */
+  callerArrived(address: string, agent: string | undefined, entry: string | null): ClientRecord {
+    const record = this.recordFor({ via: 'http', address, entry })
+    record.introduce({ name: agent })
+    this.enter(record)
+    return record
+  }
+
+  left(record: ClientRecord): void {
+    if (!this.connected.delete(record)) return
+    this.dropEndedLeases(record)
+    this.remember(record)
+    if (this.gone.size > LEFT_CLIENTS_MAX) this.forgetLeastBusy()
+  }
+
+  claim(lease: number, by: ClientRecord): void {
+    const before = this.keepers.get(lease)
+    if (before === by || !this.connected.has(by) || !this.mayKeep(by, lease, this.options.store())) return
+    if (before !== undefined || this.keepers.size < KNOWN_LEASES_MAX) this.hand(lease, by)
+  }
+
+  refusedForLoad(): void {
+    this.report('refuses')
+  }
+
+  /** A request has waited long for its turn. */
+  delayed(): void {
+    this.report('delays')
+  }
+
+  tick(now: number): void {
+    if (now - this.periodAt < PERIOD_MS) return
+    this.recentAt = this.periodAt
+    this.periodAt = now
+    const gone = [...this.gone.values()]
+    for (const record of [...this.connected.keys(), ...gone]) {
+      record.beginPeriod()
+      this.dropEndedLeases(record)
+    }
+    this.gone = new Map()
+    for (const record of gone) if (record.leases !== null || now - record.lastAt < LEFT_KEPT_MS) this.remember(record)
+  }
+
+  list({ most, leases: wanted }: ClientsQuestion): PriestClients {
+    const now = this.options.clock.now()
+    const store = this.options.store()
+    const asked = wanted && new Set(wanted)
+    const records = asked
+      ? new Set([...asked].flatMap((lease) => this.keepers.get(lease) ?? []))
+      : [...this.connected.keys(), ...this.gone.values()]
+    const rows = [...records].map((record) => {
+      const connection = this.connected.get(record)
+      this.dropEndedLeases(record, store)
+      return record.row(now, connection && store ? store.watchesOf(connection) : 0, [...(record.leases ?? [])])
+    })
+    const all = byProgram(rows).map(mergedRow).sort(busiestFirst)
+    const clients = all.slice(0, most).map((row): ClientRow => {
+      if (row.leases.length === 0) return row
+      const locks = row.leases.flatMap((lease) => store?.law.locksHeldBy(lease) ?? [])
+      const leases = asked ? row.leases.filter((lease) => asked.has(lease)) : row.leases.slice(0, CLIENT_SAMPLES_MAX)
+      return { ...row, leases, lockCount: locks.length, locks: locks.slice(0, CLIENT_SAMPLES_MAX) }
+    })
+    return { clients, recentMs: Math.max(0, Math.floor(now - this.recentAt)), leftOut: all.length - clients.length }
+  }
+
+  private report(how: 'refuses' | 'delays'): void {
+    if (this.logLimit.take(this.options.clock.now()) > 0) this.options.onLoad(how, this.list({ most: LOGGED_MAX }))
+  }
+
+  /**
+   * A script that is started again and again floods by many short processes, so those with one name share a record. A
+   * process that was busy by itself, or whose lease lives on, keeps its own, so that its process id stays known.
+   */
+  private remember(record: ClientRecord): void {
+    const { via, address, entry, host, name, pid } = record
+    const shared = `${via}\n${withoutPort(address)}\n${entry}\n${host}\n${name}`
+    const own = `${shared}\n${pid}`
+    const isOwn =
+      pid !== null && (record.leases !== null || loadOf(record.total) >= OWN_RECORD_LOAD || this.gone.has(own))
+    const key = isOwn ? own : shared
+    const known = this.gone.get(key)
+    if (known === undefined) return void this.gone.set(key, record)
+    known.add(record)
+    for (const lease of record.leases ?? []) this.hand(lease, known)
+  }
+
+  /** It forgets a quarter, so that it sorts only rarely. Those with leases go last. */
+  private forgetLeastBusy(): void {
+    const ranked = [...this.gone]
+      .map(([key, record]) => ({ key, record, recent: record.recent, total: record.total }))
+      .sort((a, b) => Number(b.record.leases !== null) - Number(a.record.leases !== null) || busiestFirst(a, b))
+    for (const { key, record } of ranked.slice(0.75 * LEFT_CLIENTS_MAX)) {
+      this.gone.delete(key)
+      for (const lease of record.leases ?? []) this.hand(lease, null)
+    }
+  }
+
+  private dropEndedLeases(record: ClientRecord, store = record.leases && this.options.store()): void {
+    for (const lease of record.leases ?? []) if (!this.mayKeep(record, lease, store)) this.hand(lease, null)
+  }
+
+  /** A lease has the number of its decree, which a follower's law may not have reached yet. */
+  private mayKeep({ entry }: ClientRecord, lease: number, store: StoreFacts | null): boolean {
+    return store === null || lease > store.applied || store.law.hasLease(lease, entry)
+  }
+
+  private hand(lease: number, to: ClientRecord | null): void {
+    const from = this.keepers.get(lease)
+    if (from?.leases?.delete(lease) && from.leases.size === 0) from.leases = null
+    if (to === null) return void this.keepers.delete(lease)
+    this.keepers.set(lease, to)
+    to.leases = (to.leases ?? new Set<number>()).add(lease)
+  }
+}
