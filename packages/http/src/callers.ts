@@ -1,7 +1,7 @@
 import type { HttpConnection } from '@paxon/messenger'
 import type { Bearer } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
-import type { HttpLimits } from './limits.js'
+import { type HttpLimits, SHORT_BODY_BYTES } from './limits.js'
 
 /** A connection, as the door knows it. */
 export interface Caller {
@@ -12,6 +12,8 @@ export interface Caller {
   request: { callerGone(): void } | null
   /** Bytes of its answer that are made and not written yet. They count as unread. */
   heldBytes: number
+  /** Of its last answer. The next one is expected to be like it. */
+  answerBytes: number
 }
 
 /** The connections of the door, and the memory that their bodies and answers take together. */
@@ -37,7 +39,7 @@ export class Callers {
   of(connection: HttpConnection): Caller {
     const known = this.known.get(connection)
     if (known !== undefined) return known
-    const caller: Caller = { connection, admitted: null, request: null, heldBytes: 0 }
+    const caller: Caller = { connection, admitted: null, request: null, heldBytes: 0, answerBytes: 0 }
     this.known.set(connection, caller)
     connection.onClose = () => this.forget(caller)
     return caller
@@ -64,9 +66,13 @@ export class Callers {
     this.forget(caller)
   }
 
-  /** Counts bytes of a body, or with a negative number gives them back. @returns false if there is no room for them */
-  takeRoom(bytes: number): boolean {
-    if (bytes > 0 && this.bodiesBytes + bytes > this.limits.bodiesBytesMax) return false
+  /**
+   * Counts bytes of a body, or with a negative number gives them back.
+   * @param before how many bytes of this body were counted so far
+   * @returns false if there is no room for them
+   */
+  takeRoom(bytes: number, before = 0): boolean {
+    if (before + bytes > SHORT_BODY_BYTES && this.bodiesBytes + bytes > this.limits.bodiesBytesMax) return false
     this.bodiesBytes += bytes
     return true
   }

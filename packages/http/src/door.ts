@@ -11,6 +11,7 @@ import { bearerOf, refuseForeignPages } from './origins-and-tokens.js'
 import { preconditionOf } from './preconditions.js'
 import { bodyBytesMax, KEY_PATH } from './route-builders.js'
 import { routeOf, wrongMethod } from './routes.js'
+import { Shares } from './shares.js'
 import { Streams } from './watch-and-lock-streams.js'
 
 /**
@@ -51,14 +52,25 @@ export class Door implements HttpDoor {
 
   constructor(host: HttpHost, usual: HttpLimits) {
     const connectionsMax = Math.min(usual.connectionsMax, host.connectionsMax ?? usual.connectionsMax)
-    const limits = stretched({ ...usual, connectionsMax }, host.roundTripMs, ['bodyMs', 'outOfTouchMs', 'finishMs'])
+    const limits = stretched({ ...usual, connectionsMax }, host.roundTripMs, [
+      'bodyMs',
+      'turnMs',
+      'outOfTouchMs',
+      'finishMs',
+    ])
     this.host = host
     this.limits = limits
     this.maxConnections = limits.connectionsMax
     // The headers may have taken as long as the body may.
     this.requestTimeoutMs = 3 * limits.bodyMs
     const answers = Object.fromEntries([200, 304, ...Object.keys(ERROR_STATUSES)].map((status) => [status, 0]))
-    this.context = { clock: host.clock, callers: new Callers(limits), bodyMs: limits.bodyMs, answers }
+    this.context = {
+      clock: host.clock,
+      callers: new Callers(limits),
+      shares: new Shares(host, limits),
+      bodyMs: limits.bodyMs,
+      answers,
+    }
     this.streams = new Streams(host, limits)
   }
 

@@ -1,7 +1,7 @@
 import type { Citizen, HistoryOptions, KeyHistory, PastOptions, Watched } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
 import { countedPlaceOf, ParliamentError } from '@paxon/wire'
-import type { HttpLimits } from './limits.js'
+import { type HttpLimits, RESERVED_READINGS } from './limits.js'
 import type { OpenRequest } from './open-request.js'
 import type { Relays } from './relays.js'
 
@@ -21,7 +21,8 @@ export class Readings {
   private readonly host: HttpHost
   private readonly limits: HttpLimits
   private readonly relays: Relays
-  private readonly count = { historiesMax: 0, pastsMax: 0 }
+  /** The program of each reading that is under way. */
+  private readonly programs: Record<'historiesMax' | 'pastsMax', string[]> = { historiesMax: [], pastsMax: [] }
 
   constructor(host: HttpHost, limits: HttpLimits, relays: Relays) {
     this.host = host
@@ -33,7 +34,7 @@ export class Readings {
     const own = citizen.history(what, options)
     const linesOf = (history: KeyHistory): Lines => ({ kind: 'change', items: history, end: () => history.reach() })
     const after = countedPlaceOf(options.after)?.decree ?? 0
-    return this.counted('historiesMax', async () => {
+    return this.counted('historiesMax', request, async () => {
       const peers = options.after === undefined ? this.host.peersFor(0) : null
       const writeOwn = () => this.write(request, linesOf(own), after, (relay) => linesOf(relay.history(what, options)))
       if (peers === null) return await writeOwn()
@@ -50,21 +51,25 @@ export class Readings {
     const end = async () => ({ decree: options.before - 1 })
     const linesAt = (asked: Citizen): Lines => ({ kind: 'entry', items: asked.past(what, options), end })
     const own = linesAt(citizen)
-    return this.counted('pastsMax', () => this.write(request, own, 0, linesAt))
+    return this.counted('pastsMax', request, () => this.write(request, own, 0, linesAt))
   }
 
-  private async counted(limit: keyof Readings['count'], read: () => Promise<void>): Promise<void> {
-    const { count } = this
-    if (count[limit] >= this.limits[limit])
+  private async counted(
+    limit: keyof Readings['programs'],
+    { program }: OpenRequest,
+    read: () => Promise<void>,
+  ): Promise<void> {
+    const programs = this.programs[limit]
+    if (programs.length >= this.limits[limit] * (programs.includes(program) ? 1 : 1 + RESERVED_READINGS))
       throw new ParliamentError(
         'OVERLOADED',
-        `${count[limit]} such readings are under way: try again, or ask another priest.`,
+        `${programs.length} such readings are under way: try again, or ask another priest.`,
       )
-    count[limit] += 1
+    programs.push(program)
     try {
       await read()
     } finally {
-      count[limit] -= 1
+      programs.splice(programs.indexOf(program), 1)
     }
   }
 

@@ -11,6 +11,8 @@ export const HTTP_LIMITS = {
   bodiesBytesMax: 32 * MIB,
   /** Answers that all callers together have not read. */
   unreadBytesMax: 64 * MIB,
+  /** The deadline of a large request that names none, while it waits for others of its program. */
+  turnMs: 10_000,
   /** Readings of the history. Each keeps up to 2 MiB of changes for a slow reader. */
   historiesMax: 32,
   /** Readings of the past. Each keeps those of its keys that have changed since a snapshot. */
@@ -27,6 +29,17 @@ export type HttpLimits = typeof HTTP_LIMITS
  * share of the connections. So watches leave room for locks, and both for writes and renewals.
  */
 export const LASTING_SHARES: Readonly<Record<string, number>> = { '/v1/watch': 3 / 4, '/v1/lock': 7 / 8 }
+
+/** A request is large if it lists keys, or if its body and the last answer on its connection have more bytes. */
+export const LARGE_BYTES = 4 * 1024
+/** With so many bytes of large requests of one program under way, its further ones wait. */
+export const SHARE_BYTES = 2 * MIB
+/** What is expected of a page of a list, until its program has got one. */
+export const FIRST_PAGE_BYTES = MIB / 2
+/** A body of up to this size, such as that of a renewal, has room also beyond `bodiesBytesMax`. */
+export const SHORT_BODY_BYTES = 1024
+/** The part by which the limits on readings are higher for a program that has none under way. */
+export const RESERVED_READINGS = 1 / 4
 
 /** A body of JSON. The largest value fits also if all that is not ASCII is written as `\uXXXX`, as Python does. */
 export const JSON_BYTES_MAX = 4 * MIB

@@ -3,7 +3,8 @@ import type { Clock, HttpExchange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.js'
 import { errorJson, HttpError, statusOf } from './error-statuses.js'
-import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js'
+import { LARGE_BYTES, LINGER_BYTES_MAX, LINGER_MS } from './limits.js'
+import type { Shares } from './shares.js'
 
 export const JSON_TYPE = 'application/json'
 export const TEXT_TYPE = 'text/plain; charset=utf-8'
@@ -24,6 +25,7 @@ const NO_BODY = Buffer.alloc(0)
 export interface RequestContext {
   readonly clock: Clock
   readonly callers: Callers
+  readonly shares: Shares
   readonly bodyMs: number
   /** By their status. */
   readonly answers: Record<number, number>
@@ -38,6 +40,8 @@ export class OpenRequest {
   private readonly context: RequestContext
   private isBodyUnread: boolean
   private bodyBytes = 0
+  /** Of its answer so far. Lines count with their characters. */
+  private writtenBytes = 0
   private stopping: AbortController | null = null
   private isGone = false
   private isStream = false
@@ -57,6 +61,32 @@ export class OpenRequest {
 
   get isHead(): boolean {
     return this.exchange.method === 'HEAD'
+  }
+
+  /** A program may have many connections. This is what they have in common. */
+  get program(): string {
+    const { connection, admitted } = this.caller
+    const host = connection.remote.replace(/:\d+$/, '')
+    return JSON.stringify([host, admitted?.bearer.entry, this.exchange.header('user-agent')])
+  }
+
+  /**
+   * Makes a call and writes its answer. A large one first waits for room in the share of its program.
+   * @param work gets these options, with the deadline that is left
+   */
+  inTurn<Options extends object | undefined, T>(
+    kind: 'page' | 'call',
+    options: Options,
+    work: (options: Options) => Promise<T>,
+  ): Promise<T> {
+    const bytes = kind === 'page' ? kind : this.bodyBytes + this.caller.answerBytes
+    if (bytes !== 'page' && bytes <= LARGE_BYTES) return work(options)
+    const { deadlineMs, atLeast }: { deadlineMs?: number; atLeast?: number } = options ?? {}
+    const step = { program: this.program, bytes, deadlineMs, atLeast } as const
+    return this.context.shares.run(
+      { ...step, signal: () => this.signal, writtenBytes: () => this.writtenBytes },
+      (leftMs) => work(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs }),
+    )
   }
 
   /** Aborts when the caller has gone or the priest leaves. It is made on demand, since few requests wait for long. */
@@ -102,7 +132,7 @@ export class OpenRequest {
         if (body === null) return
         const at = this.bodyBytes
         if (at + part.length > bytesMax) return this.stopReading(tooLarge())
-        if (!callers.takeRoom(part.length)) return this.stopReading(noRoomError())
+        if (!callers.takeRoom(part.length, at)) return this.stopReading(noRoomError())
         this.bodyBytes += part.length
         if (this.bodyBytes > body.length) body = Buffer.concat([body], Math.max(this.bodyBytes, 2 * at))
         body.set(part, at)
@@ -141,7 +171,9 @@ export class OpenRequest {
     const { exchange, caller } = this
     const body = bytesIfLong(text)
     const closes = this.isBodyUnread || this.isEarly || caller.admitted === null
-    const length = status === 304 ? [] : ['content-length', String(Buffer.byteLength(body))]
+    this.writtenBytes = Buffer.byteLength(body)
+    caller.answerBytes = this.writtenBytes
+    const length = status === 304 ? [] : ['content-length', String(this.writtenBytes)]
     this.begin(status, type, [...length, ...headers], closes)
     if (this.isBodyUnread && !this.isEarly) return this.linger(body)
     exchange.end(body)
@@ -168,7 +200,9 @@ export class OpenRequest {
 
   /** @returns false if the reader has to catch up first, see {@link drained} */
   writeLine(value: object): boolean {
-    const hasRoom = this.exchange.write(bytesIfLong(lineOf(value)))
+    const line = lineOf(value)
+    this.writtenBytes += line.length
+    const hasRoom = this.exchange.write(bytesIfLong(line))
     if (!hasRoom) this.countSoon()
     return hasRoom
   }
@@ -179,6 +213,7 @@ export class OpenRequest {
    */
   writeText(text: string): boolean {
     if (this.isGone) return true
+    this.writtenBytes += text.length
     const end = text.lastIndexOf('\n') + 1
     let hasRoom = true
     if (end > 0)

@@ -4,7 +4,7 @@ import { badRequest } from '@paxon/wire'
 import type * as z from 'zod'
 import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
 import { JSON_BYTES_MAX } from './limits.js'
-import { JSON_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
+import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
 import type { Precondition } from './preconditions.js'
 import type { Streams } from './watch-and-lock-streams.js'
 
@@ -42,15 +42,21 @@ export interface RouteCall {
 export const bodyBytesMax = ({ bodyType }: Route): number =>
   bodyType === null ? 0 : bodyType === JSON_TYPE ? JSON_BYTES_MAX : VALUE_BYTES_MAX
 
-/** `POST /v1/ID`, with arguments and result as JSON. */
+/**
+ * `POST /v1/ID`, with arguments and result as JSON.
+ * @param kind how it counts in the share of its program; null if it waits for none
+ */
 export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>(
   id: string,
   { summary, takes, gives }: { readonly summary: string; readonly takes: Takes; readonly gives: Gives },
   run: (citizen: Citizen, given: z.output<Takes>, request: OpenRequest) => Promise<z.output<Gives>>,
+  kind: 'page' | 'call' | null = 'call',
 ): Route {
   const serve = async ({ citizen, request, query, body }: RouteCall) => {
     if (query !== '') throw badRequest(`/v1/${id} has no query: its arguments are JSON in the body.`)
-    request.json(await run(citizen, checked('The body', takes, bodyJson(body)), request))
+    const given = checked('The body', takes, bodyJson(body))
+    const answer = async (options: typeof given) => request.json(await run(citizen, options, request))
+    await (kind === null ? answer(given) : request.inTurn(kind, given, answer))
   }
   const path = `/v1/${id}`
   return { method: 'POST', path, id, summary, takes, bodyType: JSON_TYPE, gives, answerType: JSON_TYPE, serve }
@@ -67,7 +73,9 @@ export function byUrl<Takes extends z.ZodObject>(
   const { takes, method } = route
   const serve = (call: RouteCall) => {
     const texts = { key: unescaped('The key', call.key), value: bodyText(call.body) }
-    return run(call, call.query === '' ? undefined : checked('The query', takes, queryFields(call.query, takes)), texts)
+    const given = call.query === '' ? undefined : checked('The query', takes, queryFields(call.query, takes))
+    if (route.answerType === LINES_TYPE) return run(call, given, texts)
+    return call.request.inTurn('call', given, (options) => run(call, options, texts))
   }
   return { ...route, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }
 }

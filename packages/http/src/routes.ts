@@ -29,7 +29,7 @@ function withOneEnd<T extends { lease?: number | undefined; ttlMs?: number | und
 
 /**
  * A read with `atLeast` may wait for its whole deadline. It ends with its request, since all callers share a citizen,
- * and a thousand reads that nobody waits for would hold up their renewals. Other reads are spared the cost of a signal.
+ * and a thousand reads that nobody waits for would hold up their reads. Other reads are spared the cost of a signal.
  */
 function whileOpen<T extends { atLeast?: number | undefined } | undefined>(request: OpenRequest, options: T): T {
   return options?.atLeast === undefined ? options : { ...options, signal: request.signal }
@@ -175,6 +175,7 @@ const OF_KEYS: readonly Route[] = [
     },
     (citizen, { prefix, from, to, ...options }, request) =>
       citizen.page({ prefix, from, to }, whileOpen(request, options)),
+    'page',
   ),
   byUrl(
     {
@@ -263,6 +264,7 @@ const OF_LOCKS: readonly Route[] = [
       gives: z.object({ token, lease, validMs: s.validMs }),
     },
     (citizen, { name, ...options }, { signal }) => Citizen.handed(citizen).lock(name, { ...options, signal }),
+    null,
   ),
   post(
     'lease',
@@ -285,6 +287,7 @@ const OF_LOCKS: readonly Route[] = [
       gives: z.object({ decree, locks: s.listOf(z.object({ name: s.lockName, token })) }),
     },
     (citizen, { lease, token, ...options }) => Citizen.handed(citizen).renew(lease, token, options),
+    null,
   ),
   post(
     'end',
@@ -294,6 +297,7 @@ const OF_LOCKS: readonly Route[] = [
       gives: z.object({ decree, ended: z.boolean().describe('False if it had ended before.') }),
     },
     (citizen, { lease, ...options }) => Citizen.handed(citizen).end(lease, options),
+    null,
   ),
   post(
     'lockStatus',
@@ -324,7 +328,8 @@ const OF_LOCKS: readonly Route[] = [
     },
     ({ citizen, request }, given) => {
       const { prefix, deadlineMs } = given ?? {}
-      return writeLocks(request, Citizen.handed(citizen).lockPages(prefix, { deadlineMs, signal: request.signal }))
+      const pages = Citizen.handed(citizen).lockPages(prefix, { deadlineMs, signal: request.signal })
+      return writeLocks(request, pages, deadlineMs)
     },
   ),
   post(

@@ -146,7 +146,11 @@ type LockPages = ReturnType<ReturnType<typeof Citizen.handed>['lockPages']>
  * Answers with a line for each lock. The first page is read before the status is sent, since it may fail. No variable
  * has a page while the reader is waited for: what it has not read is bytes outside of the heap, which are counted.
  */
-export async function writeLocks(request: OpenRequest, pages: LockPages): Promise<void> {
+export async function writeLocks(
+  request: OpenRequest,
+  pages: LockPages,
+  deadlineMs: number | undefined,
+): Promise<void> {
   /** The lock whose line is unfinished. One lock may fill ten pages. */
   let open: { readonly name: string; hasWaiters: boolean } | null = null
   const endOfLine = () => (open === null ? '' : open.hasWaiters ? ']}\n' : '],"waiting":[]}\n')
@@ -169,7 +173,7 @@ export async function writeLocks(request: OpenRequest, pages: LockPages): Promis
     return request.writeText(pages.hasMore ? text : text + endOfLine())
   }
   do {
-    if (!(await pages.next().then(write))) await request.drained()
+    if (!(await request.inTurn('page', { deadlineMs }, () => pages.next().then(write)))) await request.drained()
   } while (pages.hasMore && !request.isHead)
   request.endStream()
 }
@@ -209,7 +213,7 @@ async function writeState(
   }
   try {
     for (;;) {
-      const written = await page().then(write)
+      const written = await request.inTurn('page', undefined, () => page().then(write))
       after = written.next ?? after
       if (!written.hasRoom) await request.drained()
       if (written.next === null) return written.cursor

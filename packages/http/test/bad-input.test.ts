@@ -143,10 +143,10 @@ describe('limits', () => {
   })
 
   test('bodies have only so much room together, and give it back when they break off', async () => {
-    island = await HttpIsland.start({ limits: { bodiesBytesMax: 1_000, bodyMs: 60_000 } })
+    island = await HttpIsland.start({ limits: { bodiesBytesMax: 10_000, bodyMs: 60_000 } })
     const isAnswered = (status: number) => async () =>
-      (await island.ask('/v1/keys/k', { method: 'PUT', body: 'a'.repeat(600) })).status === status || null
-    const raw = await island.raw(head('PUT /v1/keys/other', 'content-length: 900') + 'a'.repeat(600))
+      (await island.ask('/v1/keys/k', { method: 'PUT', body: 'a'.repeat(6_000) })).status === status || null
+    const raw = await island.raw(head('PUT /v1/keys/other', 'content-length: 9000') + 'a'.repeat(6_000))
     await island.metricBecomes('paxon_http_connections', 1)
     await eventually('no room', isAnswered(503))
     raw.socket.destroy()

@@ -36,6 +36,8 @@ export interface HttpHost {
   peersFor(after: number): { readonly at: readonly string[]; readonly network: Network } | null
   /** The addresses that the priest advertises. */
   urls(): readonly string[]
+  /** The last decree that its law has applied. */
+  applied(): number
   /** Whether it hears a president, and its law may answer. */
   isInTouch(): boolean
   /** A request was refused for its token, its origin or its host. */

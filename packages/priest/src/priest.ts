@@ -440,6 +440,7 @@ export class Priest {
       urls: () => Object.values(this.address),
       isInTouch: () =>
         this.present && this.member?.lawKeeper.verdict.mayRead === true && this.member.core.presidentName !== null,
+      applied: () => this.member?.lawKeeper.number ?? 0,
       peersFor: (after) => this.peersFor(after),
       ...httpLog(this.log, clock),
     }
